@@ -1,3 +1,4 @@
+import { type ErrorCode, getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import { COMPOSED_SENTENCES, RECOGNIZED_SENTENCES } from "./sentences.ts";
 
 /** What a reason means for the task that has it. Decisions use these, and never the text. */
@@ -117,4 +118,18 @@ function listParts(value: Param | undefined): readonly Explanation[] {
   if (typeof value !== "object") return [];
   const children: readonly Param[] = value.Parts ?? Object.values(value.Params ?? {});
   return [value, ...children.flatMap(listParts)];
+}
+
+/** An error whose message is stored with its code. */
+export class ExplainedError extends KvorumError {
+  readonly explanation: Explanation;
+
+  constructor(code: ErrorCode, explanation: Explanation, options?: ErrorOptions) {
+    super(code, explanation.Text, options);
+    this.explanation = explanation;
+  }
+}
+
+export function explainError(error: unknown): Explanation {
+  return error instanceof ExplainedError ? error.explanation : quote(getErrorMessage(error));
 }

@@ -28,7 +28,6 @@ export {
   USAGE_REQUEST_EVENT,
   USER_EVENT_PREFIX,
 } from "./event.ts";
-export * from "./explained-error.ts";
 export * from "./explanations.ts";
 export type * from "./gossip.ts";
 export * from "./journal.ts";

@@ -1,17 +1,22 @@
 import { type Clock, InterruptibleSleeper, sleepUnlessAborted } from "../lib/platform/index.ts";
 import { assertNever } from "../lib/util/assert.ts";
+import { LruCache } from "../lib/util/collections/lru-cache.ts";
 import {
   encodeMessage,
   type JournalPage,
   type JournalPayload,
   type MethodRequest,
 } from "../model/index.ts";
-import { findRolloutFailure } from "../model/workload/index.ts";
+import { findRolloutFailure, TASK_CHECK_NAME } from "../model/workload/index.ts";
 import type { ServerContext } from "./context.ts";
 import { Journal } from "./event-log/index.ts";
 import type { ServerOptions } from "./interfaces.ts";
-import { JOURNAL_BATCH_DELAY_MS, MAX_JOURNAL_WAIT_MS } from "./limits.ts";
-import { RoutineEventFilter } from "./routine-events.ts";
+import {
+  JOURNAL_BATCH_DELAY_MS,
+  MAX_JOURNAL_WAIT_MS,
+  MAX_ROUTINE_CHECK_FAILURES,
+} from "./limits.ts";
+import type { StateStore } from "./state/index.ts";
 
 /** Creates an empty journal for this run of the server. */
 export function createServerJournal({
@@ -162,5 +167,58 @@ export function canReadJournalEvent(
       return authorizer.allowsGlobal("operator", "read");
     default:
       return assertNever(what);
+  }
+}
+
+type CheckEvent = Extract<JournalPayload, { readonly kind: "check" }>;
+
+/** Keeps the start and stop of a task, and the restart of a node, from being logged as failures. */
+export class RoutineEventFilter {
+  readonly #state: StateStore;
+  /** The checks whose failure was omitted, so that their recovery is omitted too. */
+  readonly #omitted = new LruCache<string, true>(MAX_ROUTINE_CHECK_FAILURES);
+
+  constructor(state: StateStore) {
+    this.#state = state;
+  }
+
+  /** Returns the event to record, or `undefined` to omit it. */
+  apply(what: JournalPayload): JournalPayload | undefined {
+    switch (what.kind) {
+      case "check":
+        return this.#isRoutine(what) ? undefined : what;
+      case "suspicion":
+        return this.#isRestarting(what.node) ? undefined : what;
+      case "member":
+        return what.change === "failed" && this.#isRestarting(what.node)
+          ? { ...what, isPlanned: true }
+          : what;
+      default:
+        return what;
+    }
+  }
+
+  #isRoutine(event: CheckEvent): boolean {
+    const key = `${event.node} ${event.check}`;
+    const wasOmitted = this.#omitted.get(key) === true;
+    this.#omitted.delete(key);
+    if (event.status === "passing") return wasOmitted;
+    const isRoutine =
+      event.name === TASK_CHECK_NAME
+        ? this.#isStartingOrStopping(event)
+        : event.service === "" && this.#isRestarting(event.node);
+    if (isRoutine) this.#omitted.set(key, true, 1);
+    return isRoutine;
+  }
+
+  #isStartingOrStopping({ check, before }: CheckEvent): boolean {
+    const task = this.#state.workloads.view().tasks.get(check.slice("service:".length));
+    return before === "" || task?.desiredState === "shutdown" || task?.desiredState === "remove";
+  }
+
+  #isRestarting(name: string): boolean {
+    for (const [, { agentName, status }] of this.#state.workloads.view().nodes.entries())
+      if (agentName === name) return status.state === "unknown" && status.code === "stopped";
+    return false;
   }
 }

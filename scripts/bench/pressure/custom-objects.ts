@@ -1,5 +1,5 @@
 // Creates the custom resources of the scenario, and the informers that watch them.
-import { mapConcurrently } from "../../../src/lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../../src/lib/util/async/concurrency-limiter.ts";
 import { DEFINITIONS } from "../../../test/support/webhooks.ts";
 import type { Caller } from "./caller.ts";
 

@@ -1,5 +1,5 @@
 // Creates the tokens and Kubernetes objects of the scenario.
-import { mapConcurrently } from "../../../src/lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../../src/lib/util/async/concurrency-limiter.ts";
 import { APPS, buildDeployment, buildPodSpec, CORE } from "../../../test/support/kubernetes-api.ts";
 import { until } from "../../../test/support/until.ts";
 import type { Caller } from "./caller.ts";

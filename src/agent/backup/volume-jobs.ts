@@ -26,10 +26,15 @@ import {
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { VolumeWorkerLauncher, WorkerProgress } from "../transfer/index.ts";
-import { chooseMatchingBackup, listSetWarnings } from "./backup-sets.ts";
+import {
+  chooseMatchingBackup,
+  hasUnknownConsistency,
+  listSetWarnings,
+  planRecovery,
+  UNKNOWN_CONSISTENCY,
+} from "./backup-sets.ts";
 import type { JobLease } from "./job-lease.ts";
 import { listClusterWarnings, omitOtherClusters } from "./other-clusters.ts";
-import { hasUnknownConsistency, planRecovery, UNKNOWN_CONSISTENCY } from "./recovery-plan.ts";
 import { type BackupRepository, findBackup } from "./repository.ts";
 import { chooseSeries } from "./retention.ts";
 

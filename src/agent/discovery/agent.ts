@@ -27,7 +27,6 @@ import {
 import { AntiEntropy, type SyncState } from "./anti-entropy.ts";
 import type { CheckResult } from "./checks/types.ts";
 import { computeServiceContentHash } from "./content-hash.ts";
-import type { InvalidDefinitionInfo } from "./definition-errors.ts";
 import {
   CHECK_SLOT_TIMEOUT_MS,
   FULL_SYNC_INTERVAL_MS,
@@ -41,6 +40,7 @@ import { CriticalServiceReaper } from "./reaper.ts";
 import { ServiceRegistrar } from "./registrar.ts";
 import { RegistrationFileStore } from "./registration-files.ts";
 import { RunningChecks } from "./running-checks.ts";
+import type { InvalidDefinitionInfo } from "./service-validation.ts";
 import { TtlCheckStateStore } from "./ttl-state-store.ts";
 
 const FILTER_ERROR_PREFIX = "Failed to create boolean expression evaluator: ";

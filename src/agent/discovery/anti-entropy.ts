@@ -1,6 +1,6 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { groupBy } from "../../lib/util/collections/maps.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";

@@ -1,6 +1,8 @@
 import {
+  DEFAULT_MAX_EVENT_BYTES,
   decodeUserEvent,
   encodeUserEvent,
+  type GossipService,
   type GossipUserEvent,
   matchesUserEventFilters,
 } from "../../cluster/gossip/index.ts";
@@ -133,4 +135,35 @@ function generateUuid(random: RandomSource): string {
     hex.slice(16, 20),
     hex.slice(20),
   ].join("-");
+}
+
+/**
+ * Broadcasts an `Event.Fire` event in a LAN pool. Throws an error with code `internal` with
+ * Consul's message if the pool rejects it.
+ */
+export function broadcastUserEvent(
+  pool: Pick<GossipService, "fireEvent">,
+  name: string,
+  payload: Uint8Array,
+): void {
+  try {
+    pool.fireEvent(name, payload);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    const reason =
+      error.code === "bad-request"
+        ? formatSizeError(Buffer.byteLength(name) + payload.length)
+        : error.message;
+    throw new KvorumError(
+      "internal",
+      `1 error occurred:\n\t* error broadcasting event to segment "": ${reason}\n\n`,
+      { cause: error },
+    );
+  }
+}
+
+function formatSizeError(bytes: number): string {
+  return bytes > DEFAULT_MAX_EVENT_BYTES
+    ? `user event exceeds configured limit of ${DEFAULT_MAX_EVENT_BYTES} bytes before encoding`
+    : `encoded user event exceeds configured limit of ${DEFAULT_MAX_EVENT_BYTES} bytes after encoding`;
 }

@@ -1,10 +1,14 @@
 export { LocalAgent } from "./agent.ts";
 
 export { checkGrpcHealth } from "./checks/grpc.ts";
-export { CheckThresholds } from "./checks/thresholds.ts";
+export { CheckThresholds } from "./checks/schedule.ts";
 export { CoordinateReporter } from "./coordinate-reporter.ts";
-export { broadcastUserEvent } from "./event-broadcast.ts";
-export { type AgentService, UserEventManager, type UserEventManagerOptions } from "./events.ts";
+export {
+  type AgentService,
+  broadcastUserEvent,
+  UserEventManager,
+  type UserEventManagerOptions,
+} from "./events.ts";
 export { queryKeyring } from "./keyring.ts";
 export { toAgentMember } from "./members.ts";
 export type {

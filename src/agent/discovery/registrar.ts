@@ -12,16 +12,18 @@ import {
 } from "../../model/index.ts";
 import { getCheckType, isCheckStatus, isScriptCheck } from "./checks/kind.ts";
 import type { CheckResult } from "./checks/types.ts";
+import type { MaintenanceManager, MaintenanceManagerDeps } from "./maintenance.ts";
+import type { RunningChecks } from "./running-checks.ts";
+import { toLocalService } from "./service-defaults.ts";
 import {
+  assertValidCheck,
   type InvalidDefinitionInfo,
   ScriptsDisabledError,
   toCheckDefinitionFailure,
   toServiceDefinitionFailure,
-} from "./definition-errors.ts";
-import type { MaintenanceManager, MaintenanceManagerDeps } from "./maintenance.ts";
-import type { RunningChecks } from "./running-checks.ts";
-import { toLocalService } from "./service-defaults.ts";
-import { assertValidCheck, validateService, validateSidecar } from "./service-validation.ts";
+  validateService,
+  validateSidecar,
+} from "./service-validation.ts";
 import { buildSidecarDefinition, type SidecarPortRange } from "./sidecar.ts";
 import type { RestoredTtlCheckState, TtlCheckStateStore } from "./ttl-state-store.ts";
 

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { FileSystem, Logger } from "../../lib/platform/index.ts";
-import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
 import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {

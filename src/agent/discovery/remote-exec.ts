@@ -7,12 +7,14 @@ import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.
 import { Scope } from "../../lib/util/scope.ts";
 import { type ConsistencyMode, DEFAULT_READ_OPTIONS, type RpcBackend } from "../../model/index.ts";
 import {
+  REMOTE_EXEC_CHUNK_BYTES,
   REMOTE_EXEC_CONCURRENCY,
+  REMOTE_EXEC_FLUSH_DELAY_MS,
+  REMOTE_EXEC_MAX_BUFFER_BYTES,
   REMOTE_EXEC_START_FAILED_CODE,
   REMOTE_EXEC_WAIT_MAX_MS,
   REMOTE_EXEC_WAIT_MIN_MS,
 } from "./limits.ts";
-import { RemoteExecOutputBuffer } from "./remote-output.ts";
 
 export interface RemoteExecOptions {
   readonly nodeName: string;
@@ -202,5 +204,86 @@ function tryParseObject(text: string): JsonObject | undefined {
     return isJsonObject(value) ? value : undefined;
   } catch {
     return undefined; // the caller logs the error
+  }
+}
+
+/**
+ * Buffers a command's output for upload to the KV store. A chunk is released when it is full or the
+ * output has been idle.
+ */
+class RemoteExecOutputBuffer {
+  readonly #clock: Clock;
+  readonly #heartbeatMs: number;
+  #pending: Buffer = Buffer.alloc(0);
+  #ended = false;
+  /** Whether to flush the buffer even if the chunk is not full. */
+  #flushDue = false;
+  #idle: Disposable | undefined;
+  #wake: (() => void) | undefined;
+  #onDrain: (() => void) | undefined;
+
+  constructor(clock: Clock, heartbeatMs: number) {
+    this.#clock = clock;
+    this.#heartbeatMs = heartbeatMs;
+  }
+
+  /**
+   * Appends output. If the buffer is full, returns a promise that the writer must await
+   * (backpressure).
+   */
+  add(chunk: Buffer): Promise<void> | undefined {
+    this.#pending = Buffer.concat([this.#pending, chunk]);
+    this.#idle?.[Symbol.dispose]();
+    this.#idle = this.#clock.after(REMOTE_EXEC_FLUSH_DELAY_MS, () => {
+      this.#flushDue = true;
+      this.#wake?.();
+    });
+    if (this.#pending.length >= REMOTE_EXEC_CHUNK_BYTES) this.#wake?.();
+    if (this.#pending.length < REMOTE_EXEC_MAX_BUFFER_BYTES) return undefined;
+    return new Promise((resolve) => {
+      this.#onDrain = resolve;
+    });
+  }
+
+  /** Marks the end of the output. */
+  end(): void {
+    this.#ended = true;
+    this.#idle?.[Symbol.dispose]();
+    this.#wake?.();
+    this.#onDrain?.();
+  }
+
+  /** Returns the next chunk, an empty buffer as a heartbeat, or `undefined` at the end. */
+  async next(): Promise<Buffer | undefined> {
+    if (!this.#ready && !(await this.#wait())) return Buffer.alloc(0);
+    const nextChunk = this.#pending.subarray(0, REMOTE_EXEC_CHUNK_BYTES);
+    this.#pending = this.#pending.subarray(nextChunk.length);
+    if (this.#pending.length === 0) this.#flushDue = false;
+    if (this.#pending.length < REMOTE_EXEC_MAX_BUFFER_BYTES) {
+      this.#onDrain?.();
+      this.#onDrain = undefined;
+    }
+    return nextChunk.length === 0 && this.#ended ? undefined : nextChunk;
+  }
+
+  get #ready(): boolean {
+    return (
+      this.#ended ||
+      this.#pending.length >= REMOTE_EXEC_CHUNK_BYTES ||
+      (this.#flushDue && this.#pending.length > 0)
+    );
+  }
+
+  /** Waits for output. Resolves to false if a heartbeat is due first. */
+  #wait(): Promise<boolean> {
+    return new Promise((resolve) => {
+      const done = (hasOutput: boolean): void => {
+        timer[Symbol.dispose]();
+        this.#wake = undefined;
+        resolve(hasOutput);
+      };
+      const timer = this.#clock.after(this.#heartbeatMs, () => done(false));
+      this.#wake = () => done(true);
+    });
   }
 }

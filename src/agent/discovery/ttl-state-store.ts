@@ -1,6 +1,6 @@
 import type { Clock, Logger, MonotonicMs } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   CHECK_STATE_SAVES_PER_TTL,

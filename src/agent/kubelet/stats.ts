@@ -1,5 +1,5 @@
 import type { Clock, HostCounters, UsageCounters } from "../../lib/platform/index.ts";
-import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
 import { groupBy } from "../../lib/util/collections/maps.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";

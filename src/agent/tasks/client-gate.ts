@@ -1,5 +1,5 @@
 import { type Clock, Deadline } from "../../lib/platform/index.ts";
-import { waitForAbort } from "../../lib/util/async/wait-for-abort.ts";
+import { waitForAbort } from "../../lib/util/async/abort.ts";
 import { TaskError } from "./errors.ts";
 
 /** How long a prepared container waits for its client, which may have died. */

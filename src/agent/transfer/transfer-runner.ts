@@ -1,7 +1,6 @@
 import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { raceWithAbortSignal } from "../../lib/util/async/abort.ts";
-import { waitForAbort } from "../../lib/util/async/wait-for-abort.ts";
+import { raceWithAbortSignal, waitForAbort } from "../../lib/util/async/abort.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { encodeError, encodeWarnings, explain, explainError, quote } from "../../model/index.ts";

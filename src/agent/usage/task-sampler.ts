@@ -1,5 +1,5 @@
 import type { Clock, ResourceUsageReader, UsageCounters } from "../../lib/platform/index.ts";
-import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
 import { type ContainerUsage, getTaskDisplayName, type TaskSample } from "../../model/index.ts";
 import { fetchEngineStats, toUsageCounters } from "./engine-stats.ts";
 import type { LocalTaskLister, TaskUsageTargets, UsageTarget } from "./interfaces.ts";

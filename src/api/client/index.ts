@@ -38,6 +38,9 @@ export {
   HistoryClient,
   type HistoryPoint,
   type KeyVersion,
+  type RestoreChange,
+  type RestoreEntry,
+  type RestorePlan,
   type RestoreResult,
   type RetentionRule,
 } from "./history.ts";
@@ -57,6 +60,5 @@ export { acquireLock } from "./lock/acquire.ts";
 export type { HeldLock } from "./lock/held-lock.ts";
 export { LOCK_FLAGS } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
-export type { RestoreChange, RestoreEntry, RestorePlan } from "./restore-plan.ts";
 export { loadClock, sleepUnlessAborted } from "./sleep.ts";
 export { toBytes } from "./values.ts";

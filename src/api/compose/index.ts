@@ -18,8 +18,7 @@ export {
   type ResolvedImage,
   toLocatedComposeError,
 } from "./plan.ts";
-export { formatProject } from "./print.ts";
-export { formatUninterpolatedProject } from "./print-uninterpolated.ts";
+export { formatProject, formatUninterpolatedProject } from "./print.ts";
 export { listDependencies } from "./project/dependencies.ts";
 export type { ProjectOptions } from "./project/discover.ts";
 export { type ComposeLoaderHost, createInMemoryLoaderHost, STDIN_PATH } from "./project/files.ts";

@@ -1,12 +1,21 @@
 import { stringify } from "yaml";
 import { formatDuration } from "../../lib/util/duration.ts";
 import { getOwnEntry, isRecord } from "../../lib/util/objects.ts";
+import { DiagnosticCollector } from "./diagnostics.ts";
 import { listDependencies } from "./project/dependencies.ts";
+import { resolveComposePaths } from "./project/discover.ts";
+import {
+  type ComposeLoaderHost,
+  ProjectFileReader,
+  UNKNOWN_SOURCE_LOCATION,
+} from "./project/files.ts";
 import type { ComposeProject } from "./project/load.ts";
+import { mergeMappings } from "./project/merge.ts";
 import { listResourceReferences } from "./project/validate.ts";
 import { RESOURCE_SECTIONS } from "./schema/file.ts";
 import type { ComposeService } from "./schema/service.ts";
 import { getSourceInfo } from "./schema/source-info.ts";
+import { parseYaml, toPlainValue } from "./syntax/yaml.ts";
 import { getResourceName } from "./translate/context.ts";
 
 const DURATIONS = new Set([
@@ -92,4 +101,26 @@ function toComposeSyntax(value: unknown, key: string, isCompose: boolean): unkno
       toComposeSyntax(each, name, isCompose),
     ]),
   );
+}
+
+/**
+ * Merges files without expanding their variables. Values that contain variables cannot be decoded,
+ * so the result keeps the syntax of the files. Rejects with `ComposeError` for invalid YAML.
+ */
+export async function formatUninterpolatedProject(
+  host: ComposeLoaderHost,
+  names: readonly string[],
+): Promise<string> {
+  const files = new ProjectFileReader(host);
+  const diagnostics = new DiagnosticCollector();
+  let merged: object = {};
+  for (const path of resolveComposePaths(files, names)) {
+    const text = await files.readText(path, UNKNOWN_SOURCE_LOCATION);
+    for (const document of parseYaml(files.getDisplayName(path), text, diagnostics).map(
+      toPlainValue,
+    ))
+      if (isRecord(document)) merged = mergeMappings(merged, document, "stack");
+  }
+  diagnostics.throwIfErrors();
+  return stringify(merged, { sortMapEntries: true });
 }

@@ -7,6 +7,7 @@ import {
   detachConnectionHandler,
   enableTcpKeepAlive,
   formatAddress,
+  getCertificateValidity,
   type HostPort,
   listenOnUnixSocket,
   paceHttpsHandshakes,
@@ -17,7 +18,6 @@ import {
 import { assert } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { createApp } from "./app.ts";
-import { CertificateExpiryMetric } from "./certificate-metric.ts";
 import {
   buildServerOptions,
   type ConnectionLimits,
@@ -303,4 +303,40 @@ async function close(servers: readonly Listener[], { platform }: HttpOptions): P
         }),
     ),
   );
+}
+
+/** Reports the remaining lifetime of the HTTPS certificate as `agent.tls.cert.expiry`. */
+export class CertificateExpiryMetric implements Disposable {
+  readonly #platform: HttpOptions["platform"];
+  #subscription: Disposable | undefined;
+
+  constructor(platform: HttpOptions["platform"]) {
+    this.#platform = platform;
+  }
+
+  /**
+   * Starts reporting the expiry of this PEM certificate, and stops reporting the previous
+   * certificate.
+   */
+  track(certificate: string | Uint8Array): void {
+    // An `auto_encrypt` client has no certificate until the servers issue one.
+    if (certificate.length === 0) return;
+    const { metrics, clock } = this.#platform;
+    const { expiresAt, lifetimeMs } = getCertificateValidity(certificate);
+    metrics
+      .gauge("agent.tls.cert.lifetime", "Validity period of the HTTPS certificate in seconds")
+      .set(Math.floor(lifetimeMs / 1000));
+    const gauge = metrics.gauge(
+      "agent.tls.cert.expiry",
+      "Seconds until the HTTPS certificate expires",
+    );
+    this.#subscription?.[Symbol.dispose]();
+    this.#subscription = metrics.beforeReading?.(() =>
+      gauge.set(Math.floor((expiresAt - clock.wall()) / 1000)),
+    );
+  }
+
+  [Symbol.dispose](): void {
+    this.#subscription?.[Symbol.dispose]();
+  }
 }

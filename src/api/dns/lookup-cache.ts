@@ -1,7 +1,7 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
-import { CacheAdmissionFilter } from "./cache-admission.ts";
 import { MAX_CACHED_LOOKUPS, SHORT_CACHE_TTL_MS } from "./limits.ts";
 import type { LookupResult } from "./lookups.ts";
+import { CacheAdmissionFilter } from "./response-cache.ts";
 
 /** A cached lookup of local state. */
 export interface CachedLookup {

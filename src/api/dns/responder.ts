@@ -4,9 +4,12 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { resolveDomainQuery, resolveReverseQuery } from "./answer.ts";
-import { buildResponseCacheKey } from "./cache-key.ts";
-import { buildPerClientDnsReply, type PerClientNameResolver } from "./client-names.ts";
-import { type AuthoritativeZone, buildZoneReply } from "./client-zone.ts";
+import {
+  type AuthoritativeZone,
+  buildPerClientDnsReply,
+  buildZoneReply,
+  type PerClientNameResolver,
+} from "./client-zone.ts";
 import { RCODE } from "./codes.ts";
 import { type EncodedReply, encodeCacheableReply, encodeReply } from "./encode.ts";
 import {
@@ -23,7 +26,7 @@ import { getSubdomainLabels } from "./names.ts";
 import { type DnsQuestion, decodeQuestion } from "./question.ts";
 import type { UpstreamDnsForwarder } from "./recursors.ts";
 import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
-import { ResponseCache } from "./response-cache.ts";
+import { buildResponseCacheKey, ResponseCache } from "./response-cache.ts";
 import type { DnsLookupGenerator, DnsResponseContext } from "./response-context.ts";
 import { ResponseDependencyTracker } from "./response-dependencies.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";

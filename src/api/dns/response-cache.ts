@@ -1,8 +1,10 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
-import { CacheAdmissionFilter } from "./cache-admission.ts";
 import type { EncodedReply } from "./encode.ts";
 import {
+  CACHE_ADMISSION_TABLE_SIZE,
+  LABEL_MAX_BYTES,
+  MAX_CACHEABLE_QUERY_BYTES,
   MAX_CACHED_RESPONSES,
   MAX_HITS_PER_SHUFFLED_COPY,
   MAX_RESPONSE_CACHE_BYTES,
@@ -10,6 +12,20 @@ import {
   SHORT_CACHE_TTL_MS,
 } from "./limits.ts";
 import type { ResponseDependencyTracker } from "./response-dependencies.ts";
+
+/**
+ * A response cache key and the offset at which the question name ends. The offset is used to copy
+ * the letter case of the queried name into a cached response.
+ */
+interface ResponseCacheKey {
+  readonly key: string;
+  /** Offset of the first byte after the name. */
+  readonly nameEnd: number;
+}
+
+const NAME_OFFSET = 12;
+const ID_BYTES = 2;
+const folded = Buffer.alloc(MAX_CACHEABLE_QUERY_BYTES);
 
 export interface CachedDnsResponse extends EncodedReply {
   /** Whether the query was a reverse lookup. */
@@ -149,4 +165,72 @@ export class ResponseCache {
 function countVariants(shuffledCount: number): number {
   if (shuffledCount <= 1) return 1;
   return Math.ceil(MIN_SHUFFLED_COPIES / shuffledCount) * shuffledCount;
+}
+
+/**
+ * Detects keys that repeat within a time window, so that one-off queries are not cached. Stores
+ * only hashes, in a fixed-size table. After a slot collision, a key is treated as new.
+ */
+export class CacheAdmissionFilter {
+  readonly #hashes = new Uint32Array(CACHE_ADMISSION_TABLE_SIZE);
+  readonly #seenAt = new Float64Array(CACHE_ADMISSION_TABLE_SIZE);
+
+  /** Records the key and returns whether it was already seen in the last `withinMs`. */
+  isRepeat(key: string, now: MonotonicMs, withinMs: number): boolean {
+    let hash = FNV_OFFSET;
+    for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), FNV_PRIME);
+    const mark = hash >>> 0;
+    const slot = ((mark ^ (mark >>> 15)) >>> 0) % CACHE_ADMISSION_TABLE_SIZE;
+    const known = this.#hashes[slot] === mark && now - (this.#seenAt[slot] ?? 0) < withinMs;
+    this.#hashes[slot] = mark;
+    this.#seenAt[slot] = now;
+    return known;
+  }
+}
+
+/** FNV-1a, 32 bits. */
+const FNV_OFFSET = 0x811c9dc5;
+const FNV_PRIME = 0x01000193;
+
+/**
+ * Returns the cache key of a query, or `undefined` if the query is not cacheable. The key is the
+ * message without its ID. The name is lowercased, because resolvers randomize its case (0x20). The
+ * key also includes the number of trailing lowercase labels in the name, because a cached response
+ * may contain compression pointers to those labels.
+ */
+export function buildResponseCacheKey(
+  bytes: Buffer,
+  transport: "udp" | "tcp",
+): ResponseCacheKey | undefined {
+  if (bytes.length > MAX_CACHEABLE_QUERY_BYTES) return undefined;
+  let at = NAME_OFFSET;
+  let lowercaseLabels = 0;
+  let mixed = false;
+  for (let length = bytes[at] ?? NO_LABEL; length !== 0; length = bytes[at] ?? NO_LABEL) {
+    if (length > LABEL_MAX_BYTES) return undefined;
+    const end = at + length;
+    lowercaseLabels += 1;
+    for (at += 1; at <= end; at++) {
+      if (!isUpperCase(bytes[at])) continue;
+      mixed = true;
+      lowercaseLabels = 0;
+    }
+  }
+  const nameEnd = at + 1;
+  if (!mixed) return { key: transport + bytes.toString("latin1", ID_BYTES), nameEnd };
+  bytes.copy(folded);
+  for (let byte = NAME_OFFSET; byte < nameEnd; byte++)
+    if (isUpperCase(folded[byte])) folded[byte] = (folded[byte] ?? 0) | 0x20;
+  return {
+    key: `${transport}/${lowercaseLabels}/${folded.toString("latin1", ID_BYTES, bytes.length)}`,
+    nameEnd,
+  };
+}
+
+/** An invalid label length, used as a sentinel when the message ends inside the name. */
+const NO_LABEL = LABEL_MAX_BYTES + 1;
+
+/** Returns whether the byte is A to Z. Label length bytes are always below this range. */
+function isUpperCase(byte: number | undefined): boolean {
+  return byte !== undefined && byte >= 0x41 && byte <= 0x5a;
 }

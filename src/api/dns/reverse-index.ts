@@ -1,5 +1,5 @@
+import { parseUnmappedIp } from "../../lib/util/net/ip.ts";
 import type { CatalogNode, InstanceWithChecks } from "../../model/index.ts";
-import { toReverseLookupName } from "./ip.ts";
 import { REVERSE_INDEX_ROWS_PER_STEP } from "./limits.ts";
 import type { DnsIdentity } from "./settings.ts";
 
@@ -39,4 +39,15 @@ export function* buildReverseLookupIndex(
     index.set(name, `${service.service}.service.${node.datacenter}.${domain}`);
   }
   return index;
+}
+
+/**
+ * Returns the reverse lookup name of an IP address without the trailing dot, or `undefined` if the
+ * address is invalid (RFC 1035 §3.5, RFC 3596 §2.5).
+ */
+function toReverseLookupName(ip: string): string | undefined {
+  const bytes = parseUnmappedIp(ip);
+  if (bytes === undefined) return undefined;
+  if (bytes.length === 4) return `${[...bytes].reverse().join(".")}.in-addr.arpa`;
+  return `${[...bytes.toString("hex")].reverse().join(".")}.ip6.arpa`;
 }

@@ -1,8 +1,6 @@
-import type { Network, Platform } from "../../lib/platform/index.ts";
-import { TickBudget } from "../../lib/platform/index.ts";
+import { type Network, type Platform, TickBudget } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { PerClientNameResolver } from "./client-names.ts";
-import type { AuthoritativeZone } from "./client-zone.ts";
+import type { AuthoritativeZone, PerClientNameResolver } from "./client-zone.ts";
 import type {
   DnsAgentCache,
   DnsLocalStateReader,

@@ -3,7 +3,7 @@ import type { Writable } from "node:stream";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { authorizeCaller, type PrivilegeLevel, watchStreamAccess } from "../callers/index.ts";
 import { EventLog } from "./events/log.ts";
-import type { EngineApiContext } from "./system-routes.ts";
+import type { EngineApiContext } from "./info.ts";
 import { parseEngineRequestTarget } from "./target.ts";
 
 /**

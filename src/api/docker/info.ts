@@ -1,18 +1,21 @@
+import type { ApiWriteQueue, Logger, Platform } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/workload/index.ts";
 import { getNotManagerReason } from "./cluster.ts";
 import { toEngineErrorResponse } from "./errors.ts";
+import type { EventLog } from "./events/log.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
 import { ENGINE_PROBE_TIMEOUT_MS } from "./limits.ts";
 import type { LocalDockerEngine } from "./node-engine.ts";
-import { getFallbackInfo } from "./without-engine.ts";
+import { createEngineApiResponse } from "./response.ts";
+import { getFallbackInfo, getFallbackVersion } from "./without-engine.ts";
 
 /**
  * Builds the `GET /info` response from the engine's info and the swarm state. An unreachable or
  * inaccessible engine results in a warning instead of an error.
  */
-export async function getSystemInfo(
+async function getSystemInfo(
   engine: LocalDockerEngine | KvorumError | undefined,
   swarm: SwarmNodeApi,
   version: string,
@@ -89,3 +92,35 @@ const INFO_REQUEST = {
   body: undefined,
   registryAuth: "",
 } as const;
+
+/** The dependencies of Engine API request handlers. */
+export interface EngineApiContext {
+  /** `undefined` if this node has no engine. */
+  readonly engine: LocalDockerEngine | undefined;
+  /** The permission error, if the request's token was denied access to the engine. */
+  readonly hidden?: KvorumError;
+  readonly port: SwarmNodeApi;
+  /** Cluster events observed while this node is a manager. */
+  readonly events: EventLog;
+  readonly writes: ApiWriteQueue;
+  readonly platform: Platform;
+  readonly logger: Logger;
+}
+
+interface SystemRequest {
+  readonly version: string;
+  readonly query: string;
+}
+
+/** Handlers for node-level endpoints, which combine data from the engine and the agent. */
+export const SYSTEM_ROUTES: Readonly<
+  Record<string, (context: EngineApiContext, requested: SystemRequest) => Promise<EngineResponse>>
+> = {
+  "GET /info": async ({ engine, hidden, port }, { version }) =>
+    createEngineApiResponse(200, await getSystemInfo(hidden ?? engine, port, version)),
+  "GET /version": async ({ engine }) =>
+    createEngineApiResponse(
+      200,
+      (await engine?.version().catch(() => undefined)) ?? getFallbackVersion(),
+    ),
+};

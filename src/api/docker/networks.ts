@@ -14,10 +14,10 @@ import { mapValues } from "../../lib/util/objects.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 import { withDataPlaneState } from "./data-plane-state.ts";
+import type { EngineApiContext } from "./info.ts";
 import { API_VERSION } from "./limits.ts";
 import { proxyToEngine } from "./proxy.ts";
 import { createEngineApiError, createEngineApiResponse } from "./response.ts";
-import type { EngineApiContext } from "./system-routes.ts";
 
 /**
  * The label that holds a swarm network's ID. The task runner sets this label on the local Docker

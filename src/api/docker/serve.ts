@@ -34,6 +34,7 @@ import {
   restrictEventSourcesByToken,
   withRequestToken,
 } from "./host-access.ts";
+import { type EngineApiContext, SYSTEM_ROUTES } from "./info.ts";
 import type { LocalSwarmStatus } from "./interfaces.ts";
 import { ENGINE_PROBE_TIMEOUT_MS } from "./limits.ts";
 import { isLogsRequest } from "./logs/path.ts";
@@ -50,7 +51,6 @@ import {
 } from "./response.ts";
 import { isContainerStartRequest, startContainer } from "./start-container.ts";
 import { findAuditedName, isOlderApiVersion } from "./swarm/index.ts";
-import { type EngineApiContext, SYSTEM_ROUTES } from "./system-routes.ts";
 import { type EngineRequestTarget, parseEngineRequestTarget } from "./target.ts";
 import { FALLBACK_SERVER_INFO, respondWithoutEngine } from "./without-engine.ts";
 

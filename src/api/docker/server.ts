@@ -1,14 +1,17 @@
+import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerOptions } from "node:http";
-import type { Socket } from "node:net";
+import type { ListenOptions, Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { validateDockerHost } from "../../lib/docker-client/index.ts";
 import {
   ApiWriteQueue,
   type Clock,
   enableTcpKeepAlive,
+  formatAddress,
+  listenOnUnixSocket,
   type Platform,
 } from "../../lib/platform/index.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { EventLog } from "./events/log.ts";
 import {
   authorizeEngineCaller,
@@ -16,16 +19,15 @@ import {
   closeWhenDenied,
   withRequestToken,
 } from "./host-access.ts";
+import type { EngineApiContext } from "./info.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
 import {
   MAX_REQUEST_HEADER_BYTES,
   READ_HEADER_TIMEOUT_MS,
   SHUTDOWN_GRACE_PERIOD_MS,
 } from "./limits.ts";
-import { listenOnAddress } from "./listen.ts";
 import { LocalDockerEngine } from "./node-engine.ts";
 import { isHandledByAgent, serveEngineRequest } from "./serve.ts";
-import type { EngineApiContext } from "./system-routes.ts";
 import { parseEngineRequestTarget } from "./target.ts";
 import { rejectUpgrade, serializeRequestHead, tunnelToEngine } from "./tunnel.ts";
 
@@ -172,4 +174,39 @@ async function close({ server, sockets, engine, clock }: CloseOptions): Promise<
     server.once("close", () => graceTimer[Symbol.dispose]());
   });
   engine?.[Symbol.dispose]();
+}
+
+/**
+ * Listens on `unix:///PATH` or `tcp://HOST:PORT` and returns the bound address. Rejects with code
+ * `unavailable` on failure.
+ */
+async function listenOnAddress(server: Server, address: string): Promise<string> {
+  const path = /^unix:\/\/(.+)$/.exec(address)?.[1];
+  try {
+    if (path === undefined) return await open(server, parseTcpAddress(address));
+    await listenOnUnixSocket(server, path);
+    return address;
+  } catch (error) {
+    if (error instanceof KvorumError) throw error;
+    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, {
+      cause: error,
+    });
+  }
+}
+
+function parseTcpAddress(address: string): ListenOptions {
+  const [, host = "", port = ""] = /^tcp:\/\/(.*):(\d+)\/?$/.exec(address) ?? [];
+  if (port === "")
+    throw new KvorumError(
+      "config",
+      `Cannot listen on ${address}: it is neither unix:///PATH nor tcp://HOST:PORT`,
+    );
+  return { host: host.replace(/^\[|\]$/g, "") || "0.0.0.0", port: Number(port) };
+}
+
+async function open(server: Server, options: ListenOptions): Promise<string> {
+  await once(server.listen(options), "listening");
+  const bound = server.address();
+  if (bound === null || typeof bound === "string") return "";
+  return `tcp://${formatAddress(bound.address, bound.port)}`;
 }

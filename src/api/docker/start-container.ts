@@ -2,10 +2,10 @@ import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/workload/index.ts";
+import type { EngineApiContext } from "./info.ts";
 import { CONTAINER_START_TIMEOUT_MS } from "./limits.ts";
 import { findSwarmNetwork } from "./networks.ts";
 import { createEngineApiError, createEngineApiResponse } from "./response.ts";
-import type { EngineApiContext } from "./system-routes.ts";
 import type { EngineRequestTarget } from "./target.ts";
 
 export function isContainerStartRequest(method: string, path: string): boolean {

@@ -1,6 +1,6 @@
 import { acquireLock, type Client, type HeldLock } from "../../api/client/index.ts";
 import { createTimeoutSignal, realClock } from "../../lib/platform/index.ts";
-import { waitForAbort } from "../../lib/util/async/wait-for-abort.ts";
+import { waitForAbort } from "../../lib/util/async/abort.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import { startChildProcess } from "../child.ts";

@@ -11,8 +11,7 @@ import {
   WatchStateMachine,
 } from "../../agent/watch/index.ts";
 import { runBlockingQuery, sleepUnlessAborted } from "../../api/client/index.ts";
-import { createChildAbortController } from "../../lib/util/async/abort.ts";
-import { waitForAbort } from "../../lib/util/async/wait-for-abort.ts";
+import { createChildAbortController, waitForAbort } from "../../lib/util/async/abort.ts";
 import { parseGoBool } from "../../lib/util/encoding/go-quote.ts";
 import { indentJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";

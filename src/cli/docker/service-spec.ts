@@ -1,11 +1,11 @@
 import type { Environment } from "../../api/client/index.ts";
 import { parseByteSize } from "../../lib/util/byte-size.ts";
+import { normalizeCapabilities } from "../../lib/util/capabilities.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { withDefaultTag } from "../../lib/util/image-reference.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
-import { normalizeCapabilities } from "../../lib/util/linux-capabilities.ts";
 import { omitEmpty } from "../../lib/util/objects.ts";
-import { splitShellWords } from "../../lib/util/shell-words.ts";
+import { splitShellWords } from "../../lib/util/shell.ts";
 import type { FlagSet } from "../flags.ts";
 import type { EngineApiClient } from "./engine-api.ts";
 import { createInvalidFlagError } from "./flags.ts";

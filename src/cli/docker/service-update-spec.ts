@@ -1,9 +1,9 @@
 import type { Environment } from "../../api/client/index.ts";
+import { normalizeCapabilities } from "../../lib/util/capabilities.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { withDefaultTag } from "../../lib/util/image-reference.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
-import { normalizeCapabilities } from "../../lib/util/linux-capabilities.ts";
-import { splitShellWords } from "../../lib/util/shell-words.ts";
+import { splitShellWords } from "../../lib/util/shell.ts";
 import type {
   ConfigReference,
   GenericResource,

@@ -7,7 +7,7 @@ export {
   WAN_TIMING,
 } from "./core/index.ts";
 export { splitJoinAddress } from "./join.ts";
-export { loadInitialGossipKeys, readKeyringFile } from "./keyring-file.ts";
+export { loadInitialGossipKeys, readKeyringFile } from "./keyring.ts";
 export { DEFAULT_MAX_EVENT_BYTES } from "./limits.ts";
 export { toSerfStatusCode } from "./members.ts";
 export { applyTimingOverrides } from "./overrides.ts";

@@ -16,7 +16,7 @@ import type { GossipPoolDeps } from "./deps.ts";
 import { GossipDriver } from "./driver.ts";
 import { GossipEffectExecutor } from "./effects.ts";
 import { formatGossipAddress } from "./ip.ts";
-import { PushPullManager } from "./join.ts";
+import { PushPullManager, rejoinGossipPool } from "./join.ts";
 import { KeyManager } from "./key-manager.ts";
 import {
   BROADCAST_TIMEOUT_MS,
@@ -25,11 +25,9 @@ import {
   MAX_TCP_USER_MESSAGE_BYTES,
   RECONNECT_INTERVAL_MS,
 } from "./limits.ts";
-import { toMergeCandidate, toPoolMember } from "./members.ts";
+import { SortedMemberCache, toMergeCandidate, toPoolMember } from "./members.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { QueryManager } from "./queries.ts";
-import { rejoinGossipPool } from "./rejoin.ts";
-import { SortedMemberCache } from "./sorted-members.ts";
 import type { StreamReply } from "./streams.ts";
 import type {
   GossipService,

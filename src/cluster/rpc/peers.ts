@@ -1,8 +1,10 @@
+import { getBackoffMs } from "../../lib/util/async/backoff.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { AddressBook } from "./address-book.ts";
 import type { RpcConnection } from "./connection.ts";
 import type { HelloMessage } from "./hello.ts";
-import { Peer, type PeerDependencies } from "./peer.ts";
+import * as limits from "./limits.ts";
 
 /** Tracks the addresses of and connections to the other servers of this cluster. */
 export class PeerRegistry {
@@ -71,5 +73,150 @@ export class PeerRegistry {
       this.#peers.set(id, peer);
     }
     return peer;
+  }
+}
+
+/** The services that a peer needs from the RPC layer. */
+interface PeerDependencies {
+  addresses(id: NodeId): readonly string[];
+  /** Resolves when the handshake has completed. */
+  dial(address: string): Promise<RpcConnection>;
+  after(ms: number, run: () => void): Disposable;
+  /** Returns a random integer from 0 to `below` - 1. */
+  random(below: number): number;
+  unreachable(id: NodeId): void;
+  dropped(): void;
+}
+
+/** Manages the connections to one other server, and dials it on demand. */
+class Peer {
+  readonly id: NodeId;
+  readonly #host: PeerDependencies;
+  readonly #links: RpcConnection[] = [];
+  #queue: Uint8Array[] = [];
+  #waiting: {
+    readonly resolve: (link: RpcConnection) => void;
+    readonly reject: (error: KvorumError) => void;
+  }[] = [];
+  #dialing = false;
+  #backoff: Disposable | undefined;
+  #failures = 0;
+  #attempt = 0;
+  #lastError = "not tried yet";
+  #closed = false;
+
+  constructor(id: NodeId, host: PeerDependencies) {
+    this.id = id;
+    this.#host = host;
+  }
+
+  /**
+   * The connection in use. The oldest open one is preferred, because messages are ordered only
+   * within a connection.
+   */
+  get link(): RpcConnection | undefined {
+    return this.#links.find((link) => link.usable) ?? this.#links.find((link) => !link.closed);
+  }
+
+  attach(link: RpcConnection): void {
+    this.#links.push(link);
+    this.#failures = 0;
+    this.#backoff?.[Symbol.dispose]();
+    this.#backoff = undefined;
+    for (const message of this.#queue) link.sendRaft(message);
+    this.#queue = [];
+    for (const waiter of this.#waiting.splice(0)) waiter.resolve(link);
+  }
+
+  /** Removes a closed connection. If it was the last one, reports the peer as unreachable. */
+  detach(link: RpcConnection): void {
+    const at = this.#links.indexOf(link);
+    if (at < 0) return;
+    this.#links.splice(at, 1);
+    if (this.#links.length === 0 && !this.#closed) this.#host.unreachable(this.id);
+  }
+
+  send(message: Uint8Array): void {
+    const link = this.link;
+    if (link !== undefined) {
+      if (link.sendRaft(message)) return;
+      this.#host.dropped();
+      this.#host.unreachable(this.id);
+      return;
+    }
+    this.#dial();
+    if (this.#dialing && this.#queue.length < limits.MAX_RAFT_MESSAGES_WHILE_DIALING)
+      this.#queue.push(message);
+    else this.#host.dropped();
+  }
+
+  /**
+   * Returns a connection, dialing if necessary. Rejects with code `unavailable` if the dial fails,
+   * or immediately during backoff.
+   */
+  connected(): Promise<RpcConnection> {
+    const link = this.link;
+    if (link !== undefined) return Promise.resolve(link);
+    this.#dial();
+    if (!this.#dialing) return Promise.reject(this.#unavailable());
+    return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
+  }
+
+  /** Cancels the backoff and dials immediately. Called when a new address is learned. */
+  redialNow(): void {
+    this.#backoff?.[Symbol.dispose]();
+    this.#backoff = undefined;
+    if (this.link === undefined) this.#dial();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#backoff?.[Symbol.dispose]();
+    this.#queue = [];
+    for (const waiter of this.#waiting.splice(0))
+      waiter.reject(new KvorumError("unavailable", "Server is closing"));
+    for (const link of [...this.#links])
+      link.fail(new KvorumError("unavailable", "Server is closing"));
+  }
+
+  #dial(): void {
+    if (this.#dialing || this.#backoff !== undefined || this.#closed) return;
+    const addresses = this.#host.addresses(this.id);
+    const address = addresses[this.#attempt % Math.max(1, addresses.length)];
+    if (address === undefined) return;
+    this.#attempt++;
+    this.#dialing = true;
+    this.#host.dial(address).then(
+      (link) => {
+        this.#dialing = false;
+        // Count the dial as failed if a different server now has this address.
+        if (link.hello?.id === this.id) this.#failures = 0;
+        else this.#failed(`${address} belongs to another server now`);
+      },
+      (error: unknown) => {
+        this.#dialing = false;
+        this.#failed(getErrorMessage(error));
+      },
+    );
+  }
+
+  #failed(reason: string): void {
+    if (this.#closed || this.link !== undefined) return;
+    this.#lastError = reason;
+    this.#queue = [];
+    const wait = getBackoffMs(
+      this.#failures++,
+      limits.MIN_DIAL_BACKOFF_MS,
+      limits.MAX_DIAL_BACKOFF_MS,
+    );
+    this.#backoff = this.#host.after(wait + this.#host.random(Math.ceil(wait / 2)), () => {
+      this.#backoff = undefined;
+    });
+    for (const waiter of this.#waiting.splice(0)) waiter.reject(this.#unavailable());
+    this.#host.unreachable(this.id);
+  }
+
+  #unavailable(): KvorumError {
+    return new KvorumError("unavailable", `Cannot reach server "${this.id}": ${this.#lastError}`);
   }
 }

@@ -3,6 +3,7 @@ import type { NetInterface, NetworkInterfaceLister } from "./interfaces.ts";
 import { getIpFamily, isUnspecifiedAddress, joinHostPort, stripIpBrackets } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { PortSettings } from "./runtime.ts";
+import { isSettingList, type SettingsTree, type SettingValue } from "./settings.ts";
 import {
   expandAddressTemplate,
   extractPipelines,
@@ -13,6 +14,9 @@ import {
  * Maximum number of candidate addresses to list in an error. A container host may have hundreds.
  */
 const MAX_ADDRESSES_IN_ERROR_MESSAGE = 10;
+
+/** Settings that hold address lists whose items may be templates. */
+const KEYS = ["recursors", "start_join", "start_join_wan", "retry_join", "retry_join_wan"];
 
 export interface AgentAddresses {
   readonly bindAddr: string;
@@ -319,4 +323,44 @@ function buildTaggedAddresses(
   tags[`lan_ipv${lan.includes(":") ? 6 : 4}`] = lan;
   tags[`wan_ipv${wan.includes(":") ? 6 : 4}`] = wan;
   return tags;
+}
+
+/**
+ * Expands the templates in address lists. A template may yield any number of addresses; `warn` is
+ * called if it yields none. Throws a `ConfigError` that names the key.
+ */
+export function expandAddressLists(
+  settings: SettingsTree,
+  interfaces: NetworkInterfaceLister,
+  warn: (text: string) => void,
+): SettingsTree {
+  const expanded: Record<string, SettingValue> = {};
+  for (const key of KEYS) {
+    const list = settings[key];
+    if (isSettingList(list))
+      expanded[key] = list.flatMap((item) =>
+        typeof item === "string" ? expandItem(key, item, interfaces, warn) : [],
+      );
+  }
+  return { ...settings, ...expanded };
+}
+
+function expandItem(
+  key: string,
+  item: string,
+  interfaces: NetworkInterfaceLister,
+  warn: (text: string) => void,
+): readonly string[] {
+  if (!item.includes("{{")) return [item];
+  try {
+    const found = expandAddressTemplate(item, interfaces)
+      .split(/\s+/)
+      .filter((address) => address !== "");
+    if (found.length === 0) warn(`${key}: ${item} gives no address`);
+    return found;
+  } catch (error) {
+    if (error instanceof ConfigError)
+      throw new ConfigError(`${key}: ${error.message}`, { cause: error });
+    throw error;
+  }
 }

@@ -1,15 +1,19 @@
 import type { LogLevel } from "../../lib/platform/index.ts";
+import { writeJson } from "../../lib/util/json.ts";
+import {
+  type ConfigEntryInput,
+  decodeConfigEntry,
+  JsonDecodeError,
+  validateConfigEntry,
+} from "../../model/index.ts";
 import { readAclConfig } from "./acl.ts";
 import { readAcmeSettings } from "./acme.ts";
-import { expandAddressLists } from "./address-lists.ts";
-import { type HostNetworkInfo, readAddresses, readPorts } from "./addresses.ts";
+import { expandAddressLists, type HostNetworkInfo, readAddresses, readPorts } from "./addresses.ts";
 import { readAgentSettings } from "./agent.ts";
 import { readAuditSinks } from "./audit.ts";
 import { checkAutoConfig, readAutoConfigSettings } from "./auto-config.ts";
 import { readBackupSettings } from "./backup.ts";
-import { readBootstrapConfigEntries } from "./config-entries.ts";
 import { ConfigError, formatErrorList } from "./decode.ts";
-import { DEFAULT_SETTINGS, DEV_DEFAULT_SETTINGS } from "./defaults.ts";
 import { readDnsConfig } from "./dns.ts";
 import { findConfigKeysByEffect } from "./effects.ts";
 import { readEngineSettings } from "./engine.ts";
@@ -20,10 +24,11 @@ import { removeCloudAutoJoin, validateNewerConsulSettings } from "./newer-consul
 import { ConfigReader } from "./reader.ts";
 import { readResponseHeaders } from "./response-headers.ts";
 import type { HttpSettings, LogSettings, RuntimeConfig } from "./runtime.ts";
-import type { SettingsTree } from "./settings.ts";
+import { buildSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
 import { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./table/cluster.ts";
 import { readSettings } from "./table/entry.ts";
 import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./table/http.ts";
+import { ALL_SETTINGS } from "./table/index.ts";
 import { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
 import {
   HTTP_CONNECTION_SETTINGS,
@@ -39,6 +44,16 @@ import {
   getStartupWarnings,
   validateSettings,
 } from "./validate.ts";
+
+/**
+ * The default values of settings. Settings that also have a legacy key are omitted, because their
+ * default would override a value set under the legacy key.
+ */
+const DEFAULT_SETTINGS: SettingsTree = buildDefaults("default");
+/** Defaults for `-dev` mode. Files and flags override them. */
+const DEV_DEFAULT_SETTINGS: SettingsTree = buildDefaults("inDev");
+
+const ENTRIES_KEY = "config_entries.bootstrap";
 
 /** Information about the host that is needed to build a configuration. */
 export interface HostInfo extends HostNetworkInfo {
@@ -225,4 +240,39 @@ function deepFreeze<T extends object>(value: T): T {
   for (const part of Object.values(value))
     if (typeof part === "object" && part !== null && !Object.isFrozen(part)) deepFreeze(part);
   return Object.freeze(value);
+}
+
+function buildDefaults(which: "default" | "inDev"): SettingsTree {
+  return buildSettingsTree(
+    ALL_SETTINGS.flatMap((entry): [string, SettingValue][] => {
+      const value = entry[which];
+      return value === undefined || entry.legacyKey !== undefined ? [] : [[entry.key, value]];
+    }),
+  );
+}
+
+/** Reads `config_entries.bootstrap`, and skips with a warning each entry that the API rejects. */
+function readBootstrapConfigEntries(reader: ConfigReader): readonly ConfigEntryInput[] {
+  const trees = reader.trees(ENTRIES_KEY);
+  if (trees.length > 0)
+    reader.warn(
+      `${ENTRIES_KEY}: config entries have no effect, because Kvorum has no service mesh`,
+    );
+  return trees.flatMap((tree, index) => {
+    const entry = parseConfigEntry(tree);
+    if (typeof entry !== "string") return [entry];
+    reader.warn(`${ENTRIES_KEY}[${index}] is skipped and has no effect: ${entry}`);
+    return [];
+  });
+}
+
+/** Returns the entry, or the reason why it cannot be stored. */
+function parseConfigEntry(tree: SettingsTree): ConfigEntryInput | string {
+  try {
+    const { kind, name, fields } = decodeConfigEntry(tree);
+    return validateConfigEntry(kind, name, fields) ?? { kind, name, fields: writeJson(fields) };
+  } catch (error) {
+    if (error instanceof JsonDecodeError) return error.message;
+    throw error;
+  }
 }

@@ -44,7 +44,7 @@ function serviceTtls(reader: ConfigReader): Readonly<Record<string, number>> {
 }
 
 /**
- * Parses a TTL. Returns 0 for an invalid duration; the validation in `section-rules.ts` reports
+ * Parses a TTL. Returns 0 for an invalid duration; the validation in `validate.ts` reports
  * that error.
  */
 function ttlMs(text: string): number {

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import {
   type ClientOptions,
   decodeKvPair,
@@ -5,7 +6,10 @@ import {
   Client as HttpClient,
   KvClient,
   type KvPair,
+  warnOfUnknownFields,
 } from "../../api/client/index.ts";
+import { emitWarning } from "../../lib/platform/dial/index.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { AgentApi } from "./apis/agent.ts";
 import { CatalogApi, HealthApi } from "./apis/catalog.ts";
@@ -26,7 +30,6 @@ import {
   type ServiceEvent,
   streamChanges,
 } from "./changes.ts";
-import { resolveClientOptions } from "./client-options.ts";
 import { campaign, type ElectionOptions, proclaim, selectLeaders } from "./election.ts";
 import { type Lock, type LockOptions, lockKey } from "./lock.ts";
 import { type Mirror, type MirrorOptions, mirrorPrefix, watchEntries } from "./mirror.ts";
@@ -38,6 +41,8 @@ import {
 import { type Resolver, type ResolverOptions, resolveService } from "./resolver.ts";
 import { type KeyUpdate, updateKeys } from "./update.ts";
 import { type WatchOptions, type WatchRequest, watchQuery } from "./watch.ts";
+
+const OPTIONS = ["address", "ssl", "tls", "token", "tokenFile", "auth", "datacenter", "stale"];
 
 /**
  * Typed HTTP client for an agent. `call`, `ask` and `json` reach any other route. Connections are
@@ -230,5 +235,21 @@ export class Client extends HttpClient {
     return startCancelable(options.signal, (signal) =>
       watchQuery(this, request, { ...options, signal }, decode),
     );
+  }
+}
+
+/** Reads the token from `tokenFile` unless one is given, and warns of options that are ignored. */
+function resolveClientOptions(
+  options: ClientOptions & { readonly tokenFile?: string },
+): ClientOptions {
+  warnOfUnknownFields("Client", options, OPTIONS);
+  const { tokenFile, ...rest } = options;
+  if (!tokenFile || rest.token !== undefined) return rest;
+  try {
+    return { ...rest, token: readFileSync(tokenFile, "utf8").trim() };
+  } catch (error) {
+    // Earlier versions did not read the file, so the client still starts.
+    emitWarning(`Failed to read the token: ${getErrorMessage(error)}`);
+    return rest;
   }
 }

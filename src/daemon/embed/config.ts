@@ -1,5 +1,9 @@
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { mapValues } from "../../lib/util/objects.ts";
+import { Scope } from "../../lib/util/scope.ts";
 import {
   type ConfigFileSystem,
   type ConfigOverride,
@@ -8,8 +12,14 @@ import {
   type RuntimeConfig,
   loadConfig as readConfig,
 } from "../config/index.ts";
-import { findFreePorts } from "./free-ports.ts";
 import type { AgentConfig, ConfigRequest, Settings } from "./types.ts";
+
+const LOOPBACK = "127.0.0.1";
+/**
+ * Maximum number of attempts to find each port. Retries are needed because a port that is free for
+ * TCP may be in use for UDP.
+ */
+const TRIES_PER_PORT = 20;
 
 /** A complete configuration and the request that it was loaded from. */
 export interface LoadedConfig {
@@ -111,4 +121,39 @@ function withVirtualFiles(virtualFiles: ReadonlyMap<string, Settings>): ConfigFi
     },
     list: localConfigFileSystem.list,
   };
+}
+
+/**
+ * Finds distinct loopback ports that are free for both TCP and UDP. Another process may take one
+ * before the caller binds it.
+ */
+async function findFreePorts(count: number): Promise<readonly number[]> {
+  // Keep all ports bound until the last one is found, or the system could return the same port
+  // twice.
+  await using held = new Scope();
+  const found: number[] = [];
+  for (let tries = count * TRIES_PER_PORT; found.length < count && tries > 0; tries -= 1) {
+    const port = await holdTcp(held);
+    if (await holdUdp(held, port)) found.push(port);
+  }
+  return found;
+}
+
+async function holdTcp(held: Scope): Promise<number> {
+  const server = createServer().listen(0, LOOPBACK);
+  held.defer(() => new Promise((resolve) => server.close(() => resolve())));
+  await once(server, "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+async function holdUdp(held: Scope, port: number): Promise<boolean> {
+  const socket = createSocket("udp4");
+  held.defer(() => new Promise((resolve) => socket.close(() => resolve())));
+  socket.bind(port, LOOPBACK);
+  try {
+    await once(socket, "listening");
+    return true;
+  } catch {
+    return false; // The port is in use; the caller tries another.
+  }
 }

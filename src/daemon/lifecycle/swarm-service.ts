@@ -2,7 +2,7 @@ import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { listNetworks, sendSwarmRequest } from "../../api/docker/swarm/index.ts";
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { RpcBackend } from "../../model/index.ts";
+import { DEFAULT_READ_OPTIONS, type RpcBackend } from "../../model/index.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { listRows } from "../../orchestrator/index.ts";
 import { withDefaultToken } from "../roles/index.ts";
@@ -12,9 +12,10 @@ import { joinSwarm } from "./joining/join.ts";
 import { EngineRequestBody } from "./request-body.ts";
 import { countManagers } from "./servers.ts";
 import type { SwarmNode } from "./swarm-node.ts";
-import { waitForTableIndex } from "./table-index.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
+
+const METHODS = { services: "Swarm.Services", tasks: "Swarm.Tasks", nodes: "Swarm.Nodes" } as const;
 
 /**
  * Creates the swarm service behind the Engine API. `token` authorizes its cluster requests; if it
@@ -155,4 +156,27 @@ function tryUnlock(encryption: DataEncryption, key: string): boolean {
       throw new SwarmRequestError(400, error.message);
     throw error;
   }
+}
+
+interface IndexWaitOptions {
+  readonly minIndex: number;
+  readonly maxWaitMs: number;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Returns a swarm table's index once it exceeds `minIndex` or `maxWaitMs` has passed. Returns
+ * immediately if `minIndex` is 0.
+ */
+async function waitForTableIndex(
+  backend: RpcBackend,
+  table: keyof typeof METHODS,
+  { minIndex, maxWaitMs, signal }: IndexWaitOptions,
+): Promise<number> {
+  const options = { ...DEFAULT_READ_OPTIONS, minIndex, maxWaitMs } as const;
+  const { meta } = await backend.call(METHODS[table], { indexOnly: true, options }, (cancel) => {
+    if (signal.aborted) cancel();
+    else signal.addEventListener("abort", cancel, { once: true });
+  });
+  return meta.index;
 }

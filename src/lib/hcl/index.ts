@@ -1,3 +1,2 @@
-export { HclError } from "./error.ts";
-export { type Token as HclToken, tokenizeHcl as hclTokens } from "./lexer.ts";
+export { HclError, type Token as HclToken, tokenizeHcl as hclTokens } from "./lexer.ts";
 export { parseHcl, parseHclInSteps } from "./parser.ts";

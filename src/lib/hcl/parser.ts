@@ -1,7 +1,6 @@
 import type { JsonValue } from "../util/json.ts";
 import { runAllSteps } from "../util/steps.ts";
-import { HclError } from "./error.ts";
-import { Lexer, type Token } from "./lexer.ts";
+import { HclError, Lexer, type Token } from "./lexer.ts";
 import { MAX_HCL_DEPTH } from "./limits.ts";
 
 type Tree = { [key: string]: JsonValue };

@@ -10,8 +10,13 @@ export {
   Timer,
   withSecurityLevelZero,
 } from "./dial/index.ts";
-export { deferListStep, getListBudget } from "./event-loop/list-budget.ts";
-export { runPageStep, runPageSteps, streamPages } from "./event-loop/page-scheduler.ts";
+export {
+  deferListStep,
+  getListBudget,
+  runPageStep,
+  runPageSteps,
+  streamPages,
+} from "./event-loop/page-scheduler.ts";
 export { createStallLogger } from "./event-loop/stall-log.ts";
 export {
   getSharedBudget,
@@ -92,13 +97,12 @@ export {
   type UnixSocketPermissions,
 } from "./net/unix-socket.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
+export { deriveUid } from "./process/accounts.ts";
 export { moveToHelperCgroup } from "./process/cgroups.ts";
-export { deriveUid } from "./process/derive-uid.ts";
 export { requireInPath } from "./process/executable.ts";
-export { BOOT_ID_PATH } from "./process/process-identity.ts";
 export { getCurrentProcessInfo, type ProcessInfo } from "./process/process-info.ts";
 export { withoutAdminCapabilities } from "./process/process-launch.ts";
-export { sendSignal } from "./process/process-table.ts";
+export { BOOT_ID_PATH, sendSignal } from "./process/process-table.ts";
 export { signalGroup, startProcess } from "./process/processes.ts";
 export { formatCommandOutput, TailBuffer } from "./process/tail-buffer.ts";
 export { SystemRandom } from "./random.ts";
@@ -116,10 +120,8 @@ export {
   parseRfc3339Time,
 } from "./time/go-time.ts";
 export { formatHttpDate, parseHttpDate } from "./time/http-date.ts";
-export { InterruptibleSleeper } from "./time/interruptible-sleeper.ts";
 export { ProcessPauseTracker } from "./time/pause-tracker.ts";
-export { getDelayUntilNextPeriodMs } from "./time/period-delay.ts";
-export { RecurringTask } from "./time/recurring.ts";
-export { sleepUnlessAborted, waitAtMost } from "./time/sleep.ts";
+export { getDelayUntilNextPeriodMs, RecurringTask } from "./time/recurring.ts";
+export { InterruptibleSleeper, sleepUnlessAborted, waitAtMost } from "./time/sleep.ts";
 export { computeWorkingSetBytes } from "./usage/cgroup.ts";
 export type * from "./usage/interfaces.ts";

@@ -7,6 +7,12 @@ const ID = /^[a-f0-9]{64}$/;
 const MAX_NAME = 255;
 
 /**
+ * The image names that make a task run as a plain process. The Docker CLI adds the `latest` tag, so
+ * both forms are accepted.
+ */
+const PROCESS_IMAGES = new Set(["process", "process:latest"]);
+
+/**
  * Returns whether the text is a valid image reference, `[HOST[:PORT]/]PATH[:TAG][@DIGEST]`,
  * according to the Docker Distribution reference grammar.
  */
@@ -61,4 +67,8 @@ export function splitImageReference(image: string): {
   return colon > plain.lastIndexOf("/")
     ? { name: plain.slice(0, colon), tag: plain.slice(colon + 1) }
     : { name: plain, tag: "latest" };
+}
+
+export function isProcessImage(image: string): boolean {
+  return PROCESS_IMAGES.has(image);
 }

@@ -14,8 +14,12 @@ import {
   compilePoliciesInSteps,
   mergeCompiledPolicies,
 } from "./compiled-policy.ts";
-import { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
-import { MAX_INLINE_RULE_CHARS, parseAclRulesInSteps } from "./rules.ts";
+import {
+  MAX_INLINE_RULE_CHARS,
+  type NamedRule,
+  type PolicyRules,
+  parseAclRulesInSteps,
+} from "./rules.ts";
 
 /**
  * Maximum total weight of the compiled policies that an agent caches. A policy weighs the length of
@@ -32,6 +36,18 @@ const UNMERGED_POLICIES = 3;
  * but copies the rules for each combination of policies, and blocks the event loop while it does.
  */
 const MAX_MERGEABLE_RULES = 64;
+
+const rule = (
+  resource: NamedRule["resource"],
+  name: string,
+  isPrefix: boolean,
+  access: NamedRule["access"],
+): NamedRule => ({
+  resource,
+  name,
+  isPrefix,
+  access,
+});
 
 /** A token's permissions: policy rules as text, plus its service and node identities. */
 export type AclGrants = Omit<ResolvedTokenPermissions, "expiresAt">;
@@ -171,4 +187,30 @@ export class AuthorizerFactory {
     this.#derived.set(key, compiled, weight);
     return compiled;
   }
+}
+
+/**
+ * Returns the rules of a service identity. They allow registering the service and its sidecar
+ * proxy, and discovering other services.
+ */
+export function buildServiceIdentityRules(service: string): PolicyRules {
+  return {
+    named: [
+      rule("service", service, false, "write"),
+      rule("service", `${service}-sidecar-proxy`, false, "write"),
+      rule("service", "", true, "read"),
+      rule("node", "", true, "read"),
+    ],
+    global: {},
+  };
+}
+
+/**
+ * Returns the rules of a node identity. They allow registering the node and discovering services.
+ */
+export function buildNodeIdentityRules(node: string): PolicyRules {
+  return {
+    named: [rule("node", node, false, "write"), rule("service", "", true, "read")],
+    global: {},
+  };
 }

@@ -1,7 +1,11 @@
 export { ALLOW_ALL, type Authorizer, createAuthorizer, DENY_ALL } from "./authorizer.ts";
 export { withDenialDetail } from "./denial.ts";
-export { type AclGrants, AuthorizerFactory } from "./grants.ts";
-export { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
+export {
+  type AclGrants,
+  AuthorizerFactory,
+  buildNodeIdentityRules,
+  buildServiceIdentityRules,
+} from "./grants.ts";
 export {
   MAX_INLINE_RULE_CHARS,
   type NamedRule,

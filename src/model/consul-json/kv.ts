@@ -1,7 +1,6 @@
 import { type ByteString, byteStringToBase64 } from "../../lib/util/byte-string.ts";
 import { quoteJsonBytes } from "../../lib/util/json.ts";
 import type { KvEntry } from "../kv.ts";
-import { memoizeLastEncoding } from "./memoize.ts";
 import { writeJsonList } from "./write.ts";
 
 /**
@@ -22,4 +21,16 @@ export const writeSingleKvEntryList = memoizeLastEncoding(
 
 export function writeKvKeyList(keys: readonly ByteString[]): string {
   return writeJsonList(keys, quoteJsonBytes);
+}
+
+/**
+ * Memoizes only the last result of an encoder, by object identity. Use it when there are too many
+ * values to cache each one.
+ */
+function memoizeLastEncoding<T extends object>(write: (value: T) => string): (value: T) => string {
+  let last: { readonly value: T; readonly text: string } | undefined;
+  return (value) => {
+    if (last?.value !== value) last = { value, text: write(value) };
+    return last.text;
+  };
 }

@@ -1,5 +1,5 @@
 import { isPrivilegedCapability } from "../../lib/util/capabilities.ts";
-import { isProcessImage } from "../../lib/util/process-image.ts";
+import { isProcessImage } from "../../lib/util/image-reference.ts";
 import type { AnyKubeObject } from "./kinds.ts";
 import { type CommonSecurityContext, listContainers, type PodSpec } from "./pod.ts";
 

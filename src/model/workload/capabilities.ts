@@ -1,4 +1,4 @@
-import { isProcessImage } from "../../lib/util/process-image.ts";
+import { isProcessImage } from "../../lib/util/image-reference.ts";
 import type { MissingCapability, NetworkRow, NodeCapability, NodeRow, TaskRow } from "./rows.ts";
 
 /** The display name of each capability, for use in messages. */

@@ -1,4 +1,4 @@
-export { isProcessImage } from "../../lib/util/process-image.ts";
+export { isProcessImage } from "../../lib/util/image-reference.ts";
 export * from "./applications.ts";
 export * from "./apply.ts";
 export {
@@ -35,8 +35,7 @@ export type {
 } from "./explanation.ts";
 export { generateSwarmId, isSwarmId } from "./ids.ts";
 export * from "./instances.ts";
-export * from "./log-event.ts";
-export type * from "./logs.ts";
+export * from "./logs.ts";
 export * from "./network/exposed-ports.ts";
 export * from "./network/ingress-annotations.ts";
 export * from "./network/network-options.ts";

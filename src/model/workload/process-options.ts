@@ -1,4 +1,4 @@
-import { isProcessImage } from "../../lib/util/process-image.ts";
+import { isProcessImage } from "../../lib/util/image-reference.ts";
 import { listContainers } from "./instances.ts";
 import type { ContainerSpec, Privileges, TaskSpec } from "./spec.ts";
 

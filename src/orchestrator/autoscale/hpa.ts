@@ -1,25 +1,51 @@
 import { getResource, listResources } from "../../model/index.ts";
 import {
+  findSupportedMetric,
+  formatTime,
   type HorizontalPodAutoscaler,
+  type HpaMetric,
+  type HpaScalingRules,
   isScalableKind,
+  listHpaMetrics,
+  type ManagedFieldsEntry,
+  type PodSpec,
+  parseQuantity,
   type ScalableObject,
 } from "../../model/kubernetes/index.ts";
-import type { ServiceRow } from "../../model/workload/index.ts";
+import { omitFields, toObjectOrEmpty } from "../../model/kubernetes/schema/index.ts";
+import {
+  getResourceAmount,
+  type ScalingResource,
+  type ServiceRow,
+} from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { ChangeBatch } from "../kubernetes/change-batch.ts";
 import { recordEvent, recordWarning } from "../kubernetes/events.ts";
 import { ObjectEditor } from "../kubernetes/object-editor.ts";
 import { isTerminating } from "../kubernetes/objects.ts";
+import { toResources } from "../kubernetes/translate/units.ts";
 import type { ScalingDecision } from "./decide.ts";
 import { describeScalingReason } from "./describe.ts";
-import { toScalingPolicy } from "./hpa-policy.ts";
-import { withReplicas } from "./hpa-scale.ts";
 import { buildFailedHpaStatus, buildHpaStatus, differsOnlyInMetrics } from "./hpa-status.ts";
 import { HPA_STATUS_UPDATE_INTERVAL_MS } from "./limits.ts";
-import type { ScalingPolicy } from "./policy.ts";
+import {
+  DEFAULT_SCALE_DOWN_RULES,
+  DEFAULT_SCALE_UP_RULES,
+  type ScalingMetric,
+  type ScalingPolicy,
+  type ScalingRules,
+} from "./policy.ts";
 import type { ScalingTarget } from "./targets.ts";
 
 const KIND = "HorizontalPodAutoscaler";
+
+/**
+ * The field manager name under which the autoscaler writes `spec.replicas`. Kubernetes tools expect
+ * this name.
+ */
+const FIELD_MANAGER = "kube-controller-manager";
+
+const SELECTIONS = { Max: "max", Min: "min", Disabled: "disabled" } as const;
 
 /** Converts HorizontalPodAutoscalers to scaling targets, and writes their status and events. */
 export class HpaReconciler {
@@ -114,4 +140,106 @@ function stageStatus(
   const row = getResource(pass.view.resources, KIND, pass.namespace, hpa.metadata.name);
   const isFresh = Math.abs(pass.now - (row?.updatedAt ?? 0)) < HPA_STATUS_UPDATE_INTERVAL_MS;
   if (!isFresh || !differsOnlyInMetrics(hpa.status, status)) pass.put({ ...hpa, status });
+}
+
+/**
+ * Sets the replica count as a write to the `scale` subresource does. The autoscaler becomes the
+ * owner of the field, so a server-side apply that omits the field does not reset it.
+ */
+function withReplicas<T extends ScalableObject>(object: T, replicas: number, now: number): T {
+  const { apiVersion, metadata, spec } = object;
+  const own = {
+    manager: FIELD_MANAGER,
+    operation: "Update",
+    apiVersion,
+    time: formatTime(now),
+    fieldsType: "FieldsV1",
+    fieldsV1: { "f:spec": { "f:replicas": {} } },
+    subresource: "scale",
+  };
+  const managedFields = [...(metadata.managedFields ?? []).flatMap(releaseReplicas), own];
+  return {
+    ...object,
+    metadata: { ...metadata, generation: (metadata.generation ?? 0) + 1, managedFields },
+    spec: { ...spec, replicas },
+  };
+}
+
+/**
+ * Removes `spec.replicas` from a `managedFields` entry. Returns an empty list if the entry has no
+ * other fields.
+ */
+function releaseReplicas(entry: ManagedFieldsEntry): readonly ManagedFieldsEntry[] {
+  const fields = toObjectOrEmpty(entry.fieldsV1);
+  const spec = omitFields(toObjectOrEmpty(fields["f:spec"]), "f:replicas");
+  const fieldsV1 =
+    Object.keys(spec).length > 0 ? { ...fields, "f:spec": spec } : omitFields(fields, "f:spec");
+  return Object.keys(fieldsV1).length > 0 ? [{ ...entry, fieldsV1 }] : [];
+}
+
+/**
+ * Converts a HorizontalPodAutoscaler to a scaling policy. `pod` is the pod spec of the workload
+ * that it scales.
+ */
+function toScalingPolicy({ spec }: HorizontalPodAutoscaler, pod: PodSpec): ScalingPolicy {
+  const { minReplicas = 1, maxReplicas, behavior } = spec;
+  const metrics = listHpaMetrics(spec);
+  return {
+    // Clamp the bounds, because earlier versions stored autoscalers without validating them.
+    min: Math.max(1, minReplicas),
+    max: Math.max(1, minReplicas, maxReplicas),
+    metrics: metrics.flatMap((metric) => toScalingMetric(metric, pod) ?? []),
+    unsupportedMetrics: metrics
+      .filter((metric) => findSupportedMetric(metric) === undefined)
+      .map(
+        ({ type, resource, containerResource }) => (resource ?? containerResource)?.name ?? type,
+      ),
+    up: toScalingRules(behavior?.scaleUp, DEFAULT_SCALE_UP_RULES),
+    down: toScalingRules(behavior?.scaleDown, DEFAULT_SCALE_DOWN_RULES),
+  };
+}
+
+function toScalingMetric(metric: HpaMetric, pod: PodSpec): ScalingMetric | undefined {
+  const supported = findSupportedMetric(metric);
+  if (supported === undefined) return undefined;
+  const { resource, container, target } = supported;
+  const amount = sumRequests(pod, resource, container);
+  const base = amount === undefined ? undefined : { name: "request" as const, amount };
+  return { resource, container, target, base };
+}
+
+/**
+ * Sums the resource requests of a pod's containers and sidecars. Returns `undefined` if any of them
+ * does not request the resource.
+ */
+function sumRequests(
+  { containers, initContainers = [] }: PodSpec,
+  resource: ScalingResource,
+  only: string | undefined,
+): number | undefined {
+  const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === "Always");
+  let total = 0;
+  for (const { name, resources } of [...containers, ...sidecars]) {
+    if (only !== undefined && name !== only) continue;
+    const requests = toResources({ ...resources?.limits, ...resources?.requests });
+    const amount = getResourceAmount(requests, resource);
+    if (amount === undefined) return undefined;
+    total += amount;
+  }
+  return total || undefined;
+}
+
+function toScalingRules(rules: HpaScalingRules | undefined, defaults: ScalingRules): ScalingRules {
+  const { stabilizationWindowSeconds: seconds, selectPolicy = "Max", policies = [] } = rules ?? {};
+  const rates = policies.map(({ type, value, periodSeconds }) => ({
+    unit: type === "Pods" ? ("replicas" as const) : ("percent" as const),
+    value,
+    periodMs: periodSeconds * 1000,
+  }));
+  return {
+    windowMs: seconds === undefined ? defaults.windowMs : seconds * 1000,
+    tolerance: parseQuantity(rules?.tolerance ?? "") ?? defaults.tolerance,
+    rates: rates.length > 0 ? rates : defaults.rates,
+    select: SELECTIONS[selectPolicy],
+  };
 }

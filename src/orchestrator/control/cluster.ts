@@ -1,19 +1,32 @@
 import { createCa, crossSign } from "../../lib/pki/index.ts";
 import {
+  CAPABILITY_DISPLAY_NAMES,
   type ClusterRow,
   ControlError,
   type ControlRequest,
+  ENCRYPT_OVERLAYS_LABEL,
+  encryptsAllOverlays,
   generateSwarmId,
   getAgentCa,
+  ISOLATION_FEATURE_LEVEL,
+  ISOLATION_LOG_VERSION,
+  isMultiHostNetwork,
+  type NodeRow,
+  type SwarmSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { omitStoreMetadata } from "../plan/index.ts";
-import { createOutOfSequenceError } from "./errors.ts";
-import { checkOverlayEncryption } from "./overlay-encryption.ts";
+import { isTaskTerminal, omitStoreMetadata } from "../plan/index.ts";
+import {
+  createBadRequestError,
+  createOutOfSequenceError,
+  createPreconditionError,
+} from "./errors.ts";
 import { checkSwarmSpec, listIgnoredSwarmSettings } from "./swarm-spec.ts";
 import type { Transaction } from "./transaction.ts";
 
 const UNLOCK_KEY_BYTES = 32;
+
+const MAX_NAMED_NODES = 5;
 
 export function requireCluster({ cluster }: WorkloadStateView): ClusterRow {
   if (cluster === undefined)
@@ -79,4 +92,46 @@ async function rotateCa(cluster: ClusterRow, now: number): Promise<ClusterRow> {
     authority: ca,
     rotation: { former: before.certificate, crossSigned: await crossSign(before, ca) },
   };
+}
+
+/**
+ * Rejects a spec that turns on the encryption of all overlay networks while a server would ignore
+ * the setting, or a node that cannot encrypt is on such a network and would be cut off.
+ */
+function checkOverlayEncryption({ view, context }: Transaction, spec: SwarmSpec): void {
+  const value = spec.Labels[ENCRYPT_OVERLAYS_LABEL] ?? "false";
+  if (value !== "true" && value !== "false")
+    throw createBadRequestError(
+      `invalid value "${value}" of label ${ENCRYPT_OVERLAYS_LABEL}: use true or false`,
+    );
+  if (!encryptsAllOverlays(spec) || encryptsAllOverlays(view.cluster?.spec)) return;
+  if (context.logVersion() < ISOLATION_LOG_VERSION)
+    throw createPreconditionError("cannot encrypt all overlay networks: upgrade all servers first");
+  const networks = [...view.networks.entries()].map(([, row]) => row).filter(isMultiHostNetwork);
+  const networkIds = new Set(networks.map(({ id }) => id));
+  const attached = new Set(
+    networks.flatMap(({ containers = [] }) => containers.map(({ nodeId }) => nodeId)),
+  );
+  const usesOverlay = (nodeId: string): boolean =>
+    attached.has(nodeId) ||
+    view
+      .tasksOfNode(nodeId)
+      .some(
+        (task) =>
+          !isTaskTerminal(task) && task.networks.some(({ networkId }) => networkIds.has(networkId)),
+      );
+  const obstacles = [...view.nodes.entries()].flatMap(([id, node]) => {
+    const reason = explainMissingEncryption(node);
+    const isAffected = reason !== undefined && node.status.state !== "down" && usesOverlay(id);
+    return isAffected ? `${node.agentName} (${reason})` : [];
+  });
+  if (obstacles.length > 0)
+    throw createPreconditionError(
+      `${obstacles.length} of the nodes on overlay networks cannot use ${CAPABILITY_DISPLAY_NAMES["encrypted-overlay"]}: ${obstacles.slice(0, MAX_NAMED_NODES).join(", ")}`,
+    );
+}
+
+function explainMissingEncryption({ description }: NodeRow): string | undefined {
+  if ((description?.FeatureLevel ?? 0) < ISOLATION_FEATURE_LEVEL) return "upgrade its agent";
+  return description?.MissingCapabilities?.["encrypted-overlay"]?.reason;
 }

@@ -1,17 +1,28 @@
 import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { containsAddress, parseCidr } from "../../lib/util/net/subnet.ts";
 import { iterateResources, type ResourceRow } from "../../model/index.ts";
+import { API_SERVICE } from "../../model/kubernetes/index.ts";
 import {
+  API_RELAY_PORT,
   ENDPOINT_NETWORK,
   type KubernetesServerAddress,
   type NetworkRow,
   type PolicyEntry,
+  type PolicyPeer,
+  type PolicyRule,
   type PolicyUpdate,
+  type TrafficPolicy,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { RoutingChangeLog } from "../routing/routing-change-log.ts";
-import { withApiEgress } from "./api-access.ts";
 import { listSystemMembers, toPodMember, toResourceEntry } from "./entries.ts";
+
+/** The destination that a node's rules see for a connection to the `kubernetes` Service. */
+const RELAY_RULE: PolicyRule = {
+  peers: [{ kind: "addresses", cidr: `${API_SERVICE.address}/32`, except: [] }],
+  ports: [{ protocol: "tcp", first: API_RELAY_PORT, last: API_RELAY_PORT }],
+};
 
 /**
  * The versioned entries from which nodes build their policy rules. It is updated by diffing views
@@ -127,4 +138,33 @@ function listApiServers({ cluster }: WorkloadStateView): readonly KubernetesServ
 
 export function findPodNetwork(view: WorkloadStateView): NetworkRow | undefined {
   return view.networks.get(view.idOf("networks", ENDPOINT_NETWORK) ?? "");
+}
+
+/**
+ * Lets a policy's pods reach the `kubernetes` Service if an egress rule admits the Service or a
+ * server behind it. Charts name either one, because network plugins differ in which they check.
+ */
+export function withApiEgress(
+  policy: TrafficPolicy,
+  servers: readonly KubernetesServerAddress[],
+): TrafficPolicy {
+  const { egress } = policy;
+  if (egress === undefined || servers.length === 0) return policy;
+  const hosts = [API_SERVICE.address, ...servers.map(({ host }) => host)];
+  const numbers = [API_SERVICE.port, API_RELAY_PORT, ...servers.map(({ port }) => port)];
+  const admitsApi = ({ peers, ports }: PolicyRule): boolean =>
+    (peers?.some((peer) => hosts.some((host) => contains(peer, host))) ?? true) &&
+    (ports?.some(
+      (range) =>
+        range.protocol === "tcp" &&
+        "first" in range &&
+        numbers.some((port) => range.first <= port && port <= range.last),
+    ) ??
+      true);
+  return egress.some(admitsApi) ? { ...policy, egress: [...egress, RELAY_RULE] } : policy;
+}
+
+function contains(peer: PolicyPeer, address: string): boolean {
+  const isInside = (cidr: string): boolean => containsAddress(parseCidr(cidr), address);
+  return peer.kind === "addresses" && isInside(peer.cidr) && !peer.except.some(isInside);
 }

@@ -3,7 +3,7 @@ import type { NodeRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isSlotOccupied } from "./identity.ts";
 import { addTask } from "./new-task.ts";
-import { compilePlacement } from "./placement/constraint-match.ts";
+import { compilePlacement } from "./placement/constraint.ts";
 import { isNodeSchedulable } from "./placement/filters.ts";
 import { getRelocationCause } from "./restart.ts";
 import { hasSlotExhaustedRestarts, shouldTaskRun } from "./states.ts";

@@ -18,8 +18,7 @@ export {
 } from "./node-status.ts";
 export { type AgentGossipState, NodePlanner } from "./nodes.ts";
 export { findMissingCapability, POLICY_REQUIREMENTS } from "./placement/capabilities.ts";
-export { parseConstraint } from "./placement/constraint.ts";
-export { compileConstraints, compilePlacement } from "./placement/constraint-match.ts";
+export { compileConstraints, compilePlacement, parseConstraint } from "./placement/constraint.ts";
 export { isTaskScheduled } from "./placement/node-loads.ts";
 export { needsScheduling } from "./placement/place.ts";
 export { getJobSchedule } from "./placement/schedule.ts";

@@ -1,11 +1,12 @@
 import { explain } from "../../model/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { planGlobalService, stopDisplacedTasks } from "./global.ts";
 import { planTaskHandover } from "./handover.ts";
-import { reapTasks } from "./history.ts";
-import { stopTasksInSlots } from "./identity.ts";
-import { enforceFailureLimit, mayStartJobTasks } from "./job-failures.ts";
+import { holdsSlotIdentity, stopTasksInSlots } from "./identity.ts";
+import { enforceFailureLimit, getFailureLimit, mayStartJobTasks } from "./job-failures.ts";
 import { planJob } from "./jobs.ts";
+import { MAX_TASK_HISTORY, TASK_ORPHAN_TIMEOUT_MS } from "./limits.ts";
 import { planEndpoint } from "./network/endpoint.ts";
 import { replaceOrphanedSidecars } from "./network/shared-network.ts";
 import { placeTasks } from "./placement/place.ts";
@@ -14,9 +15,18 @@ import { planScheduledJobRun } from "./placement/schedule.ts";
 import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
-import { holdUpdateWithoutRoom } from "./updates/held-update.ts";
+import { findResumedTask } from "./resume.ts";
+import type { SlotTaskList } from "./service-tasks.ts";
+import {
+  getTaskStateRank,
+  hasSlotExhaustedRestarts,
+  isTaskLive,
+  isTaskTerminal,
+  shouldTaskRun,
+} from "./states.ts";
+import { hasRevisionSizes } from "./updates/revision-sizes.ts";
 import { planSurgeRollingUpdate, stopTasksForRecreate } from "./updates/surge-update.ts";
-import { planUpdate } from "./updates/update.ts";
+import { holdUpdateWithoutRoom, planUpdate } from "./updates/update.ts";
 import { getCurrentStrategy } from "./updates/update-config.ts";
 import {
   recordImageVolumes,
@@ -25,6 +35,8 @@ import {
 } from "./volumes/volume-records.ts";
 import { adoptTaskVolumes } from "./volumes/volume-takeover.ts";
 import { recordVolumeBindings } from "./volumes/volumes.ts";
+
+const ASSIGNED = getTaskStateRank("assigned");
 
 /**
  * Reconciles one service's tasks with its spec, as far as is currently possible. Yields between
@@ -82,4 +94,84 @@ function planServiceTasks(draft: ServiceDraft): void {
   if (strategy.kind === "budget") planSurgeRollingUpdate(draft, strategy);
   else planUpdate(draft, strategy);
   planRebalancing(draft);
+}
+
+/**
+ * Deletes finished tasks that are marked for removal, and the oldest tasks beyond the history
+ * limit.
+ */
+function reapTasks(draft: ServiceDraft): void {
+  const { now } = draft.context;
+  const limit = historyLimit(draft);
+  const iteration = draft.service.job?.iteration;
+  // Retain all tasks of the job's current run in two cases: the job has an owner, which reports the
+  // status of the tasks, or the job has a failure limit, which requires counting the failed tasks.
+  const keepsRun =
+    draft.service.spec.Owner !== undefined || getFailureLimit(draft.view) !== undefined;
+  const isRefused = draft.context.quotaWaits?.wasRefused(draft.service.id) === true;
+  for (const [, slot] of draft.openSlots()) {
+    // If a slot has exhausted its restarts, keep its last task, which records why the slot stopped.
+    const last = hasSlotExhaustedRestarts(slot)
+      ? slot.find(({ desiredState }) => desiredState !== "remove")
+      : undefined;
+    const resumed = findResumedTask(draft, slot);
+    // A full store admits a replacement only if the slot has one task, so delete its history.
+    const needsRoom = isRefused && slot.some(({ modifyIndex }) => modifyIndex === 0);
+    const predecessor = slot.find(({ modifyIndex }) => modifyIndex !== 0);
+    // A slot's active tasks count toward the history limit. This does not apply to jobs, which have
+    // one task per run.
+    let retained = iteration === undefined ? slot.filter(isTaskLive).length : 0;
+    for (const task of slot) {
+      const isOfRun = iteration !== undefined && task.jobIteration === iteration;
+      if ((isOfRun && task.status.state === "complete") || task === last || task === resumed)
+        continue;
+      if (shouldTaskRun(task) && !(isTaskTerminal(task) && task.jobIteration !== iteration))
+        continue;
+      if (!isFinal(draft, task, now)) continue;
+      retained += 1;
+      if (
+        (needsRoom && !isOfRun && task !== predecessor) ||
+        task.desiredState === "remove" ||
+        hidesSuccessor(draft, task, slot) ||
+        getTaskStateRank(task.status.state) < ASSIGNED ||
+        retained > (isOfRun && keepsRun ? MAX_TASK_HISTORY : limit)
+      )
+        draft.delete(task);
+    }
+  }
+}
+
+/**
+ * Reports whether a task of an earlier revision was created after the task that took over from it.
+ * Readers take the newest task of a slot for its replica, so such a task is not kept as history.
+ */
+function hidesSuccessor(draft: ServiceDraft, task: TaskRow, slot: SlotTaskList): boolean {
+  const wanted = slot.filter(shouldTaskRun);
+  const isSuccessor = (other: TaskRow): boolean =>
+    other.specIndex > task.specIndex && slot.indexOf(other) > slot.indexOf(task);
+  return hasRevisionSizes(draft) && wanted.length > 0 && wanted.every(isSuccessor);
+}
+
+/**
+ * Returns the maximum number of tasks per slot. With `maxAttempts`, all attempts are retained for
+ * inspection. A negative limit retains up to `MAX_TASK_HISTORY`.
+ */
+function historyLimit({ context: { taskHistory }, view }: ServiceDraft): number {
+  const { maxAttempts } = view.task.restart.replacement;
+  const limit = maxAttempts > 0 ? maxAttempts + 1 : taskHistory;
+  return limit < 0 ? MAX_TASK_HISTORY : Math.min(limit, MAX_TASK_HISTORY);
+}
+
+/**
+ * Returns whether a stopping task will report no further status: it has ended, was never assigned,
+ * or its node is permanently gone.
+ */
+function isFinal(draft: ServiceDraft, task: TaskRow, now: number): boolean {
+  if (isTaskTerminal(task) || getTaskStateRank(task.status.state) < ASSIGNED) return true;
+  if (holdsSlotIdentity(draft, task)) return false;
+  const state = draft.getFitness(task);
+  if (state.kind !== "lost") return false;
+  const orphanAt = (task.reason?.at ?? now) + TASK_ORPHAN_TIMEOUT_MS;
+  if (!state.gone && orphanAt > now) draft.scheduleReplan(orphanAt);
+  return state.gone || orphanAt <= now;
 }

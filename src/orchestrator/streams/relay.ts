@@ -1,5 +1,6 @@
 import type { Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { TASK_STREAM_REQUEST_EVENT } from "../../model/index.ts";
 import {
   generateSwarmId,
   getFrameSize,
@@ -9,7 +10,9 @@ import {
   type StreamFrame,
   type StreamRequest,
   type StreamSendResult,
+  TaskStream,
 } from "../../model/workload/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
 import { Condition } from "../condition.ts";
 import {
   MAX_STREAM_BUFFER_BYTES,
@@ -19,6 +22,7 @@ import {
   STREAM_LONG_POLL_TIMEOUT_MS,
   STREAM_NOTIFY_RETRY_INTERVAL_MS,
 } from "./limits.ts";
+import { resolveStreamTarget } from "./target.ts";
 
 interface End {
   readonly key: string;
@@ -237,4 +241,25 @@ export class StreamRelay {
 
 function isOpen({ own, peer }: Side): boolean {
   return !own.isClosed && !peer.isClosed;
+}
+
+/** Opens a stream whose client is the leader itself, so that no token is checked. */
+export async function openLocalStream(
+  context: OrchestratorContext,
+  relay: StreamRelay,
+  request: StreamRequest,
+): Promise<TaskStream> {
+  const { nodeId } = resolveStreamTarget(context.view(), request, () => undefined);
+  const key = await relay.open(nodeId, request, {
+    wakeNode: () => context.fireEvent(TASK_STREAM_REQUEST_EVENT, Buffer.from(nodeId)),
+    checkAccess: () => undefined,
+  });
+  const stream = new TaskStream({
+    send: (frames) => relay.send(key, frames),
+    receive: () => relay.receive(key),
+    keepAlive: () => relay.keepAlive(key),
+    close: async () => relay.close(key),
+  });
+  await stream.waitUntilReady();
+  return stream;
 }

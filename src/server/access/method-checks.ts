@@ -17,7 +17,6 @@ import {
   requirePermission,
   throwPermissionDenied,
 } from "./authorization.ts";
-import { BACKUP_ACL_CHECKS } from "./backups.ts";
 import { filterLeaderProblems } from "./leader-problems.ts";
 import { filterObjectSummaries } from "./object-summaries.ts";
 import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
@@ -25,7 +24,6 @@ import { canRunHostAccessPods, RESOURCE_ACL_CHECKS } from "./resources.ts";
 import { checkStreamAccess } from "./streams.ts";
 import { canDiscoverWorkloads, isDiscoveryRequest } from "./task-socket.ts";
 import { authorizeKvWrite, filterTxnResults } from "./transactions.ts";
-import { checkTransferAccess, checkTransferCancel, checkTransferStart } from "./transfers.ts";
 import { USAGE_ACL_CHECKS } from "./usage.ts";
 import {
   canReadNode,
@@ -41,7 +39,15 @@ import {
   redactJoinTokens,
   redactTokenSecrets,
 } from "./visible.ts";
-import { canReadSomeNamespace, checkVolumeListAccess, filterVolumeList } from "./volumes.ts";
+import {
+  BACKUP_ACL_CHECKS,
+  canReadSomeNamespace,
+  checkTransferAccess,
+  checkTransferCancel,
+  checkTransferStart,
+  checkVolumeListAccess,
+  filterVolumeList,
+} from "./volumes.ts";
 
 const OPEN = {};
 /** Requires no permission, but rejects a token that has expired and is not deleted yet. */

@@ -8,11 +8,19 @@ import {
   stringFilterType,
   stringListFilterType,
 } from "../../model/filter/index.ts";
-import { type MappedClaims, mapClaims, validateClaims } from "./jwt-claims.ts";
-import { decodeJwtSettings, JWT_SETTING_NAMES, SUPPORTED_ALGORITHMS } from "./jwt-settings.ts";
+import {
+  decodeJwtSettings,
+  JWT_SETTING_NAMES,
+  type JwtSettings,
+  SUPPORTED_ALGORITHMS,
+} from "./jwt-settings.ts";
 import { JwtKeySetCache, type KeySet } from "./key-sets.ts";
 import { type AuthMethod, createLoginDeniedError } from "./method.ts";
 import { createInvalidAuthConfigError } from "./settings.ts";
+
+/** Consul's defaults, used when a leeway is 0. A negative leeway means none. */
+const DEFAULT_CLOCK_SKEW_MS = 60_000;
+const DEFAULT_VALIDITY_MS = 150_000;
 
 /** Creates the `jwt` auth method. The jose library is loaded on the first login. */
 export function createJwtMethod(
@@ -99,4 +107,128 @@ async function isSignedBy(
   // needs no separate check.
   const attempts = await Promise.allSettled(candidates.map(({ key }) => compactVerify(token, key)));
   return attempts.some(({ status }) => status === "fulfilled");
+}
+
+type JwtPayload = Readonly<Record<string, unknown>>;
+
+/**
+ * The JWT claims that are available to binding rules, renamed according to the auth method's claim
+ * mappings.
+ */
+interface MappedClaims {
+  readonly value: Readonly<Record<string, string>>;
+  readonly list: Readonly<Record<string, readonly string[]>>;
+}
+
+/**
+ * Checks the issuer, audience and validity period of a token whose signature is valid. Throws an
+ * error with code `permission-denied`. `providerIssuer` is set if the keys came from OpenID Connect
+ * discovery.
+ */
+function validateClaims(
+  payload: JwtPayload,
+  settings: JwtSettings,
+  nowMs: number,
+  providerIssuer: string | undefined,
+): void {
+  for (const issuer of [settings.BoundIssuer, providerIssuer ?? ""]) {
+    if (issuer !== "" && payload["iss"] !== issuer)
+      throw createLoginDeniedError("the token has the wrong issuer (iss)");
+  }
+
+  const audiences = [payload["aud"] ?? []].flat();
+  if (settings.BoundAudiences.length > 0) {
+    if (!settings.BoundAudiences.some((bound) => audiences.includes(bound)))
+      throw createLoginDeniedError("no audience of the token (aud) is in BoundAudiences");
+  } else if (audiences.length > 0 && providerIssuer === undefined) {
+    // As in Consul, this check does not apply to OpenID Connect tokens. Such tokens always have an
+    // audience, and `BoundAudiences` is optional for them.
+    throw createLoginDeniedError(
+      "the token has an audience (aud), but the auth method has no BoundAudiences",
+    );
+  }
+
+  if (providerIssuer !== undefined && readTime(payload, "exp") === undefined)
+    throw createLoginDeniedError("the token has no expiration time (exp)");
+  validatePeriod(payload, settings, nowMs);
+}
+
+/**
+ * Validates the token's time claims. If the token specifies only the start or only the end of its
+ * validity period, the missing bound is derived from the specified one and the configured leeway.
+ */
+function validatePeriod(payload: JwtPayload, settings: JwtSettings, nowMs: number): void {
+  const [issuedAt, notBefore, expiresAt] = ["iat", "nbf", "exp"].map((name) =>
+    readTime(payload, name),
+  );
+  if ((issuedAt ?? notBefore ?? expiresAt) === undefined)
+    throw createLoginDeniedError("the token has none of the claims iat, nbf and exp");
+  const latestStart = Math.max(issuedAt ?? 0, notBefore ?? 0);
+  const end =
+    expiresAt ?? latestStart + resolveLeeway(settings.ExpirationLeeway, DEFAULT_VALIDITY_MS);
+  const start = latestStart || end - resolveLeeway(settings.NotBeforeLeeway, DEFAULT_VALIDITY_MS);
+  const skew = resolveLeeway(settings.ClockSkewLeeway, DEFAULT_CLOCK_SKEW_MS);
+  if (nowMs + skew < start) throw createLoginDeniedError("the token is not valid yet");
+  if (nowMs - skew > end) throw createLoginDeniedError("the token has expired");
+}
+
+function resolveLeeway(configuredMs: number, defaultMs: number): number {
+  return configuredMs === 0 ? defaultMs : Math.max(configuredMs, 0);
+}
+
+/** Returns a time claim in milliseconds, or undefined if it is absent or zero. */
+function readTime(payload: JwtPayload, name: string): number | undefined {
+  const seconds = payload[name] ?? 0;
+  if (typeof seconds !== "number")
+    throw createLoginDeniedError(`the claim ${name} is not a number`);
+  return seconds === 0 ? undefined : seconds * 1_000;
+}
+
+/**
+ * Applies the claim mappings, omitting absent claims. Throws an error with code `permission-denied`
+ * if a claim cannot be converted to a string.
+ */
+function mapClaims(payload: JwtPayload, settings: JwtSettings): MappedClaims {
+  const apply = <T>(
+    mappings: Readonly<Record<string, string>>,
+    convert: (value: unknown, claim: string) => T,
+  ): Record<string, T> => {
+    const entries = Object.entries(mappings).flatMap(([claim, name]) => {
+      const value = findClaim(payload, claim) ?? undefined;
+      return value === undefined ? [] : [[name, convert(value, claim)] as const];
+    });
+    return Object.fromEntries(entries);
+  };
+  const toList = (value: unknown, claim: string): string[] =>
+    [value]
+      .flat()
+      .map((item) => stringifyClaim(item, claim))
+      .filter((item) => item !== "");
+  return {
+    value: apply(settings.ClaimMappings, stringifyClaim),
+    list: apply(settings.ListClaimMappings, toList),
+  };
+}
+
+function stringifyClaim(value: unknown, claim: string): string {
+  if (typeof value === "number") return String(Math.trunc(value));
+  if (typeof value === "string" || typeof value === "boolean") return String(value);
+  throw createLoginDeniedError(
+    `the claim ${JSON.stringify(claim)} cannot be converted to a string`,
+  );
+}
+
+/** Looks up a claim by name, or by JSON Pointer if the name starts with a slash. */
+function findClaim(payload: JwtPayload, claim: string): unknown {
+  const unescapeSegment = (segment: string): string =>
+    segment.replaceAll("~1", "/").replaceAll("~0", "~");
+  const path = claim.startsWith("/") ? claim.slice(1).split("/").map(unescapeSegment) : [claim];
+  let found: unknown = payload;
+  for (const name of path) {
+    found =
+      typeof found === "object" && found !== null && Object.hasOwn(found, name)
+        ? (found as JwtPayload)[name]
+        : undefined;
+  }
+  return found;
 }

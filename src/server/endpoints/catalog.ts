@@ -1,4 +1,5 @@
 import { isQuotaError, KvorumError } from "../../lib/util/errors.ts";
+import { isUsableCoordinate } from "../../lib/util/net/network-coordinate.ts";
 import {
   type CatalogRegistration,
   type Check,
@@ -8,6 +9,7 @@ import {
   NEUTRAL_WRITE,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
+import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { MAX_SHORT_OUTPUT_LENGTH } from "../quota/limits.ts";
 import { findCheck } from "../state/index.ts";
@@ -113,4 +115,20 @@ export async function deregisterFromCatalog(
       : propose(context, "catalog.remove", { ...target, at: clock.wall() })),
   );
   context.metrics.catalogDeregister.observe(clock.now() - startedAt);
+}
+
+/**
+ * Queues a coordinate update. Throws an error with code `internal` with Consul's messages if the
+ * coordinate is invalid.
+ */
+export function updateCoordinate(
+  batch: CoordinateUpdateBatcher,
+  { update }: MethodRequest<"Coordinate.Update">,
+): void {
+  if (!isUsableCoordinate(update.coord))
+    throw new KvorumError(
+      "internal",
+      update.coord.vec.every(Number.isFinite) ? "incompatible coordinate" : "invalid coordinate",
+    );
+  batch.add(update);
 }

@@ -28,13 +28,15 @@ import {
   writeArchive,
 } from "../snapshot-archive/index.ts";
 import {
+  createUpgradeRequiredError,
+  inspectSnapshot,
+  LOG_VERSION,
   measureSnapshot,
   PRESERVE_MEMBERSHIP_LOG_VERSION,
   type StateSnapshot,
 } from "../state/index.ts";
 import { generateUuid } from "../uuid.ts";
 import { describeRestoreLosses } from "./restore-losses.ts";
-import { checkSnapshotRestorable } from "./restore-version.ts";
 
 interface SnapshotDeps {
   readonly context: ServerContext;
@@ -332,4 +334,20 @@ async function* releaseWhenDone(
   } finally {
     snapshot.release();
   }
+}
+
+/**
+ * Throws an error with code `unavailable` if a server of the cluster is too old to load the
+ * archive.
+ */
+export async function checkSnapshotRestorable(
+  { logVersions }: ServerContext,
+  archive: SnapshotArchive,
+): Promise<void> {
+  await logVersions.negotiation;
+  if (logVersions.common >= LOG_VERSION) return;
+  if (archive.header.stateFormat === undefined)
+    throw createUpgradeRequiredError("a Consul snapshot");
+  const { logVersion } = await inspectSnapshot(archive.chunks());
+  if (logVersion > logVersions.common) throw createUpgradeRequiredError("this snapshot");
 }

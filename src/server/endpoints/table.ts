@@ -35,24 +35,24 @@ import { createMissingBuiltInPolicies } from "./acl/built-in-policies.ts";
 import { login, logout } from "./acl/login.ts";
 import { shouldForwardAclDelete, shouldForwardAclWrite, withoutDatacenter } from "./acl/primary.ts";
 import { deleteAcl, writeAcl } from "./acl/table.ts";
-import { deregisterFromCatalog, registerInCatalog } from "./catalog.ts";
+import { deregisterFromCatalog, registerInCatalog, updateCoordinate } from "./catalog.ts";
 import { applyConfigEntry, deleteConfigEntry } from "./config-entries.ts";
-import { updateCoordinate } from "./coordinate.ts";
 import { authorizeKubeletRequest, locateKubelet } from "./kubelet.ts";
 import { applyKv, applyTxn } from "./kv.ts";
 import { validateAdmission, validateNodeReport } from "./node-input.ts";
 import { attachNodeToken, renewNodeToken } from "./node-tokens.ts";
 import {
   addPeer,
+  fetchRaftServerStates,
   getRaftConfiguration,
   removePeer,
   setAutopilotConfig,
+  traceEntry,
   transferLeader,
 } from "./operator.ts";
 import { callOrchestrator, type OrchestratorDeps } from "./orchestrator.ts";
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
-import { fetchRaftServerStates, traceEntry } from "./raft.ts";
 import { announceKubernetesServer, enableKubernetes } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";

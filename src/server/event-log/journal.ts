@@ -1,14 +1,18 @@
+import { estimateSize } from "../../lib/util/estimate-size.ts";
 import {
   isEventAboutService,
   type JournalEvent,
   type JournalPage,
   type JournalPayload,
   type JournalRequest,
+  type KeyJournalPayload,
 } from "../../model/index.ts";
-import type { ChangeLog } from "../state/index.ts";
-import { KeyEventIndex } from "./key-events.ts";
-import { MAX_JOURNAL_BUFFER_BYTES, MAX_JOURNAL_BUFFER_EVENTS } from "./limits.ts";
-import { JournalEventBuffer } from "./ring.ts";
+import type { ChangeLog, KeyChange, TreeChange } from "../state/index.ts";
+import {
+  EVENT_DEDUP_WINDOW_MS,
+  MAX_JOURNAL_BUFFER_BYTES,
+  MAX_JOURNAL_BUFFER_EVENTS,
+} from "./limits.ts";
 
 interface JournalOptions {
   readonly id: string;
@@ -170,4 +174,149 @@ function withoutValues(event: JournalEvent): JournalEvent {
   return event.what.kind === "key"
     ? { ...event, what: { ...event.what, value: undefined, before: undefined } }
     : event;
+}
+
+/**
+ * An event queue that is bounded in length and bytes, and evicts its oldest events first. A
+ * repeated event replaces its earlier occurrence and moves to the end, so that clients tailing the
+ * journal receive it.
+ */
+class JournalEventBuffer {
+  readonly #maxLength: number;
+  readonly #maxBytes: number;
+  /** Ordered from oldest to newest. */
+  readonly #events = new Set<JournalEvent>();
+  readonly #latestByRepeatKey = new Map<string, JournalEvent>();
+  #bytes = 0;
+  /** ID of the last evicted event, or 0 if none was evicted. */
+  dropped = 0;
+
+  constructor(maxLength: number, maxBytes: number) {
+    this.#maxLength = maxLength;
+    this.#maxBytes = maxBytes;
+  }
+
+  push(event: JournalEvent): void {
+    const key = getEventDedupKey(event.what);
+    const earlier = key === undefined ? undefined : this.#latestByRepeatKey.get(key);
+    const isRepeat = earlier !== undefined && event.at - earlier.at < EVENT_DEDUP_WINDOW_MS;
+    if (isRepeat) this.#remove(earlier);
+    const stored = isRepeat ? mergeRepeat(earlier, event) : event;
+    this.#events.add(stored);
+    this.#bytes += estimateSize(stored);
+    if (key !== undefined) this.#latestByRepeatKey.set(key, stored);
+    for (const oldest of this.#events) {
+      if (this.#events.size <= this.#maxLength && this.#bytes <= this.#maxBytes) return;
+      this.#remove(oldest);
+      this.dropped = oldest.id;
+    }
+  }
+
+  /** Iterates from newest to oldest. */
+  [Symbol.iterator](): Iterator<JournalEvent> {
+    return [...this.#events].reverse().values();
+  }
+
+  #remove(event: JournalEvent): void {
+    this.#events.delete(event);
+    this.#bytes -= estimateSize(event);
+    const key = getEventDedupKey(event.what);
+    if (key !== undefined && this.#latestByRepeatKey.get(key) === event)
+      this.#latestByRepeatKey.delete(key);
+  }
+}
+
+function mergeRepeat(earlier: JournalEvent, repeat: JournalEvent): JournalEvent {
+  const { count = 1, firstId = earlier.id, firstAt = earlier.at } = earlier.merged ?? {};
+  return { ...repeat, merged: { count: count + 1, firstId, firstAt } };
+}
+
+/**
+ * Returns the deduplication key of an event, or `undefined` if events of its kind, such as
+ * deployments, are never merged. The key excludes details that vary between repeats, such as a
+ * task's ID, its node and the message.
+ */
+function getEventDedupKey(what: JournalPayload): string | undefined {
+  return listIdentifyingFields(what)?.join("\0");
+}
+
+function listIdentifyingFields(what: JournalPayload): readonly unknown[] | undefined {
+  switch (what.kind) {
+    case "task":
+      return [what.kind, what.service, what.specIndex, what.change, what.container, what.exitCode];
+    case "check":
+      return [what.kind, what.node, what.check, what.service, what.before, what.status];
+    case "suspicion":
+      return [what.kind, what.node];
+    default:
+      return undefined;
+  }
+}
+
+/** Gives the latest key writes in the change log their journal IDs and times. */
+export class KeyEventIndex {
+  readonly #log: ChangeLog;
+  readonly #ids = new Float64Array(MAX_JOURNAL_BUFFER_EVENTS);
+  readonly #times = new Float64Array(MAX_JOURNAL_BUFFER_EVENTS);
+  readonly #positions = new Float64Array(MAX_JOURNAL_BUFFER_EVENTS);
+  #start = 0;
+  #end = 0;
+  #dropped = 0;
+
+  constructor(log: ChangeLog) {
+    this.#log = log;
+  }
+
+  /** ID of the last evicted event, or 0 if none was evicted. */
+  get dropped(): number {
+    this.#trim(MAX_JOURNAL_BUFFER_EVENTS);
+    return this.#dropped;
+  }
+
+  push(id: number, at: number, position: number): void {
+    this.#trim(MAX_JOURNAL_BUFFER_EVENTS - 1);
+    const slot = this.#end++ % MAX_JOURNAL_BUFFER_EVENTS;
+    this.#ids[slot] = id;
+    this.#times[slot] = at;
+    this.#positions[slot] = position;
+  }
+
+  /** Iterates from newest to oldest. */
+  *[Symbol.iterator](): Generator<JournalEvent> {
+    this.#trim(MAX_JOURNAL_BUFFER_EVENTS);
+    for (let at = this.#end - 1; at >= this.#start; at--) {
+      const slot = at % MAX_JOURNAL_BUFFER_EVENTS;
+      const position = this.#positions[slot] ?? 0;
+      const change = this.#log.get(position);
+      if (change.kind !== "key" && change.kind !== "tree") continue;
+      const what = toPayload(change, this.#log.getIndex(position));
+      yield { id: this.#ids[slot] ?? 0, at: this.#times[slot] ?? 0, what };
+    }
+  }
+
+  /** Evicts the events beyond `length`, and those that the change log has dropped. */
+  #trim(length: number): void {
+    for (; this.#start < this.#end; this.#start++) {
+      const slot = this.#start % MAX_JOURNAL_BUFFER_EVENTS;
+      const isLogged = (this.#positions[slot] ?? 0) >= this.#log.start;
+      if (isLogged && this.#end - this.#start <= length) return;
+      this.#dropped = this.#ids[slot] ?? 0;
+    }
+  }
+}
+
+function toPayload(logged: KeyChange | TreeChange, index: number): KeyJournalPayload {
+  if (logged.kind === "tree") {
+    const key = logged.prefix;
+    return { kind: "key", key, change: "delete-tree", index, value: undefined, before: undefined };
+  }
+  const { key, before, after } = logged;
+  const change = classifyChange(logged);
+  return { kind: "key", key, change, index, value: after?.value, before: before?.value };
+}
+
+function classifyChange({ before, after }: KeyChange): KeyJournalPayload["change"] {
+  if (after === undefined) return "delete";
+  if (after.session === (before?.session ?? "")) return "set";
+  return after.session === "" ? "unlock" : "lock";
 }

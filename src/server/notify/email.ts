@@ -2,7 +2,7 @@ import { unescape as percentDecode } from "node:querystring";
 import { createTransport } from "nodemailer";
 import { connectToHost, Deadline, loadSystemCas, realClock } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { waitForAbort } from "../../lib/util/async/wait-for-abort.ts";
+import { waitForAbort } from "../../lib/util/async/abort.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { DeliveryResult, ReceiverSpec } from "../../model/index.ts";
 import { DELIVERY_TIMEOUT_MS } from "./limits.ts";

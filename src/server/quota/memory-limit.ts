@@ -7,12 +7,12 @@ import type { ServerStats, StoreCapacity } from "../../model/index.ts";
 import { freeTombstones } from "../free-tombstones.ts";
 import type { QuotaSettings, ServerSettings } from "../interfaces.ts";
 import { encodeCommand, type StateStore } from "../state/index.ts";
-import { QuotaAlarm, type QuotaLevel } from "./alarm.ts";
 import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
-import { findInheritedBytes } from "./inherited-size.ts";
 import type { SizeLimit } from "./ledger.ts";
 import {
+  ALARM_HYSTERESIS_RATIO,
   EARLY_REAP_RATIO,
+  INHERITED_GROWTH_RATIO,
   NEARLY_FULL_RATIO,
   RESERVE_RECORD_RATIO,
   RESERVE_RESET_RATIO,
@@ -22,6 +22,7 @@ import {
   createConcurrentRestoreError,
   createQuotaError,
   createRestoreTooLargeError,
+  describeQuotaUsage,
   type QuotaUsage,
 } from "./messages.ts";
 import {
@@ -32,6 +33,11 @@ import {
 } from "./records.ts";
 
 export const MEMORY_LIMIT_ID = "memory";
+
+/** The first log version whose leaders all enforce a quota. */
+const QUOTA_LOG_VERSION = 4;
+/** The first log version whose leaders record an inherited size. */
+const INHERITED_RECORD_LOG_VERSION = 6;
 
 export interface StoreQuotaOptions {
   readonly settings: Pick<ServerSettings, "id" | "nodeName"> & QuotaSettings;
@@ -299,5 +305,71 @@ export class MemoryLimit {
     runInBackground(reap(), (error) =>
       this.#logger.warn("Failed to delete tombstones", { error: getErrorMessage(error) }),
     );
+  }
+}
+
+/**
+ * Returns the size that a store had reached before it got a quota, or `undefined` if the default
+ * quota leaves it enough room.
+ */
+function findInheritedBytes(state: StateStore, defaultQuotaBytes: number): number | undefined {
+  const recorded = readQuotaRecord(state, "quota-inherited");
+  const { clusterVersion, sizeBytes } = state;
+  if (recorded !== undefined || clusterVersion >= INHERITED_RECORD_LOG_VERSION) return recorded;
+  if (clusterVersion < QUOTA_LOG_VERSION)
+    return sizeBytes * INHERITED_GROWTH_RATIO > defaultQuotaBytes ? sizeBytes : undefined;
+  // Log versions 4 and 5 recorded the size of an oversized store as the start of its reserve.
+  const reserveStart = Math.min(readQuotaRecord(state, "quota-reserve") ?? sizeBytes, sizeBytes);
+  return reserveStart > defaultQuotaBytes ? reserveStart : undefined;
+}
+
+type QuotaLevel = "ok" | "nearly-full" | "full";
+
+/** Tracks how full the store is, and logs each change of level. */
+class QuotaAlarm {
+  readonly #logger: Logger;
+  #level: QuotaLevel = "ok";
+  /** The size at which a write was last refused, until the store has shrunk below it. */
+  #refusedAtBytes = Number.POSITIVE_INFINITY;
+  #quotaBytes = 0;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  get level(): QuotaLevel {
+    return this.#level;
+  }
+
+  /**
+   * Updates the level. A refused write makes a nearly full store full, because the size itself
+   * stops just short of the quota.
+   */
+  update(usage: QuotaUsage, wasRefused = false): void {
+    const { sizeBytes, quotaBytes } = usage;
+    const marginBytes = quotaBytes * ALARM_HYSTERESIS_RATIO;
+    if (quotaBytes !== this.#quotaBytes || sizeBytes < this.#refusedAtBytes - marginBytes)
+      this.#refusedAtBytes = Number.POSITIVE_INFINITY;
+    this.#quotaBytes = quotaBytes;
+    const nearlyFullBytes =
+      quotaBytes * NEARLY_FULL_RATIO - (this.#level === "ok" ? 0 : marginBytes);
+    const isNearlyFull = sizeBytes >= nearlyFullBytes;
+    if (sizeBytes >= quotaBytes || (wasRefused && isNearlyFull))
+      this.#refusedAtBytes = Math.min(sizeBytes, quotaBytes);
+    const isFull = this.#refusedAtBytes !== Number.POSITIVE_INFINITY;
+    const level = isFull ? "full" : isNearlyFull ? "nearly-full" : "ok";
+    if (level !== this.#level) this.#log(level, usage);
+    this.#level = level;
+  }
+
+  #log(level: QuotaLevel, usage: QuotaUsage): void {
+    const fields = { size: usage.sizeBytes, quota: usage.quotaBytes };
+    if (level === "full")
+      this.#logger.warn(
+        `Store quota reached; refusing writes that add data: the ${describeQuotaUsage(usage)}`,
+      );
+    else if (this.#level === "full") this.#logger.info("Store quota alarm cleared", fields);
+    else if (level === "ok") this.#logger.info("Store is no longer near its quota", fields);
+    else this.#logger.warn(`Store is nearing its quota: the ${describeQuotaUsage(usage)}`);
   }
 }

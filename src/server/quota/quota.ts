@@ -1,5 +1,8 @@
-import type { Counter } from "../../lib/platform/index.ts";
+import type { RaftNode } from "../../cluster/raft/index.ts";
+import { type Clock, type Counter, FairQueue } from "../../lib/platform/index.ts";
+import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 import type { KvorumError } from "../../lib/util/errors.ts";
+import { flattenString } from "../../lib/util/flat-string.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
   DATA_WRITE,
@@ -26,10 +29,9 @@ import {
 } from "../state/index.ts";
 import { DiskLimit } from "./disk-limit.ts";
 import { type Charge, QuotaLedger, type Reservation, type SizeLimit } from "./ledger.ts";
+import { MAX_RECENT_LOCKS, TAKEOVER_WINDOW_MS } from "./limits.ts";
 import { MEMORY_LIMIT_ID, MemoryLimit, type StoreQuotaOptions } from "./memory-limit.ts";
-import { type NetDecision, NonGrowingWrites } from "./non-growing-writes.ts";
 import { PrefixLimit } from "./prefix-limit.ts";
-import { RecentLocks } from "./recent-locks.ts";
 import { TenantShare } from "./tenant-share.ts";
 
 type ConditionalBody = CommandBodies[ConditionalCommandType];
@@ -269,4 +271,74 @@ function mayChangeRow(op: TxnOp, { table, key }: RowGrowth): boolean {
   // The removal of a catalog entry extends to the entries that depend on it.
   if (op.kind !== "kv") return ["catalog-nodes", "instances", "checks"].includes(table);
   return table === "kv" && ("prefix" in op.op ? key.startsWith(op.op.prefix) : key === op.op.key);
+}
+
+/** The room for a command's net growth, or the result of a command whose condition fails. */
+type NetDecision = Reservation | { readonly result: unknown };
+
+interface NonGrowingWrite {
+  readonly caller: string;
+  readonly decide: () => NetDecision;
+  readonly commit: (reservation: Reservation) => Promise<unknown>;
+}
+
+/**
+ * Gives a write whose estimate exceeds the quota its normal result, if it would not really grow the
+ * store: its condition fails, or it deletes as much as it adds.
+ */
+class NonGrowingWrites {
+  readonly #raft: Pick<RaftNode, "readBarrier">;
+  readonly #queue: FairQueue;
+
+  constructor(raft: Pick<RaftNode, "readBarrier">, clock: Clock) {
+    this.#raft = raft;
+    this.#queue = new FairQueue("commits", clock);
+  }
+
+  /** Returns the command's result, or rejects with the error of `decide`. */
+  async run({ caller, decide, commit }: NonGrowingWrite): Promise<unknown> {
+    const attempt = async (onFit: typeof commit): Promise<unknown> => {
+      // A failed condition is a read that bypasses the log, so it must be linearizable.
+      await this.#raft.readBarrier();
+      const decision = decide();
+      return "result" in decision ? decision.result : onFit(decision);
+    };
+    return attempt((reservation) => {
+      reservation.release();
+      // Concurrent writes could each count the same deletion as freed space.
+      return this.#queue.run({ caller }, () => attempt(commit));
+    });
+  }
+}
+
+/**
+ * Remembers the directories in which a key was recently locked. A new holder typically announces
+ * itself beside its lock, and steps down if it cannot.
+ */
+class RecentLocks {
+  readonly #clock: Clock;
+  readonly #deadlines = new LruCache<string, number>(MAX_RECENT_LOCKS);
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  record(key: string): void {
+    const end = key.lastIndexOf("/");
+    if (end <= 0) return;
+    this.#deadlines.set(flattenString(key.slice(0, end)), this.#clock.now() + TAKEOVER_WINDOW_MS);
+  }
+
+  /** Returns the key's directory or that directory's parent, if it has a recent lock. */
+  findDirectory(key: string): string | undefined {
+    if (this.#deadlines.size === 0) return undefined;
+    const end = key.lastIndexOf("/");
+    return this.#find(key, end) ?? this.#find(key, key.lastIndexOf("/", end - 1));
+  }
+
+  #find(key: string, end: number): string | undefined {
+    const directory = key.slice(0, Math.max(0, end));
+    const deadline = this.#deadlines.peek(directory);
+    return deadline !== undefined && this.#clock.now() < deadline ? directory : undefined;
+  }
 }

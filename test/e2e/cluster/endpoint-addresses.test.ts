@@ -4,7 +4,7 @@ import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { deriveContainerMac } from "../../../src/agent/network/overlay/forwarding-table.ts";
 import type { OverlayNetworkManager } from "../../../src/agent/network/overlay/index.ts";
-import { openLocalOverlay } from "../../../src/daemon/lifecycle/node/local-overlay.ts";
+import { openLocalOverlay } from "../../../src/daemon/lifecycle/node/node-runtime.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type {

@@ -3,7 +3,7 @@ import { request } from "node:http";
 import { text } from "node:stream/consumers";
 import { after, describe, it } from "node:test";
 import type { OverlayNetworkManager } from "../../../src/agent/network/overlay/index.ts";
-import { openLocalOverlay } from "../../../src/daemon/lifecycle/node/local-overlay.ts";
+import { openLocalOverlay } from "../../../src/daemon/lifecycle/node/node-runtime.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { NodeNetworks, ServiceRoutingInfo } from "../../../src/model/workload/index.ts";

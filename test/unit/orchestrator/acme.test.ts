@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { createCa, createSelfSigned, signCsr } from "../../../src/lib/pki/index.ts";
-import { waitForAbort } from "../../../src/lib/util/async/wait-for-abort.ts";
+import { waitForAbort } from "../../../src/lib/util/async/abort.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import type { AcmeSettings, RouteSpec } from "../../../src/model/workload/index.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { realClock, TimeSlicer } from "../../../src/lib/platform/index.ts";
-import { listApplicationObjects } from "../../../src/orchestrator/queries/applications/objects.ts";
+import { listApplicationObjects } from "../../../src/orchestrator/queries/applications/summaries.ts";
 import { buildWorkload, KubeSwarm } from "./kubernetes/support.ts";
 import { readApplications } from "./support/views.ts";
 

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { serializeTask } from "../../../src/api/docker/swarm/json/task.ts";
 import type { NetworkSpec } from "../../../src/model/workload/index.ts";
 import { NetworkAttachmentManager } from "../../../src/orchestrator/attachments.ts";
-import { AddressPool } from "../../../src/orchestrator/plan/network/address-pool.ts";
+import { AddressPool } from "../../../src/orchestrator/plan/network/networks.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const PLAIN = {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { LabelSelector, TaskAffinity, TaskSpec } from "../../../src/model/workload/index.ts";
-import { AddressPool } from "../../../src/orchestrator/plan/network/address-pool.ts";
+import { AddressPool } from "../../../src/orchestrator/plan/network/networks.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 import {
   addVolume,

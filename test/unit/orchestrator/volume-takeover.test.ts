@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
-import { warnAboutForeignWriters } from "../../../src/orchestrator/control/services/foreign-writers.ts";
+import { warnAboutForeignWriters } from "../../../src/orchestrator/control/services/write.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { bind, type DeployOptions, VolumeSwarm, volume } from "./support/volume-swarm.ts";
 import { explain } from "./support/workloads.ts";

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import type { Member } from "../../../src/server/interfaces.ts";
-import { admitServer, findJoiningServers } from "../../../src/server/leader/admission.ts";
+import { admitServer, findJoiningServers } from "../../../src/server/leader/autopilot.ts";
 
 const createMember = (name: string): Member => ({
   ...{

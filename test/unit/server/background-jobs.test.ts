@@ -11,8 +11,8 @@ import type { ServerContext } from "../../../src/server/context.ts";
 import { deleteAuthMethod } from "../../../src/server/endpoints/acl/methods.ts";
 import { deletePolicy } from "../../../src/server/endpoints/acl/policies.ts";
 import { writeAclInBatches } from "../../../src/server/endpoints/acl/write.ts";
+import { StaleTokenFinder } from "../../../src/server/leader/access.ts";
 import { SessionTimers } from "../../../src/server/leader/session-ttl.ts";
-import { StaleTokenFinder } from "../../../src/server/leader/stale-tokens.ts";
 import { TombstoneGc } from "../../../src/server/leader/tombstone-gc.ts";
 import {
   MAX_ACL_BATCH_CHANGES,

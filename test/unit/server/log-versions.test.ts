@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftNode } from "../../../src/cluster/raft/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { checkSnapshotRestorable } from "../../../src/server/endpoints/restore-version.ts";
+import { checkSnapshotRestorable } from "../../../src/server/endpoints/snapshot.ts";
 import { LogVersionTracker } from "../../../src/server/log-versions.ts";
 import type { SnapshotArchive } from "../../../src/server/snapshot-archive/index.ts";
 import { LOG_VERSION } from "../../../src/server/state/index.ts";

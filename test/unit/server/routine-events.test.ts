@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { JournalPayload } from "../../../src/model/index.ts";
 import { TASK_CHECK_NAME } from "../../../src/model/workload/index.ts";
-import { RoutineEventFilter } from "../../../src/server/routine-events.ts";
+import { RoutineEventFilter } from "../../../src/server/journal.ts";
 import type { StateStore } from "../../../src/server/state/index.ts";
 
 function createFilter(): RoutineEventFilter {

@@ -1,5 +1,4 @@
-import { createChildAbortController } from "../../../lib/util/async/abort.ts";
-import { waitForAbort } from "../../../lib/util/async/wait-for-abort.ts";
+import { createChildAbortController, waitForAbort } from "../../../lib/util/async/abort.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { buildKvUrlPath } from "../../../lib/util/net/kv-url-path.ts";
 import {

@@ -1,7 +1,7 @@
 import { parseByteSize } from "../../../lib/util/byte-size.ts";
 import { requireDuration } from "../../../lib/util/duration.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { splitShellWords } from "../../../lib/util/shell-words.ts";
+import { splitShellWords } from "../../../lib/util/shell.ts";
 import { createComposeError } from "../diagnostics.ts";
 import {
   describeYamlKind,

@@ -1,5 +1,5 @@
+import { normalizeCapabilities } from "../../../lib/util/capabilities.ts";
 import { withDefaultTag } from "../../../lib/util/image-reference.ts";
-import { normalizeCapabilities } from "../../../lib/util/linux-capabilities.ts";
 import { omitEmpty } from "../../../lib/util/objects.ts";
 import type { ContainerSpec, Healthcheck } from "../../../model/workload/index.ts";
 import type { ComposeProject } from "../project/load.ts";

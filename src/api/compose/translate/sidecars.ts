@@ -1,6 +1,6 @@
 // Translates `network_mode: service:NAME`. The sidecar and the owner of the network stay separate
 // services, which the planner keeps on one node.
-import { normalizeCapabilities } from "../../../lib/util/linux-capabilities.ts";
+import { normalizeCapabilities } from "../../../lib/util/capabilities.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type { TaskSpec } from "../../../model/workload/index.ts";

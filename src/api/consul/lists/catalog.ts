@@ -11,11 +11,12 @@ import { CONDITION_STATUSES, type NodeCondition } from "../../../model/workload/
 import { parseReadOptions, readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
-import { limitWait, readConditions } from "./conditions.ts";
 import {
   findWorstCheck,
   forEachRow,
   formatCheckReason,
+  limitWait,
+  readConditions,
   type UiListHandler,
   type UiListRow,
 } from "./row.ts";

@@ -19,9 +19,10 @@ import {
 import { parseReadOptions, readFromBackend, readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
-import { limitWait, readConditions } from "./conditions.ts";
 import {
   forEachRow,
+  limitWait,
+  readConditions,
   toJsonValue,
   type UiListHandler,
   type UiListRow,

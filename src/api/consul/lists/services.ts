@@ -11,9 +11,9 @@ import { parseReadOptions, parseWriteOptions } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 import { readCatalogServiceRows } from "./catalog.ts";
-import { readConditions } from "./conditions.ts";
 import {
   forEachRow,
+  readConditions,
   toJsonValue,
   type UiListHandler,
   type UiListRow,

@@ -10,8 +10,11 @@ import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { rejectNamespaceParam } from "../reads.ts";
 import { emptyResponse, jsonResponse, textResponse } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { applyRequestToken, createLocalRegistryRoutes } from "./agent-local.ts";
-import { parseMaintenanceRequest } from "./agent-maintenance.ts";
+import {
+  applyRequestToken,
+  createLocalRegistryRoutes,
+  parseMaintenanceRequest,
+} from "./agent-local.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const ID = pathParam("id", "The check's id");

@@ -1,7 +1,10 @@
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import type { MaintenanceRequest } from "../../../model/index.ts";
+import { parseBool } from "../numbers.ts";
 import { rejectNamespaceParam } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
-import type { RouteResponse } from "../responses/route-response.ts";
-import { emptyResponse, jsonResponse } from "../responses/route-response.ts";
+import { emptyResponse, jsonResponse, type RouteResponse } from "../responses/route-response.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
 
 /** Describes a kind of local registration: services or checks. */
@@ -65,4 +68,14 @@ export function applyRequestToken<T extends { readonly token: string }>(
   call: HttpApiRequest,
 ): T {
   return definition.token === "" ? { ...definition, token: call.token } : definition;
+}
+
+/** Parses a maintenance request. Throws `BadRequestError` with Consul's messages. */
+export function parseMaintenanceRequest(call: HttpApiRequest): MaintenanceRequest {
+  if (!call.query.has("enable")) throw new BadRequestError("Missing value for enable");
+  const raw = call.query.get("enable");
+  const enable = parseBool(raw);
+  if (typeof enable === "string")
+    throw new BadRequestError(`Invalid value for enable: ${quoteGoString(raw)}`);
+  return { enable, reason: call.query.get("reason"), token: call.token };
 }

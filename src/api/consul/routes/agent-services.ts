@@ -16,8 +16,11 @@ import {
   textResponse,
 } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
-import { applyRequestToken, createLocalRegistryRoutes } from "./agent-local.ts";
-import { parseMaintenanceRequest } from "./agent-maintenance.ts";
+import {
+  applyRequestToken,
+  createLocalRegistryRoutes,
+  parseMaintenanceRequest,
+} from "./agent-local.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const ID = pathParam("id", "The service's id");

@@ -1,17 +1,44 @@
 import type { ServerResponse } from "node:http";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { Clock } from "../../../lib/platform/index.ts";
-import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
+import {
+  JsonSyntaxError,
+  parseJson,
+  parseSingleJsonValue,
+} from "../../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { asJsonObject, type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import {
+  asJsonObject,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  writeJson,
+} from "../../../lib/util/json.ts";
 import { LOG_PROBE_NAME_PREFIX } from "../../../model/workload/index.ts";
+import type { EngineApiContext } from "../info.ts";
 import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";
 import { buildEngineApiHeaders } from "../response.ts";
-import type { EngineApiContext } from "../system-routes.ts";
-import { type EventQuery, streamEngineEvents } from "./engine-events.ts";
-import { matchesEventFilters } from "./filter.ts";
 import type { TimestampedEvent } from "./log.ts";
-import { parseEngineTimestamp } from "./time.ts";
+import { formatEngineTimestamp, parseEngineTimestamp } from "./time.ts";
+
+/**
+ * Object types that can be used as filter names. Such a filter matches a prefix of the object's ID
+ * or name.
+ */
+const KINDS = [
+  "container",
+  "daemon",
+  "image",
+  "network",
+  "node",
+  "plugin",
+  "secret",
+  "config",
+  "service",
+  "volume",
+];
 
 /**
  * Serves `GET /events` with events from the local engine and, on managers, from the cluster. Sends
@@ -121,4 +148,85 @@ function parseFilters(text: string): JsonValue {
     if (error instanceof JsonSyntaxError) throw new KvorumError("internal", error.message);
     throw error;
   }
+}
+
+interface EventQuery {
+  readonly since: bigint;
+  /** `undefined` means no end time. */
+  readonly until: bigint | undefined;
+  /** The client's raw `filters` parameter. */
+  readonly filters: string;
+  readonly signal: AbortSignal;
+}
+
+/** Streams the local engine's events. Rejects with the engine's error, or with `unavailable`. */
+async function* streamEngineEvents(
+  engine: DockerClient,
+  { since, until, filters, signal }: EventQuery,
+): AsyncGenerator<TimestampedEvent> {
+  const query = new URLSearchParams({
+    since: formatEngineTimestamp(since),
+    ...(until === undefined ? {} : { until: formatEngineTimestamp(until) }),
+    ...(filters === "" ? {} : { filters }),
+  });
+  const stream = await engine.stream({
+    method: "GET",
+    path: `/events?${query}`,
+    signal,
+  });
+  stream.setEncoding("utf8");
+  let rest = "";
+  for await (const chunk of stream as AsyncIterable<string>) {
+    const lines = (rest + chunk).split("\n");
+    rest = lines.pop() ?? "";
+    if (rest.length > MAX_EVENTS_BACKLOG_BYTES)
+      throw new KvorumError(
+        "too-large",
+        `The engine sent an event of more than ${MAX_EVENTS_BACKLOG_BYTES} bytes`,
+      );
+    for (const line of lines) {
+      const event = line.trim() === "" ? undefined : parseJson(line);
+      if (isJsonObject(event))
+        yield { event, at: BigInt((event["timeNano"] as number | bigint | undefined) ?? 0) };
+    }
+  }
+}
+
+/**
+ * Returns whether a cluster event matches the `filters` of `GET /events`. As in Docker, unknown
+ * filter names are ignored.
+ */
+function matchesEventFilters(event: JsonObject, filters: JsonValue): boolean {
+  const wanted = (name: string): readonly string[] =>
+    getFilterValues(isJsonObject(filters) ? filters[name] : undefined);
+  const matchesValue = (name: string, value: unknown): boolean =>
+    wanted(name).length === 0 || wanted(name).includes(String(value));
+  const { Type, Action, scope, Actor } = event;
+  const { ID, Attributes } = Actor as {
+    readonly ID: string;
+    readonly Attributes: Readonly<Record<string, string>>;
+  };
+  const matchesPrefix = (name: string): boolean =>
+    wanted(name).length === 0 ||
+    wanted(name).some((text) => ID.startsWith(text) || (Attributes["name"] ?? "").startsWith(text));
+  return (
+    matchesValue("type", Type) &&
+    matchesValue("event", Action) &&
+    matchesValue("scope", scope) &&
+    KINDS.every(matchesPrefix) &&
+    wanted("label").every((label) => hasLabel(Attributes, label))
+  );
+}
+
+function hasLabel(labels: Readonly<Record<string, string>>, wanted: string): boolean {
+  const at = wanted.indexOf("=");
+  return at === -1
+    ? labels[wanted] !== undefined
+    : labels[wanted.slice(0, at)] === wanted.slice(at + 1);
+}
+
+/** Returns a filter's values, from either `["a"]` or the older `{"a":true}` format. */
+function getFilterValues(value: JsonValue | undefined): readonly string[] {
+  if (isJsonArray(value)) return value.map(String);
+  return isJsonObject(value) ? Object.keys(value) : [];
 }

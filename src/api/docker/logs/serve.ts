@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { encodeDockerFrame } from "../../../lib/docker-client/index.ts";
 import { type Clock, formatFixedWidthNanoTime } from "../../../lib/platform/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   asJsonObject,
   isJsonObject,
@@ -14,14 +15,15 @@ import type {
   LogLine,
   LogSource,
   TaskLogEvent,
+  TaskLogOptions,
 } from "../../../model/workload/index.ts";
 import { getNotManagerReason } from "../cluster.ts";
+import { parseEngineTimestamp } from "../events/time.ts";
+import type { EngineApiContext } from "../info.ts";
 import type { SwarmNodeApi } from "../interfaces.ts";
 import { MAX_CACHED_LOG_PREFIXES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";
 import { buildEngineApiHeaders, createEngineApiError } from "../response.ts";
-import type { EngineApiContext } from "../system-routes.ts";
-import { type LogOptions, parseLogOptions } from "./options.ts";
 import { LOGS_PATH } from "./path.ts";
 
 const STREAMS = { stdout: 1, stderr: 2 } as const;
@@ -29,6 +31,20 @@ const STREAMS = { stdout: 1, stderr: 2 } as const;
  * ID of Docker's system error stream. A frame on this stream makes the client stop with an error.
  */
 const ERROR_STREAM = 3;
+
+/** Selects the log lines to return and their format. */
+interface LogOptions {
+  readonly logOptions: TaskLogOptions;
+  readonly timestamps: boolean;
+  /** Prefix each line with its node, service and task IDs. */
+  readonly details: boolean;
+}
+
+/**
+ * The length of a container name is limited, because a log request must fit into a gossip event.
+ */
+const MAX_CONTAINER_NAME_LENGTH = 128;
+const FALSE_VALUES = ["", "0", "no", "false", "none"];
 
 export type DockerLogsRequest = Pick<EngineRequest, "path" | "query" | "version">;
 
@@ -190,4 +206,42 @@ function hasTty({ Spec }: JsonObject): boolean {
 
 function formatIncompleteWarning(why: readonly string[]): string {
   return `Error grabbing logs: rpc error: code = Unknown desc = warning: incomplete log stream. some logs could not be retrieved for the following reasons: ${why.join(", ")}\n`;
+}
+
+/** Parses the query of `GET /services/{id}/logs`. Error messages match Docker's. */
+function parseLogOptions(query: URLSearchParams): LogOptions {
+  const flag = (name: string): boolean =>
+    !FALSE_VALUES.includes((query.get(name) ?? "").trim().toLowerCase());
+  const [stdout, stderr] = [flag("stdout"), flag("stderr")];
+  if (!stdout && !stderr)
+    throw new KvorumError("internal", "Bad parameters: you must choose at least one stream");
+  // The `container` and `previous` parameters are Kvorum extensions.
+  const container = query.get("container") ?? "";
+  if (container.length > MAX_CONTAINER_NAME_LENGTH)
+    throw new KvorumError(
+      "bad-request",
+      `A container name has at most ${MAX_CONTAINER_NAME_LENGTH} characters`,
+    );
+  const request = {
+    stdout,
+    stderr,
+    tail: parseTail(query.get("tail") ?? ""),
+    sinceMs: parseTimeMs(query.get("since")),
+    untilMs: parseTimeMs(query.get("until")),
+    follow: flag("follow"),
+    ...(container !== "" && { container }),
+    ...(flag("previous") && { previous: true }),
+  };
+  return { logOptions: request, timestamps: flag("timestamps"), details: flag("details") };
+}
+
+function parseTail(text: string): number {
+  if (text === "" || text === "all") return -1;
+  if (!/^\d{1,15}$/.test(text))
+    throw new KvorumError("internal", 'tail value must be a positive integer or "all"');
+  return Number(text);
+}
+
+function parseTimeMs(text: string | null): number {
+  return Number((parseEngineTimestamp(text) ?? 0n) / 1_000_000n);
 }

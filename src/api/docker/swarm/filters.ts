@@ -1,4 +1,4 @@
-import { formatGoTypeError } from "../../../lib/util/encoding/go-type-error.ts";
+import { formatGoTypeError } from "../../../lib/util/encoding/go-json.ts";
 import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { Labels } from "../../../model/workload/index.ts";

@@ -2,4 +2,4 @@ export { isOlderApiVersion } from "./api-version.ts";
 export { findAuditedName } from "./audited-name.ts";
 export { createEngineAdapter, sendSwarmRequest } from "./dispatch.ts";
 export { listNetworks } from "./networks/read.ts";
-export { listUnknownSwarmSpecFields } from "./swarm-spec.ts";
+export { listUnknownSwarmSpecFields } from "./swarm.ts";

@@ -1,8 +1,16 @@
 import { formatJoinToken, parseCaInfo } from "../../../lib/pki/index.ts";
 import { parseGoBool } from "../../../lib/util/encoding/go-quote.ts";
-import type { ClusterRow, EngineSwarm, EngineTlsInfo } from "../../../model/workload/index.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
+import {
+  type ClusterRow,
+  ControlError,
+  type EngineSwarm,
+  type EngineTlsInfo,
+  type SwarmSpec,
+} from "../../../model/workload/index.ts";
 import {
   createBadRequestError,
+  DEFAULT_SWARM_SPEC,
   getManagerMembership,
   listIgnoredSwarmSettings,
   listRows,
@@ -10,16 +18,17 @@ import {
 } from "../../../orchestrator/index.ts";
 import { serializeObjectMeta } from "./json/common.ts";
 import { parseVersionParam } from "./query.ts";
-import type { SwarmWriteContext, SwarmWriteHandler } from "./request-context.ts";
 import {
   buildResponse,
   buildUpdateResponse,
   decodeBodyWithWarnings,
   EMPTY_OK_RESPONSE,
   type SwarmReadHandler,
+  type SwarmWriteContext,
+  type SwarmWriteHandler,
 } from "./request-context.ts";
+import { decodeGoJson, type InferGoSchemaType } from "./schemas/go-schema.ts";
 import { swarmSpecUpdateSchema } from "./schemas/objects.ts";
-import { normalizeSwarmSpec } from "./swarm-spec.ts";
 
 /** Handles `GET /swarm`. The Kvorum-specific parameter `tokens=0` omits the join tokens. */
 export const inspectSwarm: SwarmReadHandler = async ({ view, query }) => {
@@ -121,4 +130,69 @@ async function clusterJson(cluster: ClusterRow): Promise<Omit<EngineSwarm, "Join
 export async function serializeTlsInfo(certificate: string): Promise<EngineTlsInfo> {
   const { subject, publicKey } = await parseCaInfo(certificate);
   return { TrustRoot: certificate, CertIssuerSubject: subject, CertIssuerPublicKey: publicKey };
+}
+
+type SwarmSpecInput = InferGoSchemaType<typeof swarmSpecUpdateSchema>;
+
+/**
+ * Converts a swarm spec and fills in defaults. Missing or zero fields are reset to the default,
+ * not to their previous value. Errors match Docker's and SwarmKit's.
+ */
+function normalizeSwarmSpec(input: SwarmSpecInput): SwarmSpec {
+  if ((input.Name ?? "") !== "" && input.Name !== "default")
+    throw createBadRequestError('swarm spec must be named "default"');
+  const { Orchestration, Raft, Dispatcher, CAConfig } = DEFAULT_SWARM_SPEC;
+  const spec: SwarmSpec = {
+    Name: "default",
+    Labels: input.Labels,
+    Orchestration: { ...Orchestration, ...input.Orchestration },
+    Raft: {
+      SnapshotInterval: input.Raft.SnapshotInterval || (Raft.SnapshotInterval ?? 0),
+      KeepOldSnapshots: input.Raft.KeepOldSnapshots ?? 0,
+      LogEntriesForSlowFollowers:
+        input.Raft.LogEntriesForSlowFollowers || (Raft.LogEntriesForSlowFollowers ?? 0),
+      ElectionTick: input.Raft.ElectionTick || Raft.ElectionTick,
+      HeartbeatTick: input.Raft.HeartbeatTick || Raft.HeartbeatTick,
+    },
+    Dispatcher: {
+      HeartbeatPeriod: input.Dispatcher.HeartbeatPeriod || (Dispatcher.HeartbeatPeriod ?? 0),
+    },
+    CAConfig: {
+      NodeCertExpiry: input.CAConfig.NodeCertExpiry || (CAConfig.NodeCertExpiry ?? 0),
+      ...(input.CAConfig.ForceRotate === undefined
+        ? {}
+        : { ForceRotate: input.CAConfig.ForceRotate }),
+    },
+    TaskDefaults: input.TaskDefaults,
+    EncryptionConfig: input.EncryptionConfig,
+  };
+  rejectCustomCa(input);
+  return spec;
+}
+
+function rejectCustomCa({ CAConfig: requested }: SwarmSpecInput): void {
+  const { ExternalCAs = [], SigningCACert = "", SigningCAKey = "" } = requested;
+  if (ExternalCAs.length > 0)
+    throw new ControlError(
+      "unsupported",
+      "certificates of nodes are issued by the swarm itself: an external CA cannot be used",
+    );
+  if (SigningCACert !== "" || SigningCAKey !== "")
+    throw new ControlError(
+      "unsupported",
+      "a custom root CA is not supported: rotate the CA without specifying a certificate or key",
+    );
+}
+
+/**
+ * Returns the paths of the unknown fields in a swarm spec. Returns none if the spec cannot be
+ * decoded, because the update that applies the spec reports that error.
+ */
+export function listUnknownSwarmSpecFields(spec: JsonObject): readonly string[] {
+  try {
+    return decodeGoJson(swarmSpecUpdateSchema, spec).unknown;
+  } catch (error) {
+    if (!(error instanceof ControlError)) throw error;
+    return [];
+  }
 }

@@ -6,7 +6,7 @@ import {
   type TranslatedProject,
   type TranslatedService,
 } from "../../../api/compose/index.ts";
-import { mapConcurrently } from "../../../lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../../lib/util/async/concurrency-limiter.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isProcessImage, parseDeliveredImage } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";

@@ -2,7 +2,7 @@
 
 import { STACK_IMAGE_LABEL } from "../../../api/compose/index.ts";
 import { parseRfc3339Time, realClock } from "../../../lib/platform/index.ts";
-import { mapConcurrently } from "../../../lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../../lib/util/async/concurrency-limiter.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { splitImageReference } from "../../../lib/util/image-reference.ts";
 import type {

@@ -6,7 +6,7 @@ import {
   type ComposeProject,
   loadComposeProject,
 } from "../../../api/compose/index.ts";
-import { splitShellWords } from "../../../lib/util/shell-words.ts";
+import { splitShellWords } from "../../../lib/util/shell.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { resolveVariables } from "../task-session.ts";
 import { createFileSystemLoaderHost, getProjectOptions } from "./project.ts";

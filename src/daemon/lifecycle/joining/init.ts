@@ -4,9 +4,8 @@ import type { EngineRequest, EngineResponse } from "../../../model/workload/inde
 import { assertCanListen, checkDataPathAddress, resolveManagerAddresses } from "../addresses.ts";
 import { SwarmRequestError } from "../errors.ts";
 import { usesSwarmIssuedCertificate } from "../identity.ts";
-import { EngineRequestBody } from "../request-body.ts";
+import { EngineRequestBody, logUnknownFields } from "../request-body.ts";
 import type { SwarmNode } from "../swarm-node.ts";
-import { logUnknownFields } from "../unknown-fields.ts";
 import { createBootstrapMembership } from "./bootstrap-membership.ts";
 import { parseInitSettings } from "./init-settings.ts";
 

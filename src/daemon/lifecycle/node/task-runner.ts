@@ -14,7 +14,7 @@ import {
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { waitForAbort } from "../../../lib/util/async/wait-for-abort.ts";
+import { waitForAbort } from "../../../lib/util/async/abort.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import type { Scope } from "../../../lib/util/scope.ts";

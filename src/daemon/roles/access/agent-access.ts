@@ -15,8 +15,7 @@ import type { RpcBackend } from "../../../model/index.ts";
 import type { AclConfig, AgentTokens } from "../../config/index.ts";
 import { AGENT_TOKEN_RESOLVE_TIMEOUT_MS, MAX_CACHED_TOKENS } from "../limits.ts";
 import type { HostAccessAuthorizer } from "../options.ts";
-import type { TokenFile } from "./token-file.ts";
-import type { AgentTokenStore } from "./tokens.ts";
+import type { AgentTokenStore, TokenFile } from "./tokens.ts";
 
 interface CachedToken {
   readonly at: number;

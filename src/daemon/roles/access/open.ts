@@ -4,8 +4,7 @@ import type { RuntimeConfig } from "../../config/index.ts";
 import type { NodePlatform } from "../options.ts";
 import { AgentAclResolver } from "./agent-access.ts";
 import { applyDefaultToken, withDefaultToken } from "./default-token.ts";
-import { TokenFile } from "./token-file.ts";
-import type { AgentTokenStore } from "./tokens.ts";
+import { type AgentTokenStore, TokenFile } from "./tokens.ts";
 
 /** The backends of an agent with ACLs. Each one adds a default token to requests that have none. */
 export interface AclBackends {

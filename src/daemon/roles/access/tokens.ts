@@ -1,5 +1,20 @@
+import type { FileSystem } from "../../../lib/platform/index.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
+import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { Listeners } from "../../../lib/util/listeners.ts";
 import type { AgentTokens } from "../../config/index.ts";
+
+/** The file name and fields match Consul's. */
+const FILE = "acl-tokens.json";
+const FIELDS = {
+  default: "default",
+  agent: "agent",
+  agentMaster: "agent_master",
+  replication: "replication",
+  dns: "dns",
+  externalChecks: "external_checks",
+  configFileRegistration: "config_file_service_registration",
+} as const;
 
 /** The agent's own ACL tokens, which can be changed at runtime. */
 export class AgentTokenStore {
@@ -50,5 +65,45 @@ export class AgentTokenStore {
   /** Calls `listener` whenever a token has been set. */
   onChange(listener: () => void): Disposable {
     return this.#listeners.add(listener);
+  }
+}
+
+/**
+ * Persists tokens that are set at runtime in the data directory, if `acl.enable_token_persistence`
+ * is set.
+ */
+export class TokenFile {
+  readonly #files: FileSystem;
+  /** Empty if persistence is disabled. */
+  readonly #dataDir: string;
+
+  constructor({
+    files,
+    directory,
+    isOn,
+  }: { readonly files: FileSystem; readonly directory: string; readonly isOn: boolean }) {
+    this.#files = files;
+    this.#dataDir = isOn ? directory : "";
+  }
+
+  async load(): Promise<Partial<AgentTokens>> {
+    const content =
+      this.#dataDir === "" ? undefined : await this.#files.read(`${this.#dataDir}/${FILE}`);
+    const json = content === undefined ? {} : parseJson(content.toString("utf8"));
+    if (!isJsonObject(json)) return {};
+    const text = (name: string): string => (typeof json[name] === "string" ? json[name] : "");
+    return Object.fromEntries(
+      Object.entries(FIELDS)
+        .map(([name, field]) => [name, text(field)])
+        .filter(([, token]) => token !== ""),
+    );
+  }
+
+  async save(tokens: AgentTokens): Promise<void> {
+    if (this.#dataDir === "") return;
+    const json = Object.fromEntries(
+      Object.entries(FIELDS).map(([name, field]) => [field, tokens[name as keyof typeof FIELDS]]),
+    );
+    await this.#files.replace(`${this.#dataDir}/${FILE}`, Buffer.from(`${writeJson(json)}\n`));
   }
 }

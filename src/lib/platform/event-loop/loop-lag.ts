@@ -7,7 +7,7 @@ import {
   MAX_MARKING_PAUSE_MS,
 } from "../limits.ts";
 import { realClock } from "../time/clock.ts";
-import { getDelayUntilNextPeriodMs } from "../time/period-delay.ts";
+import { getDelayUntilNextPeriodMs } from "../time/recurring.ts";
 import { TickSampler } from "./tick-sampler.ts";
 import { getSharedBudget } from "./time-slicer.ts";
 

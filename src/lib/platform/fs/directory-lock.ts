@@ -9,7 +9,7 @@ import {
   LOCK_HOLDER_POLL_INTERVAL_MS,
   SOCKET_PATH_MAX_BYTES,
 } from "../limits.ts";
-import { getProcessIdentity, isProcessAlive } from "../process/process-identity.ts";
+import { getProcessIdentity, isProcessAlive } from "../process/process-table.ts";
 import { tryReadText } from "./read-text.ts";
 
 const LOCK_NAME = "lock";

@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
-import { getDelayUntilNextPeriodMs } from "../time/period-delay.ts";
+import { getDelayUntilNextPeriodMs } from "../time/recurring.ts";
 import type { MetricsRegistry } from "./metrics.ts";
 
 const ROTATE_INTERVAL_MS = 1000;

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { BadRequestError } from "../../util/errors.ts";
 import type { UserAccount, UserDatabase } from "../net/host-interfaces.ts";
@@ -67,4 +68,10 @@ async function readEntries(path: string): Promise<readonly (readonly string[])[]
   // Numeric IDs still work if the file is missing.
   const text = await readFile(path, "utf8").catch(() => "");
   return text.split("\n").map((line) => line.split(":"));
+}
+
+/** Returns a UUID that is always the same for the same seed. */
+export function deriveUid(seed: string): string {
+  const hex = createHash("sha256").update(seed).digest("hex");
+  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
 }

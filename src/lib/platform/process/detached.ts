@@ -7,8 +7,8 @@ import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
+import { waitForAbort } from "../../util/async/abort.ts";
 import { getBackoffMs } from "../../util/async/backoff.ts";
-import { waitForAbort } from "../../util/async/wait-for-abort.ts";
 import { getErrorMessage, KvorumError } from "../../util/errors.ts";
 import {
   DETACHED_PROCESS_POLL_INTERVAL_MS,
@@ -24,12 +24,63 @@ import type {
 } from "../net/host-interfaces.ts";
 import { moveToHelperCgroup } from "./cgroups.ts";
 import { resolveExecutable } from "./executable.ts";
-import { getProcessIdentity, isProcessAlive } from "./process-identity.ts";
 import { buildLaunchCommand, DEFAULT_PATH } from "./process-launch.ts";
-import { getParentPid, listProcesses, type ProcessEntry, sendSignal } from "./process-table.ts";
-import { buildSupervisorArguments } from "./supervisor-script.ts";
+import {
+  getParentPid,
+  getProcessIdentity,
+  isProcessAlive,
+  listProcesses,
+  type ProcessEntry,
+  sendSignal,
+} from "./process-table.ts";
 
 const PIPES = ["output.pipe", "errors.pipe"];
+
+/** The supervisor survives these signals, which a program may send to its whole process group. */
+const TRAPPED_SIGNALS = Object.entries(constants.signals)
+  .filter(([name]) => !["SIGKILL", "SIGSTOP", "SIGCHLD", "SIGCONT"].includes(name))
+  .map(([, number]) => number)
+  .join(" ");
+
+/**
+ * Shell script that execs the program. It first sets the RLIMIT_LOCKS value that identifies the
+ * task's processes (`ulimit -x` in bash, `-w` in dash). It then reports its own PID and the log
+ * writers' PIDs, and waits until the agent has recorded them. If the agent dies first, the program
+ * never runs.
+ */
+const MAIN = [
+  'exec 5>&1 >"$0/output.pipe" 2>"$0/errors.pipe"',
+  '[ -z "$1" ] || ulimit -S -x "$1" 2>/dev/null || ulimit -S -w "$1" 2>/dev/null',
+  'echo "ready $$ $2" >&5',
+  "read -r word || exit 137",
+  "shift 2",
+  'exec "$@" </dev/null 5>&-',
+].join("; ");
+
+/**
+ * Shell script for the supervisor, which outlives the agent and records the program's exit code.
+ *
+ * The program's output goes through named pipes, because a program that opens /dev/stdout would
+ * truncate a regular log file. The pipes are world-writable so that a program running as another
+ * user can reopen them. The task directory's permissions block other processes.
+ *
+ * A log writer retries after an error instead of exiting, so that a full disk does not kill the
+ * program with SIGPIPE.
+ */
+const SUPERVISOR = [
+  `trap : ${TRAPPED_SIGNALS}`,
+  "main=$1 dir=$2 mark=$3",
+  "shift 3",
+  "read -r word || exit 137",
+  'mkfifo -m 622 "$dir/output.pipe" "$dir/errors.pipe" 2>&1 || exit 137',
+  `copy() { trap '' ${TRAPPED_SIGNALS}; exec >>"$1" <"$1.pipe"; until cat; do sleep 1; done; }`,
+  'copy "$dir/output" & writers=$!',
+  'copy "$dir/errors" & writers="$writers $!"',
+  '/bin/sh -c "$main" "$dir" "$mark" "$writers" "$@"',
+  "code=$?",
+  'echo $code >"$dir/exit"',
+  "exit $code",
+].join("; ");
 
 /** Runs programs under a shell supervisor, so that they outlive the agent. */
 export class OsDetachedProcessRunner implements DetachedProcessRunner {
@@ -299,4 +350,16 @@ async function readNumber(path: string): Promise<number | undefined> {
 
 async function removeFiles(directory: string, names: readonly string[]): Promise<void> {
   await Promise.all(names.map((name) => rm(join(directory, name), { force: true })));
+}
+
+/**
+ * Returns the /bin/sh arguments that run `argv` under the supervisor. `mark` is the RLIMIT_LOCKS
+ * value that identifies the task's processes, or empty outside Linux.
+ */
+function buildSupervisorArguments(
+  directory: string,
+  mark: string,
+  argv: readonly string[],
+): readonly string[] {
+  return ["-c", SUPERVISOR, "kvorum-task", MAIN, directory, mark, ...argv];
 }

@@ -2,7 +2,7 @@ import { getErrorMessage } from "../../util/errors.ts";
 import { formatAddress, parseAddress } from "../dial/index.ts";
 import type { Clock, DatagramSocket, Logger, Network } from "../interfaces.ts";
 import { TELEMETRY_DATAGRAM_BYTES, TELEMETRY_RETRY_MS } from "../limits.ts";
-import type { MetricLineSender } from "./line-sender.ts";
+import type { MetricLineSender } from "./sink.ts";
 
 /**
  * Sends batched lines over UDP without delivery guarantees, for `telemetry.statsd_address` and

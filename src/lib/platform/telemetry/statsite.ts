@@ -5,7 +5,7 @@ import {
   TELEMETRY_CONNECT_TIMEOUT_MS,
   TELEMETRY_RETRY_MS,
 } from "../limits.ts";
-import type { MetricLineSender } from "./line-sender.ts";
+import type { MetricLineSender } from "./sink.ts";
 
 /**
  * Sends lines over TCP to `telemetry.statsite_address` and reconnects on failure. Drops lines while

@@ -2,7 +2,7 @@ import { crashOnBug } from "../../util/assert.ts";
 import { getErrorMessage } from "../../util/errors.ts";
 import type { Logger } from "../interfaces.ts";
 import { openUnixDatagramSocket, type UnixDatagramSocket } from "../net/unix-datagram.ts";
-import type { MetricLineSender } from "./line-sender.ts";
+import type { MetricLineSender } from "./sink.ts";
 import { packDatagrams } from "./statsd.ts";
 
 /**

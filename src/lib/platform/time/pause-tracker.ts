@@ -1,6 +1,6 @@
 import type { Clock } from "../interfaces.ts";
 import { PROCESS_PAUSE_PROBE_INTERVAL_MS } from "../limits.ts";
-import { getDelayUntilNextPeriodMs } from "./period-delay.ts";
+import { getDelayUntilNextPeriodMs } from "./recurring.ts";
 
 /**
  * Tracks how long this process was suspended or starved of CPU. It could not receive messages

@@ -1,6 +1,9 @@
 import { crashOnBug } from "../../util/assert.ts";
 import type { Clock } from "../interfaces.ts";
 
+/** Maximum time by which a timer may fire ahead of its deadline. */
+const EARLY_MS = 2;
+
 export interface RecurringTaskOptions {
   readonly clock: Pick<Clock, "after">;
   readonly run: () => Promise<void> | void;
@@ -61,4 +64,12 @@ export class RecurringTask implements Disposable {
     this.#running = false;
     this.next(this.#nextMs ?? this.#options.pauseMs());
   }
+}
+
+/**
+ * Returns the milliseconds until the next multiple of `periodMs`. Aligning periodic tasks lets them
+ * share one wakeup, which matters because waking an idle process costs more than running the tasks.
+ */
+export function getDelayUntilNextPeriodMs(nowMs: number, periodMs: number): number {
+  return Math.ceil((Math.floor((nowMs + EARLY_MS) / periodMs) + 1) * periodMs - nowMs);
 }

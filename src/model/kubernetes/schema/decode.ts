@@ -1,6 +1,6 @@
 import { assertNever } from "../../../lib/util/assert.ts";
 import { findInvalidBase64Offset } from "../../../lib/util/encoding/base64.ts";
-import { formatGoTypeError } from "../../../lib/util/encoding/go-type-error.ts";
+import { formatGoTypeError } from "../../../lib/util/encoding/go-json.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
 import { canonicalizeQuantity, formatTime, parseTime } from "../index.ts";
 import { createBadRequestError } from "./errors.ts";

@@ -2,21 +2,32 @@ import {
   type AppliedObject,
   type ApplyRequest,
   type ApplyResult,
+  formatVolumeReference,
+  getServiceView,
   OBJECT_KINDS,
   type ObjectKind,
+  type ObjectOwner,
+  type ObjectRemovalRequest,
   type OwnershipMetadata,
+  type ServiceRow,
+  STACK_NAMESPACE_LABEL,
   type WorkloadRows,
 } from "../../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import {
   createBadRequestError,
   createOutOfSequenceError,
+  createPreconditionError,
   wrapErrorsWithObjectRef,
 } from "../errors.ts";
 import { MAX_APPLY_OBJECTS } from "../limits.ts";
+import { deleteNetwork, getNetworkInUseMessage } from "../networks/remove.ts";
 import { checkOwner, withOwnership } from "../ownership.ts";
 import { findByName, isCurrentVersion } from "../references.ts";
+import { describeSecretOrConfigUsage } from "../secrets-configs.ts";
+import { deleteService } from "../services/write.ts";
 import type { Transaction } from "../transaction.ts";
-import { warnAboutAmbiguousAliases } from "./ambiguous-aliases.ts";
+import { deleteVolume, describeForeignUse, describeVolumeUse } from "../volumes/remove.ts";
 import {
   applyNetwork,
   applyRoute,
@@ -24,8 +35,31 @@ import {
   createSecretOrConfigApplier,
   type ObjectApplyOutcome,
 } from "./objects.ts";
-import { removeObject } from "./remove.ts";
 import { applyService, checkAppliedServices } from "./services.ts";
+
+interface Remover<Row> {
+  /**
+   * Returns a message that describes what still uses the object and prevents its removal, or
+   * `undefined` if the object is unused.
+   */
+  readonly describeUse?: (view: WorkloadStateView, row: Row) => string | undefined;
+  readonly remove: (tx: Transaction, row: Row) => void;
+}
+
+const REMOVERS: { readonly [Kind in ObjectKind]: Remover<WorkloadRows[`${Kind}s`]> } = {
+  network: { describeUse: getNetworkInUseMessage, remove: deleteNetwork },
+  secret: {
+    describeUse: (view, row) => describeSecretOrConfigUsage(view, "secret", row),
+    remove: (tx, { id }) => tx.remove("secrets", id),
+  },
+  config: {
+    describeUse: (view, row) => describeSecretOrConfigUsage(view, "config", row),
+    remove: (tx, { id }) => tx.remove("configs", id),
+  },
+  volume: { describeUse: describeVolumeUse, remove: deleteVolume },
+  service: { remove: deleteService },
+  route: { remove: (tx, { id }) => tx.remove("routes", id) },
+};
 
 type RowOf<Kind extends ObjectKind> = WorkloadRows[`${Kind}s`];
 
@@ -113,4 +147,91 @@ function checkRequest(request: ApplyRequest): void {
     });
     seen.add(key);
   }
+}
+
+function removeObject<Kind extends ObjectKind>(
+  tx: Transaction,
+  { kind, name, ifUnused }: Omit<ObjectRemovalRequest, "kind"> & { readonly kind: Kind },
+  owner: ObjectOwner | undefined,
+): AppliedObject {
+  const row = findByName(tx.view, kind, name);
+  if (row === undefined) return { kind, name, id: "", action: "unchanged", warnings: [] };
+  checkOwner(kind, row.spec, owner);
+  const remover = REMOVERS[kind];
+  // The stored name of a slot's volume ends in its ID, which users do not know.
+  const volume = kind === "volume" ? tx.view.volumes.get(row.id) : undefined;
+  const removed = { kind, name: volume ? formatVolumeReference(volume) : name, id: row.id };
+  // The node would delete such a volume as soon as the container is removed, however much later.
+  const foreignUse = ifUnused && volume ? describeForeignUse(tx.view, volume) : undefined;
+  const use = remover.describeUse?.(tx.view, row) ?? foreignUse;
+  if (use === undefined) {
+    remover.remove(tx, row);
+    return { ...removed, action: "remove", warnings: [] };
+  }
+  if (ifUnused !== true) throw createPreconditionError(use);
+  return { ...removed, action: "unchanged", warnings: [use] };
+}
+
+/** One alias of a service on one network. */
+interface AliasUse {
+  readonly alias: string;
+  readonly networkId: string;
+  readonly service: string;
+  readonly project: string | undefined;
+}
+
+/**
+ * Adds a warning to each applied service for an alias that another project also has, if some
+ * service is on the networks of both. Yields after each service.
+ */
+function* warnAboutAmbiguousAliases(
+  view: WorkloadStateView,
+  objects: readonly AppliedObject[],
+): Generator<void, readonly AppliedObject[]> {
+  const ownUses = objects.map(({ id }) => listAliasUses(view.services.get(id)));
+  const usesByAlias = new Map(ownUses.flat().map(({ alias }): [string, AliasUse[]] => [alias, []]));
+  if (usesByAlias.size === 0) return objects;
+  /** For each network of the applied services, all networks that its members are on. */
+  const neighbors = new Map(ownUses.flat().map(({ networkId }) => [networkId, new Set<string>()]));
+  for (const [, row] of view.services.entries()) {
+    const uses = listAliasUses(row);
+    for (const use of uses) usesByAlias.get(use.alias)?.push(use);
+    const networkIds = new Set(uses.map(({ networkId }) => networkId));
+    for (const id of networkIds) for (const other of networkIds) neighbors.get(id)?.add(other);
+    yield;
+  }
+
+  const describeConflict = ({ alias, networkId, project }: AliasUse): readonly string[] => {
+    const rival = usesByAlias
+      .get(alias)
+      ?.find((use) => use.project !== project && neighbors.get(networkId)?.has(use.networkId));
+    if (rival === undefined) return [];
+    const network = view.networks.get(rival.networkId)?.spec.Name;
+    return [
+      `the name ${alias} is ambiguous, because service ${rival.service} has it on network ${network}; clients that reach both should use the full service name`,
+    ];
+  };
+  const results: AppliedObject[] = [];
+  for (const [at, object] of objects.entries()) {
+    const conflicts = new Set(ownUses[at]?.flatMap(describeConflict));
+    results.push({ ...object, warnings: [...object.warnings, ...conflicts] });
+    yield;
+  }
+  return results;
+}
+
+/** Lists a service's names on each of its networks, including its full name. */
+function listAliasUses(row: ServiceRow | undefined): readonly AliasUse[] {
+  if (row === undefined) return [];
+  const { Name: service, Labels } = row.spec;
+  const project = Labels[STACK_NAMESPACE_LABEL];
+  const { task, networks } = getServiceView(row.spec);
+  return (task.networks ?? networks).flatMap(({ Target: networkId = "", Aliases = [] }) =>
+    [service, ...Aliases].map((name) => ({
+      alias: name.toLowerCase(),
+      networkId,
+      service,
+      project,
+    })),
+  );
 }

@@ -3,9 +3,12 @@ import { containsAddress, parseCidr } from "../../../lib/util/net/subnet.ts";
 import {
   ControlError,
   generateSwarmId,
+  MTU_RANGE,
   type NetworkIpam,
   type NetworkRow,
   type NetworkSpec,
+  OVERLAY_OPTIONS,
+  parseMtuOption,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { allocateNetwork } from "../../plan/index.ts";
@@ -13,7 +16,6 @@ import { createInvalidSpecError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
 import { findByName, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
-import { checkNetworkOptions, listIgnoredOptions } from "./options.ts";
 
 /** Network names reserved by every engine. */
 const PREDEFINED = ["none", "default"];
@@ -22,6 +24,9 @@ const PREDEFINED = ["none", "default"];
  * options.
  */
 const SERIAL = { "com.docker.network.ipam.serial": "true" };
+
+/** IPv6 needs an MTU of 1280 inside the network; VXLAN and WireGuard add at most 150 bytes. */
+const MIN_IPV6_MTU = { plain: 1_350, encrypted: 1_430 };
 
 /** Validates a new network and adds it to the transaction. */
 export function insertNetwork(
@@ -130,4 +135,52 @@ function checkIngress(view: WorkloadStateView, { Ingress, Attachable }: NetworkS
   const ingress = listRows(view.networks).find(({ spec }) => spec.Ingress);
   if (ingress !== undefined)
     throw new ControlError("already-exists", `ingress network (${ingress.id}) is already present`);
+}
+
+/** Throws a 400 error for an option of the overlay driver that cannot be applied. */
+function checkNetworkOptions({ Driver, Options, EnableIPv6 }: NetworkSpec): void {
+  if (Driver !== "overlay") return;
+  const mtu = parseMtuOption(Options);
+  const minForIpv6 =
+    OVERLAY_OPTIONS.encrypted in Options ? MIN_IPV6_MTU.encrypted : MIN_IPV6_MTU.plain;
+  const min = EnableIPv6 ? minForIpv6 : MTU_RANGE.min;
+  if (mtu === "invalid" || (mtu !== undefined && mtu < min))
+    throw createInvalidSpecError(
+      `invalid ${OVERLAY_OPTIONS.mtu} ${JSON.stringify(Options[OVERLAY_OPTIONS.mtu])}: use a number from ${min} to ${MTU_RANGE.max}`,
+    );
+}
+
+/** Returns a warning for each part of the request that is accepted but has no effect. */
+function listIgnoredOptions(request: NetworkSpec): readonly string[] {
+  const { Driver, IPAM } = request;
+  const configs = IPAM?.Config ?? [];
+  const warnings = Driver === "overlay" ? listIgnoredByOverlay(request) : [];
+  if (Driver !== "overlay" && configs.length > 0)
+    warnings.push(
+      "Subnets are ignored, because each node assigns this network's addresses itself; set them per node with --config-from",
+    );
+  else if (
+    configs.some(({ AuxiliaryAddresses = {} }) => Object.keys(AuxiliaryAddresses).length > 0)
+  )
+    warnings.push("Auxiliary addresses are ignored; keep addresses free with --ip-range");
+  for (const name of Object.keys(IPAM?.Options ?? {}))
+    warnings.push(`IPAM option ${JSON.stringify(name)} is ignored`);
+  return warnings;
+}
+
+function listIgnoredByOverlay({ Options, Ingress, ConfigFrom }: NetworkSpec): string[] {
+  const known: readonly string[] = Object.values(OVERLAY_OPTIONS);
+  const warnings = Object.keys(Options).flatMap((name) => {
+    if (Ingress)
+      return [
+        `Option ${JSON.stringify(name)} is ignored, because published ports do not use the ingress network`,
+      ];
+    return known.includes(name)
+      ? []
+      : [`Option ${JSON.stringify(name)} is ignored by the overlay driver`];
+  });
+  if (Options[OVERLAY_OPTIONS.vxlanIds]?.includes(",") === true)
+    warnings.push("Only the first VXLAN ID is used, for all subnets");
+  if ((ConfigFrom ?? "") !== "") warnings.push("--config-from is ignored by the overlay driver");
+  return warnings;
 }

@@ -1,7 +1,7 @@
 // The Pod Security Standards of Kubernetes 1.34. Validation refuses these in every namespace, so
 // they have no control here: SELinux options, an unmasked /proc, Windows host processes, AppArmor
 // annotations, ephemeral containers, and the restricted volume types other than hostPath and nfs.
-import { isProcessImage } from "../../../lib/util/process-image.ts";
+import { isProcessImage } from "../../../lib/util/image-reference.ts";
 import {
   type CommonSecurityContext,
   type Container,

@@ -2,7 +2,7 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
 import { getTaskView, type NodeRow, type TaskRow } from "../../../model/workload/index.ts";
 import { omitStoreMetadata } from "../store-metadata.ts";
-import { listConstrainedLabels } from "./constraint-match.ts";
+import { listConstrainedLabels } from "./constraint.ts";
 import { precedesAffinityFilter } from "./filters.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { Heap, type HeapItem } from "../../../lib/util/collections/heap.ts";
 import type { NodeRow, PlacementRules } from "../../../model/workload/index.ts";
-import type { NodeFailurePredicate } from "../failure-history.ts";
+import type { NodeFailurePredicate } from "../restart-policy.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { NodeRanking } from "./strategy.ts";
 

@@ -16,7 +16,6 @@ import {
   type VolumeNodeRef,
 } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
-import { buildNodeFailurePredicate, type NodeFailurePredicate } from "../failure-history.ts";
 import { MAX_AFFINITY_TASKS_PER_PLAN } from "../limits.ts";
 import { allocateTaskAddresses } from "../network/endpoint.ts";
 import {
@@ -25,6 +24,7 @@ import {
   locateSidecarData,
 } from "../network/shared-network.ts";
 import { listRemoteVolumeNames } from "../plan-state.ts";
+import { buildNodeFailurePredicate, type NodeFailurePredicate } from "../restart-policy.ts";
 import { findResumedTask } from "../resume.ts";
 import { getSlotKey } from "../service-tasks.ts";
 import { awaitsAdmission, isTaskTerminal, shouldTaskRun } from "../states.ts";

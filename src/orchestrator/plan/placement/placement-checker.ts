@@ -13,7 +13,7 @@ import {
 } from "../../../model/workload/index.ts";
 import { hasLeftCluster } from "../node-status.ts";
 import { hasTaskBegunStarting, shouldTaskRun } from "../states.ts";
-import { compileConstraints, type NodePredicate } from "./constraint-match.ts";
+import { compileConstraints, type NodePredicate } from "./constraint.ts";
 import { isTaskScheduled, type NodeLoadTracker, type SchedulerNodeInfo } from "./node-loads.ts";
 import { findOvercommittedTasks, isWithinCapacity } from "./overcommit.ts";
 

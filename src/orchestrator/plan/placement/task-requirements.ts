@@ -16,7 +16,7 @@ import {
   type CapabilityRequirement,
   listRequiredCapabilities,
 } from "./capabilities.ts";
-import { compileConstraints, type NodePredicate } from "./constraint-match.ts";
+import { compileConstraints, type NodePredicate } from "./constraint.ts";
 import type { NodeLoadTracker } from "./node-loads.ts";
 
 /** The requirements that a node must meet to run a task. */

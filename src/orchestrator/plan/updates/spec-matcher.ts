@@ -7,7 +7,7 @@ import {
   type TaskRow,
 } from "../../../model/workload/index.ts";
 import { hasTaskEverStarted } from "../liveness.ts";
-import { compilePlacement, type NodePredicate } from "../placement/constraint-match.ts";
+import { compilePlacement, type NodePredicate } from "../placement/constraint.ts";
 import type { NodeLookup } from "../placement/node-loads.ts";
 import {
   haveSameCredentials,

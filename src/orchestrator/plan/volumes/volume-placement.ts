@@ -24,7 +24,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
-import { compilePlacement, type NodePredicate } from "../placement/constraint-match.ts";
+import { compilePlacement, type NodePredicate } from "../placement/constraint.ts";
 import { isAbsentFromNode } from "./volume-inventories.ts";
 import {
   describeVolumeNodeConflict,

@@ -14,7 +14,7 @@ import {
   toVolumeNodeRef,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
-import type { NodePredicate } from "../placement/constraint-match.ts";
+import type { NodePredicate } from "../placement/constraint.ts";
 import { isTaskScheduled } from "../placement/node-loads.ts";
 import { shouldTaskRun } from "../states.ts";
 import { isAbsentFromNode, willReportVolumes } from "./volume-inventories.ts";

@@ -20,7 +20,7 @@ import {
 } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { hasTaskEverStarted } from "../liveness.ts";
-import { compilePlacement } from "../placement/constraint-match.ts";
+import { compilePlacement } from "../placement/constraint.ts";
 import { type ReportedVolume, willReportVolumes } from "./volume-inventories.ts";
 import type { VolumeContext } from "./volume-objects.ts";
 

@@ -6,11 +6,16 @@ import {
   type ClusterProblem,
   getProblemId,
   iterateResources,
+  listDefinitions,
+  type ResourceRow,
 } from "../../../model/index.ts";
+import { getDefinedKind, type KubeObject } from "../../../model/kubernetes/index.ts";
 import {
   type ApplicationDetails,
+  type ApplicationObject,
   type ApplicationService,
   type ApplicationSummary,
+  formatVolumeReference,
   getApplicationNamespace,
   isOneOff,
   type ServiceCondition,
@@ -24,8 +29,12 @@ import { PERMANENT_NAMESPACES } from "../../kubernetes/objects.ts";
 import { assessService } from "../../overview/service.ts";
 import type { QueryContext } from "../context.ts";
 import { describeOwner, listRoutes } from "../service-details.ts";
-import { getRecordedReleaseId, groupProblems, listApplicationIds } from "./membership.ts";
-import { listApplicationObjects } from "./objects.ts";
+import {
+  getRecordedReleaseId,
+  getReleaseId,
+  groupProblems,
+  listApplicationIds,
+} from "./membership.ts";
 
 /** An application has the first of these conditions that one of its services has. */
 const CONDITION_PRECEDENCE: readonly ServiceCondition[] = [
@@ -43,6 +52,9 @@ const MAX_EXAMPLES = 5;
 const MAX_PROBLEM_IDS = 200;
 /** The routes of further services are omitted, because each service scans all endpoints. */
 const MAX_SERVICES_WITH_ROUTES = 50;
+
+/** Kubernetes kinds whose objects only mirror the state of others. */
+const DERIVED_KINDS = ["Event", "Endpoints", "EndpointSlice"];
 
 type Snapshot = Pick<QueryContext, "view" | "now" | "objectProblems">;
 
@@ -163,4 +175,80 @@ function* assess(
     summary: { ID: id, Condition, ServiceCount: rows.length, Examples, ...tasks, ...mark },
     services,
   };
+}
+
+// Lists the objects that are deleted with an application.
+
+/** Returns the objects in the order in which to delete them. Yields after each row that it reads. */
+export function listApplicationObjects(
+  view: WorkloadStateView,
+  id: string,
+): Generator<void, ApplicationObject[]> {
+  return /^(compose|stack)\//.test(id)
+    ? listProjectObjects(view, id)
+    : listKubernetesObjects(view, id);
+}
+
+function* listProjectObjects(
+  view: WorkloadStateView,
+  id: string,
+): Generator<void, ApplicationObject[]> {
+  const objects: ApplicationObject[] = [];
+  for (const Kind of ["service", "route", "secret", "config", "network", "volume"] as const)
+    for (const [rowId, { spec, createIndex: CreateIndex }] of view[`${Kind}s`].entries()) {
+      yield;
+      if (!listApplicationIds(view, spec).includes(id)) continue;
+      const volume = Kind === "volume" ? view.volumes.get(rowId) : undefined;
+      const Title = volume === undefined ? spec.Name : formatVolumeReference(volume);
+      objects.push({
+        Type: "workload",
+        Kind,
+        Name: spec.Name,
+        KindTitle: Kind,
+        Title,
+        CreateIndex,
+      });
+    }
+  return objects;
+}
+
+function* listKubernetesObjects(
+  view: WorkloadStateView,
+  id: string,
+): Generator<void, ApplicationObject[]> {
+  const customKinds = new Map<string, string | undefined>(
+    listDefinitions(view.resources).map((each) => [getDefinedKind(each), each.spec.names.kind]),
+  );
+  const describe = ({
+    object: { kind, metadata },
+    createIndex,
+  }: ResourceRow): ApplicationObject => ({
+    Type: "kubernetes",
+    Kind: kind,
+    Namespace: metadata.namespace ?? "",
+    Name: metadata.name,
+    Uid: metadata.uid,
+    KindTitle: customKinds.get(kind) ?? kind,
+    Title: metadata.name,
+    CreateIndex: createIndex,
+  });
+  const objects: ApplicationObject[] = [];
+  // Helm's records go last, so that a removal that fails halfway can be repeated.
+  const records: ApplicationObject[] = [];
+  for (const [, row] of view.resources.entries()) {
+    yield;
+    if (getRecordedReleaseId(row.object) === id) records.push(describe(row));
+    else if (isDeletedWith(row.object, id)) objects.push(describe(row));
+  }
+  return [...objects, ...records];
+}
+
+function isDeletedWith(object: KubeObject, id: string): boolean {
+  const { kind, metadata } = object;
+  // An owned object goes with its owner. A claim is named anyway, because it holds data.
+  if (metadata.ownerReferences?.length && kind !== "PersistentVolumeClaim") return false;
+  if (getReleaseId(object) === id)
+    return metadata.annotations?.["helm.sh/resource-policy"] !== "keep";
+  const namespace = kind === "Namespace" ? metadata.name : (metadata.namespace ?? "");
+  return id === `namespace/${namespace}` && !DERIVED_KINDS.includes(kind);
 }

@@ -1,3 +1,10 @@
+import { type Clock, InputQueue } from "../../../lib/platform/index.ts";
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
+import {
+  MAX_INLINE_RULE_CHARS,
+  parseAclRules,
+  parseAclRulesInSteps,
+} from "../../../model/acl/index.ts";
 import type {
   AclChange,
   AclPolicyRow,
@@ -9,13 +16,14 @@ import type { ServerContext } from "../../context.ts";
 import { generateUuid } from "../../uuid.ts";
 import { BUILT_IN_POLICIES } from "./built-in-policies.ts";
 import { validateAclPermissions } from "./grants.ts";
-import { validateRules } from "./validate-rules.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
 /** Matches a valid policy name, which has up to 128 characters and at most one slash. */
 const POLICY_NAME = /^(?=.{1,128}$)[\w-]+(\/[\w-]*)?$/;
 const RESERVED_PREFIX = "builtin/";
 const ROLE_NAME = /^[A-Za-z0-9\-_]{1,256}$/;
+
+const getQueue = memoizeByObject((clock: Clock) => new InputQueue(clock));
 
 /**
  * Creates or updates a policy. Validates in Consul's order and throws an error with code `internal`
@@ -153,4 +161,10 @@ function validateAndFindExisting(
       `Invalid ${kind}: A ${kind.toLowerCase()} with name ${JSON.stringify(name)} already exists`,
     );
   return found;
+}
+
+/** Rejects if ACL rules are invalid. Long texts are parsed one at a time, in time slices. */
+export async function validateRules(clock: Clock, caller: string, rules: string): Promise<void> {
+  if (rules.length <= MAX_INLINE_RULE_CHARS) parseAclRules(rules);
+  else await getQueue(clock).run(caller, parseAclRulesInSteps(rules), rules.length);
 }

@@ -2,11 +2,16 @@ import { waitForTimeSlice } from "../../../lib/platform/index.ts";
 import { assertNever } from "../../../lib/util/assert.ts";
 import type { AclQueryResult, MethodRequest } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
-import { cloneLegacyToken, writeLegacyToken } from "./legacy.ts";
 import { deleteAuthMethod, writeAuthMethod, writeBindingRule } from "./methods.ts";
 import { deletePolicy, deleteRole, writePolicy, writeRole } from "./policies.ts";
 import { ACL_TABLE_DISPLAY_NAMES, checkAclId } from "./read.ts";
-import { cloneToken, deleteToken, writeToken } from "./tokens.ts";
+import {
+  cloneLegacyToken,
+  cloneToken,
+  deleteToken,
+  writeLegacyToken,
+  writeToken,
+} from "./tokens.ts";
 import { deleteAclRow } from "./write.ts";
 
 /** Longer rules are parsed in a time slice, so that many at once do not add up to a stall. */

@@ -16,14 +16,21 @@ import type {
   RowInput,
   TableChange,
 } from "../../../model/index.ts";
-import type { TaskReport, TaskRow, TaskStatus } from "../../../model/workload/index.ts";
+import {
+  getSecretOrConfigKey,
+  type SecretRow,
+  type ServiceRow,
+  type TaskReport,
+  type TaskRow,
+  type TaskStatus,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
 import { WATCH_TOPICS } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
-import { listDependentNodeIds } from "./dependent-nodes.ts";
 import { decodeObjectRow } from "./record.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
-import { getObjectTable, type ObjectTableStore } from "./trees.ts";
-import { getReassignedNodeIds } from "./workloads.ts";
+import { getObjectTable, listRowsByIndexGroup, type ObjectTableStore } from "./trees.ts";
+import { getReassignedNodeIds, isTaskAssigned, listVolumeNodeIds } from "./workloads.ts";
 
 export type ObjectChange = TableChange<ObjectRows>;
 type Row = ObjectRows[ObjectTableName];
@@ -213,4 +220,25 @@ export function createChangeSchema<T extends ObjectTableName>(
         : { table, seen, delete: stringSchema(input["delete"], path) };
     return change as unknown as TableChange<Pick<ObjectRows, T>>;
   };
+}
+
+/**
+ * Returns the IDs of the nodes whose assignments include this row. A volume affects the nodes that
+ * have its data, and a service that searches for directories affects all. A secret or config affects the nodes whose tasks refer to it by name.
+ */
+function listDependentNodeIds(
+  { rows, groups }: ObjectTableStore,
+  table: ObjectTableName,
+  row: ObjectRows[ObjectTableName] | undefined,
+): readonly string[] {
+  if (row === undefined) return [];
+  if (table === "volumes") return listVolumeNodeIds(row as VolumeRow);
+  if (table === "services" && (row as ServiceRow).searchedPaths)
+    return rows.nodes.valuesUnder("").map(({ id }) => id);
+  if (table !== "secrets" && table !== "configs") return [];
+  const Kind = table === "secrets" ? "secret" : "config";
+  const key = getSecretOrConfigKey({ Kind, Name: (row as SecretRow).spec.Name });
+  return listRowsByIndexGroup({ rows: rows.tasks, groups }, "tasks", "data", key)
+    .filter(isTaskAssigned)
+    .map(({ nodeId }) => nodeId);
 }

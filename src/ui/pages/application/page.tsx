@@ -1,7 +1,15 @@
 import { useRef } from "preact/hooks";
 import type { ClusterProblem } from "../../../model/index.ts";
-import type { ApplicationDetails } from "../../../model/workload/index.ts";
-import { Breadcrumbs, LoadingBoundary, PageTitle, Tabs } from "../../components.tsx";
+import type { ApplicationDetails, ApplicationService } from "../../../model/workload/index.ts";
+import {
+  Breadcrumbs,
+  LoadingBoundary,
+  PageTitle,
+  Section,
+  Table,
+  Tabs,
+} from "../../components.tsx";
+import { ConditionBadge } from "../../condition.tsx";
 import { ListSection } from "../../list.tsx";
 import { useLiveQuery } from "../../live.ts";
 import { LogViewer } from "../../logs/viewer.tsx";
@@ -20,7 +28,6 @@ import { ApplicationActions } from "./actions.tsx";
 import { buildApplicationPath, describeApplicationKind, parseApplicationId } from "./identity.ts";
 import { ApplicationBadge } from "./list.tsx";
 import { ObjectSection } from "./objects.tsx";
-import { WorkloadTable } from "./workloads.tsx";
 
 const POLL_INTERVAL_MS = 1_500;
 /** Logs and settings take a request for each service, so more services are not merged. */
@@ -31,6 +38,8 @@ const TABS = [
   { path: "logs", label: "logs", Content: Logs },
   { path: "configuration", label: "configurationTab", Content: Configuration },
 ] as const;
+
+const MAX_ROWS = 200;
 
 interface TabProps {
   readonly application: ApplicationDetails;
@@ -170,4 +179,31 @@ function Configuration({ application: { ID, Services } }: TabProps) {
 function explainUnmergeable(count: number) {
   if (count > 0 && count <= MAX_MERGED_SERVICES) return undefined;
   return <p class="empty">{t(count === 0 ? "applicationEmpty" : "tooManyServices")}</p>;
+}
+
+/** Lists the services of an application by their Kubernetes objects, running ones last. */
+function WorkloadTable({ services }: { readonly services: readonly ApplicationService[] }) {
+  if (services.length === 0) return null;
+  const getRank = ({ Condition }: ApplicationService): number => Number(Condition === "running");
+  const shown = services.toSorted((a, b) => getRank(a) - getRank(b)).slice(0, MAX_ROWS);
+  return (
+    <Section title={t("services")} count={services.length}>
+      <Table label={t("services")} heads={[t("name"), t("kind"), t("state")]}>
+        {shown.map(({ ID, Condition, Owner: { Kind, Namespace, Name } }) => (
+          <tr key={ID}>
+            <th scope="row">
+              <a href={buildHref("kubernetes", Kind, Namespace, Name)}>{Name}</a>
+            </th>
+            <td>{Kind}</td>
+            <td>
+              <ConditionBadge condition={Condition} />
+            </td>
+          </tr>
+        ))}
+      </Table>
+      {services.length > MAX_ROWS ? (
+        <p class="empty">{t("moreNotShown", { n: services.length - MAX_ROWS })}</p>
+      ) : null}
+    </Section>
+  );
 }

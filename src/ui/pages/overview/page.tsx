@@ -1,16 +1,26 @@
 import type { ComponentChildren } from "preact";
 import type { ClusterOverview, NodeUsage, OverviewQuorum } from "../../../model/index.ts";
+import type { ApplicationSummary } from "../../../model/workload/index.ts";
 import { LoadingBoundary, PageTitle, Section, StatusBadge } from "../../components.tsx";
+import { useList } from "../../list.tsx";
+import { ReplicaCount } from "../../replica-count.tsx";
 import { buildHref } from "../../router.ts";
 import { formatNumber, getLanguage, t } from "../../text.ts";
 import { USAGE_METRIC_NAMES, type UsageMetricName, useUsagePolling } from "../../usage/data.ts";
 import { formatResourceAmount, METRIC_MESSAGE_KEYS } from "../../usage/format.ts";
-import { ApplicationTiles } from "./applications.tsx";
+import {
+  buildApplicationHref,
+  describeApplicationKind,
+  parseApplicationId,
+} from "../application/identity.ts";
+import { ApplicationBadge } from "../application/list.tsx";
 import { useOverview } from "./data.ts";
 import { getClusterLoad, getUtilization, joinNodesWithUsage, type NodeWithUsage } from "./load.ts";
 import { ProblemList } from "./problems.tsx";
 import { RolloutList } from "./rollouts.tsx";
 import { ClusterTopologyView } from "./topology.tsx";
+
+const MAX_TILES = 5;
 
 /** The landing page, which shows current problems, rollouts in progress and node utilization. */
 export function OverviewPage() {
@@ -179,5 +189,31 @@ function Tile({
     <a class="tile" href={href}>
       {content}
     </a>
+  );
+}
+
+/** Shows the applications that most need attention. */
+function ApplicationTiles() {
+  const page = useList<ApplicationSummary>("applications", { limit: String(MAX_TILES) }).value;
+  if (!page?.Total) return null;
+  const more = page.Total - page.Rows.length;
+  return (
+    <Section
+      title={t("applications")}
+      count={page.Total}
+      controls={more > 0 && <a href={buildHref("applications")}>{t("showMore", { n: more })}</a>}
+    >
+      <div class="tiles applications">
+        {page.Rows.map((row) => (
+          <a key={row.ID} class="tile" href={buildApplicationHref(row.ID)}>
+            <span class="status">
+              <b>{parseApplicationId(row.ID).name}</b> <ApplicationBadge application={row} />
+            </span>
+            <small>{describeApplicationKind(row.ID)}</small>
+            <ReplicaCount running={row.Running} desired={row.Desired} />
+          </a>
+        ))}
+      </div>
+    </Section>
   );
 }

@@ -5,7 +5,7 @@ import {
   TransportError,
 } from "../../../../src/api/client/index.ts";
 import { realClock, sleepUnlessAborted } from "../../../../src/lib/platform/index.ts";
-import { waitForAbort } from "../../../../src/lib/util/async/wait-for-abort.ts";
+import { waitForAbort } from "../../../../src/lib/util/async/abort.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Recorder } from "../../../guarantees/workload/recorder.ts";
 import type { World, WorldAgent } from "../interfaces.ts";

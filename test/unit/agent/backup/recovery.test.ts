@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { planRecovery } from "../../../../src/agent/backup/recovery-plan.ts";
+import { planRecovery } from "../../../../src/agent/backup/backup-sets.ts";
 import { listContainerBackupWarnings } from "../../../../src/api/compose/backup-warnings.ts";
 import { getBindMountLabels } from "../../../../src/model/workload/index.ts";
 import { listVolumeTasks } from "../../../../src/orchestrator/control/volumes/references.ts";

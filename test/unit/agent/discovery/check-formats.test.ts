@@ -5,8 +5,8 @@ import {
   decodeHealthCheckStatus,
   encodeHealthCheckRequest,
 } from "../../../../src/agent/discovery/checks/grpc.ts";
-import { truncateCheckOutput } from "../../../../src/agent/discovery/checks/output.ts";
-import { CheckThresholds } from "../../../../src/agent/discovery/checks/thresholds.ts";
+import { CheckThresholds } from "../../../../src/agent/discovery/checks/schedule.ts";
+import { truncateCheckOutput } from "../../../../src/agent/discovery/checks/ttl.ts";
 import { parseDockerHost, stripFrameHeaders } from "../../../../src/lib/docker-client/index.ts";
 import { formatCommandOutput } from "../../../../src/lib/platform/index.ts";
 

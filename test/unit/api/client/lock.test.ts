@@ -3,7 +3,7 @@ import { after, before, describe, it } from "node:test";
 import { setImmediate as nextTick } from "node:timers/promises";
 import { acquireLock, type Client, TransportError } from "../../../../src/api/client/index.ts";
 import { type Agent, startAgent } from "../../../../src/index.ts";
-import { waitForAbort } from "../../../../src/lib/util/async/wait-for-abort.ts";
+import { waitForAbort } from "../../../../src/lib/util/async/abort.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { until } from "../../../support/until.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { describe, it } from "node:test";
-import { CertificateExpiryMetric } from "../../../../src/api/consul/certificate-metric.ts";
+import { CertificateExpiryMetric } from "../../../../src/api/consul/server.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { SERVER_CERT } from "../../../support/tls.ts";

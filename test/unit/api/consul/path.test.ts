@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseBool, parseInteger, parseUint } from "../../../../src/api/consul/numbers.ts";
-import { cleanPath, escapePath, parseRequestTarget } from "../../../../src/api/consul/path.ts";
 import { QueryParams } from "../../../../src/api/consul/query.ts";
+import { cleanPath, escapePath, parseRequestTarget } from "../../../../src/api/consul/resolve.ts";
 import { acceptsGzip } from "../../../../src/api/consul/responses/gzip.ts";
 import { bytesToByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { buildResponseCacheKey } from "../../../../src/api/dns/cache-key.ts";
+import { buildResponseCacheKey } from "../../../../src/api/dns/response-cache.ts";
 import { encodeTestQuery, exchangeUdp } from "./client.ts";
 import { buildInstances, TestDns } from "./support.ts";
 

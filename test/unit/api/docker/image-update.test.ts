@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { mergeServiceSpecUpdate } from "../../../../src/api/docker/swarm/services/edit.ts";
+import { mergeServiceSpecUpdate } from "../../../../src/api/docker/swarm/services/write.ts";
 import type { ContainerSpec, ServiceSpec } from "../../../../src/model/workload/index.ts";
 
 function buildSpec(ContainerSpec: ContainerSpec): ServiceSpec {

@@ -3,11 +3,14 @@ import dgram from "node:dgram";
 import net from "node:net";
 import { describe, it } from "node:test";
 import { LAN_TIMING } from "../../../../src/cluster/gossip/index.ts";
-import { encodeDatagram, encodeStream } from "../../../../src/cluster/gossip/wire/envelope.ts";
-import { compressMessage } from "../../../../src/cluster/gossip/wire/layers.ts";
+import {
+  compressMessage,
+  encodeDatagram,
+  encodeStream,
+} from "../../../../src/cluster/gossip/wire/envelope.ts";
 import { encodeMessage } from "../../../../src/cluster/gossip/wire/memberlist.ts";
 import { encodeSerfMessage } from "../../../../src/cluster/gossip/wire/serf.ts";
-import { mapConcurrently } from "../../../../src/lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../../../src/lib/util/async/concurrency-limiter.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { until } from "../../../support/until.ts";
 import { startTestMember, type TestGossipMember } from "./support/pools.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { SortedMemberCache } from "../../../../src/cluster/gossip/sorted-members.ts";
+import { SortedMemberCache } from "../../../../src/cluster/gossip/members.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 
 describe("SortedMemberCache", () => {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import type { LogWriteBatch, SnapshotStore } from "../../../../src/cluster/raft/index.ts";
 import { FormatVersionFile } from "../../../../src/cluster/storage/format.ts";
-import { FormatVersionUpgrader } from "../../../../src/cluster/storage/format-upgrader.ts";
+import { FormatVersionUpgrader } from "../../../../src/cluster/storage/open-level.ts";
 import {
   encodeCommand,
   getEntryLogVersion,

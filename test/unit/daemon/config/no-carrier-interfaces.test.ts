@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { findNoCarrierAddresses } from "../../../../src/daemon/config/no-carrier-interfaces.ts";
+import { findNoCarrierAddresses } from "../../../../src/daemon/config/local-host.ts";
 import { load, loadServerConfig, ONE_INTERFACE } from "./support.ts";
 
 /**

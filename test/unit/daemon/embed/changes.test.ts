@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, describe, it, type TestContext } from "node:test";
+import { parseServerEvents } from "../../../../src/api/client/change-feed.ts";
 import { MAX_BLOCKING_QUERIES } from "../../../../src/api/client/limits.ts";
-import { parseServerEvents } from "../../../../src/api/client/server-events.ts";
 import { type Agent, type CheckStatus, Client, startAgent } from "../../../../src/index.ts";
 import { until } from "../../../support/until.ts";
 

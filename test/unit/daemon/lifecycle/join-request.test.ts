@@ -4,10 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { describe, it } from "node:test";
-import {
-  type JoinRequest,
-  requestJoin,
-} from "../../../../src/daemon/lifecycle/joining/join-request.ts";
+import { type JoinRequest, requestJoin } from "../../../../src/daemon/lifecycle/joining/join.ts";
 import {
   createCa,
   getCertificateDigest,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { initSwarm as initWithSettings } from "../../../../src/api/docker/init-swarm.ts";
+import { initSwarm as initWithSettings } from "../../../../src/api/docker/cluster.ts";
 import { initSwarm } from "../../../../src/daemon/lifecycle/joining/init.ts";
 import { parseInitSettings } from "../../../../src/daemon/lifecycle/joining/init-settings.ts";
 import { joinSwarm } from "../../../../src/daemon/lifecycle/joining/join.ts";

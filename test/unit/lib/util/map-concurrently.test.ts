@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { mapConcurrently } from "../../../../src/lib/util/async/map-concurrently.ts";
+import { mapConcurrently } from "../../../../src/lib/util/async/concurrency-limiter.ts";
 
 describe("mapConcurrently", () => {
   it("limits concurrency and returns results in input order", async () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { PrefixTree } from "../../../../src/model/acl/prefix-tree.ts";
+import { PrefixTree } from "../../../../src/model/acl/compiled-policy.ts";
 import { SimRandom } from "../../../sim/engine/random.ts";
 
 it("PrefixTree finds the same longest prefix as a linear search", () => {

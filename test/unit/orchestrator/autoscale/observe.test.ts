@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { collectTaskObservations } from "../../../../src/orchestrator/autoscale/controller.ts";
 import { TASK_WARM_UP_PERIOD_MS } from "../../../../src/orchestrator/autoscale/limits.ts";
-import { collectTaskObservations } from "../../../../src/orchestrator/autoscale/observe.ts";
 import { createSwarm } from "../support/workloads.ts";
 import { buildSample } from "./support.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { PolicyRule } from "../../../../src/model/workload/index.ts";
-import { withApiEgress } from "../../../../src/orchestrator/network-policy/api-access.ts";
+import { withApiEgress } from "../../../../src/orchestrator/network-policy/table.ts";
 
 it("an egress rule admits the API if it covers the Service or a server, on either port", () => {
   const admits = (rule: PolicyRule): boolean => {

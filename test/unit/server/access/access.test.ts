@@ -13,7 +13,7 @@ import type { EngineRequest } from "../../../../src/model/workload/index.ts";
 import { AclEnforcer } from "../../../../src/server/access/access.ts";
 import type { ServerAclSettings } from "../../../../src/server/access/tokens.ts";
 import { redactTokenSecrets } from "../../../../src/server/access/visible.ts";
-import { StaleTokenFinder } from "../../../../src/server/leader/stale-tokens.ts";
+import { StaleTokenFinder } from "../../../../src/server/leader/access.ts";
 import {
   type CommandBodies,
   type CommandType,

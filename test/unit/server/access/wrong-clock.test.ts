@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { WallClockMonitor } from "../../../../src/lib/platform/index.ts";
-import { StaleTokenFinder } from "../../../../src/server/leader/stale-tokens.ts";
+import { StaleTokenFinder } from "../../../../src/server/leader/access.ts";
 import { TOKEN_EXPIRY_CONFIRMATION_MS } from "../../../../src/server/limits.ts";
 import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvWriteOp, MethodRequest } from "../../../../src/model/index.ts";
 import { readChanges } from "../../../../src/server/endpoints/changes.ts";
-import { type AbsolutePoint, PastKeys } from "../../../../src/server/history/past-keys.ts";
+import { type AbsolutePoint, PastKeys } from "../../../../src/server/history/endpoints.ts";
 import { encodeCommand, getEntryLogVersion } from "../../../../src/server/state/index.ts";
 import { NO_STAMP, readStamp } from "../../../../src/server/state/write-stamp.ts";
 import { assertDone, bytes, key, SESSION, StoreHarness } from "./harness.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { dedupeEqualValues } from "../../../../src/lib/util/dedupe-values.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/encoding/msgpack.ts";
-import { RowEncoder } from "../../../../src/server/state/objects/row-encoder.ts";
+import { RowEncoder } from "../../../../src/server/state/objects/trees.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { Fixture, task } from "./swarm-fixture.ts";
 

@@ -1,7 +1,7 @@
 import type { ArchiveLink } from "../../../../lib/archive/index.ts";
 import { sleepUnlessAborted, TimeSlicer } from "../../../../lib/platform/index.ts";
 import { assert, crashOnBug } from "../../../../lib/util/assert.ts";
-import { waitForAbort } from "../../../../lib/util/async/wait-for-abort.ts";
+import { waitForAbort } from "../../../../lib/util/async/abort.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../../../lib/util/errors.ts";
 import { type WriteOptions, withExplanations } from "../../../../model/index.ts";
 import type {

@@ -1,13 +1,23 @@
 import { lookup as askSystem, Resolver } from "node:dns/promises";
 import { readFileSync, statSync } from "node:fs";
-import { isIP } from "node:net";
-import { hostname } from "node:os";
+import { isIP, isIPv6 } from "node:net";
+import { hostname, networkInterfaces } from "node:os";
 import { domainToASCII } from "node:url";
+import { containsAddress, parseCidr } from "../../../util/net/subnet.ts";
 import { RESOLVER_CONFIG_CHECK_INTERVAL_MS } from "../limits.ts";
-import { type HostsFile, parseHosts } from "./hosts-file.ts";
 import { LookupError } from "./lookup-error.ts";
-import { sortAddressesByPrecedence } from "./order.ts";
 import { expandSearchNames, parseResolvConf, type ResolvConf } from "./resolv-conf.ts";
+
+/** The address policy table of RFC 6724, section 2.1. */
+const KINDS = [
+  { prefix: parseCidr("::1/128"), precedence: 50 },
+  { prefix: parseCidr("fe80::/10"), precedence: 1 },
+  { prefix: parseCidr("fc00::/7"), precedence: 3 },
+  { prefix: parseCidr("2001::/32"), precedence: 5 },
+  { prefix: parseCidr("2002::/16"), precedence: 30 },
+  { prefix: parseCidr("::/0"), precedence: 40 },
+] as const;
+const IPV4 = { precedence: 35 };
 
 /**
  * Caches the parsed content of a small system file and checks it for changes at most every few
@@ -178,3 +188,55 @@ export const systemResolver: HostResolver = new HostResolver({
   resolvConf: () => resolvConf.read(),
   elsewhere,
 });
+
+/** Maps lowercase host names to their addresses, in file order (hosts(5)). */
+type HostsFile = ReadonlyMap<string, readonly string[]>;
+
+export function parseHosts(text: string): HostsFile {
+  const found = new Map<string, string[]>();
+  for (const line of text.split("\n")) {
+    const [address = "", ...names] = line.replace(/#.*/, "").split(/\s+/).filter(Boolean);
+    if (isIP(address) === 0) continue;
+    for (const name of names) {
+      const key = name.toLowerCase().replace(/\.$/, "");
+      const known = found.get(key);
+      if (known === undefined) found.set(key, [address]);
+      else if (!known.includes(address)) known.push(address);
+    }
+  }
+  return found;
+}
+
+type Kind = (typeof KINDS)[number] | typeof IPV4;
+
+function classifyAddress(address: string): Kind {
+  if (!isIPv6(address)) return IPV4;
+  return KINDS.find(({ prefix }) => containsAddress(prefix, address)) ?? IPV4;
+}
+
+/**
+ * Sorts addresses by their RFC 6724 precedence (section 6, rules 1, 5 and 6). An address is
+ * preferred if this host has a local address of the same class.
+ */
+export function sortAddressesByPrecedence(
+  addresses: readonly string[],
+  own: () => readonly string[] = listLocalAddresses,
+): readonly string[] {
+  if (
+    !addresses.some((address) => isIPv6(address)) ||
+    addresses.every((address) => isIPv6(address))
+  )
+    return addresses;
+  const localKinds = new Set(own().map(classifyAddress));
+  const rank = (address: string): number => {
+    const kind = classifyAddress(address);
+    return (kind === IPV4 || localKinds.has(kind) ? 100 : 0) + kind.precedence;
+  };
+  return addresses.toSorted((a, b) => rank(b) - rank(a));
+}
+
+function listLocalAddresses(): readonly string[] {
+  return Object.values(networkInterfaces()).flatMap((found) =>
+    (found ?? []).map(({ address }) => address),
+  );
+}

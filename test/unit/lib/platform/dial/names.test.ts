@@ -2,13 +2,15 @@ import assert from "node:assert/strict";
 import dgram from "node:dgram";
 import { after, describe, it } from "node:test";
 import { type Answer, decode, encode, type Question } from "dns-packet";
-import { parseHosts } from "../../../../../src/lib/platform/dial/names/hosts-file.ts";
-import { sortAddressesByPrecedence } from "../../../../../src/lib/platform/dial/names/order.ts";
 import {
   expandSearchNames,
   parseResolvConf,
 } from "../../../../../src/lib/platform/dial/names/resolv-conf.ts";
-import { HostResolver } from "../../../../../src/lib/platform/dial/names/resolver.ts";
+import {
+  HostResolver,
+  parseHosts,
+  sortAddressesByPrecedence,
+} from "../../../../../src/lib/platform/dial/names/resolver.ts";
 
 const open: dgram.Socket[] = [];
 after(() => open.map((socket) => socket.close()));

@@ -15,6 +15,8 @@ import { directImports } from "./direct-imports.mjs";
  */
 const DEFERRED =
   /^(croner|mime-types|re2js|tar-stream|node:(child_process|http2|inspector\/promises|readline))$/;
+/** Functions of those modules that an importer reads while it loads, as Koa does for mime-types. */
+const DEFERRED_UNTIL_CALLED = ["contentType"];
 
 /**
  * Parts of the X.509 library, which is slow to load. As entry points they get chunks of their own,
@@ -50,7 +52,11 @@ const deferLoading = {
         createRequire(import.meta.url)(isBuiltIn ? path : join(root, path)),
       );
       const load = isBuiltIn ? `require("${path}")` : `__now(import("package:${path}")).value`;
-      const getters = names.map((name) => `get ${name}() { return load().${name}; }`);
+      const getters = names.map((name) =>
+        DEFERRED_UNTIL_CALLED.includes(name)
+          ? `${name}: (...args) => load().${name}(...args)`
+          : `get ${name}() { return load().${name}; }`,
+      );
       return {
         contents: `const load = () => ${load}; module.exports = { ${getters.join(", ")} };`,
       };

@@ -21,14 +21,19 @@ export interface RequestState {
 
 /**
  * Creates the middleware that routes API requests. A router tests all of its routes against every
- * request, so for speed each API section, such as `/v1/kv`, has its own router.
+ * request, so for speed each API section, such as `/v1/kv`, has its own router. Creating all of them
+ * would slow the agent's startup, so each is created at its first request.
  */
 export function createApiRouterMiddleware(context: HttpContext): RouterMiddleware<RequestState> {
   const { endpoints } = context.table;
   const routers = new Map<string, RouterMiddleware<RequestState>>();
   for (const section of new Set(endpoints.map(({ pattern }) => getSection(pattern)))) {
     const members = endpoints.filter(({ pattern }) => getSection(pattern) === section);
-    routers.set(section, createRouter(members, context).routes());
+    let route: RouterMiddleware<RequestState> | undefined;
+    routers.set(section, (ctx, next) => {
+      route ??= createRouter(members, context).routes();
+      return route(ctx, next);
+    });
   }
   return (ctx, next) => {
     const route = routers.get(getSection(ctx.state.target.path));

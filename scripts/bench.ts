@@ -6,7 +6,7 @@
 // is printed. With --etcd, the `keys` and `streams` sections also measure etcd. Both default to the
 // installed program; `none` excludes it.
 //
-// With --page, a fixed selection runs beside Consul with default settings, and the results replace
+// With --page, a fixed selection runs with default settings, and the results replace
 // the generated parts of docs/reference/benchmarks.md and README.md.
 //
 // Sections (see bench/README.md): rates, costs, keys, streams, waiting, locks, failover, start,
@@ -109,7 +109,10 @@ const chosen = options.only?.split(",") ?? Object.keys(options.page ? PAGE_SECTI
 const rounds = Number(options.rounds ?? (options.page ? 3 : 5));
 const seconds = Number(options.seconds ?? (options.page ? 1 : 2));
 const figures = new BenchResults();
-const page = options.page ? new ResultsPage({ contestants, figures, rounds, seconds }) : undefined;
+const etcd = resolveProgram(options.etcd, "/usr/bin/etcd");
+const page = options.page
+  ? new ResultsPage({ contestants, etcd, figures, rounds, seconds })
+  : undefined;
 if (page !== undefined) {
   // Node loads any extra CA certificates on every start. Unset the variable so that startup times
   // match a default installation.
@@ -123,7 +126,7 @@ const resultsByPeer = new Map<string | undefined, readonly BenchResult[]>();
   using loader = new Loader();
   const bench: BenchContext = {
     contestants,
-    etcd: options.page ? undefined : resolveProgram(options.etcd, "/usr/bin/etcd"),
+    etcd,
     figures,
     loader,
     page: options.page,

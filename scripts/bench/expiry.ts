@@ -12,7 +12,7 @@ export async function benchExpiry(bench: BenchContext): Promise<void> {
   await withClusters({ ...bench, contestants }, { servers: 1 }, async ([standing]) => {
     if (standing === undefined) return;
     const add = (name: string, ms: number): void =>
-      bench.figures.add(standing.at, `${name} (100,000 keys expire at once)`, "ms", "less", ms);
+      bench.figures.add(standing.at, `100,000 keys expire at once: ${name}`, "ms", "less", ms);
     const server = await standing.leader();
     const expiresAt = performance.now() + LIFETIME_MS;
     await fill(server, "expiry", { keys: KEYS, valueBytes: 100, expiresAt });

@@ -28,6 +28,8 @@ const WORKERS = 8;
 /** Time allowed for garbage collection to settle after startup. */
 const SETTLE_MS = 20_000;
 const IDLE_MS = 8_000;
+/** A 99.9th percentile needs this much longer rounds. */
+const TAIL_ROUND_FACTOR = 5;
 
 type Operations = Readonly<Record<"put" | "get" | "list", LoadJob["operation"]>>;
 
@@ -69,6 +71,7 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
     const note = (store: Store, name: string, unit: string, value: number): void =>
       bench.figures.add(store.at, name, unit, unit === "per second" ? "more" : "less", value);
     for (const { name, connections, label } of WORKLOADS) {
+      const measuresTail = name === "put" && connections > 1;
       await alternate(bench.rounds + 1, stores, async (store, round) => {
         const host = await store.leader();
         const before = store.used();
@@ -77,15 +80,16 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
           operation: store.operations[name],
           query: "",
           connections,
-          seconds: bench.seconds,
+          seconds: bench.seconds * (measuresTail ? TAIL_ROUND_FACTOR : 1),
           valueBytes: VALUE_BYTES,
           keys: KEYS,
         };
-        const { perSecond, p99Ms, count, errors } = await bench.loader.run(job);
+        const { perSecond, p99Ms, p999Ms, count, errors } = await bench.loader.run(job);
         if (errors > 0) throw new Error(`${label}: ${errors} requests failed`);
         if (round === 0) return; // The first round is only a warm-up.
         note(store, label, "per second", perSecond);
         if (connections === 64) note(store, `${label}: p99 latency`, "ms", p99Ms);
+        if (measuresTail) note(store, `${label}: p99.9 latency`, "ms", p999Ms);
         note(
           store,
           `${label}: CPU time per request`,

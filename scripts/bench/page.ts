@@ -14,16 +14,18 @@ export const PAGE_SECTIONS: Readonly<Record<string, string>> = {
   dns: "DNS over UDP, one server",
   failover: "Failover, three servers",
   waiting: "Blocking queries, three servers",
+  streams: "Change streams, three servers",
+  expiry: "Expiring keys, one server",
   ingress: "Ingress proxy, beside Traefik",
 };
 
 /** Explanations that follow a section's table. */
 const SECTION_NOTES: Readonly<Record<string, string>> = {
-  keys: `Memory is the sum of the resident set sizes, and Node.js sets its lower limit. On Linux
-    x64, an empty Node.js 20 process has 38 MiB. With Kvorum's native modules and Node's network
-    modules loaded it has 52 MiB, as much as a whole Consul server. Kvorum's code and heap come on
-    top. About 44 MiB per server are pages of executables, which processes on one machine share, as
-    are 38 MiB for Consul. Private memory is about 40 MiB per server, against 14 MiB for Consul.`,
+  keys: `etcd is driven through its JSON gateway, which costs more than gRPC, above all for reads.
+    Memory is the sum of the resident set sizes. The rounds of 64 writers are five times as long as
+    the others, so that they contain enough slow writes for the 99.9th percentile.`,
+  streams: `Each watcher has its own connection to the leader, and those of etcd use gRPC. Consul has
+    no equivalent.`,
   waiting: `Fresh servers have just started and wake their first blocking queries with code that
     Node.js has not optimized yet. Warm servers have done so five times. The median for idle queries
     leaves out one-time work, such as a full garbage collection after the connections open.`,
@@ -42,7 +44,7 @@ const HEADLINES = [
   "DNS SRV, 3 instances (cached)",
   "DNS SRV, cycling through 10,000 services",
   "Failover, from killing the leader to the next write",
-  "Dev agent startup, to the first response",
+  "Dev agent startup, to the first write",
   "Three idle servers: memory",
   "Three idle servers: CPU",
 ];
@@ -52,7 +54,7 @@ const TIE_FACTOR = 1.1;
 const BEGIN_MARKER = "<!-- bench:begin -->";
 const END_MARKER = "<!-- bench:end -->";
 
-type PageRun = Pick<BenchContext, "contestants" | "figures" | "rounds" | "seconds">;
+type PageRun = Pick<BenchContext, "contestants" | "etcd" | "figures" | "rounds" | "seconds">;
 
 interface RecordedSection {
   /** Index of the section's first row among all results. */
@@ -79,7 +81,10 @@ export class ResultsPage {
     )
       throw new Error("--page needs Consul. Install it with scripts/peers, or pass --peer PATH.");
     this.#run = run;
-    this.#versions = `${readVersion(kvorum.program)} and ${readVersion(consul.program)}`;
+    const versions = [readVersion(kvorum.program), readVersion(consul.program)];
+    if (run.etcd !== undefined)
+      versions.push(readVersion(run.etcd, "--version").replace("Version: ", "v"));
+    this.#versions = new Intl.ListFormat("en-GB").format(versions);
   }
 
   /** Runs a section and writes the page. If the section fails, logs the error and returns false. */
@@ -121,14 +126,15 @@ export class ResultsPage {
         `- Date: ${this.#date}`,
         `- Command: \`${command}\``,
       ].join("\n"),
-      wrap(`Both programs use their default settings, except that the limit on connections per
+      wrap(`All programs use their default settings, except that the limit on connections per
         client is raised and Consul's update check is off. They take turns under the same load. Each
         figure is the median of at least ${rounds} rounds, and a round of load lasts ${seconds} s.
         Fresh servers and the memory per query are measured once. KV requests go to the leader, with
         values of 100 bytes and the default consistency mode. CPU time
         is the sum over all servers unless a row says otherwise.`),
       wrap(`The ratio is Kvorum's figure divided by the other program's. Higher is better for rates, and lower
-        is better for everything else. A difference below ${tiePercent}% counts as a tie.`),
+        is better for everything else. A ratio is bold if the other program is ahead by
+        ${tiePercent}% or more.`),
     ];
     for (const [name, heading] of Object.entries(PAGE_SECTIONS)) {
       const section = this.#sections.get(name);
@@ -163,37 +169,44 @@ export class ResultsPage {
     return [
       wrap(`${this.#versions} with default settings, in one run on one machine (${describeMachine()}).
         A Kvorum agent uses mostly one core, so more cores would favor Consul. "Cached" rows repeat
-        one query, which Kvorum serves from a cache.`),
+        one query, which Kvorum serves from a cache. etcd is driven through its JSON gateway, which
+        is slower than gRPC. A ratio is bold where Kvorum is behind.`),
       renderTable(rows),
     ];
   }
 }
 
+/** Renders a figure and a ratio for each other program that has results in these rows. */
 function renderTable(rows: readonly BenchResult[], peer = "Consul"): string {
-  return [
-    `| Measurement | Kvorum | ${peer} | Ratio | Ahead |`,
-    "| --- | --: | --: | --: | --- |",
-    ...rows.map((row) => renderRow(row, peer)),
-  ].join("\n");
+  const columns = (["theirs", "etcd"] as const).filter((column) =>
+    rows.some((row) => row[column].length > 0),
+  );
+  const titles = columns.flatMap((column) => [column === "etcd" ? "etcd" : peer, "Ratio"]);
+  const lines = [
+    ["Measurement", "Kvorum", ...titles],
+    ["---", "--:", ...titles.map(() => "--:")],
+    ...rows.map((row) => [
+      row.name,
+      formatMedian(row.ours, row.unit),
+      ...columns.flatMap((column) => [
+        formatMedian(row[column], row.unit),
+        formatRatio(row, row[column]),
+      ]),
+    ]),
+  ];
+  return lines.map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
 
-function renderRow({ name, unit, better, ours, theirs }: BenchResult, peer: string): string {
-  const [kvorum, other] = [median(ours), median(theirs)];
+function formatMedian(values: readonly number[], unit: string): string {
   const suffix = unit === "per second" ? "/s" : unit.startsWith("%") ? unit : ` ${unit}`;
-  const withUnit = (value: number): string => format(value) + (Number.isNaN(value) ? "" : suffix);
-  const advantage = better === "more" ? kvorum / other : other / kvorum;
-  const cells = [name, withUnit(kvorum), withUnit(other), format(kvorum / other)];
-  return `| ${cells.join(" | ")} | ${nameWinner(advantage, peer)} |`;
+  return format(median(values)) + (values.length === 0 ? "" : suffix);
 }
 
-/**
- * Returns the label of the winning program, or "Tie". `advantage` is the factor by which Kvorum
- * outperforms the peer.
- */
-function nameWinner(advantage: number, peer: string): string {
-  if (Number.isNaN(advantage)) return "Not measured";
-  if (advantage >= TIE_FACTOR) return "Kvorum";
-  return advantage <= 1 / TIE_FACTOR ? `**${peer}**` : "Tie";
+/** Formats Kvorum's figure divided by the other program's, in bold if that program is ahead. */
+function formatRatio({ better, ours }: BenchResult, other: readonly number[]): string {
+  const ratio = median(ours) / median(other);
+  const disadvantage = better === "less" ? ratio : 1 / ratio;
+  return disadvantage >= TIE_FACTOR ? `**${format(ratio)}**` : format(ratio);
 }
 
 function describeMachine(): string {
@@ -203,8 +216,8 @@ function describeMachine(): string {
 }
 
 /** Returns the first line of the program's `version` output. */
-function readVersion(program: string): string {
-  const output = execFileSync(program, ["version"], { encoding: "utf8" });
+function readVersion(program: string, argument = "version"): string {
+  const output = execFileSync(program, [argument], { encoding: "utf8" });
   return output.split("\n")[0]?.trim() ?? "";
 }
 

@@ -78,6 +78,7 @@ export async function benchScheduling({ figures, nodes }: BenchContext): Promise
     "s",
     (await run.measure(() => scaleWithoutLeader(run, more))).seconds,
   );
+  note("memory of the largest server after both faults", "MB", run.memory() / 2 ** 20);
   note(
     "a global service on top, until it runs everywhere",
     "s",

@@ -148,8 +148,8 @@ export const RESOURCE_METHODS = {
   /**
    * Validates and stores an object. `seen` is the expected `modifyIndex` of the row, or 0 to create
    * the object. If `status` is true, only the object's status is written. Otherwise all fields
-   * except the status are written. `scale` tells webhooks that the client changed the `scale`
-   * subresource.
+   * except the status are written. The optional fields describe the client's request to
+   * admission: `scale` and `finalize` name the subresource that it changed.
    */
   "Kubernetes.Write": defineMethod(
     { ...WRITE, orchestrator: "loaded", activation: "object", timeoutMs: ADMISSION_TIMEOUT_MS },
@@ -159,8 +159,17 @@ export const RESOURCE_METHODS = {
       seen: nonNegativeIntSchema,
       status: booleanSchema,
       scale: optional(booleanSchema),
+      finalize: optional(booleanSchema),
+      fieldManager: optional(stringSchema),
+      isNameGenerated: optional(booleanSchema),
       dryRun: booleanSchema,
     },
+    returns<ResourceWriteResult>(),
+  ),
+  /** Passes the TokenRequest for a service account through admission. Nothing is stored. */
+  "Kubernetes.AdmitToken": defineMethod(
+    { ...LEADER_QUERY, orchestrator: "loaded", timeoutMs: ADMISSION_TIMEOUT_MS },
+    { target, spec: unknownSchema },
     returns<ResourceWriteResult>(),
   ),
   /** Converts custom objects to another version with their definition's webhook. */

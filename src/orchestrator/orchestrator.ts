@@ -193,10 +193,10 @@ export function createOrchestrator(
     "Delivery.Keep": ({ nodeId, names, failures }) => spareCopies.record(nodeId, names, failures),
     "Kubernetes.Write": async (request, { access }) =>
       (await loadRegistry()).writeObject(kubernetes, request, access.getWritePrivileges(request)),
-    "Kubernetes.Delete": async (request, { access }) => {
-      const privileges = access.getDeletePrivileges(request.options.token);
-      return (await loadRegistry()).deleteObject(kubernetes, request, privileges);
-    },
+    "Kubernetes.Delete": async (request, { access }) =>
+      (await loadRegistry()).deleteObject(kubernetes, request, access.getPrivileges(request)),
+    "Kubernetes.AdmitToken": async (request, { access }) =>
+      (await loadRegistry()).admitTokenRequest(kubernetes, request, access.getPrivileges(request)),
     "Kubernetes.Convert": async (request) =>
       (await loadRegistry()).convertCustomObjects(kubernetes, request),
   });

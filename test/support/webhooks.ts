@@ -67,7 +67,9 @@ export class WebhookServer implements Disposable {
       void json(request).then((review) => {
         const at = (path: string) => getNestedField(review, `request.${path}`);
         const response = this.#handlers[Number(request.url?.slice(1))]?.(at);
-        if (response) reply.end(JSON.stringify({ response: { uid: at("uid"), ...response } }));
+        const type = { apiVersion: getNestedField(review, "apiVersion"), kind: "AdmissionReview" };
+        if (response)
+          reply.end(JSON.stringify({ ...type, response: { uid: at("uid"), ...response } }));
       });
     });
   }

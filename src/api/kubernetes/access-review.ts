@@ -10,7 +10,6 @@ import {
   toObjectOrEmpty,
   type UnstructuredObject,
 } from "../../model/kubernetes/schema/index.ts";
-import type { KubernetesCaller } from "../../server/index.ts";
 import {
   type AccessAttributes,
   API_AUDIENCE,
@@ -23,8 +22,7 @@ import type { KubernetesApiOptions } from "./interfaces.ts";
 import { createMethodNotAllowedError, createPathNotFoundError } from "./route.ts";
 import { requestToken } from "./token-request.ts";
 
-interface ReviewRequest extends Pick<KubernetesApiOptions, "authority" | "clock" | "random"> {
-  readonly caller: KubernetesCaller;
+interface ReviewRequest extends KubernetesApiOptions, AdmittedRequest {
   readonly attributes: ResourceAttributes;
   readonly spec: UnstructuredObject;
 }
@@ -34,7 +32,7 @@ interface Review {
   readonly kind: string;
   readonly namespaced?: true;
   /** Returns the fields that the response adds to the request. */
-  readonly handle: (request: ReviewRequest) => object;
+  readonly handle: (request: ReviewRequest) => object | Promise<object>;
 }
 
 const AUTHENTICATION = "authentication.k8s.io/v1";
@@ -93,7 +91,8 @@ export async function serveAccessApi(
   const input = decodeObject(await readObjectBody({ http, client }, type), type).value;
   await catchUp(options, client.token);
   requireAccess(options, admitted);
-  const result = handle({ ...options, caller, attributes, spec: toObjectOrEmpty(input["spec"]) });
+  const spec = toObjectOrEmpty(input["spec"]);
+  const result = await handle({ ...options, caller, client, attributes, spec });
   const creationTimestamp = formatTime(options.clock.wall());
   const metadata = { ...toObjectOrEmpty(input["metadata"]), creationTimestamp };
   http.status = 201;
@@ -139,11 +138,16 @@ function findIssuerDocument(
   };
 }
 
-function reviewToken({ authority, spec }: ReviewRequest): object {
+function reviewToken({ authority, getAdminToken, spec }: ReviewRequest): object {
   const { token, audiences = [API_AUDIENCE] } = spec;
   if (typeof token !== "string")
     throw createBadRequestError("token is required for TokenReview in authentication");
-  const result = authority.reviewToken(token, toArrayOrEmpty(audiences).map(String));
+  const wanted = toArrayOrEmpty(audiences).map(String);
+  // The administrator's token and ACL tokens are valid only for the API itself.
+  const caller = wanted.includes(API_AUDIENCE) && authority.authenticate(token, getAdminToken());
+  if (caller && caller.acl !== undefined)
+    return { status: { authenticated: true, user: caller.user, audiences: [API_AUDIENCE] } };
+  const result = authority.reviewToken(token, wanted);
   const status =
     typeof result === "string" ? { user: {}, error: result } : { authenticated: true, ...result };
   return { status };

@@ -92,7 +92,7 @@ function setBody(http: Context, body: unknown): void {
   if (typeof body === "string" || Buffer.isBuffer(body)) http.body = body;
   else {
     if (!http.type.includes("json")) http.type = "json";
-    http.body = JSON.stringify(body);
+    http.body = `${JSON.stringify(body)}\n`;
   }
 }
 
@@ -115,6 +115,7 @@ async function handle(
   const query = new URLSearchParams(http.querystring);
   const admitted = await admitRequest(options, { message: http.req, path, query }, http.res);
   const { client } = admitted;
+  client.onWarning = (message) => warnings.push(message);
   markActivity("route", path);
   const review = await serveAccessApi(http, options, admitted);
   if (review !== undefined) return review;
@@ -131,7 +132,6 @@ async function handle(
   const route = parseRoute(path, rows);
   checkWritable(route, method);
   warnings.push(...listDeprecationWarnings(route.resource));
-  client.onWarning = (message) => warnings.push(message);
   convertCustomObjects(client, route, options.clock);
   if (POD_STREAM_SUBRESOURCES.some((name) => name === route.subresource)) {
     const stream = await authorizePodStream(client, route, { message: http.req, query });

@@ -2,6 +2,7 @@ import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { AccessAttributes, UserInfo } from "../../server/service-accounts/index.ts";
 import { parseBoolQueryParam } from "./request.ts";
 import { createPathNotFoundError, decodeSegment, isInsideNamespace } from "./route.ts";
+import { splitFieldSelector } from "./selection.ts";
 
 const RESOURCE_PATH = /^\/(?:api\/[^/]+|apis\/([^/]+)\/[^/]+)\/(.+?)\/?$/s;
 const VERBS: Readonly<Record<string, string>> = {
@@ -38,7 +39,8 @@ export function getAccessAttributes(
   const isWatch = verb === "get" && subresource === "" && parseBoolQueryParam(query, "watch");
   if (verb !== "get" || name !== "") return { ...object, verb: isWatch ? "watch" : verb };
   // A rule with `resourceNames` allows a list that selects one of those names.
-  const selected = NAME_SELECTOR.exec(query.get("fieldSelector") ?? "")?.[1] ?? "";
+  const terms = splitFieldSelector(query.get("fieldSelector") ?? "");
+  const [selected = ""] = terms.flatMap((term) => NAME_SELECTOR.exec(term)?.[1] ?? []);
   return { ...object, name: selected, verb: isWatch ? "watch" : "list" };
 }
 

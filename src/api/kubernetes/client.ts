@@ -188,6 +188,19 @@ export class ResourceClient {
     );
   }
 
+  /** Returns the spec of a TokenRequest as the webhooks and policies have admitted it. */
+  async admitToken(target: ResourceTarget, spec: UnstructuredObject): Promise<unknown> {
+    const options = { datacenter: this.#options.datacenter, token: this.token };
+    try {
+      const result = await this.#backend.call("Kubernetes.AdmitToken", { target, spec, options });
+      return this.#toOutcome(result).object["spec"];
+    } catch (error) {
+      // An older leader lacks the method, and tokens must stay available during an upgrade.
+      if (error instanceof KvorumError && error.code === "not-found") return spec;
+      throw error;
+    }
+  }
+
   /** Converts objects with their definition's webhook, which only the leader can call. */
   async convertOnLeader(
     target: ResourceTarget,

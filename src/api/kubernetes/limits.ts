@@ -62,6 +62,8 @@ export const MAX_WATCH_STALENESS_MS = 5_000;
 /** Timeouts for a client to complete the TLS handshake and to send a request. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 export const REQUEST_TIMEOUT_MS = 60_000;
+/** Clients reuse an idle connection for as long as kube-apiserver keeps it open. */
+export const IDLE_TIMEOUT_MS = 90_000;
 
 /** How often an open watch or stream of a service account is authorized again. */
 export const ACCESS_RECHECK_MS = 1_000;

@@ -129,6 +129,11 @@ function parseRequirement(term: string): SelectorRequirement {
   return { key, operator, values: list.split(",").map((value) => value.trim()) };
 }
 
+/** Splits a field selector at the commas that are not escaped. */
+export function splitFieldSelector(text: string): readonly string[] {
+  return text.match(/(?:\\.|[^,])+/gs) ?? [];
+}
+
 function parseFieldSelector(
   { kind, custom }: ServedResource,
   text: string,
@@ -137,7 +142,7 @@ function parseFieldSelector(
     custom?.version.selectableFields?.map(({ jsonPath }) => jsonPath.slice(1)) ??
     SELECTABLE_FIELDS[kind];
   const selectable = ["metadata.name", "metadata.namespace", ...(own ?? [])];
-  return (text.match(/(?:\\.|[^,])+/gs) ?? []).map((term) => {
+  return splitFieldSelector(text).map((term) => {
     const [, field, operator, value = ""] = /^([^=!]*)(==?|!=)(.*)$/s.exec(term) ?? [];
     if (field === undefined)
       throw createBadRequestError(`invalid field selector: ${JSON.stringify(term)}`);

@@ -10,6 +10,7 @@ import { admitRequest } from "./authenticate.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 import {
   HANDSHAKE_TIMEOUT_MS,
+  IDLE_TIMEOUT_MS,
   MAX_CONNECTIONS,
   REQUEST_TIMEOUT_MS,
   SHUTDOWN_GRACE_PERIOD_MS,
@@ -32,6 +33,7 @@ export class KubernetesApiServer implements AsyncDisposable {
     const settings = {
       ca: [],
       handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
+      keepAliveTimeout: IDLE_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
     };
     this.#server = createServer(settings, createApp(options).callback());

@@ -27,7 +27,11 @@ const FAILURES: Partial<Record<ErrorCode, Omit<ApiFailure, "message">>> = {
  */
 export function toFailureStatus(error: unknown, logger: Logger): ApiFailure {
   const envelope = { kind: "Status", apiVersion: "v1", metadata: {}, status: "Failure" };
-  if (error instanceof StatusError) return { ...envelope, ...error.failure };
+  if (error instanceof StatusError) {
+    // Some clients compare the text, so the fields have Kubernetes' order.
+    const { message, reason, details, code } = error.failure;
+    return { ...envelope, message, reason, ...(details && { details }), code };
+  }
   const message = getErrorMessage(error);
   if (error instanceof KvorumError)
     return { ...envelope, ...(FAILURES[error.code] ?? INTERNAL), message };

@@ -16,9 +16,11 @@ import {
   issueToken,
   type ObjectIdentity,
 } from "../../server/service-accounts/index.ts";
+import type { ResourceClient } from "./client.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 
 interface TokenRequest extends Pick<KubernetesApiOptions, "authority" | "clock" | "random"> {
+  readonly client: ResourceClient;
   /** The service account. */
   readonly attributes: { readonly namespace: string; readonly name: string };
   readonly spec: UnstructuredObject;
@@ -27,14 +29,17 @@ interface TokenRequest extends Pick<KubernetesApiOptions, "authority" | "clock" 
 const DEFAULT_SECONDS = 3_600;
 
 /** Issues a token for `kubectl create token`, and returns the fields of the response. */
-export function requestToken(request: TokenRequest): object {
-  const { authority, clock, random, attributes, spec } = request;
+export async function requestToken(request: TokenRequest): Promise<object> {
+  const { authority, client, clock, random, attributes } = request;
   const { namespace, name } = attributes;
+  const target = { kind: "ServiceAccount", namespace, name } as const;
+  const wanted = { expirationSeconds: DEFAULT_SECONDS, ...request.spec };
+  const spec = toObjectOrEmpty(await client.admitToken(target, wanted));
   const { key, state } = authority;
   if (key === undefined)
     throw new KvorumError("unavailable", "Tokens require all servers to be upgraded");
   const account = getResource(state.resources.rows, "ServiceAccount", namespace, name)?.object;
-  if (account === undefined) throw createNotFoundError({ kind: "ServiceAccount", name });
+  if (account === undefined) throw createNotFoundError(target);
   const lifetimeSeconds = Number(spec["expirationSeconds"] ?? DEFAULT_SECONDS);
   if (lifetimeSeconds < TOKEN_SECONDS.min || lifetimeSeconds > TOKEN_SECONDS.max) {
     const limit =
@@ -46,7 +51,10 @@ export function requestToken(request: TokenRequest): object {
   const audiences = toArrayOrEmpty(spec["audiences"] ?? [API_AUDIENCE]).map(String);
   const now = clock.wall();
   const parameters = { id: generateUuid(random), audiences, now, lifetimeSeconds };
-  const token = issueToken(key, account, { ...parameters, ...findBoundObject(request) });
+  const token = issueToken(key, account, {
+    ...parameters,
+    ...findBoundObject({ ...request, spec }),
+  });
   return {
     metadata: { name, namespace, creationTimestamp: formatTime(now) },
     spec: { ...spec, audiences, expirationSeconds: lifetimeSeconds },

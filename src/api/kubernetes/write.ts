@@ -68,7 +68,8 @@ export async function createObject(request: ApiRequest): Promise<object> {
     request.client.token,
     convertInput(request, named, undefined),
   );
-  return store({ ...request, target: { ...target, name } }, object, undefined);
+  const isNameGenerated = getNestedField(input, "metadata.name") === undefined;
+  return store({ ...request, target: { ...target, name }, isNameGenerated }, object, undefined);
 }
 
 export async function replaceObject(request: ApiRequest): Promise<object> {
@@ -176,7 +177,7 @@ async function readInput(request: ApiRequest): Promise<UnstructuredObject> {
 }
 
 async function store(
-  request: ApiRequest,
+  request: ApiRequest & { readonly isNameGenerated?: boolean },
   object: UnstructuredObject,
   live: VersionedObject | undefined,
 ): Promise<object> {
@@ -187,6 +188,9 @@ async function store(
     seen: Number(live?.metadata.resourceVersion ?? 0),
     status: subresource === "status",
     scale: subresource === "scale",
+    finalize: subresource === "finalize",
+    fieldManager: query.get("fieldManager") ?? undefined,
+    isNameGenerated: request.isNameGenerated,
     dryRun: isDryRun(query.getAll("dryRun")),
   });
   if (subresource === undefined) request.warnings.push(...listWarnings(outcome.object));

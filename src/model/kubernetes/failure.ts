@@ -9,7 +9,7 @@ export interface ApiFailure {
     readonly group?: string;
     readonly kind?: string;
     readonly causes?: readonly {
-      readonly reason: string;
+      readonly reason?: string;
       readonly message: string;
       readonly field?: string;
     }[];

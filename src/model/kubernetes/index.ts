@@ -1,3 +1,4 @@
+export * from "./admission-policies.ts";
 export * from "./autoscaling.ts";
 export * from "./build-info.ts";
 export * from "./cluster.ts";

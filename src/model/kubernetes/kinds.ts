@@ -74,6 +74,11 @@ export const RESOURCE_KINDS = {
   Service: namespaced("", "services"),
   ServiceAccount: namespaced("", "serviceaccounts"),
   MutatingWebhookConfiguration: clusterScoped(ADMISSION_GROUP, "mutatingwebhookconfigurations"),
+  ValidatingAdmissionPolicy: clusterScoped(ADMISSION_GROUP, "validatingadmissionpolicies"),
+  ValidatingAdmissionPolicyBinding: clusterScoped(
+    ADMISSION_GROUP,
+    "validatingadmissionpolicybindings",
+  ),
   ValidatingWebhookConfiguration: clusterScoped(ADMISSION_GROUP, "validatingwebhookconfigurations"),
   CustomResourceDefinition: clusterScoped("apiextensions.k8s.io", "customresourcedefinitions"),
   ControllerRevision: namespaced("apps", "controllerrevisions"),
@@ -89,12 +94,16 @@ export const RESOURCE_KINDS = {
   Ingress: namespaced("networking.k8s.io", "ingresses"),
   IngressClass: clusterScoped("networking.k8s.io", "ingressclasses"),
   NetworkPolicy: namespaced("networking.k8s.io", "networkpolicies"),
+  RuntimeClass: clusterScoped("node.k8s.io", "runtimeclasses"),
   PodDisruptionBudget: namespaced("policy", "poddisruptionbudgets"),
   ClusterRole: clusterScoped("rbac.authorization.k8s.io", "clusterroles"),
   ClusterRoleBinding: clusterScoped("rbac.authorization.k8s.io", "clusterrolebindings"),
   Role: namespaced("rbac.authorization.k8s.io", "roles"),
   RoleBinding: namespaced("rbac.authorization.k8s.io", "rolebindings"),
   PriorityClass: clusterScoped("scheduling.k8s.io", "priorityclasses"),
+  CSIDriver: clusterScoped("storage.k8s.io", "csidrivers"),
+  CSINode: clusterScoped("storage.k8s.io", "csinodes"),
+  CSIStorageCapacity: namespaced("storage.k8s.io", "csistoragecapacities"),
   StorageClass: clusterScoped("storage.k8s.io", "storageclasses"),
 } as const;
 

@@ -8,15 +8,24 @@ export interface WebhookConfiguration extends KubeObject<WebhookConfigurationKin
   readonly webhooks?: readonly Webhook[];
 }
 
-export interface Webhook {
+/** The selectors that webhooks, admission policies and their bindings have in common. */
+export interface AdmissionSelectors {
+  readonly matchPolicy: "Exact" | "Equivalent";
+  readonly namespaceSelector: LabelSelector;
+  readonly objectSelector: LabelSelector;
+}
+
+export interface NamedExpression {
+  readonly name: string;
+  readonly expression: string;
+}
+
+export interface Webhook extends AdmissionSelectors {
   readonly name: string;
   readonly clientConfig: WebhookClientConfig;
   readonly rules?: readonly WebhookRule[];
   readonly failurePolicy: "Fail" | "Ignore";
-  readonly matchPolicy: "Exact" | "Equivalent";
-  readonly namespaceSelector: LabelSelector;
-  readonly objectSelector: LabelSelector;
-  readonly matchConditions?: readonly { readonly name: string; readonly expression: string }[];
+  readonly matchConditions?: readonly NamedExpression[];
   readonly sideEffects: string;
   readonly timeoutSeconds: number;
   readonly admissionReviewVersions: readonly string[];
@@ -31,6 +40,8 @@ export interface WebhookRule {
   readonly apiVersions?: readonly string[];
   /** Plurals, each with an optional subresource, such as `pods/status`. */
   readonly resources?: readonly string[];
+  /** Only the rules of admission policies have this field. It allows no `*`. */
+  readonly resourceNames?: readonly string[];
   readonly scope: string;
 }
 

@@ -115,6 +115,12 @@ function buildNode(pass: ReconcileContext, row: NodeRow, name: string): Node {
         containerRuntimeVersion: Engine?.EngineVersion ? `docker://${Engine.EngineVersion}` : "",
         kubeletVersion: KUBERNETES_VERSION,
         machineID: row.id,
+        // Generated clients require these fields, although nodes do not report them.
+        bootID: "",
+        kernelVersion: "",
+        kubeProxyVersion: "",
+        osImage: "",
+        systemUUID: "",
       },
     },
   };

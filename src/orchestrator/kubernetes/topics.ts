@@ -21,7 +21,9 @@ export type ListedKind =
   | WebhookConfigurationKind
   | "IngressClass"
   | "Service"
-  | "StorageClass";
+  | "StorageClass"
+  | "ValidatingAdmissionPolicy"
+  | "ValidatingAdmissionPolicyBinding";
 /** The kinds that controllers can select by label. Except for pods, only orphans are indexed. */
 export type SelectedKind = "ControllerRevision" | "Pod" | "ReplicaSet";
 
@@ -129,6 +131,8 @@ function listKindSpecificKeys(object: AnyKubeObject, namespace: string): readonl
     case "CustomResourceDefinition":
     case "IngressClass":
     case "MutatingWebhookConfiguration":
+    case "ValidatingAdmissionPolicy":
+    case "ValidatingAdmissionPolicyBinding":
     case "ValidatingWebhookConfiguration":
     case "StorageClass":
       return [INDEXES.kind(object.kind, "")];

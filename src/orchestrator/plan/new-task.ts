@@ -87,7 +87,11 @@ export function addTask(
 function needsAdmission({ service, context }: ServiceDraft, spec: TaskSpec): boolean {
   const { FrontEnd, Kind } = service.spec.Owner ?? {};
   if (FrontEnd !== "kubernetes" || Kind === "Pod") return false;
-  const kinds = ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"] as const;
+  const kinds = [
+    "MutatingWebhookConfiguration",
+    "ValidatingAdmissionPolicyBinding",
+    "ValidatingWebhookConfiguration",
+  ] as const;
   const hasWebhooks = kinds.some((kind) => listResources(context.view.resources, kind).length > 0);
   return hasWebhooks || spec.AdmittedTemplate !== undefined;
 }

@@ -206,7 +206,9 @@ export class AclEnforcer {
     return { ...privileges, user: delegation.user };
   }
 
-  getDeletePrivileges(token: string): ObjectDeletePrivileges {
+  /** Returns the privileges for a Kubernetes request that stores no object, such as a deletion. */
+  getPrivileges(request: object): ObjectDeletePrivileges {
+    const token = getRequestToken(request);
     const delegation = decodeDelegation(this.#state, token);
     if (delegation === undefined) return getObjectWritePrivileges(this.tokens.authorizer(token));
     const { isOperator } = getObjectWritePrivileges(createDelegatedAuthorizer(delegation));

@@ -70,7 +70,7 @@ const requireAccess =
     requirePermission(canAccessKubernetesResources(authorizer, target, access));
 
 type ResourceMethod =
-  `Kubernetes.${"Enable" | "Announce" | "Allowed" | "List" | "Changes" | "Write" | "Delete" | "Convert"}`;
+  `Kubernetes.${"Enable" | "Announce" | "Allowed" | "List" | "Changes" | "Write" | "Delete" | "Convert" | "AdmitToken"}`;
 
 /** The handler of a write also checks host access, once it has decoded the object. */
 export const RESOURCE_ACL_CHECKS: { readonly [M in ResourceMethod]: MethodAclChecks<M> } = {
@@ -102,6 +102,7 @@ export const RESOURCE_ACL_CHECKS: { readonly [M in ResourceMethod]: MethodAclChe
       index,
     }),
   },
+  "Kubernetes.AdmitToken": { authorize: requireAccess("write") },
   "Kubernetes.Convert": { authorize: requireAccess("read") },
   "Kubernetes.Write": { authorize: requireAccess("write") },
   "Kubernetes.Delete": { authorize: requireAccess("write") },

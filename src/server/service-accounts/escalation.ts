@@ -44,7 +44,8 @@ export function findEscalation(
   const isBinding = object.kind.endsWith("Binding");
   const role = isBinding ? (object as Binding).roleRef : { ...object.metadata, kind: object.kind };
   const resource = `${role?.kind?.toLowerCase()}s`;
-  const name = role?.name ?? "";
+  // As with the verb create, a rule with `resourceNames` does not cover a new role.
+  const name = isBinding || before !== undefined ? (role?.name ?? "") : "";
   const exemption = { group: RBAC_GROUP, resource, subresource: "", namespace, name };
   if (findGrantingBinding(bound, { ...exemption, verb: isBinding ? "bind" : "escalate" }))
     return undefined;

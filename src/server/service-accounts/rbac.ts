@@ -20,8 +20,9 @@ export interface ClusterRole extends KubeObject<"ClusterRole"> {
 }
 
 export interface Binding extends KubeObject<"RoleBinding" | "ClusterRoleBinding"> {
-  readonly roleRef?: { readonly kind?: string; readonly name?: string };
+  readonly roleRef?: { readonly apiGroup?: string; readonly kind?: string; readonly name?: string };
   readonly subjects?: readonly {
+    readonly apiGroup?: string;
     readonly kind?: string;
     readonly name?: string;
     readonly namespace?: string;

@@ -1,6 +1,6 @@
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import { getResource } from "../../model/index.ts";
-import type { KubeObject, ServiceAccount } from "../../model/kubernetes/index.ts";
+import { type KubeObject, parseTime, type ServiceAccount } from "../../model/kubernetes/index.ts";
 import { isEndedState, TASK_STATES, type TaskState } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../state/index.ts";
 import { API_AUDIENCE, type SigningKey, TOKEN_ISSUER } from "./jwt.ts";
@@ -62,6 +62,8 @@ interface TokenCheckContext {
 }
 
 const EXTRA_PREFIX = "authentication.kubernetes.io/";
+/** A token outlives the `deletionTimestamp` of an object that it is bound to by this long. */
+const DELETION_LEEWAY_MS = 60_000;
 const REVOKED = "service account token has been invalidated";
 
 /** Returns an expiring token with the claims of Kubernetes' TokenRequest API. */
@@ -124,17 +126,20 @@ export function checkToken(
   if ("exp" in claims && claims.exp * 1_000 <= context.now)
     return "service account token has expired";
   const user =
-    "aud" in claims
-      ? findBoundUser(context.view, claims)
-      : findSecretUser(context.view, claims, token);
+    "aud" in claims ? findBoundUser(context, claims) : findSecretUser(context.view, claims, token);
   return user === undefined ? REVOKED : { user, audiences };
 }
 
-function findBoundUser(view: WorkloadStateView, claims: BoundClaims): UserInfo | undefined {
+function findBoundUser(
+  { view, now }: TokenCheckContext,
+  claims: BoundClaims,
+): UserInfo | undefined {
   const { namespace, serviceaccount: account, pod, secret, node } = claims["kubernetes.io"];
   const exists = (kind: "ServiceAccount" | "Pod" | "Secret" | "Node", one: ObjectIdentity) => {
     const row = getResource(view.resources, kind, kind === "Node" ? "" : namespace, one.name);
-    return row?.object.metadata.uid === one.uid;
+    const { uid, deletionTimestamp } = row?.object.metadata ?? {};
+    const isRevoked = deletionTimestamp && parseTime(deletionTimestamp) + DELETION_LEEWAY_MS < now;
+    return uid === one.uid && !isRevoked;
   };
   const taskId = claims["kvorum.io/task"];
   const task = taskId === undefined ? undefined : view.tasks.get(taskId);
@@ -175,6 +180,7 @@ function findSecretUser(
   const isCurrent =
     getOwnEntry(secret?.data, "token") === Buffer.from(token).toString("base64") &&
     secret?.metadata.deletionTimestamp === undefined &&
+    account?.metadata.deletionTimestamp === undefined &&
     account?.metadata.uid === uid;
   return isCurrent ? { ...buildUser(formatAccountName(namespace, name)), uid } : undefined;
 }

@@ -6,13 +6,17 @@ import type { CustomResourceDefinition } from "../../../model/kubernetes/index.t
  */
 export const EMPTY_DEFINITIONS: readonly CustomResourceDefinition[] = [
   defineKind("apiregistration.k8s.io", "APIService"),
-  defineKind("certificates.k8s.io", "CertificateSigningRequest"),
+  defineKind("certificates.k8s.io", "CertificateSigningRequest", ["csr"]),
   defineKind("storage.k8s.io", "VolumeAttachment"),
 ];
 
-function defineKind(group: string, kind: string): CustomResourceDefinition {
+function defineKind(
+  group: string,
+  kind: string,
+  shortNames?: readonly string[],
+): CustomResourceDefinition {
   const singular = kind.toLowerCase();
-  const names = { kind, singular, plural: `${singular}s` };
+  const names = { kind, singular, plural: `${singular}s`, ...(shortNames && { shortNames }) };
   const openAPIV3Schema = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
   return {
     apiVersion: "apiextensions.k8s.io/v1",

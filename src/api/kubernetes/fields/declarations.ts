@@ -8,11 +8,16 @@ type FieldLists = Readonly<Record<string, string>>;
 /** Kinds that are only data, or whose every field is applied. */
 export const APPLIED_KINDS: ReadonlySet<string> = new Set(
   `ClusterRole ClusterRoleBinding ConfigMap ControllerRevision CustomResourceDefinition Event Lease
-  MutatingWebhookConfiguration Role RoleBinding Secret ValidatingWebhookConfiguration`.split(/\s+/),
+  MutatingWebhookConfiguration Role RoleBinding Secret ValidatingAdmissionPolicy
+  ValidatingAdmissionPolicyBinding ValidatingWebhookConfiguration`.split(/\s+/),
 );
 
 /** Kinds that Kvorum stores but does not act on, each with the resulting behavior. */
 export const INERT_KINDS: Readonly<Record<string, string>> = {
+  CSIDriver: "CSI drivers are not called",
+  CSINode: "CSI drivers are not called",
+  CSIStorageCapacity: "CSI drivers are not called",
+  RuntimeClass: "a pod that names it is refused",
   Endpoints: "services route only to the pods that they select",
   EndpointSlice: "services route only to the pods that they select",
   LimitRange: "limits are neither set nor checked",

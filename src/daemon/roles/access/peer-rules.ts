@@ -211,6 +211,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Kubernetes.Allowed": createAdminOnlyRule,
   "Kubernetes.List": createAdminOnlyRule,
   "Kubernetes.Changes": createAdminOnlyRule,
+  "Kubernetes.AdmitToken": createAdminOnlyRule,
   "Kubernetes.Convert": createAdminOnlyRule,
   "Kubernetes.Write": createAdminOnlyRule,
   "Kubernetes.Delete": createAdminOnlyRule,

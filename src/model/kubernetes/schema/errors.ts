@@ -63,21 +63,25 @@ export function createInvalidObjectError(
   errors: readonly FieldError[],
   kind = subject.kind,
 ): StatusError {
-  const { group } = getDetails(subject);
-  const { name } = subject;
+  const details = getDetails(subject);
+  const { name, group } = details;
   const causes = errors.slice(0, MAX_REPORTED_FIELDS);
   const list = causes.map(({ field, message }) => `${field}: ${message}`).join(", ");
   const summary = causes.length === 1 ? list : `[${list}]`;
   const message = `${qualify(kind, group)} "${name}" is invalid: ${summary}`;
-  return new StatusError(422, "Invalid", message, { name, group, kind, causes });
+  return new StatusError(422, "Invalid", message, { ...details, kind, causes });
 }
 
-function getDetails({ kind, name }: ErrorObjectRef): { name: string; group: string; kind: string } {
+function getDetails({ kind, name }: ErrorObjectRef): {
+  name: string;
+  group?: string;
+  kind: string;
+} {
   const { group, plural } =
     isResourceKind(kind) || isCustomKind(kind)
       ? getResourceInfo(kind)
       : { group: "", plural: kind };
-  return { name, group, kind: plural };
+  return { name, ...(group && { group }), kind: plural };
 }
 
 function describe(subject: ErrorObjectRef): string {
@@ -85,6 +89,6 @@ function describe(subject: ErrorObjectRef): string {
   return name === "" ? qualify(kind, group) : `${qualify(kind, group)} "${name}"`;
 }
 
-function qualify(name: string, group: string): string {
+function qualify(name: string, group = ""): string {
   return group === "" ? name : `${name}.${group}`;
 }

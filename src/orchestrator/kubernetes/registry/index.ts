@@ -1,2 +1,2 @@
 export { convertCustomObjects } from "./custom-objects.ts";
-export { deleteObject, writeObject } from "./requests.ts";
+export { admitTokenRequest, deleteObject, writeObject } from "./requests.ts";

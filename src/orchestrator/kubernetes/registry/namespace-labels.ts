@@ -3,13 +3,14 @@ import { getOwnEntry } from "../../../lib/util/objects.ts";
 import { listResources } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
+  asAdmissionPolicy,
+  asPolicyBinding,
   asWebhookConfiguration,
   type KubeObject,
   type LabelSelector,
   matchesSelector,
   type StringMap,
   toLabelRequirements,
-  type Webhook,
 } from "../../../model/kubernetes/index.ts";
 import {
   getNestedField,
@@ -22,6 +23,8 @@ import { CONFIGURATION_KINDS } from "../webhooks/matching.ts";
 
 /** Lists the labels with which a tenant has opted in to webhooks, and which it may remove again. */
 const OPT_IN_ANNOTATION = "kvorum.io/self-imposed-labels";
+
+type OwnedSelector = { readonly owner: string; readonly namespaceSelector: LabelSelector };
 
 /** Returns the labels that a namespace has if its creator sets none. */
 function getDefaultLabels({ metadata }: KubeObject): StringMap {
@@ -41,8 +44,8 @@ export function findPolicyLabel(
   return listPeerSelectors(view, name).flatMap(listSelectorKeys).find(isChanged);
 }
 
-/** Returns the name of a webhook that a namespace's new labels escape, unless it was opted in to. */
-export function findEscapedWebhook(
+/** Names a webhook or policy that a namespace's new labels escape, unless it was opted in to. */
+export function findEscapedAdmission(
   view: WorkloadStateView,
   namespace: KubeObject,
   before: KubeObject | undefined,
@@ -50,12 +53,12 @@ export function findEscapedWebhook(
   const previous = before?.metadata.labels ?? getDefaultLabels(namespace);
   const optIns = readOptIns(before);
   const imposed = Object.fromEntries(Object.entries(previous).filter(([key]) => !optIns.has(key)));
-  return listWebhooks(view).find(
+  return listAdmissionSelectors(view).find(
     ({ namespaceSelector }) =>
       matchesSelector(namespaceSelector, previous) &&
       matchesSelector(namespaceSelector, imposed) &&
       !matchesSelector(namespaceSelector, namespace.metadata.labels),
-  )?.name;
+  )?.owner;
 }
 
 /** Describes a restriction that a namespace would escape if it were recreated without labels. */
@@ -66,8 +69,8 @@ export function findLabelRestriction(
   const { metadata } = namespace;
   const labels = getDefaultLabels(namespace);
   const recreated = { ...namespace, metadata: { ...metadata, labels } };
-  const webhook = findEscapedWebhook(view, recreated, namespace);
-  if (webhook !== undefined) return `a label that the webhook "${webhook}" selects`;
+  const escaped = findEscapedAdmission(view, recreated, namespace);
+  if (escaped !== undefined) return `a label that the ${escaped} selects`;
   const isExcluded = listPeerSelectors(view, metadata.name).some(
     (selector) => matchesSelector(selector, labels) && !matchesSelector(selector, metadata.labels),
   );
@@ -88,7 +91,9 @@ export function withOptInMark(
   const previous = before?.metadata.labels ?? getDefaultLabels(object);
   const marked = readOptIns(isOperator ? object : before);
   const selected = new Set(
-    listWebhooks(view).flatMap(({ namespaceSelector }) => listSelectorKeys(namespaceSelector)),
+    listAdmissionSelectors(view).flatMap(({ namespaceSelector }) =>
+      listSelectorKeys(namespaceSelector),
+    ),
   );
   const isOptIn = ([key, value]: readonly [string, string]): boolean => {
     const stored = getOwnEntry(previous, key);
@@ -109,9 +114,17 @@ function listSelectorKeys(selector: LabelSelector): readonly string[] {
   return toLabelRequirements(selector).map(({ Key }) => Key);
 }
 
-function listWebhooks({ resources }: WorkloadStateView): readonly Webhook[] {
+/** Returns the namespace selector of each webhook, admission policy and binding. */
+function listAdmissionSelectors({ resources }: WorkloadStateView): readonly OwnedSelector[] {
   const rows = CONFIGURATION_KINDS.flatMap((kind) => listResources(resources, kind));
-  return rows.flatMap(({ object }) => asWebhookConfiguration(object)?.webhooks ?? []);
+  return rows.flatMap<OwnedSelector>(({ object }) => {
+    const match =
+      asAdmissionPolicy(object)?.spec.matchConstraints ??
+      asPolicyBinding(object)?.spec.matchResources;
+    if (match !== undefined) return { ...match, owner: `${object.kind} "${object.metadata.name}"` };
+    const webhooks = asWebhookConfiguration(object)?.webhooks ?? [];
+    return webhooks.map((webhook) => ({ ...webhook, owner: `webhook "${webhook.name}"` }));
+  });
 }
 
 /** Returns the namespace selectors in the network policies of all other namespaces. */

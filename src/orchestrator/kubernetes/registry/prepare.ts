@@ -21,7 +21,7 @@ import { ISOLATION_LOG_VERSION } from "../../../model/workload/index.ts";
 import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withForeignDefaultClass } from "../network/ingress-classes.ts";
-import { withDefaultTolerations } from "../objects.ts";
+import { withDefaultTolerations, withMetadata } from "../objects.ts";
 import { markExternalClass } from "../storage/external-provisioners.ts";
 import type { RegistryContext } from "./context.ts";
 
@@ -48,6 +48,8 @@ const KINDS_WITH_GENERATION: readonly Kind[] = [
   "ReplicaSet",
   "ReplicationController",
   "StatefulSet",
+  "ValidatingAdmissionPolicy",
+  "ValidatingAdmissionPolicyBinding",
   "ValidatingWebhookConfiguration",
 ];
 const INITIAL_PHASES: Partial<Record<Kind, string>> = {
@@ -100,6 +102,24 @@ export function prepareStatusUpdate(input: AnyKubeObject, before: AnyKubeObject)
   const { managedFields } = input.metadata;
   const metadata = { ...before.metadata, ...(managedFields && { managedFields }) };
   return withStatus({ ...before, metadata }, getNestedField(input, "status"));
+}
+
+/**
+ * Copies the labels and annotations from a write to a built-in kind's status, as Kubernetes does.
+ * Keys that configure Kvorum keep their values. Returns `object` itself if nothing changes.
+ */
+export function withStatusMetadata(object: AnyKubeObject, input: AnyKubeObject): AnyKubeObject {
+  const isReserved = ([key]: readonly [string, string]): boolean => key.startsWith("kvorum.");
+  let result = object;
+  for (const field of ["labels", "annotations"] as const) {
+    const stored = object.metadata[field] ?? {};
+    const merged = Object.fromEntries([
+      ...Object.entries(input.metadata[field] ?? {}).filter((entry) => !isReserved(entry)),
+      ...Object.entries(stored).filter(isReserved),
+    ]);
+    if (!deepEqual(merged, stored)) result = withMetadata(result, { [field]: merged });
+  }
+  return result;
 }
 
 /** Increments `generation` if the spec has changed. */

@@ -2,21 +2,32 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getResourceId, type ObjectWritePrivileges } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
+  asAdmissionPolicy,
+  asPolicyBinding,
   findHostAccessSetting,
   findPodSpec,
+  getResourceInfo,
   getWorkloadServiceName,
   listContainers,
   NAME_SUFFIX_ANNOTATION,
   NAMESPACE_FINALIZED_ANNOTATION,
   NAMESPACE_HOSTS_ANNOTATION,
 } from "../../../model/kubernetes/index.ts";
-import { findEscalation } from "../../../server/service-accounts/index.ts";
+import { getNestedField } from "../../../model/kubernetes/schema/index.ts";
+import {
+  findEscalation,
+  findGrantingBinding,
+  listBoundRules,
+  type UserInfo,
+} from "../../../server/service-accounts/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "../../plan/index.ts";
 import { withAnnotation, withMetadata } from "../objects.ts";
 import { hasOperatorPolicy, LABEL_PREFIX, relaxesPolicy } from "../pod-security/policy.ts";
+import { findBoundPolicy, findParameterKind } from "../webhooks/matching.ts";
 import { isPortOpen } from "./allocate.ts";
-import { findEscapedWebhook, findLabelRestriction, findPolicyLabel } from "./namespace-labels.ts";
+import { findUnmountableSecret } from "./mountable-secrets.ts";
+import { findEscapedAdmission, findLabelRestriction, findPolicyLabel } from "./namespace-labels.ts";
 
 const OPERATOR_RULE = 'a token with the ACL rule operator = "write"';
 const HOST_RULE = 'a token with the ACL rule host = "write"';
@@ -31,7 +42,10 @@ export function findMissingPrivilege(
   before: AnyKubeObject | undefined,
   { allowsHost, isOperator, user }: ObjectWritePrivileges,
 ): string | undefined {
-  const escalation = user && findEscalation(view.resources, user, object, before);
+  const escalation =
+    (user && findEscalation(view.resources, user, object, before)) ??
+    (user && findParameterDenial(view, user, object, before)) ??
+    findUnmountableSecret(view, object, before);
   if (escalation !== undefined) return escalation;
   const setting = allowsHost ? undefined : findNewHostAccess(object, before);
   if (setting !== undefined) return `${setting} requires ${HOST_RULE}`;
@@ -60,6 +74,25 @@ export function withNameSuffixMark(
   if (needsMark) return withAnnotation(object, NAME_SUFFIX_ANNOTATION, "true");
   const { [NAME_SUFFIX_ANNOTATION]: mark, ...others } = annotations;
   return mark === undefined ? object : withMetadata(object, { annotations: others });
+}
+
+/** Requires read access to the parameters of an admission policy, whose messages can quote them. */
+function findParameterDenial(
+  { resources }: WorkloadStateView,
+  user: UserInfo,
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+): string | undefined {
+  const binding = asPolicyBinding(object);
+  const policy = binding ? findBoundPolicy(resources, binding) : asAdmissionPolicy(object);
+  if ((binding ? binding.spec.paramRef : policy?.spec.paramKind) === undefined) return undefined;
+  if (deepEqual(getNestedField(object, "spec"), getNestedField(before, "spec"))) return undefined;
+  const kind = findParameterKind(resources, policy);
+  const { group, plural } = kind ? getResourceInfo(kind) : { group: "*", plural: "*" };
+  const { namespace = "", name = "" } = binding?.spec.paramRef ?? {};
+  const read = { verb: "get", group, resource: plural, subresource: "", namespace, name };
+  if (findGrantingBinding(listBoundRules(resources, user, namespace), read)) return undefined;
+  return `the parameters require the verb get on resource "${plural}" in API group "${group}"`;
 }
 
 function findNewHostAccess(
@@ -112,9 +145,9 @@ function findNamespaceDenial(
   const imposed = keepsOwners ? undefined : describeImposedLabel(view, before);
   if (imposed !== undefined)
     return `changing the owners of a namespace with ${imposed} requires ${OPERATOR_RULE}`;
-  const webhook = findEscapedWebhook(view, namespace, before);
-  if (webhook !== undefined)
-    return `these labels would exempt the namespace from the webhook "${webhook}", which requires ${OPERATOR_RULE}`;
+  const escaped = findEscapedAdmission(view, namespace, before);
+  if (escaped !== undefined)
+    return `these labels would exempt the namespace from the ${escaped}, which requires ${OPERATOR_RULE}`;
   const label = findPolicyLabel(view, namespace, before);
   if (label === undefined) return undefined;
   return `changing the label ${label} requires ${OPERATOR_RULE}, because a NetworkPolicy of another namespace selects by it`;

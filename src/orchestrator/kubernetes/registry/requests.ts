@@ -1,6 +1,7 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   getResource,
+  type MethodRequest,
   type ObjectDeletePrivileges,
   type ObjectWritePrivileges,
   type ResourceWriteResult,
@@ -16,13 +17,18 @@ import {
   type Pod,
   withApiAccess,
 } from "../../../model/kubernetes/index.ts";
-import { createForbiddenError, getNestedField } from "../../../model/kubernetes/schema/index.ts";
+import {
+  createForbiddenError,
+  getNestedField,
+  getSchemaForKind,
+  normalizeObject,
+} from "../../../model/kubernetes/schema/index.ts";
 import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
 import { listClassWarnings } from "../network/known-classes.ts";
 import { isControllerCreatedPod } from "../pod-tasks.ts";
 import { hasApiAccess } from "../translate/api-access.ts";
 import { Admission, type ReviewCodec } from "../webhooks/admission.ts";
-import { listMatchingWebhooks } from "../webhooks/matching.ts";
+import { CONFIGURATION_KINDS, listMatchingWebhooks } from "../webhooks/matching.ts";
 import { type RegistryContext, reportFailure } from "./context.ts";
 import { writeCustomObject } from "./custom-objects.ts";
 import { commitDeletion, type DeleteRequest } from "./delete.ts";
@@ -36,11 +42,16 @@ import {
   writeBuiltInObject,
 } from "./write.ts";
 
-const EXTENSION_KINDS: readonly Kind[] = [
-  "CustomResourceDefinition",
-  "MutatingWebhookConfiguration",
-  "ValidatingWebhookConfiguration",
-];
+const EXTENSION_KINDS: readonly Kind[] = ["CustomResourceDefinition", ...CONFIGURATION_KINDS];
+/** The log versions that introduced kinds. An older leader would neither serve nor enforce them. */
+const KIND_LOG_VERSIONS: Partial<Record<Kind, number>> = {
+  CSIDriver: 8,
+  CSINode: 8,
+  CSIStorageCapacity: 8,
+  RuntimeClass: 8,
+  ValidatingAdmissionPolicy: 8,
+  ValidatingAdmissionPolicyBinding: 8,
+};
 
 /** Shows webhooks the `Eviction` for a pod. */
 const EVICTION_CODEC: ReviewCodec = {
@@ -61,9 +72,10 @@ export async function writeObject(
   request: WriteRequest,
   privileges: ObjectWritePrivileges,
 ): Promise<ResourceWriteResult> {
-  const { target, seen, status, scale, dryRun } = request;
+  const { target, seen, status, scale, finalize, fieldManager, isNameGenerated, dryRun } = request;
   const isExtension = EXTENSION_KINDS.includes(target.kind);
-  if ((isExtension || isCustomKind(target.kind)) && context.logVersion() < EXTENSIONS_LOG_VERSION)
+  const baseVersion = isExtension || isCustomKind(target.kind) ? EXTENSIONS_LOG_VERSION : 0;
+  if (context.logVersion() < (KIND_LOG_VERSIONS[target.kind] ?? baseVersion))
     throw createUpgradeRequiredError(target.kind);
   const view = context.view();
   const row = getResource(view.resources, target.kind, target.namespace, target.name);
@@ -78,7 +90,10 @@ export async function writeObject(
     const admission = new Admission(context, {
       ...target,
       operation: seen === 0 ? "CREATE" : "UPDATE",
-      subresource: (status && "status") || (scale && "scale") || undefined,
+      subresource:
+        (status && "status") || (scale && "scale") || (finalize && "finalize") || undefined,
+      options: { fieldManager },
+      isNameGenerated,
       apiVersions: codec.apiVersions,
       before,
       dryRun,
@@ -98,7 +113,7 @@ export async function writeObject(
       return writeCustomObject(context, request, { codec, admission, input: object, before });
     if (isExtension && !status) {
       const { checkExtension } = await import("./schemas/extensions.ts");
-      object = await checkExtension(context.platform.clock, object, warnings);
+      object = await checkExtension(context.platform.clock, object, before, warnings);
     }
     if (admission.hasWebhooks) {
       const decoded = { ...request, object: decodeInput(object, target) };
@@ -151,6 +166,9 @@ export async function deleteObject(
   let warnings: string[] = [];
   const result = await reportFailure(async () => {
     const codec = new ObjectCodec(context, target, object.apiVersion);
+    const { uid, resourceVersion, ...settings } = request.deletion;
+    const preconditions = (uid ?? resourceVersion) && { uid, resourceVersion };
+    const options = { ...settings, preconditions };
     const subject = evict
       ? ({
           operation: "CREATE",
@@ -158,7 +176,7 @@ export async function deleteObject(
           before: undefined,
           codec: EVICTION_CODEC,
         } as const)
-      : ({ operation: "DELETE", before: object, codec } as const);
+      : ({ operation: "DELETE", before: object, codec, options } as const);
     const { apiVersions } = codec;
     const { user } = privileges;
     const admission = new Admission(context, { ...target, ...subject, apiVersions, dryRun, user });
@@ -170,6 +188,34 @@ export async function deleteObject(
     return commitDeletion(context, { ...request, deletion }, privileges);
   });
   return warnings.length === 0 ? result : { ...result, warnings };
+}
+
+/** Passes a TokenRequest through admission, and returns it with the patches of webhooks. */
+export async function admitTokenRequest(
+  context: RegistryContext,
+  { target, spec }: MethodRequest<"Kubernetes.AdmitToken">,
+  { user }: ObjectDeletePrivileges,
+): Promise<ResourceWriteResult> {
+  const [apiVersion, kind] = ["authentication.k8s.io/v1", "TokenRequest"];
+  const metadata = { name: target.name, namespace: target.namespace };
+  const restore = async (input: unknown) =>
+    normalizeObject(input, getSchemaForKind(apiVersion, kind)) as object as AnyKubeObject;
+  const admission = new Admission(context, {
+    ...target,
+    operation: "CREATE",
+    subresource: "token",
+    apiVersions: ["v1"],
+    before: undefined,
+    dryRun: false,
+    user,
+    codec: { show: async (object) => ({ ...object }), restore },
+  });
+  const result = await reportFailure(async () => {
+    const object = await admission.mutate(await restore({ apiVersion, kind, metadata, spec }));
+    await admission.validate(object);
+    return { kind: "stored", object, index: 0 };
+  });
+  return { ...result, warnings: admission.warnings };
 }
 
 /**

@@ -12,7 +12,6 @@ import {
   getNestedField,
   withNestedField,
 } from "../../../model/kubernetes/schema/index.ts";
-import { withMetadata } from "../objects.ts";
 import type { ReviewCodec } from "../webhooks/admission.ts";
 import type { WebhookContext } from "../webhooks/client.ts";
 import { convertObjects } from "../webhooks/conversion.ts";
@@ -73,8 +72,10 @@ export class ObjectCodec implements ReviewCodec {
     const { kind, namespace, name } = this.#target;
     const row = getResource(this.#context.view().resources, kind, namespace, name);
     const converted = await this.convert(object, apiVersion);
+    const metadata = { ...converted.metadata, name: object.metadata.name || undefined };
     return {
-      ...withMetadata(converted, row ? { resourceVersion: String(row.modifyIndex) } : {}),
+      ...converted,
+      metadata: { ...metadata, ...(row && { resourceVersion: String(row.modifyIndex) }) },
       kind: this.definition?.spec.names.kind ?? kind,
     };
   }

@@ -49,6 +49,7 @@ import {
   prepareCreate,
   prepareStatusUpdate,
   prepareUpdate,
+  withStatusMetadata,
 } from "./prepare.ts";
 import { findMissingPrivilege, withNameSuffixMark } from "./privileges.ts";
 import { validateObject } from "./validation/index.ts";
@@ -88,10 +89,13 @@ export function planWrite(
   const row = getResource(view.resources, target.kind, target.namespace, target.name);
   checkPreconditions(view, request, input, row);
   const before = row?.object;
-  if (before !== undefined && request.status)
-    return planUpdate(prepareStatusUpdate(input, before), seen, row);
-  const prepared =
-    before === undefined ? prepareCreate(context, view, input) : prepareUpdate(input, before);
+  let prepared: AnyKubeObject;
+  if (before === undefined) prepared = prepareCreate(context, view, input);
+  else if (request.status) {
+    const updated = prepareStatusUpdate(input, before);
+    prepared = withStatusMetadata(updated, input);
+    if (prepared === updated) return planUpdate(updated, seen, row);
+  } else prepared = prepareUpdate(input, before);
   const allocated =
     prepared.kind === "Service"
       ? allocateClusterIpAndNodePorts(prepared, { view, random: context.platform.random })

@@ -3,6 +3,7 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { getResource } from "../../../model/index.ts";
 import {
+  type AdmissionSelectors,
   type AnyKubeObject,
   getResourceInfo,
   matchesSelector,
@@ -18,13 +19,16 @@ import {
   type UnstructuredObject,
 } from "../../../model/kubernetes/schema/index.ts";
 import { generateUuid } from "../../../server/index.ts";
+import type { UserInfo } from "../../../server/service-accounts/index.ts";
+import { withMetadata } from "../objects.ts";
 import { callWebhook, WebhookCallError, type WebhookContext } from "./client.ts";
-import { listMatchingWebhooks, type MatchedWebhook, type RuleSubject } from "./matching.ts";
-
-interface UserInfo {
-  readonly username: string;
-  readonly groups: readonly string[];
-}
+import {
+  listMatchingPolicies,
+  listMatchingWebhooks,
+  type MatchedPolicy,
+  type MatchedWebhook,
+  type RuleSubject,
+} from "./matching.ts";
 
 /** Converts between objects and the form in which webhooks see them. */
 export interface ReviewCodec {
@@ -38,6 +42,10 @@ interface AdmissionRequest extends RuleSubject {
   readonly name: string;
   readonly before: AnyKubeObject | undefined;
   readonly dryRun: boolean;
+  /** The fields of the request's `CreateOptions`, `UpdateOptions` or `DeleteOptions`. */
+  readonly options?: object | undefined;
+  /** Kubernetes generates a name after the mutating webhooks, so they do not see it. */
+  readonly isNameGenerated?: boolean | undefined;
   /** It is absent for an ACL token and for the administrator's token. */
   readonly user: UserInfo | undefined;
   readonly codec: ReviewCodec;
@@ -46,7 +54,7 @@ interface AdmissionRequest extends RuleSubject {
 const TOKEN_USER: UserInfo = { username: "kvorum:token", groups: ["system:authenticated"] };
 const OPTIONS_KINDS = { CREATE: "Create", UPDATE: "Update", DELETE: "Delete", CONNECT: "Connect" };
 
-/** Calls the admission webhooks for one request. Its methods reject with `StatusError`. */
+/** Applies the webhooks and policies to one request. Its methods reject with `StatusError`. */
 export class Admission {
   /** The messages that the client shows to its user. */
   readonly warnings: string[] = [];
@@ -54,6 +62,7 @@ export class Admission {
   readonly #request: AdmissionRequest;
   readonly #mutating: readonly MatchedWebhook[];
   readonly #validating: readonly MatchedWebhook[];
+  readonly #policies: readonly MatchedPolicy[];
 
   constructor(context: WebhookContext, request: AdmissionRequest) {
     const { resources } = context.view();
@@ -61,11 +70,12 @@ export class Admission {
     this.#request = request;
     this.#mutating = listMatchingWebhooks(resources, "MutatingWebhookConfiguration", request);
     this.#validating = listMatchingWebhooks(resources, "ValidatingWebhookConfiguration", request);
+    this.#policies = listMatchingPolicies(resources, request);
   }
 
-  /** Whether the rules of any webhook match. Its selectors may still exclude the object. */
+  /** Whether the rules of any webhook or policy match. Its selectors may still exclude the object. */
   get hasWebhooks(): boolean {
-    return this.#mutating.length + this.#validating.length > 0;
+    return this.#mutating.length + this.#validating.length + this.#policies.length > 0;
   }
 
   /** Calls the mutating webhooks in order, and returns the object with their patches. */
@@ -83,15 +93,31 @@ export class Admission {
     return object;
   }
 
-  /** Calls the validating webhooks concurrently. */
-  async validate(object: AnyKubeObject): Promise<void> {
+  /** Applies the policies, and then calls the validating webhooks concurrently. */
+  async validate(object: AnyKubeObject | undefined): Promise<void> {
+    for (const matched of this.#policies) await this.#enforce(matched, object);
     await Promise.all(this.#validating.map((matched) => this.#review(matched, object)));
   }
 
   /** Asks all webhooks about a request that has nothing to patch, such as a deletion. */
   async confirm(object: AnyKubeObject | undefined): Promise<void> {
     for (const matched of this.#mutating) await this.#review(matched, object);
-    await Promise.all(this.#validating.map((matched) => this.#review(matched, object)));
+    await this.validate(object);
+  }
+
+  async #enforce(matched: MatchedPolicy, object: AnyKubeObject | undefined): Promise<void> {
+    const selectors = [matched.policy.spec.matchConstraints, matched.binding.spec.matchResources];
+    if (selectors.some((each) => each && !this.#matchesSelectors(each, object))) return;
+    const { enforcePolicy } = await import("./policies.ts");
+    const { kind, namespace, name } = this.#request;
+    const warnings = await enforcePolicy({
+      ...matched,
+      context: this.#context,
+      target: { kind, namespace, name },
+      request: await this.#buildRequest(object, matched.apiVersion),
+      namespaceObject: this.#findNamespace(),
+    });
+    this.warnings.push(...warnings);
   }
 
   /** Returns `undefined` if the webhook was skipped. */
@@ -99,7 +125,8 @@ export class Admission {
     matched: MatchedWebhook,
     object: AnyKubeObject,
   ): Promise<AnyKubeObject | undefined> {
-    const review = await this.#review(matched, object);
+    const shown = this.#request.isNameGenerated ? withMetadata(object, { name: "" }) : object;
+    const review = await this.#review(matched, shown);
     const patch = review?.response["patch"];
     if (typeof patch !== "string" || patch === "") return review && object;
     try {
@@ -123,7 +150,7 @@ export class Admission {
     const request = await this.#buildRequest(object, apiVersion);
     let response: UnstructuredObject;
     try {
-      if (!(await matchesConditions(webhook, request))) return undefined;
+      if (!(await this.#matchesConditions(webhook, request))) return undefined;
       response = await this.#call(webhook, request);
     } catch (error) {
       if (!(error instanceof WebhookCallError)) throw error;
@@ -147,11 +174,28 @@ export class Admission {
     // Only the older version of the protocol allows a response without the request's UID.
     if (!response || (version === "v1" && getNestedField(response, "uid") !== request["uid"]))
       throw new WebhookCallError("the response is absent or has the wrong uid");
+    const flaw = version === "v1" ? findProtocolFlaw(webhook, reply) : undefined;
+    if (flaw !== undefined)
+      this.warnings.push(`Kubernetes would refuse the reply of webhook "${webhook.name}": ${flaw}`);
     return toObjectOrEmpty(response);
   }
 
+  async #matchesConditions(webhook: Webhook, request: UnstructuredObject): Promise<boolean> {
+    if (webhook.matchConditions === undefined) return true;
+    const { RequestEvaluator } = await import("./expressions.ts");
+    const evaluator = new RequestEvaluator(request, { namespaceObject: this.#findNamespace() });
+    const match = await evaluator.matches(webhook.matchConditions);
+    if (typeof match === "string") throw new WebhookCallError(match);
+    return match;
+  }
+
+  #findNamespace(): AnyKubeObject | null {
+    const { resources } = this.#context.view();
+    return getResource(resources, "Namespace", "", this.#request.namespace)?.object ?? null;
+  }
+
   #matchesSelectors(
-    { namespaceSelector, objectSelector }: Webhook,
+    { namespaceSelector, objectSelector }: AdmissionSelectors,
     object: AnyKubeObject | undefined,
   ): boolean {
     const { kind, namespace, before } = this.#request;
@@ -161,16 +205,19 @@ export class Admission {
     if (kind === "Namespace")
       return matchesSelector(namespaceSelector, objects[0]?.metadata.labels);
     if (namespace === "") return true;
-    const row = getResource(this.#context.view().resources, "Namespace", "", namespace);
-    const labels = row?.object.metadata.labels ?? { "kubernetes.io/metadata.name": namespace };
-    return matchesSelector(namespaceSelector, labels);
+    const labels = this.#findNamespace()?.metadata.labels;
+    return matchesSelector(
+      namespaceSelector,
+      labels ?? { "kubernetes.io/metadata.name": namespace },
+    );
   }
 
   async #buildRequest(
     input: AnyKubeObject | undefined,
     apiVersion: string,
   ): Promise<UnstructuredObject> {
-    const { kind, operation, subresource, namespace, name, before, dryRun, codec } = this.#request;
+    const { kind, operation, subresource, namespace, before, dryRun, codec } = this.#request;
+    const name = input?.metadata.name ?? this.#request.name;
     const object = input && (await codec.show(input, apiVersion));
     const oldObject = before && (await codec.show(before, apiVersion));
     const shown = object ?? oldObject ?? {};
@@ -195,37 +242,25 @@ export class Admission {
       object: object ?? null,
       oldObject: oldObject ?? null,
       dryRun,
-      options: { apiVersion: "meta.k8s.io/v1", kind: `${OPTIONS_KINDS[operation]}Options` },
+      options: {
+        apiVersion: "meta.k8s.io/v1",
+        kind: `${OPTIONS_KINDS[operation]}Options`,
+        ...(dryRun && { dryRun: ["All"] }),
+        ...this.#request.options,
+      },
     };
   }
 }
 
-/**
- * Evaluates a webhook's match conditions. A false one wins over an error. One that the library
- * cannot evaluate counts as true, so that the webhook decides.
- */
-async function matchesConditions(
-  { matchConditions }: Webhook,
-  request: UnstructuredObject,
-): Promise<boolean> {
-  if (matchConditions === undefined) return true;
-  const { compileCel, evaluateCel, toCelValue } = await import("../registry/schemas/cel.ts");
-  const { object, oldObject, ...attributes } = request;
-  const variables = await inputQueue.call("webhooks", () => ({
-    object: toCelValue(object),
-    oldObject: toCelValue(oldObject),
-    request: toCelValue(attributes),
-  }));
-  let failure: string | undefined;
-  for (const { name, expression } of matchConditions) {
-    const program = compileCel(expression);
-    if (typeof program === "string") continue;
-    const result = await inputQueue.call("webhooks", () => evaluateCel(program, variables));
-    if (result.kind === "value" && result.value === false) return false;
-    if (result.kind === "error") failure ??= `match condition "${name}": ${result.message}`;
-  }
-  if (failure !== undefined) throw new WebhookCallError(failure);
-  return true;
+/** Describes a deviation from the protocol that is tolerated, because earlier releases did so. */
+function findProtocolFlaw({ reinvocationPolicy }: Webhook, reply: unknown): string | undefined {
+  const { apiVersion, kind, response } = toObjectOrEmpty(reply);
+  const { patch, patchType } = toObjectOrEmpty(response);
+  if (apiVersion !== "admission.k8s.io/v1" || kind !== "AdmissionReview")
+    return "it lacks the apiVersion or kind of the request";
+  if (!patch) return undefined;
+  if (reinvocationPolicy === undefined) return "the patch of a validating webhook is not applied";
+  return patchType === "JSONPatch" ? undefined : "its patch lacks the patchType JSONPatch";
 }
 
 function createInternalError(message: string): StatusError {

@@ -122,7 +122,8 @@ class WebhookClient extends Agent {
       throw error;
     }
     try {
-      if (response.statusCode !== 200) throw new Error(`the status is ${response.statusCode}`);
+      const { statusCode = 0 } = response;
+      if (statusCode < 200 || statusCode > 206) throw new Error(`the status is ${statusCode}`);
       const tooLarge = () => new Error(`the response exceeds ${MAX_RESPONSE_BYTES} bytes`);
       const limit = { caller: "webhooks", maxBytes: MAX_RESPONSE_BYTES, tooLarge };
       return await readBoundedBody(response, limit);

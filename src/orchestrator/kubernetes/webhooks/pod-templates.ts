@@ -136,7 +136,8 @@ async function admitPod(admission: Admission, request: TemplateRequest): Promise
   const isKnown = request.task !== undefined && runsTemplate(request.task, result);
   const error = isKnown ? undefined : findPolicyError(mutated.spec, request);
   if (error !== undefined) throw error;
-  await admission.validate(mutated);
+  const name = (request.task && getInstanceName(request.task)) ?? `${generateName}sample`;
+  await admission.validate(withMetadata(mutated, { name }));
   return result;
 }
 

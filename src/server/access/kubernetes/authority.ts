@@ -151,7 +151,7 @@ export class KubernetesAuthority {
       this.#tenants === undefined ||
       (this.listTenants(user).length === 0 && isAllowed({ namespace: "" }));
     return encodeDelegation(key.secret, {
-      user: { username: user.username, groups: user.groups },
+      user,
       namespace: isOperator ? "" : (request?.namespace ?? ""),
       allowsHost: this.#allowsHost(user),
       mayCreate: request?.verb !== "patch" || isAllowed({ verb: "create" }),

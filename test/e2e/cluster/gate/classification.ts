@@ -128,7 +128,7 @@ const METHODS = {
     Notify.DeleteSilence; Application.List; Application.Describe; History.Retain; History.Purge;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
-    Kubernetes.Convert;
+    Kubernetes.Convert; Kubernetes.AdmitToken;
     Kubernetes.Delete; Stream.Open; Internal.Overview; Usage.Services; Usage.Tasks;
     Usage.ServiceHistory; Service.Describe; Service.CountReplicas; Workload.Explain;
     Workload.ExplainPort; Cluster.Inventory; Service.SetRunState; Project.List;

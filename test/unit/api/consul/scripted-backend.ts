@@ -280,6 +280,10 @@ const DEFAULTS: Required<Script> = {
   "Kubernetes.Allowed": () => ({ value: true, meta: META }),
   "Kubernetes.List": () => ({ value: { rows: [], index: 1 }, meta: META }),
   "Kubernetes.Changes": () => ({ value: { changes: [], index: 1 }, meta: META }),
+  "Kubernetes.AdmitToken": () => ({
+    kind: "failed",
+    failure: { code: 404, reason: "", message: "" },
+  }),
   "Kubernetes.Convert": () => ({ objects: [] }),
   "Kubernetes.Write": () => ({ kind: "failed", failure: { code: 404, reason: "", message: "" } }),
   "Kubernetes.Delete": () => ({ kind: "failed", failure: { code: 404, reason: "", message: "" } }),

@@ -200,7 +200,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.AutopilotHealth",
   ],
   "has a limited number of rows": ["History.Rules", "Notify.List", "Internal.LeaderProblems"],
-  "returns the objects of its request": ["Kubernetes.Convert"],
+  "returns the objects of its request": ["Kubernetes.AdmitToken", "Kubernetes.Convert"],
   "reads a history of limited length": ["Journal.Read", "Changes.Read", "Kubernetes.Changes"],
   "describes the work of one node": [
     "Swarm.Assignments",

@@ -75,6 +75,7 @@ const OVERRIDES: { readonly [M in MethodName]?: object } = {
   "Kubernetes.Allowed": { ...CONFIG_MAPS, access: "read" },
   "Kubernetes.List": CONFIG_MAPS,
   "Kubernetes.Changes": CONFIG_MAPS,
+  "Kubernetes.AdmitToken": { ...CONFIG_MAPS, spec: {} },
   "Kubernetes.Convert": { ...CONFIG_MAPS, apiVersion: "v1" },
   "Delivery.Request": { listener: { port: 1, key: "" } },
   "Usage.Tasks": { service: "", node: "" },

@@ -21,7 +21,7 @@ export type CelResult = { readonly cost: number } & (
   | { readonly kind: "error" | "unsupported"; readonly message: string }
 );
 
-const VARIABLES = ["self", "oldSelf", "object", "oldObject", "request"];
+const VARIABLES = "self oldSelf object oldObject request namespaceObject params variables";
 /** The fixed cost of an iteration. Half of its nodes are added, since few evaluate them all. */
 const STEP_COST = 12;
 /** An iteration that fails costs this much more, because it creates an exception. */
@@ -40,7 +40,7 @@ function createEnvironment(): Environment {
     enableOptionalTypes: true,
     homogeneousAggregateLiterals: false,
   });
-  for (const name of VARIABLES) created.registerVariable(name, "dyn");
+  for (const name of VARIABLES.split(" ")) created.registerVariable(name, "dyn");
   const functions = {
     "_weigh(A): A": (value: unknown) => {
       chargeForSize(value);
@@ -114,6 +114,11 @@ export function evaluateCel({ evaluate }: CelProgram, variables: object): CelRes
 /** Returns the first line of an error. The others quote the expression as it was rewritten. */
 function summarize(error: unknown): string {
   return getErrorMessage(error).split("\n")[0] ?? "";
+}
+
+/** Returns the text that a message expression has produced, or an empty string. */
+export function toMessage(result: CelResult): string {
+  return result.kind === "value" && typeof result.value === "string" ? result.value.trim() : "";
 }
 
 export function toCelOptional(value: unknown): unknown {

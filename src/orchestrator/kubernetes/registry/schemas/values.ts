@@ -11,7 +11,14 @@ import {
 import type { Steps } from "../../steps.ts";
 import { MAX_OBJECT_RULE_COST, MAX_SCHEMA_ERRORS } from "../limits.ts";
 import { FieldErrorCollector } from "../validation/checker.ts";
-import { type CelResult, compileCel, evaluateCel, toCelOptional, toCelValue } from "./cel.ts";
+import {
+  type CelResult,
+  compileCel,
+  evaluateCel,
+  toCelOptional,
+  toCelValue,
+  toMessage,
+} from "./cel.ts";
 import { ConstraintChecker } from "./constraints.ts";
 
 /** A value with its schema. `before` is the corresponding value of the stored object, if any. */
@@ -132,11 +139,8 @@ export class ValueValidator {
 
   #reportViolation(rule: ValidationRule, node: SchemaNode): void {
     const computed = rule.messageExpression && this.#evaluate(rule.messageExpression, rule, node);
-    const text = computed && computed.kind === "value" ? computed.value : undefined;
     const message =
-      (typeof text === "string" && text.trim()) ||
-      rule.message ||
-      `failed rule: ${rule.rule.trim()}`;
+      (computed && toMessage(computed)) || rule.message || `failed rule: ${rule.rule.trim()}`;
     const path = (node.check.path + (rule.fieldPath ?? "")).replace(/^\./, "");
     const check = new FieldErrorCollector(path, node.check.errors);
     if (rule.reason === "FieldValueForbidden") check.forbidden(message);

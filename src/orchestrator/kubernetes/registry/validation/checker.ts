@@ -107,6 +107,15 @@ export class FieldErrorCollector {
   }
 }
 
+/** Omits the errors that the stored object has too, so that a newer check blocks no other edit. */
+export function omitStoredErrors(
+  errors: readonly FieldError[],
+  stored: readonly FieldError[],
+): readonly FieldError[] {
+  const known = new Set(stored.map(({ field, message }) => `${field} ${message}`));
+  return errors.filter(({ field, message }) => !known.has(`${field} ${message}`));
+}
+
 function show(value: unknown): string {
   const text = JSON.stringify(value ?? null);
   return text.length > MAX_SHOWN_VALUE_LENGTH

@@ -37,7 +37,12 @@ const NAME_RULES: Partial<Record<Kind, StringValidator>> = {
   StatefulSet: validateDnsLabel,
 };
 /** Fields that the schemas list as required, but that Kubernetes allows to be empty. */
-const MAY_BE_EMPTY: ReadonlySet<string> = new Set(["endpoints", "serviceName", "value"]);
+const MAY_BE_EMPTY: ReadonlySet<string> = new Set([
+  "audience",
+  "endpoints",
+  "serviceName",
+  "value",
+]);
 
 /** Checks the required fields and enumerations of the schema, except in the status. */
 export function validateSchema(value: unknown, type: ValueType, check: FieldErrorCollector): void {

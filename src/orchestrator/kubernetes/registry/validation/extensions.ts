@@ -1,12 +1,18 @@
 import {
+  type AdmissionPolicy,
+  type AdmissionSelectors,
   asDefinition,
   asWebhookConfiguration,
   type CustomResourceDefinition,
   type DefinitionVersion,
   getServedNames,
   type KubeObject,
+  type MatchResources,
+  type PolicyBinding,
   RESOURCE_KINDS,
+  type Webhook,
   type WebhookClientConfig,
+  type WebhookRule,
 } from "../../../../model/kubernetes/index.ts";
 import type { FieldErrorCollector, StringValidator } from "./checker.ts";
 import { validateSelector } from "./common.ts";
@@ -121,21 +127,77 @@ export function validateWebhookConfiguration(
     validateClientConfig(webhook.clientConfig, item.at("clientConfig"));
     validateReviewVersions(webhook.admissionReviewVersions, item.at("admissionReviewVersions"));
     item.at("timeoutSeconds").between(webhook.timeoutSeconds, 1, MAX_WEBHOOK_TIMEOUT_SECONDS);
-    validateSelector(webhook.namespaceSelector, item.at("namespaceSelector"));
-    validateSelector(webhook.objectSelector, item.at("objectSelector"));
-    item.each("rules", webhook.rules, (rule, field) => {
-      for (const list of ["operations", "apiGroups", "apiVersions", "resources"] as const)
-        if (rule[list] === undefined) field.at(list).required();
-      if (rule.operations?.includes("CONNECT"))
-        field.at("operations").forbidden("Kvorum calls no webhook for CONNECT");
-    });
-    const { matchConditions = [] } = webhook;
-    if (matchConditions.length > MAX_MATCH_CONDITIONS)
-      item.at("matchConditions").forbidden(`must have at most ${MAX_MATCH_CONDITIONS} items`);
-    item.each("matchConditions", matchConditions, ({ name }, field) =>
-      field.at("name").matches(name, validateQualifiedName),
-    );
+    validateSelectors(webhook, item);
+    item.each("rules", webhook.rules, validateRule);
+    validateConditions(webhook.matchConditions, item);
   });
+}
+
+/** Validates a policy, except for the syntax of its expressions. */
+export function validateAdmissionPolicy(
+  object: KubeObject,
+  _before: unknown,
+  check: FieldErrorCollector,
+): void {
+  const { spec } = object as AdmissionPolicy;
+  const field = check.at("spec");
+  if (spec.matchConstraints?.resourceRules === undefined)
+    field.at("matchConstraints.resourceRules").required();
+  validateMatchResources(spec.matchConstraints, field.at("matchConstraints"));
+  validateConditions(spec.matchConditions, field);
+  if ((spec.validations ?? spec.auditAnnotations) === undefined) field.at("validations").required();
+  for (const key of ["apiVersion", "kind"] as const)
+    if (spec.paramKind) field.at(`paramKind.${key}`).requiredText(spec.paramKind[key]);
+}
+
+export function validatePolicyBinding(
+  object: KubeObject,
+  _before: unknown,
+  check: FieldErrorCollector,
+): void {
+  const { policyName, paramRef, matchResources, validationActions } = (object as PolicyBinding)
+    .spec;
+  check.at("spec.policyName").requiredText(policyName, validateDnsSubdomain);
+  validateMatchResources(matchResources, check.at("spec.matchResources"));
+  const actions = check.at("spec.validationActions");
+  if (validationActions === undefined) actions.required();
+  else if (validationActions.includes("Deny") && validationActions.includes("Warn"))
+    actions.invalid(validationActions, "must not contain both Deny and Warn");
+  if (paramRef === undefined) return;
+  const field = check.at("spec.paramRef");
+  field.exactlyOne(paramRef, ["name", "selector"], "name or selector");
+  field.at("parameterNotFoundAction").requiredText(paramRef.parameterNotFoundAction);
+  validateSelector(paramRef.selector, field.at("selector"));
+}
+
+function validateMatchResources(
+  match: MatchResources | undefined,
+  check: FieldErrorCollector,
+): void {
+  if (match === undefined) return;
+  validateSelectors(match, check);
+  check.each("resourceRules", match.resourceRules, validateRule);
+  check.each("excludeResourceRules", match.excludeResourceRules, validateRule);
+}
+
+function validateSelectors(selectors: AdmissionSelectors, check: FieldErrorCollector): void {
+  validateSelector(selectors.namespaceSelector, check.at("namespaceSelector"));
+  validateSelector(selectors.objectSelector, check.at("objectSelector"));
+}
+
+function validateRule(rule: WebhookRule, check: FieldErrorCollector): void {
+  for (const list of ["operations", "apiGroups", "apiVersions", "resources"] as const)
+    if (rule[list] === undefined) check.at(list).required();
+  if (rule.operations?.includes("CONNECT"))
+    check.at("operations").forbidden("Kvorum calls no webhook for CONNECT, and applies no policy");
+}
+
+function validateConditions(list: Webhook["matchConditions"], check: FieldErrorCollector): void {
+  if (list !== undefined && list.length > MAX_MATCH_CONDITIONS)
+    check.at("matchConditions").forbidden(`must have at most ${MAX_MATCH_CONDITIONS} items`);
+  check.each("matchConditions", list, ({ name }, field) =>
+    field.at("name").matches(name, validateQualifiedName),
+  );
 }
 
 function validateClientConfig(

@@ -5,7 +5,7 @@ import {
   getSchemaForKind,
 } from "../../../../model/kubernetes/schema/index.ts";
 import { validateAutoscaler } from "./autoscaling.ts";
-import { FieldErrorCollector } from "./checker.ts";
+import { FieldErrorCollector, omitStoredErrors } from "./checker.ts";
 import { validateMetadata, validateSchema } from "./common.ts";
 import {
   validateClaim,
@@ -13,11 +13,17 @@ import {
   validatePersistentVolume,
   validateSecret,
 } from "./data.ts";
-import { validateDefinition, validateWebhookConfiguration } from "./extensions.ts";
+import {
+  validateAdmissionPolicy,
+  validateDefinition,
+  validatePolicyBinding,
+  validateWebhookConfiguration,
+} from "./extensions.ts";
 import { validateNamespace } from "./namespace.ts";
 import { validateNetworkPolicy } from "./network-policy.ts";
 import { validateIngress, validateService } from "./networking.ts";
 import { validatePod } from "./pod.ts";
+import { validateBinding, validateRole } from "./rbac.ts";
 import {
   validateCronJob,
   validateDaemonSet,
@@ -44,7 +50,8 @@ const withImmutable =
   };
 
 const VALIDATORS: { readonly [K in Kind]?: Validator<KubeObjectOfKind<K>> } = {
-  ClusterRoleBinding: withImmutable("roleRef"),
+  ClusterRole: validateRole,
+  ClusterRoleBinding: validateBinding,
   ConfigMap: validateConfigMap,
   ControllerRevision: withImmutable("data"),
   CronJob: validateCronJob,
@@ -56,6 +63,8 @@ const VALIDATORS: { readonly [K in Kind]?: Validator<KubeObjectOfKind<K>> } = {
   Ingress: validateIngress,
   IngressClass: withImmutable("spec.controller"),
   Job: validateJob,
+  Lease: ({ spec }, _before, check) =>
+    check.at("spec.leaseDurationSeconds").atLeast(spec?.leaseDurationSeconds, 1),
   MutatingWebhookConfiguration: validateWebhookConfiguration,
   Namespace: validateNamespace,
   NetworkPolicy: validateNetworkPolicy,
@@ -66,11 +75,14 @@ const VALIDATORS: { readonly [K in Kind]?: Validator<KubeObjectOfKind<K>> } = {
   PriorityClass: withImmutable("value"),
   ReplicaSet: validateReplicaSet,
   ReplicationController: validateReplicationController,
-  RoleBinding: withImmutable("roleRef"),
+  Role: validateRole,
+  RoleBinding: validateBinding,
   Secret: validateSecret,
   Service: validateService,
   StatefulSet: validateStatefulSet,
   StorageClass: withImmutable("provisioner", "parameters", "reclaimPolicy", "volumeBindingMode"),
+  ValidatingAdmissionPolicy: validateAdmissionPolicy,
+  ValidatingAdmissionPolicyBinding: validatePolicyBinding,
   ValidatingWebhookConfiguration: validateWebhookConfiguration,
 };
 
@@ -79,6 +91,11 @@ export function validateObject(
   object: AnyKubeObject,
   before: AnyKubeObject | undefined,
 ): readonly FieldError[] {
+  const errors = listErrors(object, before);
+  return before && errors.length > 0 ? omitStoredErrors(errors, listErrors(before)) : errors;
+}
+
+function listErrors(object: AnyKubeObject, before?: AnyKubeObject): readonly FieldError[] {
   const specific = new FieldErrorCollector();
   validateMetadata(object, before, specific.at("metadata"));
   const validate = VALIDATORS[object.kind] as Validator<AnyKubeObject> | undefined;

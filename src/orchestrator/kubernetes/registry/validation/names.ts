@@ -60,6 +60,11 @@ export const validatePercentage = defineRule(
   /^\d+%$/,
   "a valid percent string must be a numeric string followed by an ending '%'",
 );
+export const validateSysctlName = defineRule(
+  253,
+  /^[a-z0-9]([-_a-z0-9]*[a-z0-9])?([./][a-z0-9]([-_a-z0-9]*[a-z0-9])?)*$/,
+  `each part of a sysctl must consist of lower case alphanumeric characters, '-' or '_', and ${ALPHANUMERIC_ENDS}`,
+);
 export const validateRelativePath = defineRule(
   4096,
   /^(?!\/|(.*\/)?\.\.(\/|$))/s,

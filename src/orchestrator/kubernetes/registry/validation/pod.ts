@@ -7,7 +7,11 @@ import type {
   PodTemplateSpec,
   Volume,
 } from "../../../../model/kubernetes/index.ts";
-import { getNestedField, omitFields } from "../../../../model/kubernetes/schema/index.ts";
+import {
+  getNestedField,
+  omitFields,
+  type UnstructuredObject,
+} from "../../../../model/kubernetes/schema/index.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import {
   validateLabels,
@@ -26,6 +30,7 @@ import {
   validateDnsLabel,
   validateDnsSubdomain,
   validateIpAddress,
+  validateQualifiedName,
   validateRelativePath,
 } from "./names.ts";
 import { validatePodSecurity, validateSecurityAnnotations } from "./security.ts";
@@ -136,6 +141,7 @@ function validateNetworking(spec: PodSpec, check: FieldErrorCollector): void {
 
 function validateScheduling(spec: PodSpec, check: FieldErrorCollector): void {
   validateLabels(spec.nodeSelector, check.at("nodeSelector"));
+  check.each("tolerations", spec.tolerations, validateToleration);
   const nodeTerms = spec.affinity?.nodeAffinity?.[REQUIRED_TERMS]?.nodeSelectorTerms;
   check.each(`affinity.nodeAffinity.${REQUIRED_TERMS}.nodeSelectorTerms`, nodeTerms, (term, item) =>
     item.each("matchExpressions", term.matchExpressions, validateRequirement),
@@ -157,6 +163,19 @@ function validateScheduling(spec: PodSpec, check: FieldErrorCollector): void {
     item.at("maxSkew").atLeast(constraint.maxSkew, 1);
     validateSelector(constraint.labelSelector, item.at("labelSelector"));
   });
+}
+
+function validateToleration(toleration: UnstructuredObject, check: FieldErrorCollector): void {
+  const { key, operator = "", value, effect = "", tolerationSeconds } = toleration;
+  if (typeof key === "string") check.at("key").matches(key, validateQualifiedName);
+  else if (operator !== "Exists")
+    check.at("operator").invalid(operator, "operator must be Exists when `key` is empty");
+  if (operator === "Exists" && value !== undefined)
+    check.at("operator").invalid(value, "value must be empty when `operator` is 'Exists'");
+  if (tolerationSeconds !== undefined && effect !== "NoExecute")
+    check
+      .at("effect")
+      .invalid(effect, "effect must be 'NoExecute' when `tolerationSeconds` is set");
 }
 
 function validateVolume(volume: Volume, check: FieldErrorCollector): void {

@@ -8,6 +8,7 @@ import type {
 } from "../../../../model/kubernetes/index.ts";
 import { getNestedField } from "../../../../model/kubernetes/schema/index.ts";
 import type { FieldErrorCollector } from "./checker.ts";
+import { validateSysctlName } from "./names.ts";
 
 const UNENFORCEABLE = "Kvorum cannot enforce this setting";
 const MAX_ID = 2_147_483_647;
@@ -25,6 +26,11 @@ export function validatePodSecurity(spec: PodSpec, check: FieldErrorCollector): 
   field.each("supplementalGroups", context.supplementalGroups, (id, item) =>
     item.between(id, 0, MAX_ID),
   );
+  const sysctls = new Set();
+  field.each("sysctls", context.sysctls, ({ name }, item) => {
+    item.at("name").requiredText(name, validateSysctlName);
+    item.at("name").unique(name, sysctls);
+  });
   if (context.supplementalGroupsPolicy === "Strict")
     field.at("supplementalGroupsPolicy").forbidden(UNENFORCEABLE);
 }

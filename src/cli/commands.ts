@@ -11,6 +11,7 @@ import {
   stackCommandGroup,
   swarmCommandGroup,
 } from "./docker/groups.ts";
+import { migrateCommandGroup } from "./migrate/group.ts";
 import { notifyCommandGroup } from "./notify/group.ts";
 import {
   type CommandGroup,
@@ -362,6 +363,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
       "Lists the members of a cluster",
       async () => (await import("./consul/members.ts")).membersCommand,
     ),
+    migrate: migrateCommandGroup,
     monitor: createLeafCommand(
       "Streams the log of an agent",
       async () => (await import("./consul/monitor.ts")).monitorCommand,

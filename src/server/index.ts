@@ -28,6 +28,7 @@ export type {
   WorkloadSummary,
 } from "./orchestrator-service.ts";
 export { listRefusalProblems } from "./overview/leader-problems.ts";
+export { getStoreRequirements } from "./quota/capacity.ts";
 export { ReadFloor } from "./reads/read-floor.ts";
 export { createServer, type Server } from "./server.ts";
 export { StateEventPublisher } from "./state-events.ts";

@@ -99,6 +99,8 @@ export interface ServerSettings extends QuotaSettings {
   readonly runsExternalChecks?: boolean;
   /** Minimum session TTL. */
   readonly sessionTtlMinMs: number;
+  /** Path of a snapshot that a new cluster restores before it serves requests. */
+  readonly initialSnapshot?: string;
   readonly defaultQueryTimeMs: number;
   readonly maxQueryTimeMs: number;
   readonly rpcHoldTimeoutMs: number;

@@ -46,6 +46,11 @@ import { LeaderForwarder } from "./forward.ts";
 import { registerHealthMetrics } from "./health-metrics.ts";
 import type { DatacenterRouter, Member, QuotaSettings, ServerOptions } from "./interfaces.ts";
 import { createServerJournal, recordJournalEvents } from "./journal.ts";
+import {
+  createAwaitingSnapshotError,
+  type FileRestorer,
+  isAwaitingSnapshot,
+} from "./leader/initial-snapshot.ts";
 import { startLeaderTasks } from "./leader/start.ts";
 import { watchLeaderContactLoss } from "./leader-contact.ts";
 import { LeadershipTracker } from "./leadership.ts";
@@ -130,7 +135,8 @@ export function createServer(options: ServerOptions): Server {
   );
   scope.use(watchLeaderContactLoss(raft, platform.clock, () => blocking.failWaiters("contact")));
   scope.use(recordJournalEvents(context, options));
-  const leaderDeps = { ...startLeaderTasks(context, options, scope), streams };
+  const restoreFile: FileRestorer = (path, cancel) => snapshots.restoreFile(path, cancel);
+  const leaderDeps = { ...startLeaderTasks(context, options, scope, restoreFile), streams };
   // This closes before the leader's tasks, which may be waiting for its version negotiation.
   scope.use(context.logVersions);
   scope.use(registerHealthMetrics(context, leaderDeps.orchestrator));
@@ -166,7 +172,7 @@ export function createServer(options: ServerOptions): Server {
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
     backend: dispatcher.backend(false),
-    local: createLocalStateReader(context, reads, executions),
+    local: createLocalStateReader(context, reads, executions, () => isAwaitingSnapshot(context)),
     members: () => context.members.members(),
     handOver: () => handOver(context),
     setStoreQuota: (limits) => context.quota.configure(limits),
@@ -291,6 +297,9 @@ class Dispatcher {
         markActivity("rpc", method);
         const rejection = this.#admit?.(method);
         if (rejection !== undefined) return Promise.reject(rejection);
+        // The servers need the status methods to form a cluster.
+        if (isAwaitingSnapshot(this.#leaderDeps.context) && !method.startsWith("Status."))
+          return Promise.reject(createAwaitingSnapshotError());
         const request = normalizeUuids(method, raw);
         const preparation = access.settings.enabled
           ? this.#prepareToken(method, request)

@@ -130,6 +130,7 @@ export class LocalAgent implements AsyncDisposable {
         platform,
         logger: logger.named("anti_entropy"),
         members: options.members,
+        isTakeover: options.isTakeover,
         intervalMs:
           settings.fullSyncIntervalMs > 0 ? settings.fullSyncIntervalMs : FULL_SYNC_INTERVAL_MS,
         serviceToken: (target) =>

@@ -7,6 +7,7 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../../lib/util/errors.ts";
 import type { LocalCheck, ReadOptions, RemovedCatalogIds, RpcBackend } from "../../model/index.ts";
 import {
+  adoptCatalogStatuses,
   isMarkedFailed,
   isSameCatalogNode,
   type LocalNodeInfo,
@@ -31,6 +32,8 @@ import {
 export interface AntiEntropyOptions {
   readonly node: LocalNodeInfo;
   readonly local: LocalState;
+  /** See `LocalAgentOptions.isTakeover`. */
+  readonly isTakeover?: boolean | undefined;
   readonly backend: Pick<RpcBackend, "call">;
   readonly platform: { readonly clock: Clock; readonly random: RandomSource };
   readonly logger: Logger;
@@ -94,6 +97,7 @@ export class AntiEntropy implements Disposable {
   readonly #subscription: Disposable;
   /** Whether the catalog's node entry matches the local one. */
   #nodeInSync = false;
+  #hasCompared = false;
 
   constructor(options: AntiEntropyOptions) {
     this.#options = options;
@@ -287,6 +291,8 @@ export class AntiEntropy implements Disposable {
     // Compare with the latest local node info, because the node metadata may have changed during
     // the queries.
     this.#nodeInSync = found.value !== undefined && isSameCatalogNode(found.value.node, this.#node);
+    if (this.#options.isTakeover && !this.#hasCompared) adoptCatalogStatuses(local, checks);
+    this.#hasCompared = true;
     markCatalogDifferences(local, {
       services: found.value?.services ?? [],
       checks: checks as readonly LocalCheck[],

@@ -112,3 +112,13 @@ function sameService(own: LocalService, theirs: LocalService): boolean {
     deepEqual(own[member] ?? FIELD_DEFAULTS[member], theirs[member] ?? FIELD_DEFAULTS[member]),
   );
 }
+
+/** Gives each check that has no result yet the status that it has in the catalog. */
+export function adoptCatalogStatuses(local: LocalState, checks: readonly LocalCheck[]): void {
+  for (const { checkId, status, output } of checks) {
+    const entry = local.checkEntry(checkId);
+    if (entry?.value.status !== "critical" || entry.criticalSince !== undefined) continue;
+    // The output of a TTL check that was restored as critical is a result too.
+    if (entry.value.output === "") local.updateCheck(checkId, status, output);
+  }
+}

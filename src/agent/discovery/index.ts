@@ -1,6 +1,7 @@
 export { LocalAgent } from "./agent.ts";
 
 export { checkGrpcHealth } from "./checks/grpc.ts";
+export { getCheckType } from "./checks/kind.ts";
 export { CheckThresholds } from "./checks/schedule.ts";
 export { CoordinateReporter } from "./coordinate-reporter.ts";
 export {
@@ -10,6 +11,7 @@ export {
   type UserEventManagerOptions,
 } from "./events.ts";
 export { queryKeyring } from "./keyring.ts";
+export { buildMaintenanceCheck } from "./maintenance.ts";
 export { toAgentMember } from "./members.ts";
 export type {
   LocalAgentOptions,
@@ -17,5 +19,12 @@ export type {
   ServiceAndCheckDefinitions,
 } from "./options.ts";
 export { ReadCache } from "./read-cache.ts";
+export {
+  type PersistedCheck,
+  type PersistedService,
+  type PersistedTtlCheckState,
+  RegistrationFileStore,
+} from "./registration-files.ts";
 export { RemoteExec } from "./remote-exec.ts";
+export { toLocalService } from "./service-defaults.ts";
 export { EMPTY_CHECK_DEFINITION } from "./sidecar.ts";

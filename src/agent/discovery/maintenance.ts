@@ -18,10 +18,10 @@ function serviceMaintenanceId(serviceId: string): string {
  * Builds the critical check that puts the node or a service into maintenance. The IDs, names and
  * texts match Consul.
  */
-function buildMaintenanceCheck(
+export function buildMaintenanceCheck(
   node: string,
   reason: string,
-  service: LocalService | undefined,
+  service: (Partial<LocalService> & { readonly id: string }) | undefined,
 ): LocalCheck {
   const what = service === undefined ? "node" : "service";
   return {

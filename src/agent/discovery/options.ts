@@ -43,6 +43,8 @@ export interface LocalAgentOptions {
   readonly identity?: TlsIdentity | undefined;
   /** The data directory, or empty to disable persistence. */
   readonly directory: string;
+  /** Keeps the catalog's status of each check until it has run, so that its sessions survive. */
+  readonly isTakeover?: boolean;
   readonly backend: Pick<RpcBackend, "call">;
   /**
    * Returns `acl.tokens.default`, for services and checks registered without a token. If it is

@@ -1,5 +1,6 @@
 import { indentJson, writeJson } from "../../lib/util/json.ts";
 import { SNAPSHOT_HEADER_RECORD_TYPE } from "../../server/consul-snapshot/index.ts";
+import { getStoreRequirements } from "../../server/index.ts";
 import type { ArchiveHeader } from "../../server/snapshot-archive/index.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand } from "../command-helpers.ts";
@@ -7,13 +8,17 @@ import { escapeControlCharacters } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
 import { formatColumns } from "../table.ts";
 import { KEY_FILE_FLAG, withSnapshotFile } from "./snapshot-file.ts";
-import { visitSnapshotRecords } from "./snapshot-records.ts";
+import {
+  describeRequirements,
+  type SnapshotScanResult,
+  visitSnapshotRecords,
+} from "./snapshot-records.ts";
 
 const DEFAULT_KEY_DEPTH = 2;
 
 export const snapshotInspectCommand: Command = {
   usage: "snapshot inspect [options] FILE",
-  help: "Verifies a snapshot of Kvorum or Consul and prints its metadata. For a Consul snapshot, it also counts the records and lists those that a restore would skip.",
+  help: "Verifies a snapshot of Kvorum or Consul and prints its metadata. For a Consul snapshot, it also counts the records, lists those that a restore would skip, and prints the quota and memory that servers need.",
   flags: [
     { name: "format", kind: "string", help: "Output format: pretty (the default) or json." },
     { name: "kvdetails", kind: "bool", help: "Also prints the number and size of keys by prefix." },
@@ -72,9 +77,7 @@ class Tally {
   }
 }
 
-interface Summary {
-  readonly header: ArchiveHeader;
-  readonly warnings: readonly string[];
+interface Summary extends SnapshotScanResult {
   readonly types: Tally;
   /** Totals by key prefix, or `undefined` unless `-kvdetails`, `-kvdepth` or `-kvfilter` is set. */
   readonly prefixes: Tally | undefined;
@@ -104,25 +107,30 @@ function getMeta({
   return { ID: id, Size: sizeBytes, Index: index, Term: term, Version: version };
 }
 
-function printJson({ header, warnings, types, prefixes }: Summary, terminal: Terminal): void {
+function printJson(summary: Summary, terminal: Terminal): void {
+  const { header, warnings, types, prefixes, storeBytes } = summary;
+  const needed = storeBytes === undefined ? undefined : getStoreRequirements(storeBytes);
   const json = {
     Meta: getMeta(header),
     Stats: types.list(),
     StatsKV: prefixes?.list() ?? null,
     TotalSize: types.totalBytes,
     TotalSizeKV: prefixes?.totalBytes ?? 0,
+    Needs: needed && { Store: storeBytes, Quota: needed.quota, Memory: needed.memory },
     Warnings: warnings,
   };
   terminal.print(indentJson(writeJson(json), "   "));
 }
 
-function printTables({ header, warnings, types, prefixes }: Summary, terminal: Terminal): void {
+function printTables(summary: Summary, terminal: Terminal): void {
+  const { header, warnings, types, prefixes, storeBytes } = summary;
   for (const [name, value] of Object.entries(getMeta(header)))
     terminal.print(`${name.padEnd(13)}${value}`);
   terminal.print("");
   if (header.stateFormat === undefined || prefixes !== undefined)
     terminal.print(formatTally("Type", types));
   if (prefixes !== undefined) terminal.print(formatTally("Key Name", prefixes));
+  if (storeBytes !== undefined) terminal.print(describeRequirements(storeBytes));
   for (const warning of warnings) terminal.print(escapeControlCharacters(warning));
 }
 

@@ -1,4 +1,5 @@
 import type { RestoreEntry } from "../../api/client/index.ts";
+import { formatMebibytes } from "../../lib/util/byte-size.ts";
 import {
   byteStringToBytes,
   byteStringToUtf8,
@@ -10,6 +11,7 @@ import {
   formatConsulRecord,
   getConsulRecordKey,
 } from "../../server/consul-snapshot/index.ts";
+import { getStoreRequirements } from "../../server/index.ts";
 import {
   type ArchiveHeader,
   checkStateFormat,
@@ -19,6 +21,7 @@ import {
   decodeKvRecord,
   formatSnapshotRecord,
   getSnapshotRecordKey,
+  measureSnapshot,
   RECORD_HEADER_BYTES,
   SnapshotRecordReader,
 } from "../../server/state/index.ts";
@@ -36,6 +39,8 @@ export interface SnapshotScanResult {
   readonly header: ArchiveHeader;
   /** The warnings that a restore of the snapshot would report. */
   readonly warnings: readonly string[];
+  /** For a snapshot of Consul, the size of the store after a restore. */
+  readonly storeBytes: number | undefined;
 }
 
 /**
@@ -47,6 +52,7 @@ export async function visitSnapshotRecords(
   visit: (record: SnapshotRecordInfo) => void,
 ): Promise<SnapshotScanResult> {
   let warnings: readonly string[] = [];
+  let storeBytes: number | undefined;
   const header = await streamArchiveState(archive, async (state, { stateFormat, ...meta }) => {
     checkStateFormat({ stateFormat, ...meta });
     if (stateFormat !== undefined) return visitOwnRecords(state, visit);
@@ -59,9 +65,19 @@ export async function visitSnapshotRecords(
         toJson: () => formatConsulRecord(record),
       }),
     );
-    for await (const _ of converted) warnings = converter.warnings;
+    const limitBytes = Number.POSITIVE_INFINITY;
+    storeBytes = await measureSnapshot(converted, { limitBytes, pause: () => Promise.resolve() });
+    warnings = converter.warnings;
   });
-  return { header, warnings };
+  return { header, warnings, storeBytes };
+}
+
+export function describeRequirements(storeBytes: number): string {
+  const { quota, memory } = getStoreRequirements(storeBytes);
+  return (
+    `The store takes ${formatMebibytes(storeBytes)}. Each server needs a quota of ` +
+    `${formatMebibytes(quota)} and ${formatMebibytes(memory)} of memory, plus room for growth`
+  );
 }
 
 /** Verifies an archive of either format, and returns its KV entries under a prefix. */

@@ -9,6 +9,7 @@ import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
+import { exportConsulSnapshot } from "../../server/consul-snapshot/index.ts";
 import { type ArchiveHeader, inspectArchive } from "../../server/snapshot-archive/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
@@ -28,10 +29,14 @@ export const snapshotSaveCommand: Command = {
       kind: "string",
       help: "Comma-separated details to add to the file name: version, dc, node and status.",
     },
+    { name: "format", kind: "string", help: "File format: kvorum (the default) or consul." },
   ],
   async run(flags, terminal) {
     const path = getFileArgument(flags, terminal);
     if (path === undefined) return 1;
+    const format = flags.string("format", "kvorum");
+    if (format !== "kvorum" && format !== "consul")
+      return failCommand(terminal, `-format: "${format}" is not one of kvorum, consul`);
     const parts = flags.string("append-filename").match(/[^,\s]+/g) ?? [];
     const unknown = parts.find((part) => !FILE_NAME_PARTS.includes(part));
     if (unknown !== undefined)
@@ -41,12 +46,17 @@ export const snapshotSaveCommand: Command = {
       );
     return withApiClient(
       { flags, terminal, errorPrefix: "Error saving snapshot" },
-      async (client) => save(client, await appendToFileName(client, path, parts), terminal),
+      async (client) => save(client, await appendToFileName(client, path, parts), format, terminal),
     );
   },
 };
 
-async function save(client: Client, path: string, terminal: Terminal): Promise<number> {
+async function save(
+  client: Client,
+  path: string,
+  format: "kvorum" | "consul",
+  terminal: Terminal,
+): Promise<number> {
   const existing = await stat(path).catch(() => undefined);
   // The rename below would replace the device or the pipe itself.
   if (
@@ -64,9 +74,10 @@ async function save(client: Client, path: string, terminal: Terminal): Promise<n
       status: message.statusCode ?? 0,
       body: Buffer.concat(await message.toArray()),
     });
+  const exported = format === "consul" ? await exportConsulSnapshot(message) : undefined;
   const unverified = `${path}.unverified.tmp${process.pid}`;
   try {
-    await writeSynced(message, unverified);
+    await writeSynced(exported?.chunks ?? message, unverified);
   } catch (error) {
     await rm(unverified, { force: true });
     return failCommand(
@@ -90,6 +101,7 @@ async function save(client: Client, path: string, terminal: Terminal): Promise<n
       `Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(path)}: ${getErrorMessage(error)}`,
     );
   }
+  for (const warning of exported?.warnings ?? []) terminal.print(escapeControlCharacters(warning));
   terminal.print(`Saved and verified snapshot to index ${header.index}`);
   return 0;
 }
@@ -153,14 +165,14 @@ async function appendToFileName(
  * Writes a stream to a new file and syncs it. Fails rather than fill the file system, which may
  * also hold a server's data.
  */
-async function writeSynced(from: AsyncIterable<Buffer>, path: string): Promise<void> {
+async function writeSynced(from: AsyncIterable<Uint8Array>, path: string): Promise<void> {
   const file = createWriteStream(path, { mode: 0o600, flush: true });
   const guard = new DiskSpaceGuard({
     files: { space: measureDiskSpace },
     directory: dirname(path),
     getKeptBytes: (space) => Math.min(getDiskReserveBytes(space), space.freeBytes / 2),
   });
-  async function* claimSpace(): AsyncGenerator<Buffer> {
+  async function* claimSpace(): AsyncGenerator<Uint8Array> {
     for await (const chunk of from) {
       await guard.claim(chunk.length);
       yield chunk;

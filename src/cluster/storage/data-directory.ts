@@ -93,7 +93,7 @@ async function checkFormat({
     throw new KvorumError(
       "disk",
       `Cannot open data directory "${directory}": it belongs to a Consul server ("raft/raft.db"), whose log is in another format. ` +
-        "Run `consul snapshot save`, move the directory away, start Kvorum, and run `kvorum snapshot restore`",
+        "Run `consul snapshot save`, then use a new data_dir with migration.consul_data_dir and migration.snapshot",
     );
   }
   const file = encryption?.format ?? new FormatVersionFile(files, directory);

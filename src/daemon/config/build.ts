@@ -20,6 +20,7 @@ import { readEngineSettings } from "./engine.ts";
 import { readGossipSettings } from "./gossip.ts";
 import { joinHostPort } from "./ip.ts";
 import { mergeSettings } from "./merge.ts";
+import { readMigrationSettings } from "./migration.ts";
 import { removeCloudAutoJoin, validateNewerConsulSettings } from "./newer-consul-rules.ts";
 import { ConfigReader } from "./reader.ts";
 import { readResponseHeaders } from "./response-headers.ts";
@@ -186,6 +187,7 @@ function assemble(
     autoConfig: readAutoConfigSettings(reader),
     dns: readDnsConfig(reader, addresses.dnsListen),
     log: logSettings(reader),
+    migration: readMigrationSettings(reader),
     backup: readBackupSettings(reader),
     acme: readAcmeSettings(reader),
     bootstrapConfigEntries: readBootstrapConfigEntries(reader),

@@ -8,6 +8,7 @@ import type { AutoConfig } from "./auto-config.ts";
 import type { BackupSettings } from "./backup.ts";
 import type { DnsConfig } from "./dns.ts";
 import type { ListenAddress } from "./ip.ts";
+import type { MigrationSettings } from "./migration.ts";
 import type { SettingsTree } from "./settings.ts";
 import type { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./table/cluster.ts";
 import type { SettingValues } from "./table/entry.ts";
@@ -181,6 +182,7 @@ export interface RuntimeConfig
   readonly gossip: GossipSettings;
 
   readonly backup: BackupSettings;
+  readonly migration: MigrationSettings;
   readonly acme: AcmeSettings;
   readonly bootstrapConfigEntries: readonly ConfigEntryInput[];
   readonly raft: RaftSettings;

@@ -35,6 +35,7 @@ export async function startLocalAgent(
       definitions: getServiceAndCheckDefinitions(config),
       identity: await loadCheckTlsIdentity(config, platform.files),
       directory: config.dataDir,
+      isTakeover: config.migration.consulDataDir !== "",
       backend,
       serviceToken: () => agent.tokens.forRequests,
       configFileToken: () => agent.tokens.all.configFileRegistration,

@@ -32,6 +32,7 @@ export function buildServerSettings(
     rpcHoldTimeoutMs: config.rpcHoldTimeoutMs,
     schedulesBackups: config.backup.directory !== "" || config.backup.repository !== "",
     runsExternalChecks: config.agent.externalChecks,
+    initialSnapshot: config.migration.snapshot,
     autopilot: config.autopilot,
     coordinatePeriodMs: config.gossip.coordinates.flushMs,
     failedAfterMs: SERVER_FAILURE_TIMEOUT_MS,

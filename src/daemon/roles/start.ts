@@ -61,6 +61,12 @@ export async function startAgent(options: NodeOptions): Promise<RunningServer | 
   const { config, encryption } = complete;
   if (encryption !== undefined && config.dataDir !== "") await runPreflightChecks(complete);
   using held = encryption?.changes.hold();
+  // The preflight checks have found the ports free, so Consul no longer writes to its directory.
+  const consulDirectory = config.migration.consulDataDir;
+  if (consulDirectory !== "") {
+    const { importConsulDirectory } = await import("../migration/takeover/index.ts");
+    await importConsulDirectory({ ...complete, directory: config.dataDir, consulDirectory });
+  }
   const agent = await (config.server ? startServerAgent(complete) : startClient(complete));
   try {
     await held?.commit();

@@ -32,7 +32,7 @@ export { isLargeBody, readBoundedBody } from "./flow/request-bodies.ts";
 export { CURRENT_VERSION_LINK } from "./fs/atomic-directory.ts";
 export { runAsDirectoryOwner } from "./fs/directory-owner.ts";
 export { DiskSpaceGuard, getDiskReserveBytes } from "./fs/disk-space.ts";
-export { measureDiskSpace } from "./fs/files.ts";
+export { LocalFileSystem, measureDiskSpace } from "./fs/files.ts";
 export type * from "./interfaces.ts";
 export { tuneGarbageCollector } from "./internals/garbage-collector.ts";
 export {

@@ -57,6 +57,7 @@ export {
   writeQueryExplanation,
   writeQueryInstance,
 } from "./discovery.ts";
+export { convertDurationsToNs } from "./durations.ts";
 export { UnknownFieldError } from "./go-struct.ts";
 export { writeKeyringResponses } from "./gossip.ts";
 export { writeKvEntry, writeKvKeyList, writeSingleKvEntryList } from "./kv.ts";

@@ -3,11 +3,14 @@ import {
   byteStringToBase64,
   byteStringToBytes,
   byteStringToUtf8,
+  bytesToByteString,
   EMPTY_BYTES,
 } from "../../lib/util/byte-string.ts";
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
+import { asJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { MsgpackReader, type MsgpackValue } from "./msgpack.ts";
+import { RawBytes } from "./record-writer.ts";
 
 /** Go counts seconds from the year 1. */
 const UNIX_EPOCH_SECONDS = 62_135_596_800;
@@ -164,6 +167,23 @@ function decodeTime(name: string, encoded: ByteString): Timestamp | undefined {
     unixMs: date.getTime() + Math.floor(nanoseconds / 1e6),
     text: date.toISOString().replace(".000", fraction),
   };
+}
+
+/** Encodes a time in Go's binary format, or nil for 0. Its `text`, if any, has the nanoseconds. */
+export function encodeTime(unixMs = 0, text = ""): RawBytes | null {
+  if (unixMs === 0) return null;
+  const fraction = /\.(\d+)/.exec(text)?.[1]?.padEnd(9, "0");
+  // The last two bytes keep the zone offset -1, which stands for UTC.
+  const bytes = Buffer.alloc(GO_TIME_BYTES, 0xff);
+  bytes[0] = 1;
+  bytes.writeBigInt64BE(BigInt(Math.floor(unixMs / 1000) + UNIX_EPOCH_SECONDS), 1);
+  bytes.writeUInt32BE(Number(fraction ?? (unixMs % 1000) * 1e6), 9);
+  return new RawBytes(bytesToByteString(bytes));
+}
+
+/** Parses a row as the HTTP API encodes it. Consul's records mostly have the same fields. */
+export function parseFields(json: string): JsonObject {
+  return asJsonObject(parseJson(json));
 }
 
 function throwTypeError(name: string, expected: string): never {

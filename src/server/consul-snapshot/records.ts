@@ -3,7 +3,7 @@ import { MAX_RECORD_BYTES, RECORD_BATCH_BYTES } from "./limits.ts";
 import { IncompleteValueError, MsgpackReader, type MsgpackValue } from "./msgpack.ts";
 
 /** The record types by number, named as `consul snapshot inspect` prints them. */
-const RECORD_NAMES: Readonly<Record<number, string>> = {
+export const RECORD_NAMES = {
   0: "Register",
   2: "KVS",
   3: "Session",
@@ -35,7 +35,8 @@ const RECORD_NAMES: Readonly<Record<number, string>> = {
   38: "PeeringTrustBundle",
   40: "PeeringSecret",
   42: "Resource",
-};
+} as const;
+export type ConsulRecordName = (typeof RECORD_NAMES)[keyof typeof RECORD_NAMES];
 
 /**
  * The record type assigned to the header. The header is the first value in the state and has no
@@ -114,5 +115,5 @@ class RecordSplitter {
 }
 
 function getRecordName(type: number): string {
-  return RECORD_NAMES[type] ?? `Unknown(${type})`;
+  return RECORD_NAMES[type as keyof typeof RECORD_NAMES] ?? `Unknown(${type})`;
 }

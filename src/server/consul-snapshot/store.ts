@@ -67,7 +67,7 @@ export const convertAutopilotConfig: RecordConverter = (record, { rows }) =>
   });
 
 /** Consul's table indexes that have the same name in Kvorum. */
-const TABLE_INDEXES = new Set([
+export const TABLE_INDEXES = new Set([
   "kvs",
   "tombstones",
   "sessions",
@@ -79,7 +79,7 @@ const TABLE_INDEXES = new Set([
   "service_last_extinction",
 ]);
 
-const OBJECT_INDEXES = new Map([
+export const OBJECT_INDEXES = new Map([
   ["acl-tokens", "aclTokens"],
   ["acl-policies", "aclPolicies"],
   ["acl-roles", "aclRoles"],

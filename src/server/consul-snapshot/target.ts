@@ -1,5 +1,6 @@
 import type { SnapshotBuilder } from "../state/index.ts";
 import type { GoStructReader } from "./fields.ts";
+import type { ConsulRecordWriter } from "./record-writer.ts";
 
 /** The destination of converted records. */
 export interface ConversionTarget {
@@ -27,4 +28,11 @@ export function readIndexes(record: GoStructReader): RaftIndexes {
     createIndex: record.index("CreateIndex") || 1,
     modifyIndex: record.index("ModifyIndex") || 1,
   };
+}
+
+/** The destination of exported rows. */
+export interface ExportTarget {
+  readonly records: ConsulRecordWriter;
+  /** Reports an item that Consul will lack. In the warning, `kind` follows the number of items. */
+  omit(kind: string): void;
 }

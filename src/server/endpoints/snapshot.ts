@@ -15,15 +15,17 @@ import { getCaller, type StreamingRpcMethods } from "../../model/index.ts";
 import { type CallCancellation, createCancelledError } from "../cancel.ts";
 import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
+import { createAwaitingSnapshotError, isAwaitingSnapshot } from "../leader/initial-snapshot.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import { MAX_RESTORE_CHUNKS_IN_FLIGHT, RESTORE_CHUNK_BYTES } from "../limits.ts";
-import { createDiskShortageError } from "../quota/messages.ts";
+import { createDiskShortageError, describeQuotaUsage } from "../quota/messages.ts";
 import type { ReadStreamLimiter } from "../reads/read-streams.ts";
 import type { ReadRouter } from "../reads/reads.ts";
 import {
   type ArchiveHeader,
   checkStateFormat,
   readArchive,
+  readFileChunks,
   type SnapshotArchive,
   writeArchive,
 } from "../snapshot-archive/index.ts";
@@ -101,6 +103,7 @@ export class SnapshotEndpoint {
     isStale: boolean,
     cancel?: CallCancellation,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
+    if (isAwaitingSnapshot(this.#context)) throw createAwaitingSnapshotError();
     if (!isStale) await this.#reads.confirmLeadership(true);
     const { raft, state, platform, logger } = this.#context;
     const { configuration, configurationIndex, term } = raft.status();
@@ -149,19 +152,30 @@ export class SnapshotEndpoint {
     const { platform, access } = this.#context;
     const tokenId = access.settings.enabled ? (access.tokens.token(options.token)?.id ?? "") : "";
     const id = generateUuid(platform.random);
-    await platform.files.makeDirectory(this.#spoolDirectory);
-    await using archive = await readArchive(body, {
-      files: platform.files,
-      spoolPath: `${this.#spoolDirectory}/restore-${id}`,
-    });
-    checkStateFormat(archive.header);
+    await using archive = await this.#spool(body, id);
     const request = { caller: getCaller({ options }), onCancel: cancel.onCancel };
     return await this.#restores.run(request, async () => {
       if (cancel.fired) throw createCancelledError();
       // An earlier restore may have replaced the tokens.
       access.checkSnapshots(options.token);
-      return this.#restoreArchive(archive, { id, tokenId }, cancel);
+      const report = await this.#restoreArchive(archive, { id, tokenId }, cancel);
+      await this.#duties.started;
+      return report;
     });
+  }
+
+  /** Like `restore`, for a leader task: it neither checks ACLs nor waits for the leader loops. */
+  async restoreFile(path: string, cancel: CallCancellation): Promise<void> {
+    const { files, random } = this.#context.platform;
+    const id = generateUuid(random);
+    await using archive = await this.#spool(readFileChunks(files, path), id);
+    await this.#restoreArchive(archive, { id, tokenId: "" }, cancel);
+  }
+
+  async #spool(body: AsyncIterable<Uint8Array>, id: string): Promise<SnapshotArchive> {
+    const { files } = this.#context.platform;
+    await files.makeDirectory(this.#spoolDirectory);
+    return readArchive(body, { files, spoolPath: `${this.#spoolDirectory}/restore-${id}` });
   }
 
   async #restoreArchive(
@@ -169,7 +183,8 @@ export class SnapshotEndpoint {
     { id, tokenId }: { readonly id: string; readonly tokenId: string },
     cancel: CallCancellation,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
-    const { logger } = this.#context;
+    const { logger, quota } = this.#context;
+    checkStateFormat(archive.header);
     await this.#checkDiskSpace(archive.header);
     await checkSnapshotRestorable(this.#context, archive);
     using _room = await this.#reserveRoom(archive, cancel);
@@ -179,16 +194,20 @@ export class SnapshotEndpoint {
       index: archive.header.index,
       bytes: archive.header.sizeBytes,
     });
+    // The restore restarts the leader tasks, which forget the quotas of the other servers.
+    const limit = quota.memory.getStatus();
     const { services, volumes } = this.#context.state.workloads.view();
     await this.#replicate(id, converter?.convert(archive.chunks()) ?? archive.chunks(), tokenId);
-    await this.#duties.started;
     logger.info("Snapshot restored", { id: archive.header.id });
     const losses = await new TimeSlicer(this.#context.platform.clock).drive(
       describeRestoreLosses({ services, volumes }, this.#context.state.workloads.view()),
     );
     const warnings = [...(converter?.warnings ?? []), ...losses];
+    const usage = { ...limit, sizeBytes: this.#context.state.sizeBytes };
+    if (usage.sizeBytes > usage.quotaBytes)
+      warnings.push(`The store is full and refuses new data: the ${describeQuotaUsage(usage)}`);
     for (const warning of warnings) logger.warn(warning, { id: archive.header.id });
-    return converter === undefined && losses.length === 0 ? undefined : { warnings };
+    return converter === undefined && warnings.length === 0 ? undefined : { warnings };
   }
 
   /**

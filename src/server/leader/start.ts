@@ -24,6 +24,7 @@ import { ServerAddressUpdater } from "./addresses.ts";
 import { Autopilot } from "./autopilot.ts";
 import { gateTaskOnLogVersion, raiseClusterVersion } from "./cluster-version.ts";
 import { CoordinateUpdateBatcher } from "./coordinate-batch.ts";
+import { type FileRestorer, loadInitialSnapshot } from "./initial-snapshot.ts";
 import { KeyExpiry } from "./key-expiry.ts";
 import { MemberReconciler } from "./reconcile-members.ts";
 import { SessionTimers } from "./session-ttl.ts";
@@ -45,6 +46,7 @@ export function startLeaderTasks(
     notifications,
   }: ServerOptions,
   scope: Scope,
+  restoreFile: FileRestorer,
 ): Omit<LeaderDeps, "streams"> {
   const orchestrator = createOrchestrator?.(createOrchestratorContext(context, pool));
   const notifier = new OnDemandNotifier(context, orchestrator, notifications);
@@ -87,6 +89,7 @@ export function startLeaderTasks(
       { name: "cluster version", start: (term) => raiseClusterVersion(context, term) },
       { name: "quota", start: (term) => context.quota.start(term) },
       { name: "restores", start: () => abortAbandonedRestore(context) },
+      { name: "first restore", start: (term) => loadInitialSnapshot(context, term, restoreFile) },
       { name: "session timers", start: (term) => timers.start(term) },
       { name: "tombstones", start: (term) => tombstones.start(term) },
       { name: "key expiry", start: (term) => keyExpiry.start(term) },

@@ -9,6 +9,7 @@ import {
   MEMORY_OVERHEAD_BYTES,
   MIN_DEFAULT_QUOTA_BYTES,
   MIN_RESERVE_BYTES,
+  NEARLY_FULL_RATIO,
   RESERVE_RATIO,
 } from "./limits.ts";
 
@@ -46,4 +47,10 @@ export function getStoreCapacity(
     quotaBytes: configuredBytes > 0 ? configuredBytes : Math.max(defaultBytes, raisedBytes),
     restoreBytes: Math.max(getRestoreBytes(defaultBytes), raisedRestoreBytes),
   };
+}
+
+/** Returns the quota at which a store of this size raises no alarm, and the memory for that quota. */
+export function getStoreRequirements(sizeBytes: number): { quota: number; memory: number } {
+  const quota = Math.max(MIN_DEFAULT_QUOTA_BYTES, Math.ceil(sizeBytes / NEARLY_FULL_RATIO));
+  return { quota, memory: MEMORY_OVERHEAD_BYTES + quota * MEMORY_BYTES_PER_STATE_BYTE };
 }

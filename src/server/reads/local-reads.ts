@@ -58,10 +58,12 @@ export function createLocalStateReader(
   { state, access }: LocalReadsOptions,
   router: Pick<ReadRouter, "contact" | "lacksDataFor" | "isBehind">,
   executions: PreparedQueryExecutor,
+  isAwaitingSnapshot?: () => boolean,
 ): LocalStateReader {
   const contact = (): Omit<ReadMeta, "index"> => router.contact();
   // The caller falls back to an RPC, which waits for new tokens and compiles large policies.
   const isReady = (method: ReadMethodName, request: object): boolean =>
+    !isAwaitingSnapshot?.() &&
     !router.lacksDataFor(method) &&
     !router.isBehind(method) &&
     !access.lacksToken(request) &&

@@ -54,7 +54,7 @@ export function encodeArchiveMeta(header: Omit<ArchiveHeader, "version">): Buffe
     Configuration: { Servers: servers },
     ConfigurationIndex: configurationIndex,
     Size: sizeBytes,
-    Kvorum: { StateFormat: stateFormat },
+    Kvorum: stateFormat === undefined ? undefined : { StateFormat: stateFormat },
   };
   return Buffer.from(`${JSON.stringify(json)}\n`, "utf8");
 }

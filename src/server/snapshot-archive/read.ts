@@ -112,7 +112,7 @@ async function decompress(chunks: AsyncIterable<Uint8Array>): Promise<Gunzip> {
     await once(gunzip, "readable");
     return gunzip;
   } catch (error) {
-    if (error instanceof KvorumError && error.code === "config") throw error;
+    if (error instanceof KvorumError) throw error;
     // Report input that is shorter than a gzip header as an EOF error, to match Go's error message.
     const reason =
       inputBytes === 0

@@ -16,6 +16,7 @@ export interface ArchiveContent {
   /** Exact number of bytes that `chunks` yields. */
   readonly sizeBytes: number;
   readonly chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  readonly isConsulFormat?: boolean;
 }
 
 /**
@@ -42,13 +43,13 @@ export async function* writeArchive(content: ArchiveContent): AsyncGenerator<Uin
 
 async function packFiles(
   tar: ReturnType<typeof pack>,
-  { meta, id, sizeBytes, chunks }: ArchiveContent,
+  { meta, id, sizeBytes, chunks, isConsulFormat }: ArchiveContent,
 ): Promise<void> {
   const metaBytes = encodeArchiveMeta({
     ...meta,
     id,
     sizeBytes,
-    stateFormat: STATE_FORMAT_VERSION,
+    stateFormat: isConsulFormat ? undefined : STATE_FORMAT_VERSION,
   });
   tar.entry({ name: "meta.json", mode: 0o600 }, metaBytes);
   const state = tar.entry({ name: "state.bin", mode: 0o600, size: sizeBytes });

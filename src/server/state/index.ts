@@ -21,6 +21,7 @@ export { measureKvEntry, measureValue } from "./size.ts";
 export {
   getSnapshotClusterVersion,
   inspectSnapshot,
+  SnapshotLoader,
   type StateSnapshot,
 } from "./snapshot.ts";
 export { SnapshotBuilder } from "./snapshot-builder.ts";
@@ -40,6 +41,7 @@ export { TOMBSTONE_COMPACTION_LOG_VERSION } from "./tables/kv-tombstones.ts";
 export { findNode } from "./tables/nodes.ts";
 export { findService } from "./tables/services.ts";
 export { validateUuidFormat } from "./tables/session-id.ts";
+export { StateTables } from "./tables/tables.ts";
 export type { WorkloadStateView } from "./tables/workload-reader.ts";
 export { WATCH_TOPICS } from "./topics.ts";
 export { isReadOnlyOp } from "./txn.ts";

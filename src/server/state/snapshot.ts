@@ -142,6 +142,11 @@ export class SnapshotLoader {
     else this.#end(body);
   }
 
+  /** Counts a record that the caller has handled itself. */
+  skip(): void {
+    this.#records += 1;
+  }
+
   /** Checks that the snapshot is complete and returns its header. */
   finish(pendingBytes: number): Header {
     if (!this.#ended || pendingBytes > 0 || this.#header === undefined)

@@ -1,5 +1,6 @@
 import { openInMemoryStorage } from "../../../src/cluster/storage/index.ts";
 import type { RuntimeConfig } from "../../../src/daemon/config/index.ts";
+import { readMigrationSettings } from "../../../src/daemon/config/migration.ts";
 import { ConfigReader } from "../../../src/daemon/config/reader.ts";
 import { readSettings } from "../../../src/daemon/config/table/entry.ts";
 import {
@@ -53,6 +54,7 @@ export function createServerConfig(
     bootstrapExpect: 0,
     bootstrapConfigEntries: [],
     acme: { email: "", directory: "", isLetsEncrypt: false, caFile: "", domains: [] },
+    migration: readMigrationSettings(defaults),
     backup: {
       directory: "",
       repository: "",

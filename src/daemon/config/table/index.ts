@@ -20,6 +20,7 @@ import {
 } from "./gossip.ts";
 import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./http.ts";
 import { LOG_SETTINGS, RAW_LOG_SETTINGS, TELEMETRY_SETTINGS } from "./log.ts";
+import { MIGRATION_SETTINGS } from "./migration.ts";
 import {
   HTTP_CONNECTION_SETTINGS,
   IGNORED_NEWER_CONSUL_SETTINGS,
@@ -44,6 +45,7 @@ const GROUPS: readonly { readonly [name: string]: SettingDefinition }[] = [
   HTTP_CONNECTION_SETTINGS,
   AGENT_SETTINGS,
   BACKUP_SETTINGS,
+  MIGRATION_SETTINGS,
   ACME_SETTINGS,
   JOIN_SETTINGS,
   RAFT_SETTINGS,

@@ -1,6 +1,6 @@
 import type { FileSystem } from "../../../lib/platform/index.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
+import { asString, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { Listeners } from "../../../lib/util/listeners.ts";
 import type { AgentTokens } from "../../config/index.ts";
 
@@ -91,10 +91,11 @@ export class TokenFile {
       this.#dataDir === "" ? undefined : await this.#files.read(`${this.#dataDir}/${FILE}`);
     const json = content === undefined ? {} : parseJson(content.toString("utf8"));
     if (!isJsonObject(json)) return {};
-    const text = (name: string): string => (typeof json[name] === "string" ? json[name] : "");
+    // Consul 1.11 renamed this field.
+    const fields: JsonObject = { agent_master: json["agent_recovery"], ...json };
     return Object.fromEntries(
       Object.entries(FIELDS)
-        .map(([name, field]) => [name, text(field)])
+        .map(([name, field]) => [name, asString(fields[field])])
         .filter(([, token]) => token !== ""),
     );
   }

@@ -1,0 +1,5 @@
+export {
+  exportConsulDirectory,
+  importConsulDirectory,
+  inspectConsulDirectory,
+} from "./directory.ts";

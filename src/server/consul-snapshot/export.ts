@@ -1,0 +1,85 @@
+import { byteStringToBytes } from "../../lib/util/byte-string.ts";
+import { checkStateFormat, streamArchiveState, writeArchive } from "../snapshot-archive/index.ts";
+import {
+  decodeKvRecord,
+  SnapshotLoader,
+  SnapshotRecordReader,
+  StateTables,
+} from "../state/index.ts";
+import { exportAclTables } from "./export-acl.ts";
+import { exportKey, exportStoreTables } from "./export-store.ts";
+import { ConsulRecordWriter, encodeValues } from "./record-writer.ts";
+import { OBJECT_INDEXES } from "./store.ts";
+
+/** Rows to export between two pauses, which takes about two milliseconds. */
+const ROWS_PER_PAUSE = 100;
+
+/** Descriptions of the records for which Consul has no table, by name. */
+const OWN_RECORDS: ReadonlyMap<string, string> = new Map([
+  ["history", "key history record(s)"],
+  ["retention", "key history rule(s)"],
+  ["lockDelays", "running lock delay(s), so these keys can be locked at once"],
+]);
+
+export interface ConsulSnapshotExport {
+  readonly index: number;
+  /** Describes the data that the archive lacks, one line for each kind. */
+  readonly warnings: readonly string[];
+  readonly chunks: AsyncIterable<Uint8Array>;
+}
+
+/**
+ * Converts a snapshot archive to one that Consul restores. The result is held in memory, because an
+ * archive starts with its size. Awaits `pause` regularly. Rejects if the input is invalid.
+ */
+export async function exportConsulSnapshot(
+  archive: AsyncIterable<Uint8Array>,
+  pause?: () => Promise<void> | undefined,
+): Promise<ConsulSnapshotExport> {
+  const omitted = new Map<string, number>();
+  const omit = (kind: string, count = 1): void => {
+    if (count > 0) omitted.set(kind, (omitted.get(kind) ?? 0) + count);
+  };
+  let chunks: Uint8Array[] = [];
+  const meta = await streamArchiveState(archive, async (state, header) => {
+    checkStateFormat(header);
+    if (header.stateFormat !== undefined) chunks = await exportState(state, omit, pause);
+    else for await (const chunk of state) chunks.push(chunk);
+  });
+  const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+  return {
+    index: meta.index,
+    warnings: [...omitted].map(([kind, count]) => `Left out ${count} ${kind}`),
+    chunks: writeArchive({ meta, id: meta.id, sizeBytes, chunks, isConsulFormat: true }),
+  };
+}
+
+async function exportState(
+  state: AsyncIterable<Uint8Array>,
+  omit: (kind: string, count?: number) => void,
+  pause?: () => Promise<void> | undefined,
+): Promise<Uint8Array[]> {
+  const target = { records: new ConsulRecordWriter(), omit };
+  const tables = new StateTables();
+  const loader = new SnapshotLoader(tables);
+  const reader = new SnapshotRecordReader();
+  let rows = 0;
+  for await (const chunk of state) {
+    for (const record of reader.push(chunk)) {
+      const ownKind = OWN_RECORDS.get(record.name);
+      if (ownKind !== undefined) omit(ownKind);
+      // Keys are most of a large store and depend on no other record, so they bypass the tables.
+      if (record.name === "kv") exportKey(decodeKvRecord(record.body), target);
+      if (record.name === "kv" || ownKind !== undefined) loader.skip();
+      else loader.add(record);
+      if (++rows % ROWS_PER_PAUSE === 0) await pause?.();
+    }
+  }
+  const { index } = loader.finish(reader.pendingBytes);
+  for (const steps of [exportAclTables(tables, target), exportStoreTables(tables, target)])
+    for (const _ of steps) if (++rows % ROWS_PER_PAUSE === 0) await pause?.();
+  const exported = new Set<string>(OBJECT_INDEXES.values());
+  for (const [table, { size }] of Object.entries(tables.objects.rows))
+    if (!exported.has(table)) omit(`object(s) that only Kvorum has: ${table}`, size);
+  return [byteStringToBytes(encodeValues({ LastIndex: index }).bytes), ...target.records.flush()];
+}

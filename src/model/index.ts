@@ -1,13 +1,7 @@
 export * from "./acl.ts";
 export type * from "./acl-calls.ts";
 
-export {
-  type AdvertisedAddresses,
-  getEffectivePort,
-  getNodeAddresses,
-  getPreferredAddress,
-  getServiceAddresses,
-} from "./advertised-addresses.ts";
+export * from "./advertised-addresses.ts";
 export type * from "./agent.ts";
 export type * from "./backend.ts";
 export { getCaller, SENDING_AGENT } from "./caller.ts";
@@ -17,17 +11,7 @@ export * from "./config-entries.ts";
 export * from "./consul-json/index.ts";
 export type * from "./coordinate.ts";
 export type * from "./discovery.ts";
-export {
-  computeEventIndex,
-  DELIVERY_REQUEST_EVENT,
-  DESCRIPTION_REQUEST_EVENT,
-  REMOTE_EXEC_EVENT,
-  SPARE_COPY_EVENT,
-  TASK_LOG_REQUEST_EVENT,
-  TASK_STREAM_REQUEST_EVENT,
-  USAGE_REQUEST_EVENT,
-  USER_EVENT_PREFIX,
-} from "./event.ts";
+export * from "./event.ts";
 export * from "./explanations.ts";
 export type * from "./gossip.ts";
 export * from "./journal.ts";
@@ -40,18 +24,12 @@ export * from "./methods.ts";
 export * from "./node-checks.ts";
 export * from "./notifications.ts";
 export type * from "./operator.ts";
-export type * from "./options.ts";
+export * from "./options.ts";
 export * from "./overview.ts";
 export * from "./pages.ts";
 export * from "./problems.ts";
 export * from "./registration-ids.ts";
-export {
-  convertCutoffsToLeaderClock,
-  type DeregistrationCutoffs,
-  type DeregistrationTombstone,
-  IGNORE_TOMBSTONES_TIMESTAMP,
-  type RemovedCatalogIds,
-} from "./removals.ts";
+export * from "./removals.ts";
 export * from "./resource-methods.ts";
 export * from "./resources.ts";
 export * from "./schemas.ts";

@@ -42,6 +42,9 @@ export interface WriteOptions {
   readonly token: string;
 }
 
+/** The options of a write to the local datacenter that carries no token of its own. */
+export const LOCAL_WRITE = { datacenter: "", token: "" } as const;
+
 /** Metadata returned with every read. */
 export interface ReadMeta {
   readonly index: number;

@@ -1,6 +1,6 @@
 import { getCertificateDigest } from "../lib/pki/index.ts";
 import { InterruptibleSleeper, sleepUnlessAborted } from "../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
@@ -28,9 +28,7 @@ export function watchCaRotation(context: OrchestratorContext, term: Scope): void
           context.logger.info("All nodes have certificates from the new CA");
         } catch (error) {
           if (!(error instanceof KvorumError)) throw error;
-          context.logger.warn("Failed to complete the CA rotation; retrying", {
-            error: getErrorMessage(error),
-          });
+          context.logger.warn("Failed to complete the CA rotation; retrying", { error });
           await sleepUnlessAborted(context.platform.clock, PLANNER_RETRY_DELAY_MS, signal);
         }
       }

@@ -6,7 +6,7 @@ import {
   TimeSlicer,
   waitForTimeSlice,
 } from "../lib/platform/index.ts";
-import { getErrorMessage, isQuotaError, KvorumError } from "../lib/util/errors.ts";
+import { isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { untilAborted } from "../lib/util/steps.ts";
 import {
@@ -84,7 +84,7 @@ export class ControllerManager {
           if (signal.aborted || !(error instanceof KvorumError)) throw error;
           // The quota has its own alarm, and can refuse every retry for a long time.
           const level = isQuotaError(error) ? "debug" : "warn";
-          logger[level]("Failed to write the plan; retrying", { error: getErrorMessage(error) });
+          logger[level]("Failed to write the plan; retrying", { error });
           await sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
           wake.call();
         }
@@ -150,7 +150,7 @@ export class ControllerManager {
     const now = platform.clock.wall();
     const { retryAt } = this.quotaWaits;
     if (retryAt === 0 || now > retryAt + QUOTA_RETRY_DELAY_MS)
-      logger.warn("Cannot add tasks; retrying", { error: getErrorMessage(error) });
+      logger.warn("Cannot add tasks; retrying", { error });
     const refused = plan.flatMap((change) => {
       if ("delete" in change) return [];
       const { table, put } = change;

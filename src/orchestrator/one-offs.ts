@@ -1,7 +1,7 @@
 import { InterruptibleSleeper, TimeSlicer } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
-import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { ONE_OFF_LABEL, type ServiceRow, type TaskRow } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
@@ -44,9 +44,7 @@ export function removeEndedOneOffs(
           continue;
         await remove(job.id).catch((error: unknown) => {
           if (!(error instanceof KvorumError)) throw error;
-          context.logger.warn("Failed to remove a job; retrying", {
-            error: getErrorMessage(error),
-          });
+          context.logger.warn("Failed to remove a job; retrying", { error });
         });
       }
       await wake.sleep(jobs.size === 0 ? Number.POSITIVE_INFINITY : CHECK_INTERVAL_MS);

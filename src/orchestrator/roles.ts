@@ -1,5 +1,5 @@
 import { InterruptibleSleeper, sleepUnlessAborted } from "../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeRole, NodeRow, WorkloadChange } from "../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
@@ -41,7 +41,7 @@ async function tryWrite(
     return true;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    logger.warn("Failed to write node roles; retrying", { error: getErrorMessage(error) });
+    logger.warn("Failed to write node roles; retrying", { error });
     return false;
   }
 }

@@ -1,7 +1,7 @@
 import { InterruptibleSleeper, sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
-import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import {
   isRemovedFromNode,
@@ -67,9 +67,7 @@ export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope)
         else await context.write(changes, { atomic: false });
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        context.logger.warn("Failed to delete volumes; retrying", {
-          error: getErrorMessage(error),
-        });
+        context.logger.warn("Failed to delete volumes; retrying", { error });
         await sleepUnlessAborted(clock, PLANNER_RETRY_DELAY_MS, signal);
       }
     }

@@ -1,6 +1,5 @@
 import { getDelayUntilNextPeriodMs, RecurringTask } from "../lib/platform/index.ts";
 import { runInBackground } from "../lib/util/async/background.ts";
-import { getErrorMessage } from "../lib/util/errors.ts";
 import type { ServerContext } from "./context.ts";
 import { PEER_DIAL_INTERVAL_MS } from "./limits.ts";
 
@@ -20,10 +19,7 @@ export class PeerDialer implements Disposable {
       clock: context.platform.clock,
       run: () => this.#dialPeers(),
       pauseMs: () => getDelayUntilNextPeriodMs(context.platform.clock.now(), PEER_DIAL_INTERVAL_MS),
-      failed: (error) =>
-        context.logger.warn("Failed to contact the other servers", {
-          error: getErrorMessage(error),
-        }),
+      failed: (error) => context.logger.warn("Failed to contact the other servers", { error }),
     });
     this.#loop.next(0);
   }
@@ -40,7 +36,7 @@ export class PeerDialer implements Disposable {
     for (const address of this.#joinAddresses) {
       if (address !== rpc.address)
         runInBackground(rpc.greet(address), (error) =>
-          logger.debug("Failed to reach server", { address, error: getErrorMessage(error) }),
+          logger.debug("Failed to reach server", { address, error }),
         );
     }
   }

@@ -53,7 +53,7 @@ function renderRoute({
     "",
     `${description}.`,
   ];
-  if (body.kind !== "none") lines.push("", `Body: ${body.description}.`);
+  if (body !== undefined) lines.push("", `Body: ${body.description}.`);
   if (parameters.length > 0)
     lines.push(
       "",

@@ -1,6 +1,6 @@
 import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { ExplainedError, explain, type RpcBackend } from "../../model/index.ts";
+import { ExplainedError, explain, LOCAL_WRITE, type RpcBackend } from "../../model/index.ts";
 import {
   BACKUP_LEASE_MS,
   type BackupGrant,
@@ -18,7 +18,6 @@ import {
   STALL_REPORT_DELAY_MS,
 } from "./limits.ts";
 
-const options = { datacenter: "", token: "" } as const;
 const STALLED_TRANSFER = "the repository, which has stopped accepting data or sending it";
 const SLOW_QUERY =
   "the repository. If its address or credentials are wrong, restic retries for a minute";
@@ -71,7 +70,7 @@ export class JobLease {
 
   async begin(): Promise<BackupGrant> {
     const { backend } = this.#context;
-    return unwrapControlResult(await backend.call("Backup.Begin", { ...this.#job, options }));
+    return unwrapControlResult(await backend.call("Backup.Begin", { ...this.#job, LOCAL_WRITE }));
   }
 
   /** Renews the lease until the job ends. Aborts the job if that fails. */
@@ -99,7 +98,7 @@ export class JobLease {
           marksUnusable,
           bytes: this.#bytes,
           waitsFor: this.#waitsFor || this.#describeStall(),
-          options,
+          LOCAL_WRITE,
         }),
       ),
     );
@@ -151,7 +150,7 @@ export class JobLease {
   async finish(result: BackupResult): Promise<void> {
     const { backend } = this.#context;
     await this.#retry(Number.POSITIVE_INFINITY, async () =>
-      backend.call("Backup.Finish", { ...this.#job, result, options }),
+      backend.call("Backup.Finish", { ...this.#job, result, LOCAL_WRITE }),
     );
   }
 

@@ -69,9 +69,7 @@ export class DeliverySender {
 
   #run(work: Promise<void>): void {
     runInBackground(work, (error) =>
-      this.#options.logger.warn("Cannot send an image or files to another node", {
-        error: getErrorMessage(error),
-      }),
+      this.#options.logger.warn("Cannot send an image or files to another node", { error }),
     );
   }
 }

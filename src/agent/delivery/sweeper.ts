@@ -1,6 +1,5 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { MIN_UNUSED_MS, SWEEP_INTERVAL_MS } from "./limits.ts";
 import type { DeliveryStore } from "./store.ts";
 
@@ -46,7 +45,7 @@ export class DeliverySweeper {
         }
       } catch (error) {
         crashOnBug(error);
-        logger.debug("Cannot remove unused deliveries", { error: getErrorMessage(error) });
+        logger.debug("Cannot remove unused deliveries", { error });
       }
     this.#unusedSince = unusedSince;
   }

@@ -1,5 +1,4 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
 import type { RpcBackend } from "../../model/index.ts";
 
@@ -61,7 +60,7 @@ export class CoordinateReporter implements Disposable {
         options: { datacenter: "", token: "" },
       });
     } catch (error) {
-      logger.warn("Failed to update the network coordinate", { error: getErrorMessage(error) });
+      logger.warn("Failed to update the network coordinate", { error });
     }
   }
 }

@@ -1,6 +1,5 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { REAP_INTERVAL_MS } from "./limits.ts";
 import type { LocalState } from "./local-state.ts";
 import type { RunningChecks } from "./running-checks.ts";
@@ -58,7 +57,7 @@ export class CriticalServiceReaper implements Disposable {
       });
       deregister(service).catch((error: unknown) => {
         crashOnBug(error);
-        logger.error("Failed to deregister service", { service, error: getErrorMessage(error) });
+        logger.error("Failed to deregister service", { service, error });
       });
     }
   }

@@ -2,7 +2,6 @@ import { createHash } from "node:crypto";
 import type { FileSystem, Logger } from "../../lib/platform/index.ts";
 import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
 import { parseJson } from "../../lib/util/encoding/json-parse.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   asString,
   isJsonArray,
@@ -250,7 +249,7 @@ export class RegistrationFileStore {
         } catch (error) {
           this.#logger.warn("Failed to restore registration file, ignoring it", {
             file: path,
-            error: getErrorMessage(error),
+            error,
           });
           return [];
         }

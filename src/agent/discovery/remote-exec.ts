@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import type { Clock, Logger, ProcessRunner } from "../../lib/platform/index.ts";
 import { byteStringToUtf8, utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { type ConsistencyMode, DEFAULT_READ_OPTIONS, type RpcBackend } from "../../model/index.ts";
@@ -60,7 +60,7 @@ export class RemoteExec implements AsyncDisposable {
   constructor(options: RemoteExecOptions) {
     this.#options = options;
     this.#scope = new Scope((_name, error) =>
-      options.logger.error("Remote exec failed", { error: getErrorMessage(error) }),
+      options.logger.error("Remote exec failed", { error }),
     );
   }
 

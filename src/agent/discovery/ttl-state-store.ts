@@ -1,7 +1,6 @@
 import type { Clock, Logger, MonotonicMs } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   CHECK_STATE_SAVES_PER_TTL,
   MAX_SHORT_TTL_MS,
@@ -81,10 +80,7 @@ export class TtlCheckStateStore implements AsyncDisposable {
     // disk would make them miss the TTL. A crash during this write leaves the previous expiry.
     saved.catch((error: unknown) => {
       crashOnBug(error);
-      this.#logger.warn("Failed to save the state of a TTL check", {
-        check: checkId,
-        error: getErrorMessage(error),
-      });
+      this.#logger.warn("Failed to save the state of a TTL check", { check: checkId, error });
     });
   }
 

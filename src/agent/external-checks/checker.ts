@@ -2,7 +2,6 @@ import type { GossipService } from "../../cluster/gossip/index.ts";
 import { type Logger, RecurringTask, TimeSlicer } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ConcurrencyLimiter } from "../../lib/util/async/concurrency-limiter.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   type Check,
   DEFAULT_READ_OPTIONS,
@@ -54,7 +53,7 @@ export class ExternalChecker implements Disposable {
       onWriteError: (check, error) => this.#withdraw(check, error),
     };
     const failed = (error: unknown): void => {
-      logger.warn("Failed to read the external checks", { error: getErrorMessage(error) });
+      logger.warn("Failed to read the external checks", { error });
       this.#index = 0;
       this.#advertise();
     };
@@ -158,6 +157,6 @@ export class ExternalChecker implements Disposable {
   }
 
   #warn(message: string, { node, checkId: check }: Check, error: unknown): void {
-    this.#options.logger.warn(message, { node, check, error: getErrorMessage(error) });
+    this.#options.logger.warn(message, { node, check, error });
   }
 }

@@ -5,9 +5,8 @@ import {
   type Logger,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { DEFAULT_READ_OPTIONS, type RpcBackend } from "../../model/index.ts";
+import { DEFAULT_READ_OPTIONS, LOCAL_WRITE, type RpcBackend } from "../../model/index.ts";
 import type { TaskRunner } from "../tasks/index.ts";
 import type { UsageMonitor } from "../usage/index.ts";
 import { LISTEN_RETRY_MS } from "./limits.ts";
@@ -17,7 +16,6 @@ import { KubeletServer } from "./server.ts";
 import { StatsReader } from "./stats.ts";
 
 const LOG_ROOT = "/var/log";
-const CALL = { datacenter: "", token: "" } as const;
 
 export interface KubeletOptions {
   readonly nodeId: string;
@@ -84,7 +82,7 @@ async function serveMetrics(
     clock,
     identity: await createSelfSigned(node, "ec"),
     authorize: async (bearer, subresource) =>
-      backend.call("Kubelet.Authorize", { nodeId, bearer, subresource, options: CALL }),
+      backend.call("Kubelet.Authorize", { nodeId, bearer, subresource, options: LOCAL_WRITE }),
     readStats: () => stats.read(),
   });
   let isListening = false;
@@ -94,10 +92,7 @@ async function serveMetrics(
       isListening = true;
     } catch (error) {
       const address = formatAddress(options.listen.address, options.listen.port);
-      logger.warn("Cannot serve the kubelet's metrics; set ports.kubelet", {
-        address,
-        error: getErrorMessage(error),
-      });
+      logger.warn("Cannot serve the kubelet's metrics; set ports.kubelet", { address, error });
     }
     await sleepUnlessAborted(clock, LISTEN_RETRY_MS, signal);
   }

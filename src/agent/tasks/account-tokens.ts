@@ -1,7 +1,7 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { listTokenFiles, type TaskRow } from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
 import { TOKEN_REFRESH_MAX_MS, TOKEN_RETRY_MAX_MS, TOKEN_RETRY_MIN_MS } from "./limits.ts";
@@ -88,7 +88,7 @@ export class AccountTokenCache implements Disposable {
       runInBackground(refreshed, (error) =>
         logger.debug("Failed to refresh a service account token; retrying", {
           task: this.#task.id,
-          error: getErrorMessage(error),
+          error,
         }),
       );
     });

@@ -11,9 +11,4 @@ export type {
   TaskRegistrar,
 } from "./interfaces.ts";
 export { LABEL_TASK_ID } from "./labels.ts";
-export {
-  startTaskRunner,
-  type TaskOutput,
-  type TaskRunner,
-  type TaskRunnerOptions,
-} from "./start.ts";
+export * from "./start.ts";

@@ -2,7 +2,6 @@ import type { FileSystem, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
 import { parseJson } from "../../lib/util/encoding/json-parse.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonArray, type JsonValue } from "../../lib/util/json.ts";
 import { MAX_TASK_OUTCOMES } from "./limits.ts";
 
@@ -111,6 +110,6 @@ export class TaskOutcomeLog {
 
   #logFailure(message: string, error: unknown): void {
     crashOnBug(error);
-    this.#logger.warn(message, { path: this.#path, error: getErrorMessage(error) });
+    this.#logger.warn(message, { path: this.#path, error });
   }
 }

@@ -1,6 +1,5 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeDescription, TaskStatus } from "../../model/workload/index.ts";
 import type { TaskDispatcherClient } from "./interfaces.ts";
 import {
@@ -87,7 +86,7 @@ export class TaskStatusReporter {
       } catch (error) {
         logger.debug("Failed to report to the servers; retrying", {
           tasks: statuses.length,
-          error: getErrorMessage(error),
+          error,
         });
         await sleepUnlessAborted(clock, backoff.nextMs(), signal);
       }

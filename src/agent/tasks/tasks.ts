@@ -3,7 +3,6 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { raceWithAbortSignal } from "../../lib/util/async/abort.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type {
   NodeAssignments,
@@ -197,9 +196,7 @@ export class TaskManager {
         if (isFirst) this.reconcile();
       } catch (error) {
         if (signal.aborted) return;
-        logger.debug("Failed to fetch task assignments; retrying", {
-          error: getErrorMessage(error),
-        });
+        logger.debug("Failed to fetch task assignments; retrying", { error });
         await sleepUnlessAborted(clock, backoff.nextMs(), signal);
       }
     }
@@ -318,8 +315,7 @@ export class TaskManager {
     for (const driver of this.#options.drivers) {
       driver.keepNetworks(this.#usedNetworks).catch((error: unknown) => {
         crashOnBug(error);
-        if (!isTransient(error))
-          this.#options.logger.warn("Cannot remove a network", { error: getErrorMessage(error) });
+        if (!isTransient(error)) this.#options.logger.warn("Cannot remove a network", { error });
       });
     }
   }
@@ -337,7 +333,7 @@ export class TaskManager {
     }
     const ended = controller.run().catch((error: unknown) => {
       crashOnBug(error);
-      logger.error("Stopped watching a task", { task: id, error: getErrorMessage(error) });
+      logger.error("Stopped watching a task", { task: id, error });
     });
     this.#running.set(id, { controller, ended });
   }
@@ -489,9 +485,7 @@ export class TaskManager {
   #logFailure(action: string, error: unknown): void {
     crashOnBug(error);
     // Log transient errors at debug level, because the engine monitor already logs the outage.
-    this.#options.logger[isTransient(error) ? "debug" : "warn"](`Cannot ${action} yet`, {
-      error: getErrorMessage(error),
-    });
+    this.#options.logger[isTransient(error) ? "debug" : "warn"](`Cannot ${action} yet`, { error });
   }
 
   async #detachAll(): Promise<void> {

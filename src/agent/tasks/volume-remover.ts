@@ -1,6 +1,5 @@
 import type { Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isRemovedFromNode, type VolumeRow } from "../../model/workload/index.ts";
 import { isTransient } from "./errors.ts";
 
@@ -46,7 +45,7 @@ export class VolumeRemover {
       crashOnBug(error);
       logger[isTransient(error) ? "debug" : "warn"]("Cannot remove a volume yet", {
         volume: volume.spec.Name,
-        error: getErrorMessage(error),
+        error,
       });
     } finally {
       this.#inProgress.delete(volume.id);

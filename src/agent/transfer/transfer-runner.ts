@@ -79,7 +79,7 @@ export class VolumeTransferRunner {
         await sleepUnlessAborted(clock, TRANSFER_SYNC_INTERVAL_MS, signal);
       } catch (error) {
         crashOnBug(error);
-        logger.debug("Failed to report on volume transfers", { error: getErrorMessage(error) });
+        logger.debug("Failed to report on volume transfers", { error });
         await sleepUnlessAborted(clock, TRANSFER_RETRY_DELAY_MS, this.#signal);
       }
     }

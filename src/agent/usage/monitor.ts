@@ -9,9 +9,9 @@ import {
   type UsageCounters,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   IDLE_USAGE_INTERVAL_MS,
+  LOCAL_WRITE,
   MISSED_SAMPLES_BEFORE_STALE,
   type NodeSample,
   NodeUsageBuffer,
@@ -44,8 +44,6 @@ interface UsageReporterOptions {
   readonly logger: Logger;
 }
 
-const WRITE = { datacenter: "", token: "" } as const;
-
 export interface UsageMonitorOptions extends UsageReporterOptions {
   readonly meter: ResourceUsageReader;
   /** The directory whose file system is measured. */
@@ -77,8 +75,7 @@ export class UsageMonitor implements Disposable {
       clock,
       run: () => this.#sample(),
       pauseMs: () => Math.max(ON_DEMAND_SAMPLE_DELAY_MS, this.#dueAt - clock.now()),
-      failed: (error) =>
-        logger.warn("Failed to sample resource usage", { error: getErrorMessage(error) }),
+      failed: (error) => logger.warn("Failed to sample resource usage", { error }),
     });
     this.#loop.next(0);
   }
@@ -203,13 +200,18 @@ class UsageReporter {
     const { agentId, node, backend, logger } = this.#options;
     this.#isSending = true;
     try {
-      const result = await backend.call("Usage.Report", { agentId, node, sample, options: WRITE });
+      const result = await backend.call("Usage.Report", {
+        agentId,
+        node,
+        sample,
+        options: LOCAL_WRITE,
+      });
       if (result.needsHistory || this.#leaderHasGap) await this.#backfill();
     } catch (error) {
       crashOnBug(error);
       this.#leaderHasGap = true;
       // This is expected during an election, and while the leader runs an older version.
-      logger.debug("Failed to report resource usage", { error: getErrorMessage(error) });
+      logger.debug("Failed to report resource usage", { error });
     } finally {
       this.#isSending = false;
     }
@@ -221,7 +223,7 @@ class UsageReporter {
     const tasks = [...this.#log.tasks.values()];
     do {
       const backfill = this.#log.encode(clock.now(), tasks.splice(0, USAGE_BACKFILL_BATCH_SIZE));
-      await backend.call("Usage.Backfill", { agentId, node, backfill, options: WRITE });
+      await backend.call("Usage.Backfill", { agentId, node, backfill, options: LOCAL_WRITE });
     } while (tasks.length > 0);
   }
 }

@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import type { FileSystem, Logger } from "../../lib/platform/index.ts";
 import { parseJson } from "../../lib/util/encoding/json-parse.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject, writeJson } from "../../lib/util/json.ts";
 import type { WatchCheckpoint } from "./core/index.ts";
 
@@ -57,7 +56,7 @@ export class WatchCheckpointStore {
     } catch (error) {
       this.#logger.warn(
         "Cannot store the state of a watch: it will fire once more after a restart",
-        { error: getErrorMessage(error) },
+        { error },
       );
     }
   }
@@ -89,7 +88,7 @@ export class WatchCheckpointStore {
       } catch (error) {
         this.#logger.warn("Cannot read the state of a watch: it will fire once more", {
           file: path,
-          error: getErrorMessage(error),
+          error,
         });
       }
     }

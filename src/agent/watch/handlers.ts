@@ -106,10 +106,6 @@ async function callHttpHandler(
       logger.trace("HTTP watch handler succeeded", fields);
     else logger.error("HTTP watch handler failed with output", fields);
   } catch (error) {
-    if (!signal.aborted)
-      logger.error("Failed to invoke http watch handler", {
-        watch: url,
-        error: getErrorMessage(error),
-      });
+    if (!signal.aborted) logger.error("Failed to invoke http watch handler", { watch: url, error });
   }
 }

@@ -8,7 +8,6 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ConcurrencyLimiter } from "../../lib/util/async/concurrency-limiter.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts";
 import { WatchStateMachine } from "./core/index.ts";
 import type { AgentWatch } from "./definition.ts";
@@ -107,10 +106,7 @@ export class WatchManager implements AsyncDisposable {
     const stop = new AbortController();
     const ended = this.#run(watch, stop.signal).catch((error: unknown) => {
       crashOnBug(error);
-      logger.error("Watch ended unexpectedly", {
-        type: watch.plan.type,
-        error: getErrorMessage(error),
-      });
+      logger.error("Watch ended unexpectedly", { type: watch.plan.type, error });
     });
     this.#running.set(watch.id, { stop, ended });
   }

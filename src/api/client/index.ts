@@ -1,11 +1,6 @@
 export { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 export { type Endpoint, parseEndpoint } from "./address.ts";
-export {
-  listUnknownFields,
-  normalizeFieldCase,
-  warnOfUnknownFields,
-  warnOnce,
-} from "./arguments.ts";
+export * from "./arguments.ts";
 export { runBlockingQuery } from "./blocking.ts";
 export { type ChangeEvent, ChangeFeed } from "./change-feed.ts";
 export {
@@ -18,13 +13,7 @@ export {
   type Query,
   type TlsClientOptions,
 } from "./client.ts";
-export {
-  clientOptionsOf,
-  type Environment,
-  getEnvVariable,
-  readTlsFilesFromEnv,
-  type TlsFiles,
-} from "./environment.ts";
+export * from "./environment.ts";
 export {
   isAgentAbsent,
   isConnectionRefused,
@@ -34,16 +23,7 @@ export {
 } from "./errors.ts";
 export { callExpiryRoute } from "./expiry.ts";
 export { type ExternalService, registerExternalService } from "./external-service.ts";
-export {
-  HistoryClient,
-  type HistoryPoint,
-  type KeyVersion,
-  type RestoreChange,
-  type RestoreEntry,
-  type RestorePlan,
-  type RestoreResult,
-  type RetentionRule,
-} from "./history.ts";
+export * from "./history.ts";
 export {
   decodeKvPair,
   type Indexed,

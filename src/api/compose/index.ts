@@ -24,15 +24,7 @@ export type { ProjectOptions } from "./project/discover.ts";
 export { type ComposeLoaderHost, createInMemoryLoaderHost, STDIN_PATH } from "./project/files.ts";
 export { type ComposeProject, findProjectName, loadComposeProject } from "./project/load.ts";
 export { loadStackProject } from "./project/load-stack.ts";
-export {
-  describeUnpairedSidecar,
-  getServiceProgress,
-  hasContainerStarted,
-  isTaskAbandoned,
-  isTaskLive,
-  listNewestTasks,
-  type ServiceProgress,
-} from "./status.ts";
+export * from "./status.ts";
 export { getImageName } from "./translate/container.ts";
 export {
   STACK_IMAGE_LABEL,

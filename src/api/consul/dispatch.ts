@@ -29,13 +29,13 @@ export async function dispatchApiRequest(
     const route = endpoint.byMethod.get(call.method) ?? endpoint.fallback;
     if (route === undefined) return handleUnsupportedMethod(endpoint, call);
     if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
-    if (route.body.kind === "collect") {
+    if (route.body?.kind === "collect") {
       const limits = route.body.limit(context.config);
       if (checkDeclaredBodySize(request, route.body, limits)) {
         call.source.sendContinue();
         call.body = await bufferRequestBody(request, route.body, limits, call);
       }
-    } else if (route.body.kind === "stream") {
+    } else if (route.body?.kind === "stream") {
       return await runStreamed(route, call, request, context);
     }
     const handle = (): MaybeAsync<RouteResponse> => handleRoute(route, call, context);
@@ -135,7 +135,7 @@ export function handleRequestError(
   context.log[level]("Request failed unexpectedly", {
     method: call.method,
     path: redactUrlTokens(call.path),
-    error: getErrorMessage(error),
+    error,
   });
   return textResponse(500, getErrorMessage(error));
 }

@@ -69,7 +69,7 @@ function describeParameter(parameter: RouteParameter): JsonObject {
 
 function describeBody(route: Route): JsonObject | undefined {
   const { body } = route;
-  if (body.kind === "none") return undefined;
+  if (body === undefined) return undefined;
   const type = body.kind === "collect" ? body.type : "application/octet-stream";
   return { description: body.description, content: { [type]: {} } };
 }

@@ -35,8 +35,6 @@ export interface RouteParameter {
 
 /** How a route consumes the request body. */
 export type RequestBodyRule =
-  /** The body is discarded. */
-  | { readonly kind: "none" }
   /**
    * The body is buffered. An oversized body is rejected with 413 and the `tooLarge` message.
    * `announced` limits `Content-Length`, and `collected` limits a chunked body.
@@ -66,13 +64,12 @@ export interface Route {
   readonly path: `/v1/${string}` | `/debug/${string}`;
   readonly description: string;
   readonly parameters: readonly RouteParameter[];
-  readonly body: RequestBodyRule;
+  /** Without a rule, the body is discarded. */
+  readonly body?: RequestBodyRule | undefined;
   readonly responses: ResponseDescriptions;
   /** Handles a request. A thrown `KvorumError` is converted to a response by `errors.ts`. */
   readonly handle: (call: HttpApiRequest, context: RouteContext) => MaybeAsync<RouteResponse>;
 }
-
-export const NO_BODY: RequestBodyRule = { kind: "none" };
 
 /** Declares a query parameter. */
 export function queryParam(

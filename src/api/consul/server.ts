@@ -16,7 +16,7 @@ import {
   type UnixSocketPermissions,
 } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { createApp } from "./app.ts";
 import {
   buildServerOptions,
@@ -177,7 +177,7 @@ function createHttpsServer(
   server.on("tlsClientError", (error, socket) => {
     context.routeContext.log.debug("TLS handshake failed", {
       from: formatAddress(socket.remoteAddress, socket.remotePort),
-      error: getErrorMessage(error),
+      error,
     });
     socket.destroy();
   });
@@ -190,9 +190,7 @@ function withTlsConfigErrors<T>(load: () => T): T {
   try {
     return load();
   } catch (error) {
-    throw new KvorumError("config", `Failed to load cert/key pair: ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("config", "Failed to load cert/key pair", error);
   }
 }
 
@@ -268,9 +266,7 @@ async function listen(
     return address;
   } catch (error) {
     if (error instanceof KvorumError) throw error;
-    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("unavailable", `Cannot listen on ${address}`, error);
   }
 }
 

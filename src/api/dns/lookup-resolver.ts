@@ -1,7 +1,7 @@
 import { type Clock, type Logger, runPageSteps } from "../../lib/platform/index.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
 import {
   type CacheControl,
@@ -321,10 +321,7 @@ export class LookupResolver {
     if (code === "unknown-datacenter" || (code === "not-found" && lookup.kind === "query"))
       return { found: emptyResult(lookup) };
     if (code === "permission-denied") this.#lastAnswers.clear();
-    this.#options.logger.warn("Lookup failed", {
-      kind: lookup.kind,
-      error: getErrorMessage(error),
-    });
+    this.#options.logger.warn("Lookup failed", { kind: lookup.kind, error });
     return undefined;
   }
 

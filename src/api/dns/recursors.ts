@@ -5,7 +5,6 @@ import {
   type Platform,
   parseAddress,
 } from "../../lib/platform/index.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { DnsTcpMessageReader, frameDnsMessage } from "./frames.ts";
 import { MAX_CONCURRENT_RECURSIONS, UDP_MAX_BYTES } from "./limits.ts";
 import type { DnsMetrics } from "./metrics.ts";
@@ -107,7 +106,7 @@ export class UpstreamDnsForwarder {
       if (code === NO_ERROR || code === NAME_ERROR) return answer;
       this.#logger.debug("Recursor returned an error", { recursor, code });
     } catch (error) {
-      this.#logger.warn("Recursor did not respond", { recursor, error: getErrorMessage(error) });
+      this.#logger.warn("Recursor did not respond", { recursor, error });
     }
     this.#metrics.recursorFailed.add(1);
     return undefined;

@@ -1,7 +1,6 @@
 import type { Histogram, Logger, MonotonicMs, Platform } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { resolveDomainQuery, resolveReverseQuery } from "./answer.ts";
 import {
@@ -101,7 +100,7 @@ export class DnsResponder {
 
   #handleError(error: unknown, bytes: Buffer): DnsResponseMessage {
     crashOnBug(error);
-    this.#options.logger.error("Failed to handle DNS query", { error: getErrorMessage(error) });
+    this.#options.logger.error("Failed to handle DNS query", { error });
     const decoded = decodeQuestion(bytes);
     return decoded.kind === "question"
       ? encodeReply(createEmptyReply(decoded.question, RCODE.serverFailure), true)

@@ -1,7 +1,7 @@
 import { type IncomingMessage, type ServerResponse, request as send } from "node:http";
 import { pipeline } from "node:stream/promises";
 import type { EngineAddress } from "../../lib/docker-client/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { wrapError } from "../../lib/util/errors.ts";
 import { TOKEN_HEADER } from "./host-access.ts";
 
 /**
@@ -60,13 +60,7 @@ export async function proxyToEngine(
   const upstreamResponse = new Promise<IncomingMessage>((resolve, reject) => {
     upstream.once("response", resolve);
     upstream.on("error", (error) =>
-      reject(
-        new KvorumError(
-          "unavailable",
-          `Cannot reach the container engine of this node: ${getErrorMessage(error)}`,
-          { cause: error },
-        ),
-      ),
+      reject(wrapError("unavailable", "Cannot reach the container engine of this node", error)),
     );
   });
   // The engine may respond before it has read the whole request body, in which case the rest need

@@ -3,7 +3,6 @@ import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { type AuditRecord, formatAddress, onClientGone } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { parseJson, parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
   isJsonArray,
@@ -113,11 +112,7 @@ export async function serveEngineRequest(
     } else if (target.path === "/_ping") sendPing(response);
     else sendEngineResponse(response, respondWithoutEngine(method, target.path), sendOptions);
   } catch (error) {
-    context.logger.debug("Request failed", {
-      method,
-      path: target.path,
-      error: getErrorMessage(error),
-    });
+    context.logger.debug("Request failed", { method, path: target.path, error });
     if (response.headersSent) response.destroy();
     // Ping must succeed without the engine, so that cluster commands still work.
     else if (target.path === "/_ping" && toEngineErrorResponse(error).status !== 403)

@@ -226,11 +226,7 @@ export async function rejoinGossipPool(
       await pushPulls.exchange(to, { join: true, ignoreOld: false });
       return log.info("Rejoined the pool", { by: name, address });
     } catch (error) {
-      log.debug("Failed to rejoin through a previously known member", {
-        name,
-        address,
-        error: getErrorMessage(error),
-      });
+      log.debug("Failed to rejoin through a previously known member", { name, address, error });
     }
     if (candidates.length > 0) continue;
     log.warn("No known member responded; retrying", { members });

@@ -2,7 +2,7 @@ import { dirname } from "node:path";
 import type { FileSystem } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { decodeText } from "../../lib/util/encoding/text-file.ts";
-import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage, wrapError } from "../../lib/util/errors.ts";
 import type { EncryptionSettings } from "./types.ts";
 import { ENCRYPTION_OVERHEAD_BYTES, isValidGossipKey } from "./wire/encryption.ts";
 import type { DecryptionParams, EncryptionParams } from "./wire/envelope.ts";
@@ -135,9 +135,7 @@ export async function readKeyringFile(
       throw new TypeError("it is not a list of keys");
     return list.map(decodeGossipKey);
   } catch (error) {
-    throw new KvorumError("config", `Cannot read keyring "${path}": ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("config", `Cannot read keyring "${path}"`, error);
   }
 }
 

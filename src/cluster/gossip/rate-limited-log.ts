@@ -1,4 +1,4 @@
-import type { Clock, LogFields, Logger } from "../../lib/platform/index.ts";
+import type { Clock, Logger, LogInput } from "../../lib/platform/index.ts";
 import { LOG_RATE_LIMIT_LINES, LOG_RATE_LIMIT_WINDOW_MS } from "./limits.ts";
 
 interface WindowState {
@@ -25,7 +25,7 @@ export class GossipRateLimitedLog {
    * Logs a warning unless `kind` has reached its limit. `kind` must be a fixed string, never
    * network input.
    */
-  warn(kind: string, message: string, fields?: LogFields): void {
+  warn<Name extends string>(kind: string, message: string, fields?: LogInput<Name>): void {
     const now = this.#clock.now();
     let state = this.#kinds.get(kind);
     if (state === undefined || now - state.sinceMs >= LOG_RATE_LIMIT_WINDOW_MS) {

@@ -1,7 +1,6 @@
 import { dirname } from "node:path";
 import type { Clock, FileSystem, FileWriter } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { LamportClocks } from "./core/index.ts";
 import {
   SNAPSHOT_BYTES_MAX,
@@ -161,10 +160,7 @@ export class SerfSnapshotFile implements AsyncDisposable {
       .catch((error: unknown) => {
         crashOnBug(error);
         this.#writer = undefined; // the next flush will rewrite the whole file
-        log.warn("snapshot", "Failed to write the Serf snapshot", {
-          path: this.#path,
-          error: getErrorMessage(error),
-        });
+        log.warn("snapshot", "Failed to write the Serf snapshot", { path: this.#path, error });
       });
   }
 

@@ -4,7 +4,6 @@ import {
   type Listener,
   parseAddress,
 } from "../../lib/platform/index.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { parseUnmappedIp } from "../../lib/util/net/ip.ts";
 import type { DatagramMessage, GossipAddress, StreamMessage } from "./core/index.ts";
 import { formatGossipAddress, formatGossipIp, toGossipAddress } from "./ip.ts";
@@ -63,7 +62,7 @@ export class GossipTransport implements AsyncDisposable {
           onMessage: (bytes, from) => receive(bytes, from, deps, handlers),
           onSendFailed: (to, error) => {
             deps.metrics.sendFailed.add(1);
-            deps.log.warn("send", "Failed to send a datagram", { error: getErrorMessage(error) });
+            deps.log.warn("send", "Failed to send a datagram", { error });
             handlers.onSendFailed(toGossipAddress(to.host, to.port));
           },
         });

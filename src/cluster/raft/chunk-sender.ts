@@ -1,6 +1,5 @@
 import type { Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { LogIndex, NodeId } from "../../lib/util/ids.ts";
 import type { RaftEffect, RaftMessage } from "./core/index.ts";
 import type { SnapshotSource, SnapshotStore } from "./interfaces.ts";
@@ -66,7 +65,7 @@ export class SnapshotChunkSender {
       this.#options.log.error("Cannot read a snapshot for another server", {
         index: meta.index,
         to,
-        error: getErrorMessage(error),
+        error,
       });
       this.#options.missing(to, meta.index);
       this.#options.damaged();
@@ -90,10 +89,7 @@ export class SnapshotChunkSender {
     try {
       await source.close();
     } catch (error) {
-      this.#options.log.warn("Cannot close a snapshot", {
-        index: source.meta.index,
-        error: getErrorMessage(error),
-      });
+      this.#options.log.warn("Cannot close a snapshot", { index: source.meta.index, error });
     }
   }
 }

@@ -1,5 +1,5 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { asLogIndex, type LogIndex, type NodeId } from "../../lib/util/ids.ts";
 import { Listeners } from "../../lib/util/listeners.ts";
 import {
@@ -226,10 +226,7 @@ export class RaftDriver implements RaftNode {
     try {
       message = decodeRaftMessage(raw);
     } catch (error) {
-      this.#options.log.warn("Rejected an invalid message", {
-        from,
-        error: getErrorMessage(error),
-      });
+      this.#options.log.warn("Rejected an invalid message", { from, error });
       return;
     }
     if (!this.#engine.space.admit(from, message)) return;
@@ -384,16 +381,10 @@ export class RaftDriver implements RaftNode {
 
   /** Hands off leadership and stops the node after a disk failure. */
   #diskFailed(error: unknown): void {
-    this.#options.log.error("The disk failed; stopping Raft on this server", {
-      error: getErrorMessage(error),
-    });
+    this.#options.log.error("The disk failed; stopping Raft on this server", { error });
     this.#ticker.stop();
     this.#engine.step({ kind: "resign" });
-    this.#end(
-      new KvorumError("disk", `The raft log cannot be written: ${getErrorMessage(error)}`, {
-        cause: error,
-      }),
-    );
+    this.#end(wrapError("disk", "The raft log cannot be written", error));
     this.#options.onDiskFailure?.(error);
   }
 

@@ -1,6 +1,6 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { LogIndex } from "../../lib/util/ids.ts";
 import type { RaftEffect, SnapshotMeta } from "./core/index.ts";
 import type { SnapshotSink, SnapshotSource, SnapshotStore, StateMachine } from "./interfaces.ts";
@@ -64,10 +64,7 @@ export class SnapshotInstaller {
       if (chunk.last) await this.#finish(meta);
     } catch (error) {
       crashOnBug(error);
-      this.#options.log.error("Cannot install a snapshot", {
-        index: meta.index,
-        error: getErrorMessage(error),
-      });
+      this.#options.log.error("Cannot install a snapshot", { index: meta.index, error });
       await this.#abort();
       this.#options.failed(meta.index);
     }
@@ -118,9 +115,7 @@ export class SnapshotInstaller {
     this.#sink = undefined;
     await sink?.abort().catch((error: unknown) => {
       crashOnBug(error);
-      this.#options.log.warn("Cannot remove an unfinished snapshot", {
-        error: getErrorMessage(error),
-      });
+      this.#options.log.warn("Cannot remove an unfinished snapshot", { error });
     });
   }
 }

@@ -6,7 +6,7 @@ import {
   waitForTimeSlice,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { LogIndex } from "../../lib/util/ids.ts";
 import type { SnapshotMeta } from "./core/index.ts";
 import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./interfaces.ts";
@@ -173,7 +173,7 @@ export class Snapshotter {
       if (!this.#stopped)
         log.error("Cannot store a snapshot, so the log is not compacted", {
           index: meta.index,
-          error: getErrorMessage(error),
+          error,
         });
       throw error;
     } finally {

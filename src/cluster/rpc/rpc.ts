@@ -8,7 +8,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import {
@@ -252,7 +252,7 @@ export class RpcTransport implements AsyncDisposable {
   contact(id: NodeId, address: string): void {
     if (id === this.#options.id || this.#scope.closed) return;
     runInBackground(this.#peers.configured(id, address).connected(), (error) =>
-      this.#logger.debug("Failed to contact server", { id, error: getErrorMessage(error) }),
+      this.#logger.debug("Failed to contact server", { id, error }),
     );
   }
 
@@ -403,7 +403,7 @@ export class RpcTransport implements AsyncDisposable {
       (error) =>
         this.#logger.warn("Failed to open a replacement connection; keeping the existing one", {
           remote: link.remote,
-          error: getErrorMessage(error),
+          error,
         }),
     );
   }

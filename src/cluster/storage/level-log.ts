@@ -1,6 +1,6 @@
 import { MAX_LOG_COMPACTION_BYTES } from "../../lib/platform/index.ts";
 import { assert, crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm, type LogIndex } from "../../lib/util/ids.ts";
 import type {
   LogWriteBatch,
@@ -92,9 +92,7 @@ export class LevelDbRaftLog implements RaftLog {
       });
     } catch (error) {
       crashOnBug(error);
-      this.#options.logger.warn("Failed to delete the output of a log compaction", {
-        error: getErrorMessage(error),
-      });
+      this.#options.logger.warn("Failed to delete the output of a log compaction", { error });
     }
   }
 
@@ -350,11 +348,7 @@ export class LevelDbRaftLog implements RaftLog {
       await this.#writeWithRetry(operations);
     } catch (error) {
       this.#state = "failed";
-      throw new KvorumError(
-        "disk",
-        `Cannot write the raft log in "${this.#options.directory}": ${getErrorMessage(error)}`,
-        { cause: error },
-      );
+      throw wrapError("disk", `Cannot write the raft log in "${this.#options.directory}"`, error);
     }
     this.#head = head;
     this.#options.mark.advance(head.sequence);
@@ -400,7 +394,7 @@ export class LevelDbRaftLog implements RaftLog {
         crashOnBug(error);
         this.#options.logger.warn("Failed to reclaim disk space", {
           directory: this.#options.directory,
-          error: getErrorMessage(error),
+          error,
         });
       })
       .finally(() => {

@@ -1,7 +1,7 @@
 import { copyFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { type FileSystem, getDiskReserveBytes, type Platform } from "../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { RaftLog, RaftStorage, SnapshotStore } from "../raft/index.ts";
 import { applyAfterStartup } from "./data-directory.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
@@ -77,9 +77,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
   });
   const { mark, sequence } = await SyncMarkerFile.open(markPath).catch(async (error: unknown) => {
     await database.close();
-    throw new KvorumError("disk", `Cannot open "${markPath}": ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("disk", `Cannot open "${markPath}"`, error);
   });
 
   const createCorruptionError = async (problem: string, cause?: unknown): Promise<KvorumError> => {
@@ -172,11 +170,7 @@ async function backUpTornLog(
   if (condition.torn === undefined) return undefined;
   const copy = join(raftDir, `torn-${basename(condition.torn.path)}`);
   await copyFile(condition.torn.path, copy).catch((error: unknown) => {
-    throw new KvorumError(
-      "disk",
-      `Cannot keep a copy of "${condition.torn?.path}": ${getErrorMessage(error)}`,
-      { cause: error },
-    );
+    throw wrapError("disk", `Cannot keep a copy of "${condition.torn?.path}"`, error);
   });
   return copy;
 }

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { type FileSystem, parseAddress } from "../../lib/platform/index.ts";
 import { decodeText } from "../../lib/util/encoding/text-file.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import type { RaftConfiguration, RaftConfigurationServer } from "../raft/index.ts";
 
@@ -46,9 +46,7 @@ export async function readPeersFile(
   try {
     return decodePeers(JSON.parse(decodeText(content, path)));
   } catch (error) {
-    throw new KvorumError("config", `Cannot recover from "${path}": ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("config", `Cannot recover from "${path}"`, error);
   }
 }
 

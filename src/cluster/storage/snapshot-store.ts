@@ -8,7 +8,7 @@ import {
   type Logger,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
 import {
@@ -89,10 +89,7 @@ export class FileSnapshotStore implements SnapshotStore {
         });
       } catch (error) {
         if (error instanceof KvorumError && error.code === "disk") throw error;
-        logger.warn("Found a damaged snapshot", {
-          snapshot: join(directory, name),
-          error: getErrorMessage(error),
-        });
+        logger.warn("Found a damaged snapshot", { snapshot: join(directory, name), error });
         unusable.push(name);
       }
     }
@@ -210,7 +207,7 @@ export class FileSnapshotStore implements SnapshotStore {
       await files.remove(join(directory, name));
     } catch (error) {
       crashOnBug(error);
-      logger.warn("Failed to delete an old snapshot", { error: getErrorMessage(error) });
+      logger.warn("Failed to delete an old snapshot", { error });
     } finally {
       this.#transientBytes -= sizeBytes;
     }

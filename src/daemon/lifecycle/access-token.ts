@@ -1,5 +1,5 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeAclCredentials } from "../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, RETRY_DELAY_AFTER_REJECTION_MS } from "./limits.ts";
@@ -50,9 +50,7 @@ export async function runTokenRenewal(
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       if (error.code === "permission-denied" && lastLoggedError !== error.message)
-        logger.warn("Failed to renew the access token of this node", {
-          error: getErrorMessage(error),
-        });
+        logger.warn("Failed to renew the access token of this node", { error });
       lastLoggedError = error.message;
       await sleepUnlessAborted(
         clock,

@@ -1,7 +1,7 @@
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { watchWorkloadTables } from "../../orchestrator/index.ts";
 import type { RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, CATCH_UP_POLL_INTERVAL_MS, CATCH_UP_TIMEOUT_MS } from "./limits.ts";
@@ -95,7 +95,7 @@ export async function setUnlockKey(
     crashOnBug(error);
     logger.error(
       "Failed to change the key of the data directory; it still opens with the previous key",
-      { error: getErrorMessage(error) },
+      { error },
     );
   }
 }

@@ -1,6 +1,7 @@
 import type { Clock, RandomSource } from "../../lib/platform/index.ts";
 import {
   DEFAULT_READ_OPTIONS,
+  LOCAL_WRITE,
   type RpcBackend,
   TASK_LOG_REQUEST_EVENT,
 } from "../../model/index.ts";
@@ -24,7 +25,6 @@ export interface ClusterLogStreamOptions {
   readonly random: RandomSource;
 }
 
-const WRITE = { datacenter: "", token: "" } as const;
 /** Each request is a gossip event, so more new tasks than this share one request. */
 const MAX_TASK_REQUESTS = 16;
 /** A returning node can miss a gossip event, but never responds for a task that it has deleted. */
@@ -57,7 +57,7 @@ export async function* streamClusterTaskLogs(
       session,
       begin,
       waitMs: begin ? 0 : LOG_POLL_TIMEOUT_MS,
-      options: WRITE,
+      options: LOCAL_WRITE,
     });
   const pending = new PendingTasks(logOptions.follow);
   await take(true);
@@ -75,7 +75,7 @@ export async function* streamClusterTaskLogs(
       await backend.call("Event.Fire", {
         name: TASK_LOG_REQUEST_EVENT,
         payload: encodeLogRequest(request),
-        options: WRITE,
+        options: LOCAL_WRITE,
       });
     // Old tasks may refer to nodes that were removed or dropped by a snapshot restore. Their logs
     // can never be read, so those nodes are not reported as missing.

@@ -101,10 +101,7 @@ export class KubernetesListener implements AsyncDisposable {
     runInBackground(
       opened.finally(() => this.#announce()),
       (error) => {
-        if (!this.#isClosed)
-          this.#logger.warn("Failed to serve the Kubernetes API", {
-            error: getErrorMessage(error),
-          });
+        if (!this.#isClosed) this.#logger.warn("Failed to serve the Kubernetes API", { error });
       },
     );
   }

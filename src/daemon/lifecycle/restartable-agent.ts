@@ -1,5 +1,5 @@
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { ConfigOverride, RuntimeConfig } from "../config/index.ts";
 import {
   type AutoConfigResult,
@@ -139,16 +139,14 @@ export class RestartableAgent implements AsyncDisposable {
       await this.#startAgent(change.state);
     } catch (error) {
       const { logger } = this.#options.platform.log;
-      logger.error("Failed to start in the new role; reverting", { error: getErrorMessage(error) });
+      logger.error("Failed to start in the new role; reverting", { error });
       await change.undo?.().catch((failure: unknown) => {
         crashOnBug(failure);
-        logger.error("Failed to revert the data directory", { error: getErrorMessage(failure) });
+        logger.error("Failed to revert the data directory", { error: failure });
       });
       await this.#startAgent(before).catch((failure: unknown) => {
         crashOnBug(failure);
-        logger.error("Failed to start in the previous role; exiting", {
-          error: getErrorMessage(failure),
-        });
+        logger.error("Failed to start in the previous role; exiting", { error: failure });
         ended = "restart-failed";
       });
       throw error;

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { toHostGauges } from "../../agent/usage/index.ts";
 import { DataEncryption } from "../../cluster/storage/index.ts";
 import type { RealPlatform } from "../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { NetInterface } from "../config/index.ts";
 import { disposeWithinTimeout, type RunningAgent, type StopReason } from "../roles/index.ts";
@@ -49,7 +49,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     ? ((await platform.files.read(join(dataDir, "node-id")))?.toString("utf8").trim() ?? "")
     : "";
   const scope = new Scope((name, error) =>
-    platform.log.logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+    platform.log.logger.error("Task failed", { task: name, error }),
   );
   // The overlay networks close after the agent, whenever they were opened.
   const overlayScope = new Scope();

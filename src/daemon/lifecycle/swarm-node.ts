@@ -10,7 +10,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import {
@@ -392,7 +392,7 @@ export class SwarmNode implements AsyncDisposable {
   #attach(agent: RunningServer | RunningClient): Disposable {
     this.#admission.reset();
     const scope = new Scope((name, error) =>
-      this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+      this.#logger.error("Task failed", { task: name, error }),
     );
     scope.spawn("certificate", (signal) => this.#credentials.runCertificateRenewal(agent, signal));
     const { platform, environment, engine, overlay, overlayError } = this.#deps;
@@ -454,9 +454,7 @@ export class SwarmNode implements AsyncDisposable {
           routing?.[Symbol.dispose]();
           this.#traffic.forget();
           runInBackground(tasks.evict(nodeId), (error) =>
-            this.#logger.error("Failed to stop the tasks of this node", {
-              error: getErrorMessage(error),
-            }),
+            this.#logger.error("Failed to stop the tasks of this node", { error }),
           );
         },
         onNode: (assigned) => this.#reconcileRole(assigned),
@@ -465,7 +463,7 @@ export class SwarmNode implements AsyncDisposable {
     return {
       [Symbol.dispose]: () =>
         runInBackground(scope[Symbol.asyncDispose](), (error) =>
-          this.#logger.error("Failed to shut down cleanly", { error: getErrorMessage(error) }),
+          this.#logger.error("Failed to shut down cleanly", { error }),
         ),
     };
   }
@@ -501,8 +499,7 @@ export class SwarmNode implements AsyncDisposable {
     if (role === this.#role || observedRole !== this.#role) return;
     runInBackground(
       this.exclusively(() => this.#changeRole(role)),
-      (error) =>
-        this.#logger.error("Failed to change the role", { role, error: getErrorMessage(error) }),
+      (error) => this.#logger.error("Failed to change the role", { role, error }),
     );
   }
 

@@ -2,7 +2,7 @@ import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { listNetworks, sendSwarmRequest } from "../../api/docker/swarm/index.ts";
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { DEFAULT_READ_OPTIONS, type RpcBackend } from "../../model/index.ts";
+import { DEFAULT_READ_OPTIONS, LOCAL_WRITE, type RpcBackend } from "../../model/index.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { listRows } from "../../orchestrator/index.ts";
 import { withDefaultToken } from "../roles/index.ts";
@@ -12,8 +12,6 @@ import { joinSwarm } from "./joining/join.ts";
 import { EngineRequestBody } from "./request-body.ts";
 import { countManagers } from "./servers.ts";
 import type { SwarmNode } from "./swarm-node.ts";
-
-const WRITE = { datacenter: "", token: "" } as const;
 
 const METHODS = { services: "Swarm.Services", tasks: "Swarm.Tasks", nodes: "Swarm.Nodes" } as const;
 
@@ -78,7 +76,7 @@ async function forwardToLeader(
   }: { readonly backend: RpcBackend; readonly request: EngineRequest; readonly token: string },
 ): Promise<EngineResponse> {
   try {
-    return await sendSwarmRequest(backend, request, WRITE, clock);
+    return await sendSwarmRequest(backend, request, LOCAL_WRITE, clock);
   } catch (error) {
     const isList = request.method === "GET" && request.path === "/networks";
     if (

@@ -37,9 +37,7 @@ export async function runAutoReload(
       await options.reload();
     } catch (error) {
       crashOnBug(error);
-      log.logger.error("Failed to reload the changed configuration", {
-        error: getErrorMessage(error),
-      });
+      log.logger.error("Failed to reload the changed configuration", { error });
     }
   }
 }

@@ -101,7 +101,7 @@ export class BackupScheduler {
       if (signal.aborted) return;
       this.#retryAt = clock.now() + Math.min(settings.intervalMs, BACKUP_RETRY_MS);
       this.#failures.add(1);
-      this.#logger.error("Scheduled backup failed", { error: getErrorMessage(error) });
+      this.#logger.error("Scheduled backup failed", { error });
       failures.set(
         "directory",
         explain("backup-snapshot-failed", { text: getErrorMessage(error) }),

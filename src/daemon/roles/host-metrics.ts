@@ -4,7 +4,6 @@ import {
   type Platform,
   RecurringTask,
 } from "../../lib/platform/index.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject } from "../../lib/util/json.ts";
 
 /**
@@ -44,8 +43,7 @@ export function startHostMetrics(
       }
     },
     pauseMs: () => METRICS_INTERVAL_MS,
-    failed: (error) =>
-      log.logger.warn("Failed to collect host metrics", { error: getErrorMessage(error) }),
+    failed: (error) => log.logger.warn("Failed to collect host metrics", { error }),
   });
   task.next(0);
   return task;

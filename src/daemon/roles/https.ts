@@ -2,7 +2,7 @@ import type { HttpsCredentials, HttpsOptions } from "../../api/consul/index.ts";
 import type { CertificateKeyPair } from "../../lib/pki/index.ts";
 import type { FileSystem, TlsIdentity } from "../../lib/platform/index.ts";
 import { decodeAsciiText } from "../../lib/util/encoding/text-file.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { ProtocolTlsSettings, RuntimeConfig } from "../config/index.ts";
 
 /**
@@ -126,7 +126,7 @@ async function readPemFile(key: string, path: string, files: FileSystem): Promis
   try {
     content = await files.read(path);
   } catch (error) {
-    throw new KvorumError("config", `${key}: ${getErrorMessage(error)}`, { cause: error });
+    throw wrapError("config", key, error);
   }
   if (content === undefined)
     throw new KvorumError("config", `${key}: open ${path}: no such file or directory`);

@@ -142,7 +142,7 @@ export class RepositoryScheduler {
   #reportFailure(message: string, error: unknown): void {
     const { metrics } = this.#options.platform;
     metrics.counter("backup.failures", "Scheduled backups that failed").add(1);
-    this.#logger.error(message, { error: getErrorMessage(error) });
+    this.#logger.error(message, { error });
   }
 
   /**

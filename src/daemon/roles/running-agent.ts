@@ -2,7 +2,6 @@
 
 import type { Logger } from "../../lib/platform/index.ts";
 import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { AgentComponents } from "./components.ts";
@@ -16,9 +15,7 @@ export function createAgentScope(
   { config, platform }: NodeOptions,
   logger: Logger,
 ): { readonly scope: Scope; readonly stopping: ShutdownController } {
-  const scope = new Scope((name, error) =>
-    logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
-  );
+  const scope = new Scope((name, error) => logger.error("Task failed", { task: name, error }));
   const stopping = new ShutdownController(scope, platform.log.logger);
   stopping.listen(platform.signals, config);
   return { scope, stopping };

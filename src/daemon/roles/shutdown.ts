@@ -39,7 +39,7 @@ export class ShutdownController {
   begin(reason: StopReason): void {
     this.stop(reason).catch((error: unknown) => {
       crashOnBug(error);
-      this.#logger.error("Failed to shut down cleanly", { error: getErrorMessage(error) });
+      this.#logger.error("Failed to shut down cleanly", { error });
     });
   }
 
@@ -90,7 +90,7 @@ export class ShutdownController {
     }
     this.#hooks.reload().catch((error: unknown) => {
       crashOnBug(error);
-      this.#logger.error("Cannot reload the configuration", { error: getErrorMessage(error) });
+      this.#logger.error("Cannot reload the configuration", { error });
     });
   }
 
@@ -120,7 +120,7 @@ export class ShutdownController {
     left
       .catch((error: unknown) => {
         crashOnBug(error);
-        this.#logger.warn("Failed to leave the cluster", { error: getErrorMessage(error) });
+        this.#logger.warn("Failed to leave the cluster", { error });
       })
       .finally(() => this.begin(reason))
       .catch(getErrorMessage);

@@ -7,7 +7,7 @@ import type {
   HijackedConnection,
 } from "../platform/index.ts";
 import { collectBytes } from "../util/byte-collector.ts";
-import { getErrorMessage, KvorumError } from "../util/errors.ts";
+import { KvorumError, wrapError } from "../util/errors.ts";
 import { type JsonObject, writeJson } from "../util/json.ts";
 import type { EngineAddress } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
@@ -101,10 +101,10 @@ export async function readResponseBody(message: EngineResponse): Promise<Buffer>
 }
 
 export function createUnreachableError(to: EngineAddress, error: unknown): KvorumError {
-  return new KvorumError(
+  return wrapError(
     "unavailable",
-    `Cannot reach the Docker Engine at ${to.socketPath ?? to.url}: ${getErrorMessage(error)}`,
-    { cause: error },
+    `Cannot reach the Docker Engine at ${to.socketPath ?? to.url}`,
+    error,
   );
 }
 

@@ -222,6 +222,10 @@ export interface LogLine {
   readonly fields: LogFields | undefined;
 }
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
+/** The fields of a call to a logger. `error` may be any thrown value, whose message is logged. */
+export type LogInput<Name extends string = "error"> = {
+  readonly [N in Name]?: N extends "error" ? unknown : LogFields[string];
+};
 
 export interface Logger {
   /**
@@ -229,11 +233,11 @@ export interface Logger {
    * `agent.server`.
    */
   named(name: string): Logger;
-  trace(message: string, fields?: LogFields): void;
-  debug(message: string, fields?: LogFields): void;
-  info(message: string, fields?: LogFields): void;
-  warn(message: string, fields?: LogFields): void;
-  error(message: string, fields?: LogFields): void;
+  trace<Name extends string>(message: string, fields?: LogInput<Name>): void;
+  debug<Name extends string>(message: string, fields?: LogInput<Name>): void;
+  info<Name extends string>(message: string, fields?: LogInput<Name>): void;
+  warn<Name extends string>(message: string, fields?: LogInput<Name>): void;
+  error<Name extends string>(message: string, fields?: LogInput<Name>): void;
   /**
    * Reports whether this level is enabled, so that hot paths can skip building a message. Not every
    * logger implements this.

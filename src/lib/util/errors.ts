@@ -110,6 +110,11 @@ export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
+/** Returns an error whose message is `context`, a colon and the message of its cause. */
+export function wrapError(code: ErrorCode, context: string, cause: unknown): KvorumError {
+  return new KvorumError(code, `${context}: ${getErrorMessage(cause)}`, { cause });
+}
+
 /** Reports whether the store quota refused a write. */
 export function isQuotaError(error: unknown): boolean {
   return error instanceof KvorumError && error.code === "quota";

@@ -12,12 +12,5 @@ export {
   parseAclRules,
   parseAclRulesInSteps,
 } from "./rules.ts";
-export {
-  getTemplatedPolicyError,
-  isValidIdentityName,
-  POLICY_TEMPLATES,
-  type PolicyTemplate,
-  renderTemplatedPolicy,
-  requiresNameVariable,
-} from "./templates.ts";
+export * from "./templates.ts";
 export { convertLegacyRulesToPolicy, translateLegacyAclRules } from "./translate.ts";

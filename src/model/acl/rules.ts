@@ -1,5 +1,5 @@
 import { parseHclInSteps } from "../../lib/hcl/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
   isJsonObject,
@@ -113,9 +113,7 @@ function* parseRuleTree(text: string): Generator<void, JsonObject> {
     return Object.fromEntries(known.map((key) => [key, tree[key] ?? null]));
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new KvorumError("internal", `Failed to parse ACL rules: ${error.message}`, {
-      cause: error,
-    });
+    throw wrapError("internal", "Failed to parse ACL rules", error);
   }
 }
 

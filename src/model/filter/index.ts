@@ -1,14 +1,6 @@
 export { FilterError, FilterSyntaxError } from "./errors.ts";
 export { compileFilter, FilterCache } from "./filters.ts";
-export {
-  checkFilterType,
-  memberFilterType,
-  nodeDetailsFilterType,
-  nodeFilterType,
-  serviceFilterType,
-  serviceHealthFilterType,
-  serviceNodeFilterType,
-} from "./rows.ts";
+export * from "./rows.ts";
 export {
   createMapFilterType,
   createStructFilterType,

@@ -1,13 +1,7 @@
 export { isProcessImage } from "../../lib/util/image-reference.ts";
 export * from "./applications.ts";
 export * from "./apply.ts";
-export {
-  applyAssignmentChanges,
-  applyAssignmentDelta,
-  diffAssignments,
-  getAssignedDependencyIds,
-  getTaskDependencyIds,
-} from "./assignment-changes.ts";
+export * from "./assignment-changes.ts";
 export * from "./autoscaling.ts";
 export * from "./backup-labels.ts";
 export * from "./backup-methods.ts";
@@ -27,12 +21,7 @@ export {
   expandPayload,
   type SpecTemplateContext,
 } from "./expand.ts";
-export type {
-  RebalancePlan,
-  TaskPlacementExplanation,
-  VolumeReleaseResponse,
-  WorkloadExplainResponse,
-} from "./explanation.ts";
+export type * from "./explanation.ts";
 export { generateSwarmId, isSwarmId } from "./ids.ts";
 export * from "./instances.ts";
 export * from "./logs.ts";

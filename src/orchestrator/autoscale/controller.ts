@@ -1,6 +1,5 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
 import {
   encodeReason,
@@ -98,7 +97,7 @@ export class AutoscaleController {
       await step().catch((error: unknown) => {
         crashOnBug(error);
         if (signal.aborted) return;
-        context.logger.warn("Failed to autoscale; retrying", { error: getErrorMessage(error) });
+        context.logger.warn("Failed to autoscale; retrying", { error });
       });
       await slices.next();
     }

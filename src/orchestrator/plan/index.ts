@@ -10,12 +10,7 @@ export {
 export { allocateNetwork } from "./network/allocate-network.ts";
 export type { NetworkAllocator } from "./network/networks.ts";
 export { listHostPortClaims, listHostPortConflicts } from "./network/published-ports.ts";
-export {
-  buildNodeStatus,
-  formatNodeRemoval,
-  getNodeStatusCode,
-  hasLeftCluster,
-} from "./node-status.ts";
+export * from "./node-status.ts";
 export { type AgentGossipState, NodePlanner } from "./nodes.ts";
 export { findMissingCapability, POLICY_REQUIREMENTS } from "./placement/capabilities.ts";
 export { compileConstraints, compilePlacement, parseConstraint } from "./placement/constraint.ts";

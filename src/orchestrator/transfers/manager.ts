@@ -1,5 +1,5 @@
 import { InterruptibleSleeper, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { type MethodRequest, quote, withExplanations } from "../../model/index.ts";
 import {
@@ -59,9 +59,7 @@ export class VolumeTransferManager {
           await this.#advanceAll(signal);
         } catch (error) {
           if (!(error instanceof KvorumError)) throw error;
-          logger.warn("Failed to advance a volume transfer; retrying", {
-            error: getErrorMessage(error),
-          });
+          logger.warn("Failed to advance a volume transfer; retrying", { error });
           await sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
         }
         const isIdle = this.#listActive().length === 0;

@@ -1,4 +1,4 @@
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import {
   compileFilter,
   FilterError,
@@ -51,11 +51,7 @@ export function checkSelector<Principal>({ kind }: AuthMethod<Principal>, select
     compileFilter(selector, kind);
   } catch (error) {
     if (!(error instanceof FilterError || error instanceof FilterSyntaxError)) throw error;
-    throw new KvorumError(
-      "internal",
-      `invalid Binding Rule: Selector is invalid: ${error.message}`,
-      { cause: error },
-    );
+    throw wrapError("internal", "invalid Binding Rule: Selector is invalid", error);
   }
 }
 

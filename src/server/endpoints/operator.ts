@@ -1,7 +1,7 @@
 import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import type {
   EntryTrace,
@@ -119,9 +119,7 @@ async function fetchServerStats(context: ServerContext, address: string): Promis
     return await context.rpc.call({ address }, "Status.Server", {});
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new KvorumError("internal", `Cannot add server at "${address}": ${error.message}`, {
-      cause: error,
-    });
+    throw wrapError("internal", `Cannot add server at "${address}"`, error);
   }
 }
 

@@ -6,7 +6,6 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { shuffleInPlace, swapItems } from "../../lib/util/collections/shuffle.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mapPages } from "../../lib/util/page-stream.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
 import {
@@ -245,7 +244,7 @@ export class PreparedQueryExecutor {
         this.#context.logger.warn("Failed querying for service in datacenter", {
           service: query.service.service,
           datacenter,
-          error: getErrorMessage(error),
+          error,
         });
         continue;
       }

@@ -1,4 +1,4 @@
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { mapValues } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
@@ -180,10 +180,10 @@ function renderField(input: string, path: string, variables: TemplateVariables):
     return formatTemplateValue(evaluateQueryTemplate(parseField(input, path), variables));
   } catch (error) {
     if (!(error instanceof TemplateEvaluationError)) throw error;
-    throw new KvorumError(
+    throw wrapError(
       "internal",
-      `${ERROR_PREFIX}Bad evaluation for '${input}' in Service.${path}: ${error.message}`,
-      { cause: error },
+      `${ERROR_PREFIX}Bad evaluation for '${input}' in Service.${path}`,
+      error,
     );
   }
 }

@@ -1,6 +1,6 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { formatDurationMs, requireDuration } from "../../lib/util/duration.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { MethodRequest, Session, SessionBehavior } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
@@ -111,7 +111,7 @@ export async function renewSession(
 function checkTtl(ttl: string, minMs: number): void {
   if (ttl === "") return;
   const toError = (cause: Error): Error =>
-    new KvorumError("internal", `Session TTL '${ttl}' invalid: ${cause.message}`, { cause });
+    wrapError("internal", `Session TTL '${ttl}' invalid`, cause);
   const ns = requireDuration(ttl, toError);
   const minNs = BigInt(minMs) * 1_000_000n;
   if (ns === 0n || (ns >= minNs && ns <= BigInt(MAX_SESSION_TTL_MS) * 1_000_000n)) return;

@@ -1,5 +1,4 @@
 import { RecurringTask } from "../../lib/platform/index.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { NEUTRAL_WRITE, type RetentionRule } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
@@ -29,7 +28,7 @@ export class HistoryTrimmer {
         run: () => this.#trim(),
         pauseMs: () =>
           state.tables.retention.rows.size > 0 ? CHECK_INTERVAL_MS : IDLE_INTERVAL_MS,
-        failed: (error) => logger.warn("Failed to trim history", { error: getErrorMessage(error) }),
+        failed: (error) => logger.warn("Failed to trim history", { error }),
       }),
     );
     this.wake();

@@ -2,7 +2,6 @@ import { sleepUnlessAborted, TimeSlicer, WallClockMonitor } from "../../lib/plat
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
 import { CowTree, type FrozenTree } from "../../lib/util/collections/cow-tree.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { isInFuture } from "../../lib/util/wall-time.ts";
 import {
@@ -45,9 +44,7 @@ export async function startAclMaintenance(
       if (term.closed) return;
       await deleteStaleTokens().catch((error: unknown) => {
         crashOnBug(error);
-        context.logger.warn("Failed to delete expired or orphaned tokens", {
-          error: getErrorMessage(error),
-        });
+        context.logger.warn("Failed to delete expired or orphaned tokens", { error });
       });
     }
   });

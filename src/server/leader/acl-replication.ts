@@ -2,7 +2,7 @@ import { sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import type { FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { AclChange, AclReplicationStatus, AclRows, RpcBackend } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
@@ -82,10 +82,7 @@ export class AclReplicator {
         if (!(error instanceof KvorumError)) throw error;
         this.#lastError = platform.clock.wall();
         if (lastLoggedError !== error.message)
-          logger.warn("Failed to replicate ACLs from the primary datacenter", {
-            table,
-            error: getErrorMessage(error),
-          });
+          logger.warn("Failed to replicate ACLs from the primary datacenter", { table, error });
         lastLoggedError = error.message;
         await sleepUnlessAborted(platform.clock, ACL_REPLICATION_RETRY_MS, signal);
       }

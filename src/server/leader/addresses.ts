@@ -1,5 +1,4 @@
 import { getDelayUntilNextPeriodMs, RecurringTask } from "../../lib/platform/index.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { ADDRESS_CHECK_INTERVAL_MS } from "../limits.ts";
@@ -22,9 +21,7 @@ export class ServerAddressUpdater {
       pauseMs: () =>
         getDelayUntilNextPeriodMs(this.#context.platform.clock.now(), ADDRESS_CHECK_INTERVAL_MS),
       failed: (error) =>
-        this.#context.logger.warn("Failed to update a server's address", {
-          error: getErrorMessage(error),
-        }),
+        this.#context.logger.warn("Failed to update a server's address", { error }),
     });
     term.use(loop).next(0);
   }

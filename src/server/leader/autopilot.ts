@@ -1,6 +1,6 @@
 import { formatGoJsonTime, RecurringTask } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type {
@@ -66,8 +66,7 @@ export class Autopilot {
         return this.#runRound(term);
       },
       pauseMs: () => Math.max(0, dueAt - clock.now()),
-      failed: (error) =>
-        this.#context.logger.warn("Autopilot round failed", { error: getErrorMessage(error) }),
+      failed: (error) => this.#context.logger.warn("Autopilot round failed", { error }),
     });
     term.use(rounds).next(0);
     // Run autopilot after a membership change, with a short delay so that the affected server
@@ -150,10 +149,7 @@ export class Autopilot {
       return { ...stats, lastContactMs: Math.max(0, stats.lastContactMs - heartbeatPostponedMs) };
     } catch (error) {
       crashOnBug(error);
-      this.#context.logger.debug("Failed to fetch server health", {
-        server: member.name,
-        error: getErrorMessage(error),
-      });
+      this.#context.logger.debug("Failed to fetch server health", { server: member.name, error });
       return undefined;
     }
   }

@@ -1,7 +1,6 @@
 import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { VERSION_NEGOTIATION_TIMEOUT_MS, VERSION_POLL_MS } from "../limits.ts";
@@ -22,7 +21,7 @@ export function raiseClusterVersion(context: ServerContext, term: Scope): void {
         await negotiate(context, signal);
       } catch (error) {
         crashOnBug(error);
-        logger.debug("Failed to determine the cluster version", { error: getErrorMessage(error) });
+        logger.debug("Failed to determine the cluster version", { error });
       }
       await sleepUnlessAborted(platform.clock, VERSION_POLL_MS, signal);
     }
@@ -44,10 +43,7 @@ export function gateTaskOnLogVersion(
         return await duty.start(term);
       } catch (error) {
         crashOnBug(error);
-        logger.warn("Failed to start a leader task; retrying", {
-          duty: duty.name,
-          error: getErrorMessage(error),
-        });
+        logger.warn("Failed to start a leader task; retrying", { duty: duty.name, error });
       }
     }
   };

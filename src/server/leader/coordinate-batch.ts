@@ -1,6 +1,5 @@
 import type { Deadline } from "../../cluster/rpc/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { labelUpkeep, type NodeCoordinate } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
@@ -59,7 +58,7 @@ export class CoordinateUpdateBatcher {
       const label = labelUpkeep("cluster", "coordinates");
       const written = propose(this.#context, "coordinates.update", batch, label);
       runInBackground(written, (error) =>
-        this.#context.logger.warn("Failed to write coordinates", { error: getErrorMessage(error) }),
+        this.#context.logger.warn("Failed to write coordinates", { error }),
       );
     }
   }

@@ -1,6 +1,5 @@
 import { RecurringTask } from "../../lib/platform/index.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { KeyLifetime } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
@@ -74,7 +73,7 @@ export class KeyExpiry {
         this.#idleLoop = loop;
         return IDLE_POLL_MS;
       },
-      failed: (error) => logger.warn("Failed to expire keys", { error: getErrorMessage(error) }),
+      failed: (error) => logger.warn("Failed to expire keys", { error }),
     });
     this.#recentWrites = 0;
     term.use(loop).next(0);

@@ -7,7 +7,6 @@ import {
 import { assertNever } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { parseDuration } from "../../lib/util/duration.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { isSameUuid } from "../../lib/util/uuid.ts";
 import {
@@ -89,9 +88,7 @@ export class MemberReconciler {
       if (isFullRun || this.#hasWork()) this.trigger(term);
     };
     const failed = (error: unknown): void =>
-      this.#context.logger.warn("Failed to read the member list", {
-        error: getErrorMessage(error),
-      });
+      this.#context.logger.warn("Failed to read the member list", { error });
     term
       .use(
         new RecurringTask({
@@ -148,7 +145,7 @@ export class MemberReconciler {
       this.#resetCache();
       if (!term.closed)
         this.#context.logger.warn("Failed to reconcile the catalog with the member list", {
-          error: getErrorMessage(error),
+          error,
         });
     });
   }

@@ -1,7 +1,6 @@
 import type { Deadline, DeadlineScheduler } from "../../cluster/rpc/index.ts";
 import { ProcessPauseTracker, TimeSlicer } from "../../lib/platform/index.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { Session } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
@@ -140,10 +139,7 @@ export class SessionTimers {
       },
       (error: unknown) => {
         if (!this.#running) return;
-        this.#context.logger.error("Failed to destroy expired session", {
-          session: id,
-          error: getErrorMessage(error),
-        });
+        this.#context.logger.error("Failed to destroy expired session", { session: id, error });
         if (attempt + 1 < MAX_SESSION_INVALIDATE_ATTEMPTS && !this.#timers.has(id))
           this.#schedule(id, SESSION_INVALIDATE_RETRY_MS * 2 ** attempt, attempt + 1);
       },

@@ -1,7 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { LEADER_TASKS_RETRY_MS, VERSION_NEGOTIATION_TIMEOUT_MS } from "../limits.ts";
@@ -78,10 +77,7 @@ export class LeaderTaskRunner implements AsyncDisposable {
 
   #begin(): void {
     const scope = new Scope((name, error) =>
-      this.#context.logger.error("Leader task failed", {
-        duty: name,
-        error: getErrorMessage(error),
-      }),
+      this.#context.logger.error("Leader task failed", { duty: name, error }),
     );
     // Disable the listener limit, because each of the leader's many tasks listens to this signal.
     setMaxListeners(0, scope.signal);
@@ -103,9 +99,7 @@ export class LeaderTaskRunner implements AsyncDisposable {
       } catch (error) {
         crashOnBug(error);
         if (scope.closed) return;
-        this.#context.logger.warn("Failed to start leader tasks; retrying", {
-          error: getErrorMessage(error),
-        });
+        this.#context.logger.warn("Failed to start leader tasks; retrying", { error });
         await sleepUnlessAborted(this.#context.platform.clock, LEADER_TASKS_RETRY_MS, scope.signal);
       }
     }
@@ -137,9 +131,7 @@ export class LeaderTaskRunner implements AsyncDisposable {
     this.#term = undefined;
     this.#ended = scope[Symbol.asyncDispose]().catch((error: unknown) => {
       crashOnBug(error);
-      this.#context.logger.error("Leader tasks did not stop cleanly", {
-        error: getErrorMessage(error),
-      });
+      this.#context.logger.error("Leader tasks did not stop cleanly", { error });
     });
   }
 }

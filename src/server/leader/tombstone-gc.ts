@@ -1,5 +1,4 @@
 import { RecurringTask } from "../../lib/platform/index.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { freeTombstones } from "../free-tombstones.ts";
@@ -43,8 +42,7 @@ export class TombstoneGc {
         const waitMs = this.#bins[0].dueAt - platform.clock.now();
         return waitMs > 0 ? Math.ceil(waitMs) : TOMBSTONE_GRANULARITY_MS;
       },
-      failed: (error) =>
-        logger.warn("Failed to delete tombstones", { error: getErrorMessage(error) }),
+      failed: (error) => logger.warn("Failed to delete tombstones", { error }),
     });
     term.use(loop).next(0);
   }

@@ -1,7 +1,7 @@
 import type { RaftNode } from "../../cluster/raft/index.ts";
 import type { Counter, Logger, Platform } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
-import { getErrorMessage, type KvorumError } from "../../lib/util/errors.ts";
+import type { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerStats, StoreCapacity } from "../../model/index.ts";
 import { freeTombstones } from "../free-tombstones.ts";
@@ -272,7 +272,7 @@ export class MemoryLimit {
       }
     };
     runInBackground(record(), (error) =>
-      this.#logger.warn("Failed to write a quota record", { name, error: getErrorMessage(error) }),
+      this.#logger.warn("Failed to write a quota record", { name, error }),
     );
   }
 
@@ -302,9 +302,7 @@ export class MemoryLimit {
       }
       this.#check();
     };
-    runInBackground(reap(), (error) =>
-      this.#logger.warn("Failed to delete tombstones", { error: getErrorMessage(error) }),
-    );
+    runInBackground(reap(), (error) => this.#logger.warn("Failed to delete tombstones", { error }));
   }
 }
 

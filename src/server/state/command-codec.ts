@@ -1,7 +1,7 @@
 import { BugError } from "../../lib/util/assert.ts";
 import { BufferArena } from "../../lib/util/buffer-arena.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { Schema } from "../../lib/util/schema.ts";
 import { raiseVersionCommandSchema } from "./cluster-version.ts";
 import {
@@ -155,10 +155,6 @@ function verifyDecodable(entry: Uint8Array): Command | undefined {
   try {
     return decodeCommand(entry);
   } catch (error) {
-    throw new KvorumError(
-      "internal",
-      `Cannot write data that could not be read back: ${getErrorMessage(error)}`,
-      { cause: error },
-    );
+    throw wrapError("internal", "Cannot write data that could not be read back", error);
   }
 }

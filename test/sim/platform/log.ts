@@ -1,9 +1,10 @@
-import type {
-  LogBroadcaster,
-  LogFields,
-  Logger,
-  LogLevel,
-  Metrics,
+import {
+  type LogBroadcaster,
+  type Logger,
+  type LogInput,
+  type LogLevel,
+  type Metrics,
+  toLogFields,
 } from "../../../src/lib/platform/index.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
@@ -17,12 +18,12 @@ export function simLog(scheduler: Scheduler, process: SimProcess): LogBroadcaste
 }
 
 function loggerNamed(scheduler: Scheduler, process: SimProcess, name: string): Logger {
-  const logAt = (level: LogLevel) => (message: string, fields?: LogFields) => {
+  const logAt = (level: LogLevel) => (message: string, fields?: LogInput) => {
     if (!process.alive) return;
     scheduler.note(
       message.length,
       () =>
-        `${process.name} ${level} ${name}: ${message}${fields === undefined ? "" : ` ${JSON.stringify(fields)}`}`,
+        `${process.name} ${level} ${name}: ${message}${fields === undefined ? "" : ` ${JSON.stringify(toLogFields(fields))}`}`,
     );
   };
   return {

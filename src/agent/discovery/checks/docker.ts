@@ -12,7 +12,7 @@ import {
 } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { DOCKER_STREAM_MAX_BYTES, SCRIPT_CHECK_TIMEOUT_MS } from "../limits.ts";
 import { schedulePeriodicCheck } from "./schedule.ts";
@@ -124,7 +124,7 @@ class ExecClient {
         `status code ${response.status} ${response.body.retained.toString("utf8").trim()}`,
       );
     } catch (error) {
-      throw new KvorumError("unavailable", `${what}: ${getErrorMessage(error)}`, { cause: error });
+      throw wrapError("unavailable", what, error);
     }
   }
 

@@ -46,11 +46,7 @@ export function schedulePeriodicCheck(
     clock: dependencies.clock,
     run: runOnce,
     pauseMs: () => intervalMs,
-    failed: (error) =>
-      dependencies.logger.error("Check failed to run", {
-        check: job.id,
-        error: getErrorMessage(error),
-      }),
+    failed: (error) => dependencies.logger.error("Check failed to run", { check: job.id, error }),
   });
   runs.next(dependencies.random.int(Math.max(1, Math.trunc(intervalMs))));
   return {

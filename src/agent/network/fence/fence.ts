@@ -258,7 +258,7 @@ async function readState({ files, file, logger }: StaleNodeFenceOptions): Promis
     return { ...EMPTY_STATE, ...JSON.parse(text) };
   } catch (error) {
     if (!(error instanceof SyntaxError)) crashOnBug(error);
-    logger.warn("Failed to read the list of stale nodes", { file, error: getErrorMessage(error) });
+    logger.warn("Failed to read the list of stale nodes", { file, error });
     return EMPTY_STATE;
   }
 }

@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import type { Logger } from "../../../lib/platform/index.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   MAX_CACHED_PASSWORDS,
   MAX_PENDING_PASSWORDS,
@@ -78,9 +77,7 @@ export class PasswordVerifier implements Disposable {
   }
 
   #failAll(error: unknown): void {
-    this.#logger.error("Failed to check a password of an HTTP route", {
-      error: getErrorMessage(error),
-    });
+    this.#logger.error("Failed to check a password of an HTTP route", { error });
     this.#worker?.removeAllListeners("message");
     this.#worker = undefined;
     for (const { resolve } of this.#pending.values()) resolve("failed");

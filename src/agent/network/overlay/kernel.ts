@@ -1,7 +1,7 @@
 import { open } from "node:fs/promises";
 import type { ProcessRunner } from "../../../lib/platform/index.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { wrapError } from "../../../lib/util/errors.ts";
 import {
   asJsonObject,
   asJsonObjects,
@@ -229,11 +229,7 @@ export class KernelNetworkClient {
       // Some versions print nothing instead of an empty list.
       return text === "" ? [] : asJsonObjects(parseJson(text));
     } catch (error) {
-      throw new KvorumError(
-        "unavailable",
-        `${tool} ${args.join(" ")} printed invalid JSON: ${getErrorMessage(error)}`,
-        { cause: error },
-      );
+      throw wrapError("unavailable", `${tool} ${args.join(" ")} printed invalid JSON`, error);
     }
   }
 }

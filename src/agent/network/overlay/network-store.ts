@@ -1,7 +1,7 @@
 import type { FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { type EngineNetwork, isEngineNetwork } from "./engine-network.ts";
 import { MAX_QUEUED_DEVICE_CHANGES } from "./limits.ts";
 
@@ -48,7 +48,7 @@ export class OverlayNetworkStore {
       crashOnBug(error);
       logger.warn("Failed to read the saved overlay networks; recovering them from the engine", {
         file: path,
-        error: getErrorMessage(error),
+        error,
       });
     }
     return store;

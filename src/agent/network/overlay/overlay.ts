@@ -11,7 +11,7 @@ import {
 import { assert, crashOnBug } from "../../../lib/util/assert.ts";
 import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { ReadResponse } from "../../../model/index.ts";
@@ -500,9 +500,7 @@ export class OverlayNetworkManager {
         backoff.reset();
       } catch (error) {
         if (signal.aborted) return;
-        logger.debug("Failed to fetch overlay network members; retrying", {
-          error: getErrorMessage(error),
-        });
+        logger.debug("Failed to fetch overlay network members; retrying", { error });
         await sleepUnlessAborted(platform.clock, backoff.nextMs(), signal);
       }
     }

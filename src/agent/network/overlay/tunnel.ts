@@ -1,7 +1,7 @@
 import { type Clock, formatAddress, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../../lib/util/errors.ts";
 import type { KernelNetworkClient, NetworkLink } from "./kernel.ts";
 import {
   MAX_QUEUED_DEVICE_CHANGES,
@@ -226,11 +226,7 @@ export class WireGuardTunnel {
         return;
       } catch (error) {
         if (waitedMs >= TUNNEL_START_TIMEOUT_MS)
-          throw new KvorumError(
-            "unavailable",
-            `wireguard-go failed to start: ${getErrorMessage(error)}`,
-            { cause: error },
-          );
+          throw wrapError("unavailable", "wireguard-go failed to start", error);
         await sleepUnlessAborted(this.#clock, TUNNEL_POLL_INTERVAL_MS);
       }
     }

@@ -227,9 +227,7 @@ export class NetworkPolicyEnforcer {
       } catch (error) {
         crashOnBug(error);
         if (signal.aborted) return;
-        logger.debug("Failed to fetch network policies; retrying", {
-          error: getErrorMessage(error),
-        });
+        logger.debug("Failed to fetch network policies; retrying", { error });
         await sleepUnlessAborted(clock, backoff.nextMs(), signal);
       }
     }
@@ -276,7 +274,7 @@ export class NetworkPolicyEnforcer {
       if (!this.#hasWarnedOfIpv6)
         this.#options.logger.warn(
           "Failed to apply network policies to the IPv6 clients of host ports; install ip6tables, or disable IPv6",
-          { error: getErrorMessage(error) },
+          { error },
         );
       this.#hasWarnedOfIpv6 = true;
       return false;

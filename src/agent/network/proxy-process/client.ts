@@ -195,9 +195,7 @@ export class ProxyProcessClient implements TrafficProxy {
       await link.call("replace", await this.#buildCommand("successor"));
     } catch (error) {
       crashOnBug(error);
-      logger.warn("Failed to hand over the proxy's ports; restarting it instead", {
-        error: getErrorMessage(error),
-      });
+      logger.warn("Failed to hand over the proxy's ports; restarting it instead", { error });
       return this.#stop();
     }
     this.#disconnect();

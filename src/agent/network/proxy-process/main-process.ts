@@ -7,7 +7,6 @@ import {
   realClock,
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   EMPTY_PROXY_STATE,
   type LocalProxy,
@@ -102,7 +101,7 @@ export class MainProcess {
     } catch (error) {
       if (role === "successor") throw error;
       this.#logger.warn("The proxy will stop with the agent, because it has no control socket", {
-        error: getErrorMessage(error),
+        error,
       });
     }
   }

@@ -1,4 +1,10 @@
-import type { Clock, LogFields, Logger, LogLevel } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Logger,
+  type LogInput,
+  type LogLevel,
+  toLogFields,
+} from "../../../lib/platform/index.ts";
 import type { TrafficMetrics } from "../proxy/index.ts";
 import { MAX_PENDING_LOG_LINES, MAX_PENDING_SAMPLES, REPORT_DELAY_MS } from "./limits.ts";
 import type { ProcessLink } from "./link.ts";
@@ -27,9 +33,10 @@ export class Reporter {
   createLogger(levels: readonly LogLevel[]): Logger {
     const at =
       (level: LogLevel) =>
-      (message: string, fields: LogFields = {}): void => {
+      (message: string, fields: LogInput = {}): void => {
         if (!levels.includes(level)) return;
-        if (this.#logs.length < MAX_PENDING_LOG_LINES) this.#logs.push([level, message, fields]);
+        if (this.#logs.length < MAX_PENDING_LOG_LINES)
+          this.#logs.push([level, message, toLogFields(fields)]);
         else this.#droppedLines++;
         this.#schedule();
       };

@@ -8,7 +8,7 @@ import {
   parseAddress,
 } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { API_RELAY_PORT } from "../../../model/workload/index.ts";
 import {
   API_CONNECT_TIMEOUT_MS,
@@ -140,7 +140,5 @@ export class ApiRelay implements AsyncDisposable {
   }
 
   readonly #logFailure = (error: unknown): void =>
-    this.#options.logger.warn("Failed to relay connections to the Kubernetes API", {
-      error: getErrorMessage(error),
-    });
+    this.#options.logger.warn("Failed to relay connections to the Kubernetes API", { error });
 }

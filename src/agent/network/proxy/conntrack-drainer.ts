@@ -1,7 +1,6 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { type Conntrack, getDestinationKey, type PortDestination } from "./conntrack.ts";
 import { getPortChainName, type IpFamily, type RoutesByIptablesChain } from "./kernel-rules.ts";
 import { CONNTRACK_POLL_MS, FALLBACK_DRAIN_PERIOD_MS } from "./limits.ts";
@@ -70,7 +69,7 @@ export class ConntrackDrainer implements Disposable {
     this.#chains = chains;
     if (!this.#isWatching)
       runInBackground(this.#watch(), (error) =>
-        logger.error("Failed to drain connections", { error: getErrorMessage(error) }),
+        logger.error("Failed to drain connections", { error }),
       );
   }
 
@@ -87,7 +86,7 @@ export class ConntrackDrainer implements Disposable {
       this.#isStale = false;
       await this.#sweep(conntrack).catch((error: unknown) => {
         crashOnBug(error);
-        logger.warn("Failed to list conntrack entries", { error: getErrorMessage(error) });
+        logger.warn("Failed to list conntrack entries", { error });
       });
       await sleepUnlessAborted(clock, CONNTRACK_POLL_MS, signal);
     }

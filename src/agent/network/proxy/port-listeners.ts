@@ -100,7 +100,7 @@ export class PortListenerSet {
       if (listener.error === "")
         logger.warn("Cannot open a published port on this node; trying again", {
           port: key,
-          error: getErrorMessage(error),
+          error,
         });
       listener.error = getErrorMessage(error);
       const retry = (): void => this.#track(this.#tryOpen(listener));

@@ -4,7 +4,7 @@ import {
   type ProcessRunner,
   parseAddress,
 } from "../../../lib/platform/index.ts";
-import { KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../../lib/util/errors.ts";
 import {
   EMPTY_IPTABLES_RULE_SET,
   Firewall,
@@ -83,9 +83,7 @@ export class PublishedPortRules {
       ).destroy();
     } catch (error) {
       throw error instanceof KvorumError
-        ? new KvorumError("unavailable", `a trial with IPv${version} failed: ${error.message}`, {
-            cause: error,
-          })
+        ? wrapError("unavailable", `a trial with IPv${version} failed`, error)
         : error;
     } finally {
       await firewall.apply(EMPTY_IPTABLES_RULE_SET).catch(ignoreCommandFailure);

@@ -2,7 +2,6 @@ import { crc32 } from "node:zlib";
 import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { IngressRoute, ServiceRoutingInfo } from "../../../model/workload/index.ts";
 import { ROUTING_TABLE_SAVE_DELAY_MS } from "./limits.ts";
 
@@ -55,10 +54,7 @@ export class RoutingTableStore {
       return bytes && decode(bytes);
     } catch (error) {
       crashOnBug(error);
-      logger.warn("Failed to read the saved routing table; waiting for a server", {
-        file,
-        error: getErrorMessage(error),
-      });
+      logger.warn("Failed to read the saved routing table; waiting for a server", { file, error });
       return undefined;
     }
   }
@@ -91,7 +87,7 @@ export class RoutingTableStore {
         .then(() => files.replace(file, bytes))
         .catch((error: unknown) => {
           crashOnBug(error);
-          logger.warn("Failed to save the routing table", { file, error: getErrorMessage(error) });
+          logger.warn("Failed to save the routing table", { file, error });
         });
     }
     await this.#writing;

@@ -5,7 +5,6 @@ import {
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { BatchedByteCounter } from "./byte-counts.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import { BACKEND_RETRY_DELAY_MS, BACKEND_WAIT_TIMEOUT_MS } from "./limits.ts";
@@ -69,7 +68,7 @@ export class TcpPortProxy implements AsyncDisposable {
       return;
     }
     runInBackground(this.#serve(relay), (error) => {
-      logger.error("Failed to proxy a connection", { error: getErrorMessage(error) });
+      logger.error("Failed to proxy a connection", { error });
       relay.reset();
     });
   }

@@ -2,7 +2,6 @@ import { type DockerClient, followDockerEvents } from "../../../lib/docker-clien
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { OverlayNetworkProvider } from "../interfaces.ts";
@@ -64,10 +63,7 @@ export class ContainerNameReporter {
           requestScan();
         },
         onConnected: requestScan,
-        onLost: (error) =>
-          logger.debug("Lost the Docker Engine's network event stream", {
-            error: getErrorMessage(error),
-          }),
+        onLost: (error) => logger.debug("Lost the Docker Engine's network event stream", { error }),
       }),
     );
   }
@@ -86,9 +82,7 @@ export class ContainerNameReporter {
         await this.#report();
       } catch (error) {
         crashOnBug(error);
-        logger.debug("Failed to report container names; retrying", {
-          error: getErrorMessage(error),
-        });
+        logger.debug("Failed to report container names; retrying", { error });
         this.#reported = new Set();
         this.#changed = true;
         await sleepUnlessAborted(clock, ATTACHABLE_NETWORK_RETRY_MS, signal);

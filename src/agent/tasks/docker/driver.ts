@@ -404,7 +404,7 @@ export class DockerTaskDriver implements TaskDriver {
       this.#mayHavePooledSandboxes &&= await removePooledSandboxes(this.#engine, this.#watch);
     } catch (error) {
       crashOnBug(error);
-      this.#options.logger.warn("Cannot remove spare sandboxes", { error: getErrorMessage(error) });
+      this.#options.logger.warn("Cannot remove spare sandboxes", { error });
     }
   }
 

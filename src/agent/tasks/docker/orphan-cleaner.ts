@@ -1,7 +1,6 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { FileSystem, Logger, PrivateFileWriter } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { isSwarmId } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
@@ -51,9 +50,7 @@ export class OrphanedContainerCleaner {
         this.#removal = undefined;
         throw error;
       }
-      this.#options.logger.warn("Cannot remove the containers of a former node", {
-        error: getErrorMessage(error),
-      });
+      this.#options.logger.warn("Cannot remove the containers of a former node", { error });
     });
     return this.#removal;
   }

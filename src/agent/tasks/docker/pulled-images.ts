@@ -3,7 +3,6 @@ import type { FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import { MAX_PULLED_IMAGES } from "../limits.ts";
 
@@ -150,7 +149,7 @@ export class PulledImageStore {
       await work();
     } catch (error) {
       crashOnBug(error);
-      this.#options.logger.warn(message, { error: getErrorMessage(error) });
+      this.#options.logger.warn(message, { error });
     }
   }
 

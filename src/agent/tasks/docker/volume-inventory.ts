@@ -3,7 +3,6 @@ import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { asJsonObjects, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
@@ -174,9 +173,7 @@ export class VolumeInventoryReporter {
       return true;
     } catch (error) {
       crashOnBug(error);
-      this.#options.logger.debug("Failed to report the volumes of this node; retrying", {
-        error: getErrorMessage(error),
-      });
+      this.#options.logger.debug("Failed to report the volumes of this node; retrying", { error });
       return false;
     }
   }

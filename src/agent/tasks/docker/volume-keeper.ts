@@ -3,7 +3,6 @@ import type { Clock, Logger, RandomSource } from "../../../lib/platform/index.ts
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { asJsonObjects, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
@@ -101,7 +100,7 @@ export class VolumeKeeper {
     if (this.#signal.aborted || !this.#needed?.length) return;
     const level = isTransient(error) ? "debug" : "warn";
     this.#options.logger[level]("Cannot protect idle volumes from docker volume prune; retrying", {
-      error: getErrorMessage(error),
+      error,
     });
     // The failed container's own events must not cause a tight loop.
     this.#timer?.[Symbol.dispose]();

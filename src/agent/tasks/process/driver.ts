@@ -299,7 +299,7 @@ export class ProcessDriver implements TaskDriver {
         crashOnBug(error);
         this.#options.logger.warn("Cannot record how to stop a task at shutdown", {
           task: work.task.id,
-          error: getErrorMessage(error),
+          error,
         });
       });
   }
@@ -355,7 +355,7 @@ export class ProcessDriver implements TaskDriver {
       crashOnBug(error);
       this.#options.logger.warn("Cannot limit the size of a task's output", {
         task: taskId,
-        error: getErrorMessage(error),
+        error,
       });
     }
   }

@@ -53,7 +53,7 @@ export async function applyCgroupLimits(
     processes: maxPids > 0 ? maxPids : undefined,
   };
   const warn = (message: string, error: unknown): void =>
-    logger.warn(message, { task: work.task.id, error: getErrorMessage(error) });
+    logger.warn(message, { task: work.task.id, error });
   try {
     await limitedGroups.put(id, pid, limits);
   } catch (error) {

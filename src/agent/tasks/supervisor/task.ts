@@ -3,7 +3,7 @@ import { type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts"
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { createChildAbortController, raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   encodeError,
   explain,
@@ -499,7 +499,7 @@ export class TaskSupervisor implements TaskLifecycle {
     const isExpected = isTransient(error) || (error instanceof TaskError && error.isWaitingForData);
     this.#options.logger[isExpected ? "debug" : "warn"](message, {
       task: this.#work.task.id,
-      error: getErrorMessage(error),
+      error,
     });
   }
 }

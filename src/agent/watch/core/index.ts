@@ -1,10 +1,4 @@
 export { WatchStateMachine } from "./core.ts";
 export { WatchConfigError, WatchParameters } from "./parameters.ts";
-export {
-  type CommonWatchParams,
-  isConnectWatchType,
-  parseCommonWatchParams,
-  parseWatchPlan,
-  rejectUnknownWatchParams,
-} from "./plan.ts";
+export * from "./plan.ts";
 export type { WatchCheckpoint, WatchEffect, WatchEvent, WatchPlan, WatchQuery } from "./types.ts";

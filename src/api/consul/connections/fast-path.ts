@@ -343,7 +343,7 @@ class FastPathConnection implements RequestTransportInfo {
 }
 
 function acceptsBody(route: Route, body: Buffer, { routeContext }: HttpContext): boolean {
-  if (route.body.kind === "none") return body.length === 0;
+  if (route.body === undefined) return body.length === 0;
   return (
     route.body.kind === "collect" && body.length <= route.body.limit(routeContext.config).announced
   );

@@ -9,7 +9,7 @@ import {
   sendJsonStream,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getErrorMessage, isCancellation } from "../../../lib/util/errors.ts";
+import { isCancellation } from "../../../lib/util/errors.ts";
 
 export interface SendListContext {
   readonly log: Logger;
@@ -34,7 +34,7 @@ export async function sendListBody(
 export function logListFailure(error: unknown, log: Logger): void {
   crashOnBug(error);
   if (isCancellation(error)) log.debug("Client left during a large response");
-  else log.warn("Closed a connection during a large response", { error: getErrorMessage(error) });
+  else log.warn("Closed a connection during a large response", { error });
 }
 
 /**

@@ -9,7 +9,7 @@ import {
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { rejectNamespaceParam } from "../reads.ts";
 import { emptyResponse, jsonResponse, textResponse } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { pathParam, queryParam, type Route } from "../route.ts";
 import {
   applyRequestToken,
   createLocalRegistryRoutes,
@@ -34,7 +34,6 @@ export const agentCheckRoutes: readonly Route[] = [
     path: "/v1/agent/check/transitions/*id",
     description: "List a check's recent status changes, oldest first (Kvorum extension)",
     parameters: [ID],
-    body: NO_BODY,
     responses: {
       200: "A list of At (milliseconds since 1970), From, To, Output",
       404: "The check does not exist",
@@ -111,7 +110,6 @@ export const agentCheckRoutes: readonly Route[] = [
       queryParam("enable", "boolean", "true to enable maintenance mode, false to disable it"),
       queryParam("reason", "text", "A human-readable reason"),
     ],
-    body: NO_BODY,
     responses: { 200: "Maintenance mode was updated", 400: "A parameter is invalid" },
     async handle(call, context) {
       await context.agent.local.nodeMaintenance(parseMaintenanceRequest(call));
@@ -126,7 +124,6 @@ function createTtlRoute(path: Route["path"], status: (typeof STATUSES)[number]):
     path,
     description: `Mark a TTL check as ${status}`,
     parameters: [ID, queryParam("note", "text", "The check's new output")],
-    body: NO_BODY,
     responses: {
       200: "The check was updated",
       500: "The check does not exist or is not a TTL check",

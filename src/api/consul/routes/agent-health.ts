@@ -13,7 +13,7 @@ import type { LocalServiceRegistry } from "../interfaces.ts";
 import { rejectNamespaceParam } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import { jsonResponse, type RouteResponse } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { pathParam, queryParam, type Route } from "../route.ts";
 
 const FORMAT = queryParam(
   "format",
@@ -40,7 +40,6 @@ export const agentHealthRoutes: readonly Route[] = [
     path: "/v1/agent/health/service/id/*id",
     description: "Get the health of a local service instance by ID",
     parameters: [pathParam("id", "The service's id"), FORMAT],
-    body: NO_BODY,
     responses: RESPONSES,
     handle(call, { agent: { local } }) {
       if (call.rest === "") throw asInternal("Missing serviceID");
@@ -63,7 +62,6 @@ export const agentHealthRoutes: readonly Route[] = [
     path: "/v1/agent/health/service/name/*name",
     description: "Get the health of a service's local instances by name",
     parameters: [pathParam("name", "The service's name"), FORMAT],
-    body: NO_BODY,
     responses: RESPONSES,
     handle(call, { agent: { local }, authorizer }) {
       if (call.rest === "") throw asInternal("Missing service Name");

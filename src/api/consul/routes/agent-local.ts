@@ -5,7 +5,7 @@ import { parseBool } from "../numbers.ts";
 import { rejectNamespaceParam } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import { emptyResponse, jsonResponse, type RouteResponse } from "../responses/route-response.ts";
-import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
+import { queryParam, type Route, type RouteContext } from "../route.ts";
 
 /** Describes a kind of local registration: services or checks. */
 interface LocalResource {
@@ -36,7 +36,6 @@ export function createLocalRegistryRoutes({
     path: `/v1/agent/${kind}s`,
     description: `List the ${kind}s of this agent`,
     parameters: [queryParam("filter", "text", `A filter expression that ${kind}s must match`)],
-    body: NO_BODY,
     responses: {
       200: `${kind === "service" ? "Services" : "Checks"} by id`,
       500: "The filter is invalid",
@@ -51,7 +50,6 @@ export function createLocalRegistryRoutes({
     path: `/v1/agent/${kind}/deregister/*id`,
     description: `Deregister a ${kind}${summarySuffix}`,
     parameters: [id],
-    body: NO_BODY,
     responses: { 200: "The entry is no longer registered" },
     async handle(call, context): Promise<RouteResponse> {
       rejectNamespaceParam(call);

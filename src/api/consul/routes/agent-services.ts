@@ -15,7 +15,7 @@ import {
   type RouteResponse,
   textResponse,
 } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
   applyRequestToken,
   createLocalRegistryRoutes,
@@ -48,7 +48,6 @@ export const agentServiceRoutes: readonly Route[] = [
       ),
       queryParam("wait", "duration", "Maximum time to block with `hash`"),
     ],
-    body: NO_BODY,
     responses: { 200: "The service, with its hash", 404: "The service does not exist" },
     async handle(call, context) {
       rejectNamespaceParam(call);
@@ -109,7 +108,6 @@ export const agentServiceRoutes: readonly Route[] = [
       queryParam("enable", "boolean", "true to enable maintenance mode, false to disable it"),
       queryParam("reason", "text", "A human-readable reason"),
     ],
-    body: NO_BODY,
     responses: {
       200: "Maintenance mode was updated",
       400: "A parameter is invalid",

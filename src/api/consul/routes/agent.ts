@@ -14,7 +14,7 @@ import { combineErrors, createBadRequestError } from "../errors.ts";
 import { respondWithList } from "../responses/list-response.ts";
 import { endWhenDenied, streamLog } from "../responses/log-stream.ts";
 import { bytesResponse, emptyResponse, jsonResponse } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { pathParam, queryParam, type Route } from "../route.ts";
 import { compileRowFilter } from "./catalog-filter.ts";
 
 export const agentRoutes: readonly Route[] = [
@@ -23,7 +23,6 @@ export const agentRoutes: readonly Route[] = [
     path: "/v1/agent/self",
     description: "Get this agent's configuration and state",
     parameters: [],
-    body: NO_BODY,
     responses: { 200: "Config, DebugConfig, Coord, Member, Stats, Meta" },
     async handle(_call, context) {
       return jsonResponse(writeJson(await context.agent.self()));
@@ -34,7 +33,6 @@ export const agentRoutes: readonly Route[] = [
     path: "/v1/agent/version",
     description: "Get the Consul version that this agent reports",
     parameters: [],
-    body: NO_BODY,
     responses: { 200: "SHA, BuildDate, HumanVersion, FIPS" },
     handle: (_call, { config }) =>
       jsonResponse(writeJson({ SHA: "", BuildDate: "", HumanVersion: config.version, FIPS: "" })),
@@ -52,7 +50,6 @@ export const agentRoutes: readonly Route[] = [
       ),
       queryParam("filter", "text", "A filter expression that members must match"),
     ],
-    body: NO_BODY,
     responses: { 200: "A list of members" },
     async handle(call, context) {
       const segment = call.query.get("segment");
@@ -79,7 +76,6 @@ export const agentRoutes: readonly Route[] = [
     description:
       "List the members suspected of having failed, and which members suspect them (Kvorum extension)",
     parameters: [queryParam("wan", "presence", "Use the WAN pool instead of the LAN pool")],
-    body: NO_BODY,
     responses: { 200: "A list of Node, ForMs, Accusers" },
     handle(call, context) {
       const wan = call.query.get("wan") !== "" || call.query.has("wan");
@@ -103,7 +99,6 @@ export const agentRoutes: readonly Route[] = [
     parameters: [
       queryParam("format", "text", "Set to `prometheus` for the Prometheus text format"),
     ],
-    body: NO_BODY,
     responses: { 200: "Timestamp, Gauges, Points, Counters, Samples; or Prometheus' text" },
     async handle(call, context) {
       if (call.query.get("format") === "prometheus" || acceptsPrometheus(call.header("accept"))) {
@@ -121,7 +116,6 @@ export const agentRoutes: readonly Route[] = [
       queryParam("loglevel", "text", "trace, debug, info, warn or err. Defaults to info"),
       queryParam("logjson", "presence", "Format each line as a JSON object"),
     ],
-    body: NO_BODY,
     responses: {
       200: "Log lines, streamed until the client disconnects",
       400: "The log level is unknown",
@@ -144,7 +138,6 @@ export const agentRoutes: readonly Route[] = [
     path: "/v1/agent/host",
     description: "Get information about the agent's host",
     parameters: [],
-    body: NO_BODY,
     responses: { 200: "Memory, CPU, Host, Disk, CollectionTime, Errors" },
     async handle(_call, context) {
       return jsonResponse(writeJson(await context.agent.host()));
@@ -155,7 +148,6 @@ export const agentRoutes: readonly Route[] = [
     path: "/v1/agent/reload",
     description: "Reload the configuration",
     parameters: [],
-    body: NO_BODY,
     responses: {
       200: "The configuration was reloaded, except for the settings in `X-Kvorum-Restart-Required`",
       500: "The configuration is invalid; the previous one stays in effect",
@@ -176,7 +168,6 @@ export const agentRoutes: readonly Route[] = [
       ),
       queryParam("wan", "presence", "Join the WAN pool instead of the LAN pool"),
     ],
-    body: NO_BODY,
     responses: { 200: "The agent joined the cluster", 500: "The join failed" },
     async handle(call, context) {
       const { joined, errors } = await context.agent.join([call.name], {
@@ -198,7 +189,6 @@ export const agentRoutes: readonly Route[] = [
       pathParam("node", "The member's name"),
       queryParam("prune", "presence", "Also remove the member from the member list"),
     ],
-    body: NO_BODY,
     responses: { 200: "The member was marked as left", 500: "The member does not exist" },
     async handle(call, context) {
       try {
@@ -217,7 +207,6 @@ export const agentRoutes: readonly Route[] = [
     path: "/v1/agent/leave",
     description: "Leave the cluster gracefully and shut down",
     parameters: [],
-    body: NO_BODY,
     responses: { 200: "The agent is leaving" },
     async handle(_call, context) {
       await context.agent.leave();

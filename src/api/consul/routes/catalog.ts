@@ -48,7 +48,6 @@ import {
   textResponse,
 } from "../responses/route-response.ts";
 import {
-  NO_BODY,
   pathParam,
   queryParam,
   type Route,
@@ -176,7 +175,6 @@ export const catalogRoutes: readonly Route[] = [
     path: "/v1/catalog/datacenters",
     description: "List the datacenters, nearest first",
     parameters: CACHE_PARAMETERS,
-    body: NO_BODY,
     responses: {
       200: "A list of names",
       400: "A parameter is invalid; the list still follows the error message",
@@ -212,7 +210,6 @@ export const catalogRoutes: readonly Route[] = [
     path: "/v1/catalog/nodes",
     description: "List the nodes",
     parameters: [META, NEAR, FILTER, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "A list of nodes" },
     handle(call, context) {
       const options = parseReadOptions(call, context);
@@ -242,7 +239,6 @@ export const catalogRoutes: readonly Route[] = [
     path: "/v1/catalog/services",
     description: "List the names of all services with their tags",
     parameters: [META, FILTER, ...CACHE_PARAMETERS, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "A map of service names to tags" },
     handle(call, context) {
       rejectNamespaceParam(call);
@@ -341,7 +337,6 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
     path,
     description,
     parameters: SERVICE_INSTANCE_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "A list of instances", 400: "A parameter is invalid" },
     handle(call, context): Promise<RouteResponse> {
       rejectNamespaceParam(call);
@@ -383,7 +378,6 @@ function createNodeRoute(path: Route["path"], description: string, shape: "map" 
     path,
     description,
     parameters: [NODE, FILTER, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "The node, or null if it does not exist" },
     handle(call, context): Promise<RouteResponse> {
       rejectNamespaceParam(call);

@@ -16,7 +16,7 @@ import {
 import type { HttpApiRequest } from "../request.ts";
 import { respondWithList } from "../responses/list-response.ts";
 import { buildQueryMetaHeaders, jsonResponse, textResponse } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { pathParam, queryParam, type Route } from "../route.ts";
 
 const NO_EFFECT = "Config entries have no effect, because Kvorum has no service mesh";
 const PATH = pathParam("name", "KIND/NAME, or KIND to list the entries of a kind");
@@ -53,7 +53,6 @@ export const configEntryRoutes: readonly Route[] = [
     path: "/v1/config/*name",
     description: "Read a config entry, or list the entries of a kind",
     parameters: [PATH, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "The entry or list", 404: "The entry does not exist" },
     async handle(call, context) {
       rejectNamespaceParam(call);
@@ -83,7 +82,6 @@ export const configEntryRoutes: readonly Route[] = [
     path: "/v1/config/*name",
     description: "Delete a config entry",
     parameters: [PATH, CAS, ...WRITE_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "An empty object or, with `cas`, whether the entry was deleted" },
     async handle(call, context) {
       const { kind, name } = parsePath(call);

@@ -18,7 +18,7 @@ import {
 import type { HttpApiRequest } from "../request.ts";
 import { respondWithList, selectListRows } from "../responses/list-response.ts";
 import { buildQueryMetaHeaders, emptyResponse, jsonResponse } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { pathParam, queryParam, type Route } from "../route.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const SEGMENT = queryParam(
@@ -34,7 +34,6 @@ export const coordinateRoutes: readonly Route[] = [
     path: "/v1/coordinate/datacenters",
     description: "List the servers of all datacenters with their coordinates in the WAN pool",
     parameters: [],
-    body: NO_BODY,
     responses: { 200: "The servers of each datacenter" },
     async handle(_call, context) {
       return jsonResponse(
@@ -47,7 +46,6 @@ export const coordinateRoutes: readonly Route[] = [
     path: "/v1/coordinate/nodes",
     description: "List the coordinates of all nodes",
     parameters: [SEGMENT, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "A list of coordinates" },
     handle(call, context) {
       const options = parseReadOptions(call, context);
@@ -69,7 +67,6 @@ export const coordinateRoutes: readonly Route[] = [
     path: "/v1/coordinate/node/*node",
     description: "Read the coordinates of a node",
     parameters: [pathParam("node", "The node's name"), SEGMENT, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: {
       200: "The node's coordinates, one per segment",
       404: "The node has no known coordinates",

@@ -12,7 +12,6 @@ import {
 import type { HttpApiRequest } from "../request.ts";
 import { jsonResponse, type RouteResponse } from "../responses/route-response.ts";
 import {
-  NO_BODY,
   pathParam,
   queryParam,
   type RequestBodyRule,
@@ -83,7 +82,6 @@ export const eventRoutes: readonly Route[] = [
       queryParam("name", "text", "Only events with this name"),
       ...READ_PARAMETERS.filter(({ name }) => ["index", "wait", "pretty"].includes(name)),
     ],
-    body: NO_BODY,
     responses: { 200: "A list of events, oldest first", 400: "A parameter is invalid" },
     async handle(call, context) {
       const { minIndex, maxWaitMs } = parseWaitOptions(call, context);

@@ -26,7 +26,6 @@ import type { HttpApiRequest } from "../request.ts";
 import { type ListFormat, respondWithList } from "../responses/list-response.ts";
 import type { RouteResponse } from "../responses/route-response.ts";
 import {
-  NO_BODY,
   pathParam,
   queryParam,
   type Route,
@@ -138,7 +137,6 @@ function createChecksRoute({ path, description, parameters, missing, read }: Che
     path,
     description,
     parameters,
-    body: NO_BODY,
     responses: { 200: "A list of checks", 400: "A parameter is invalid" },
     handle(call, context): Promise<RouteResponse> {
       rejectNamespaceParam(call);
@@ -166,7 +164,6 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
       queryParam("passing", "boolean", "Only instances whose checks are all passing"),
       ...SERVICE_INSTANCE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: {
       200: "A list of instances, each with its node, service and checks",
       400: "A parameter is invalid",

@@ -12,7 +12,7 @@ import {
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import { respondWithList, selectListRows } from "../responses/list-response.ts";
-import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { queryParam, type Route } from "../route.ts";
 import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
 import { INSTANCES_FORMAT, parsePassingParam } from "./health.ts";
 
@@ -44,7 +44,6 @@ export const instanceRoutes: readonly Route[] = [
       queryParam("after", "text", "The X-Kvorum-Next value from the previous page"),
       ...READ_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: {
       200: "A list of instances, each with its node, service and checks",
       400: "A parameter is invalid",

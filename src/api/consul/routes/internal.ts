@@ -11,7 +11,7 @@ import {
 } from "../reads.ts";
 import { forEachPage, respondWithList, selectListRows } from "../responses/list-response.ts";
 import { buildQueryMetaHeaders, emptyResponse } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { pathParam, queryParam, type Route } from "../route.ts";
 import { requirePathParam } from "./catalog.ts";
 
 const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
@@ -27,7 +27,6 @@ export const internalRoutes: readonly Route[] = [
       FILTER,
       ...READ_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: { 200: "A list of nodes with services and checks", 500: "The filter is invalid" },
     handle(call, context) {
       const options = parseReadOptions(call, context);
@@ -52,7 +51,6 @@ export const internalRoutes: readonly Route[] = [
     path: "/v1/internal/ui/node/*node",
     description: "Read a node with its services and checks",
     parameters: [pathParam("node", "The node's name"), ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "The node with services and checks", 404: "No such node" },
     handle(call, context) {
       const options = parseReadOptions(call, context);
@@ -75,7 +73,6 @@ export const internalRoutes: readonly Route[] = [
     path: "/v1/internal/ui/services",
     description: "Summarize each service: instances, check counts by status, and tags",
     parameters: [FILTER, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "A list of services", 500: "The filter is invalid" },
     handle(call, context) {
       rejectNamespaceParam(call);

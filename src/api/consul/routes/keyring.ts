@@ -10,7 +10,7 @@ import { combineErrors, createBadRequestError } from "../errors.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
 import type { HttpApiRequest } from "../request.ts";
 import { emptyResponse, jsonResponse } from "../responses/route-response.ts";
-import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { queryParam, type Route } from "../route.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const MAX_RELAY_FACTOR = 5;
@@ -45,7 +45,7 @@ function createKeyringRoute(
     path: "/v1/operator/keyring",
     description,
     parameters: PARAMETERS,
-    body: method === "GET" ? NO_BODY : createJsonBodyRule("Key"),
+    body: method === "GET" ? undefined : createJsonBodyRule("Key"),
     responses: {
       200:
         method === "GET"

@@ -41,7 +41,7 @@ import {
   jsonResponse,
   type RouteResponse,
 } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 
 const KEY = pathParam(
   "key",
@@ -96,7 +96,6 @@ const kvGetRoute: Route = {
     queryParam("raw", "presence", "Return the raw value instead of JSON"),
     ...READ_PARAMETERS,
   ],
-  body: NO_BODY,
   responses: {
     200: "A list of entries, a list of names, or the value",
     400: "A parameter is invalid",
@@ -193,7 +192,6 @@ const kvLifetimeRoute: Route = {
   path: "/v1/expiry/kv/*key",
   description: "Read a key's lifetime and how much of it remains",
   parameters: [pathParam("key", "The key, which may contain slashes"), ...WRITE_PARAMETERS],
-  body: NO_BODY,
   responses: { 200: "ExpiresAfter and RemainingMs, or null if the key is missing or permanent" },
   async handle(call, context) {
     const request = { key: requireKey(call.rest), options: parseWriteOptions(call, context) };
@@ -265,7 +263,6 @@ const kvDeleteRoute: Route = {
     queryParam("cas", "integer", "Delete only if the key's ModifyIndex equals this value"),
     ...WRITE_PARAMETERS,
   ],
-  body: NO_BODY,
   responses: {
     200: "true if the key was deleted or did not exist, otherwise false. X-Kvorum-Index has the write's index",
     400: "A parameter is invalid",

@@ -20,7 +20,6 @@ import {
   textResponse,
 } from "../responses/route-response.ts";
 import {
-  NO_BODY,
   pathParam,
   queryParam,
   type Route,
@@ -150,7 +149,6 @@ function createMeshRoute(
     path,
     description,
     parameters,
-    body: NO_BODY,
     responses,
     async handle(call, context) {
       if (method === "GET") parseReadOptions(call, context);

@@ -14,7 +14,7 @@ import {
   jsonResponse,
   type RouteResponse,
 } from "../responses/route-response.ts";
-import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
+import { queryParam, type Route, type RouteContext } from "../route.ts";
 
 /** The operator routes that Consul added after 1.8.7. */
 export const operatorStateRoutes: readonly Route[] = [
@@ -23,7 +23,6 @@ export const operatorStateRoutes: readonly Route[] = [
     path: "/v1/operator/autopilot/state",
     description: "Show the leader, the voters and the health of each server",
     parameters: READ_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "The state, even if the cluster is unhealthy" },
     async handle(call, context) {
       const options = parseReadOptions(call, context);
@@ -36,7 +35,6 @@ export const operatorStateRoutes: readonly Route[] = [
     path: "/v1/operator/usage",
     description: "Count the nodes, services and service instances",
     parameters: [queryParam("global", "presence", "Include all datacenters"), ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "The counts by datacenter" },
     handle: readUsage,
   },
@@ -48,7 +46,6 @@ export const operatorStateRoutes: readonly Route[] = [
       queryParam("id", "text", "The target server's ID. Defaults to the most up-to-date server"),
       ...WRITE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: { 200: "Success", 500: "No server can take over leadership" },
     async handle(call, context) {
       const options = parseWriteOptions(call, context);

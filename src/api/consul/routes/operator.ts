@@ -25,7 +25,7 @@ import {
   jsonResponse,
   TRUE_RESPONSE,
 } from "../responses/route-response.ts";
-import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { queryParam, type Route } from "../route.ts";
 
 /**
  * Operator routes. Adding a server and transferring leadership are Kvorum extensions, for clusters
@@ -37,7 +37,6 @@ export const operatorRoutes: readonly Route[] = [
     path: "/v1/operator/raft/configuration",
     description: "List the servers of the cluster",
     parameters: READ_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "Servers and the index of the configuration" },
     async handle(call, context) {
       return jsonResponse(
@@ -58,7 +57,6 @@ export const operatorRoutes: readonly Route[] = [
       queryParam("address", "text", "The server's ip:port"),
       ...WRITE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: {
       200: "The server was removed",
       400: "Exactly one of id and address is required",
@@ -91,7 +89,6 @@ export const operatorRoutes: readonly Route[] = [
       queryParam("address", "text", "The server's RPC address, as ip:port"),
       ...WRITE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: {
       200: "The server's ID",
       400: "The address is missing",
@@ -116,7 +113,6 @@ export const operatorRoutes: readonly Route[] = [
       queryParam("id", "text", "The target server's ID. Defaults to the most up-to-date server"),
       ...WRITE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: { 200: "true", 500: "No server can take over leadership" },
     async handle(call, context) {
       await context.backend.call("Operator.RaftTransferLeader", {
@@ -131,7 +127,6 @@ export const operatorRoutes: readonly Route[] = [
     path: "/v1/operator/kvorum/raft",
     description: "Query each server for its current Raft state",
     parameters: WRITE_PARAMETERS,
-    body: NO_BODY,
     responses: {
       200: "A list of ID, Node, Address, Voter. Servers that respond also have Role, Term, LastIndex, CommitIndex, AppliedIndex, LastContactMs",
     },
@@ -154,7 +149,6 @@ export const operatorRoutes: readonly Route[] = [
       ),
       ...WRITE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: {
       200: "Index, Term, Bytes, Batch, and the milliseconds until the entry was synced, replicated, committed and applied",
       204: "No write occurred before the timeout",
@@ -175,7 +169,6 @@ export const operatorRoutes: readonly Route[] = [
     path: "/v1/operator/autopilot/configuration",
     description: "Read the autopilot configuration",
     parameters: READ_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "The autopilot configuration" },
     async handle(call, context) {
       return jsonResponse(
@@ -225,7 +218,6 @@ export const operatorRoutes: readonly Route[] = [
     path: "/v1/operator/autopilot/health",
     description: "Get the health of the servers",
     parameters: READ_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "All servers are healthy", 429: "At least one server is unhealthy" },
     async handle(call, context) {
       const health = await context.backend.call("Operator.AutopilotHealth", {

@@ -2,7 +2,7 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { DEFAULT_CPU_PROFILE_SECONDS, MAX_CPU_PROFILE_SECONDS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import { bytesResponse, jsonResponse, textResponse } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { pathParam, queryParam, type Route } from "../route.ts";
 
 /**
  * Serves process profiles at Go's `pprof` paths, where the `debug` command expects them. The
@@ -24,7 +24,6 @@ export const profileRoutes: readonly Route[] = [
         "Duration of the CPU profile in seconds. Defaults to 30 and is capped at 120",
       ),
     ],
-    body: NO_BODY,
     responses: {
       200: "The profile",
       401: "enable_debug is off",

@@ -31,7 +31,7 @@ import {
   type RouteResponse,
   textResponse,
 } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
 import { DECODE_ERROR_PREFIX, getNearParam } from "./catalog.ts";
 
@@ -61,7 +61,6 @@ export const queryRoutes: readonly Route[] = [
     path: "/v1/query",
     description: "List the prepared queries",
     parameters: READ_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "A list of queries" },
     handle(call, context) {
       const options = parseReadOptions(call, context);
@@ -101,7 +100,6 @@ export const queryRoutes: readonly Route[] = [
     path: "/v1/query/*query",
     description: "Read a prepared query, or execute or explain it by id or name",
     parameters: [QUERY, LIMIT, CONNECT, NEAR, ...CACHE_PARAMETERS, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: {
       200: "A list containing the query. With /execute, its results; with /explain, the query as it would be executed",
       404: "No such query",
@@ -158,7 +156,6 @@ export const queryRoutes: readonly Route[] = [
     path: "/v1/query/*query",
     description: "Delete a prepared query",
     parameters: [QUERY, ...WRITE_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "The query was deleted", 500: "No such query" },
     async handle(call, context) {
       rejectSubresourceWrite(call);
@@ -175,7 +172,6 @@ export const queryRoutes: readonly Route[] = [
     description:
       "List the allowed methods; unlike other endpoints, the response body is an empty object",
     parameters: [QUERY],
-    body: NO_BODY,
     responses: { 200: "{}" },
     handle: (call): RouteResponse =>
       jsonResponse("{}", ["Allow", `OPTIONS,${getAllowedMethods(call)}`]),
@@ -185,7 +181,6 @@ export const queryRoutes: readonly Route[] = [
     path: "/v1/query/*query",
     description: "Reject other methods; unlike other endpoints, the Allow header omits OPTIONS",
     parameters: [QUERY],
-    body: NO_BODY,
     responses: { 405: "The method is not allowed" },
     handle(call): RouteResponse {
       throw new MethodNotAllowedError(call.method, getAllowedMethods(call));

@@ -24,7 +24,7 @@ import {
   TRUE_RESPONSE,
   textResponse,
 } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { pathParam, queryParam, type Route } from "../route.ts";
 import { requirePathParam } from "./catalog.ts";
 
 const SESSION = pathParam("session", "The session's id");
@@ -72,7 +72,6 @@ export const sessionRoutes: readonly Route[] = [
     path: "/v1/session/destroy/*session",
     description: "Destroy a session",
     parameters: [SESSION, ...WRITE_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "true, even if the session did not exist" },
     async handle(call, context) {
       rejectNamespaceParam(call);
@@ -88,7 +87,6 @@ export const sessionRoutes: readonly Route[] = [
     path: "/v1/session/renew/*session",
     description: "Renew a session's TTL",
     parameters: [SESSION, ...WRITE_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "A list containing the session", 404: "No such session" },
     async handle(call, context) {
       parseReadOptions(call, context); // Invalid read options are rejected on writes too.
@@ -108,7 +106,6 @@ export const sessionRoutes: readonly Route[] = [
     path: "/v1/session/info/*session",
     description: "Read a session",
     parameters: [SESSION, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "A list containing the session, or an empty list" },
     handle(call, context) {
       const options = parseReadOptions(call, context);
@@ -131,7 +128,6 @@ export const sessionRoutes: readonly Route[] = [
     path: "/v1/session/node/*node",
     description: "List the sessions of a node",
     parameters: [pathParam("node", "The node's name"), ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "A list of sessions" },
     handle(call, context) {
       const options = parseReadOptions(call, context);
@@ -156,7 +152,6 @@ export const sessionRoutes: readonly Route[] = [
     path: "/v1/session/list",
     description: "List all sessions",
     parameters: READ_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "A list of sessions" },
     handle(call, context) {
       const options = parseReadOptions(call, context);

@@ -9,7 +9,7 @@ import {
   emptyResponse,
   jsonResponse,
 } from "../responses/route-response.ts";
-import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
+import { queryParam, type Route, type RouteContext } from "../route.ts";
 
 const DC = queryParam("dc", "text", "The target datacenter. Defaults to the agent's datacenter");
 
@@ -22,7 +22,6 @@ export const snapshotRoutes: readonly Route[] = [
       DC,
       queryParam("stale", "presence", "Allow any server to respond, possibly with stale data"),
     ],
-    body: NO_BODY,
     responses: { 200: "A gzipped archive with checksums" },
     async handle(call, context) {
       const { chunks, meta } = await context.backend.saveSnapshot(

@@ -2,7 +2,7 @@ import { quoteJson } from "../../../lib/util/json.ts";
 import { writeStringList } from "../../../model/index.ts";
 import { getTargetDatacenter, parseReadOptions } from "../reads.ts";
 import { jsonResponse } from "../responses/route-response.ts";
-import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { queryParam, type Route } from "../route.ts";
 
 const DC = queryParam("dc", "text", "The datacenter to query");
 
@@ -12,7 +12,6 @@ export const statusRoutes: readonly Route[] = [
     path: "/v1/status/leader",
     description: "Get the leader's address",
     parameters: [DC],
-    body: NO_BODY,
     responses: {
       200: "The address as an ip:port string, or an empty string if there is no leader",
     },
@@ -32,7 +31,6 @@ export const statusRoutes: readonly Route[] = [
     path: "/v1/status/peers",
     description: "List the addresses of the Raft peers",
     parameters: [DC],
-    body: NO_BODY,
     responses: { 200: "A list of ip:port" },
     async handle(call, context) {
       parseReadOptions(call, context); // Called only to reject invalid options.

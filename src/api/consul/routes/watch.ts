@@ -7,7 +7,7 @@ import type { HttpApiRequest } from "../request.ts";
 import { resolveRequestTarget } from "../resolve.ts";
 import { bytesResponse } from "../responses/route-response.ts";
 import { type WatchSpec, WatchStream } from "../responses/watch-stream.ts";
-import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { queryParam, type Route } from "../route.ts";
 import { RouteTable } from "../table.ts";
 
 /**
@@ -43,7 +43,6 @@ export const watchRoutes: readonly Route[] = [
         description: `Resume after this event \`id\`. Only streams with up to ${MAX_RESUMABLE_WATCHES} reads have event IDs; in larger streams, set \`index\` on each read`,
       },
     ],
-    body: NO_BODY,
     responses: {
       200: "Events `change`; `refused` for a read that has ended; `retrying` and `resumed` around a temporary failure. Each has `Watch` (the read as requested), `Status`, `Index` and `Body`, and `Encoding` if the body is base64. `end` disconnects a slow client",
       400: "A parameter is invalid",

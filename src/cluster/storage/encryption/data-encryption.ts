@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { FileSystem, Logger, Platform } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { DeferredChanges } from "../deferred-changes.ts";
 import { FormatVersionFile } from "../format.ts";
 import {
@@ -299,7 +299,7 @@ export class DataEncryption {
         if (!signal.aborted)
           this.#logger.warn(
             "Failed to re-encrypt the data directory; will retry at the next start",
-            { error: getErrorMessage(error) },
+            { error },
           );
       }
       if (!signal.aborted) await change;

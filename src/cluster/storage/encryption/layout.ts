@@ -1,6 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { wrapError } from "../../../lib/util/errors.ts";
 
 // All names are relative to the data directory and use forward slashes.
 
@@ -67,9 +67,7 @@ export async function listEncryptableFiles(
     (error: NodeJS.ErrnoException) => {
       // Ignore unreadable directories that the agent does not own, such as lost+found.
       if (error.code === "ENOENT" || (parent !== "" && !isAgentFile(parent))) return [];
-      throw new KvorumError("disk", `Cannot list "${path}": ${getErrorMessage(error)}`, {
-        cause: error,
-      });
+      throw wrapError("disk", `Cannot list "${path}"`, error);
     },
   );
   const names: string[] = [];

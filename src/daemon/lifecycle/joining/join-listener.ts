@@ -10,8 +10,9 @@ import {
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { collectBytes } from "../../../lib/util/byte-collector.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError, wrapError } from "../../../lib/util/errors.ts";
 import { isWithinWindow } from "../../../lib/util/wall-time.ts";
+import { LOCAL_WRITE } from "../../../model/index.ts";
 import {
   type ClusterRow,
   getAgentCa,
@@ -46,7 +47,6 @@ export interface JoinListenerOptions {
   readonly signal: AbortSignal;
 }
 
-const WRITE = { datacenter: "", token: "" } as const;
 const DAY_MS = 86_400_000;
 /**
  * The listener needs no trusted CAs, because joining nodes present no certificate. Passing an empty
@@ -219,11 +219,7 @@ function bindServer(server: Server, listen: string): Promise<void> {
   const { host, port } = parseAddress(listen);
   return new Promise((resolve, reject) => {
     server.once("error", (error) =>
-      reject(
-        new KvorumError("unavailable", `Cannot listen on ${listen}: ${getErrorMessage(error)}`, {
-          cause: error,
-        }),
-      ),
+      reject(wrapError("unavailable", `Cannot listen on ${listen}`, error)),
     );
     server.listen({ host, port }, resolve);
   });
@@ -238,7 +234,7 @@ async function handleJoinRequest(
   const admission = parseAdmission(body);
   const { nodeId, role, datacenter, access } = await agent.ownBackend.call("Swarm.Admit", {
     admission,
-    options: WRITE,
+    options: LOCAL_WRITE,
   });
   const { lan } = agent.pools ?? {};
   return {

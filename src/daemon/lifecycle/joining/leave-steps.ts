@@ -1,6 +1,5 @@
 import { type Clock, type Logger, waitAtMost } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { RunningClient, RunningServer } from "../../roles/index.ts";
 import { revokeNodeToken } from "../access-token.ts";
 import { NODE_DRAIN_TIMEOUT_MS, SHUTDOWN_NOTIFY_TIMEOUT_MS } from "../limits.ts";
@@ -35,9 +34,7 @@ export async function drainNodeTasks({
     await tasks?.handOver();
   } catch (error) {
     crashOnBug(error);
-    logger.warn("Leaving before others have taken over the tasks of this node", {
-      error: getErrorMessage(error),
-    });
+    logger.warn("Leaving before others have taken over the tasks of this node", { error });
   }
 }
 
@@ -62,7 +59,7 @@ export async function notifyLeaderOfShutdown(
         });
     } catch (error) {
       crashOnBug(error);
-      logger.warn("Failed to announce the stop to the leader", { error: getErrorMessage(error) });
+      logger.warn("Failed to announce the stop to the leader", { error });
     }
   };
   await waitAtMost(clock, SHUTDOWN_NOTIFY_TIMEOUT_MS, announce());
@@ -79,7 +76,7 @@ export async function revokeAccessOnLeave(
   } catch (error) {
     crashOnBug(error);
     logger.warn("Failed to revoke the access token of this node: remove the node to revoke it", {
-      error: getErrorMessage(error),
+      error,
     });
   }
 }

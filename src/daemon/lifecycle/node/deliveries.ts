@@ -11,7 +11,6 @@ import { createDockerClient, validateDockerHost } from "../../../lib/docker-clie
 import type { Logger, Platform } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { DELIVERY_REQUEST_EVENT, SPARE_COPY_EVENT } from "../../../model/index.ts";
 import type { RunningClient, RunningServer } from "../../roles/index.ts";
@@ -76,9 +75,7 @@ export function startDeliveries(
         if (name === DELIVERY_REQUEST_EVENT && Buffer.from(payload).includes(nodeId)) sender.wake();
         if (name === SPARE_COPY_EVENT && Buffer.from(payload).includes(nodeId))
           runInBackground(keepCopies(), (error) =>
-            logger.warn("Cannot get spare copies of images or files", {
-              error: getErrorMessage(error),
-            }),
+            logger.warn("Cannot get spare copies of images or files", { error }),
           );
       }),
     );

@@ -2,12 +2,13 @@ import type { TaskOutput, TaskRunner } from "../../../agent/tasks/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { asPromise } from "../../../lib/util/async/maybe-async.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { type RpcBackend, TASK_LOG_REQUEST_EVENT } from "../../../model/index.ts";
-import type { LogLine, TaskLogChunk } from "../../../model/workload/index.ts";
-import { decodeLogRequest } from "../../../model/workload/index.ts";
+import { LOCAL_WRITE, type RpcBackend, TASK_LOG_REQUEST_EVENT } from "../../../model/index.ts";
+import {
+  decodeLogRequest,
+  type LogLine,
+  type TaskLogChunk,
+} from "../../../model/workload/index.ts";
 import { LOG_CHUNK_BYTES, LOG_READER_CHECK_INTERVAL_MS } from "../limits.ts";
-
-const WRITE = { datacenter: "", token: "" } as const;
 
 export interface LogSenderOptions {
   readonly nodeId: string;
@@ -48,10 +49,7 @@ export class LogSender {
         try {
           await this.#sendOutput(logRequest.session, output);
         } catch (error) {
-          logger.debug("Failed to send task logs", {
-            task: output.taskId,
-            error: getErrorMessage(error),
-          });
+          logger.debug("Failed to send task logs", { task: output.taskId, error });
         } finally {
           this.#activeStreams.delete(key);
         }
@@ -72,7 +70,7 @@ export class LogSender {
     for (;;) {
       await sleepUnlessAborted(clock, LOG_READER_CHECK_INTERVAL_MS, end.signal);
       if (end.signal.aborted) return;
-      const request = { nodeId, session, pieces: [], options: WRITE };
+      const request = { nodeId, session, pieces: [], options: LOCAL_WRITE };
       // If the leader is unreachable, assume that the reader is still connected.
       const { isWanted } = await asPromise(() => backend.call("Swarm.TellLogs", request)).catch(
         () => ({ isWanted: true }),
@@ -85,7 +83,7 @@ export class LogSender {
   async #confirmStream(session: string, { taskId }: TaskOutput): Promise<void> {
     const { backend, nodeId } = this.#options;
     const pieces = [{ taskId, lines: [], isLast: false, fault: "" }];
-    const request = { nodeId, session, pieces, options: WRITE };
+    const request = { nodeId, session, pieces, options: LOCAL_WRITE };
     // The reader retries if this fails.
     await asPromise(() => backend.call("Swarm.TellLogs", request)).catch(() => undefined);
   }
@@ -95,7 +93,7 @@ export class LogSender {
     const send = async (
       chunk: Pick<TaskLogChunk, "lines" | "isLast" | "fault">,
     ): Promise<boolean> => {
-      const request = { nodeId, session, pieces: [{ taskId, ...chunk }], options: WRITE };
+      const request = { nodeId, session, pieces: [{ taskId, ...chunk }], options: LOCAL_WRITE };
       return (await backend.call("Swarm.TellLogs", request)).isWanted;
     };
     // Send an empty chunk immediately, so that this node is not reported as missing while it is

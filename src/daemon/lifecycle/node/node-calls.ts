@@ -1,5 +1,10 @@
 import type { MaybeAsync } from "../../../lib/util/async/maybe-async.ts";
-import type { ReadOptions, ReadResponse, RpcBackend } from "../../../model/index.ts";
+import {
+  LOCAL_WRITE,
+  type ReadOptions,
+  type ReadResponse,
+  type RpcBackend,
+} from "../../../model/index.ts";
 import {
   isUnknownMethodError,
   type NodeAssignments,
@@ -9,9 +14,8 @@ import {
 } from "../../../model/workload/index.ts";
 import { MAX_ASSIGNMENT_STALENESS_MS } from "../limits.ts";
 
-const WRITE = { datacenter: "", token: "" } as const;
 const READ = {
-  ...WRITE,
+  ...LOCAL_WRITE,
   consistency: "default",
   maxStaleMs: undefined,
   maxWaitMs: 0,
@@ -152,5 +156,5 @@ export async function sendNodeReport(
   backend: RpcBackend,
   nodeReport: NodeReport,
 ): Promise<NodeReportResult> {
-  return backend.call("Swarm.Report", { report: nodeReport, options: WRITE });
+  return backend.call("Swarm.Report", { report: nodeReport, options: LOCAL_WRITE });
 }

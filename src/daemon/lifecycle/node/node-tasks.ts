@@ -1,7 +1,6 @@
 import type { Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { Scope } from "../../../lib/util/scope.ts";
 import { startContainerDns } from "./container-dns.ts";
 import {
@@ -23,7 +22,7 @@ export class NodeTaskManager implements AsyncDisposable {
   readonly #options: NodeTasksOptions;
   readonly #logger: Logger;
   readonly #dnsScope = new Scope((name, error) =>
-    this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+    this.#logger.error("Task failed", { task: name, error }),
   );
   #nameServers: RunTasksOptions["nameServers"] | undefined;
   #scope = new Scope();
@@ -36,7 +35,7 @@ export class NodeTaskManager implements AsyncDisposable {
     // may still be running and need it.
     if (options.overlay?.hasContainers === true)
       runInBackground(this.#startContainerDns(), (error) =>
-        this.#logger.error("Failed to start DNS for containers", { error: getErrorMessage(error) }),
+        this.#logger.error("Failed to start DNS for containers", { error }),
       );
   }
 
@@ -44,7 +43,7 @@ export class NodeTaskManager implements AsyncDisposable {
   runAs(nodeId: string, work: RunTasksOptions["work"]): void {
     const before = this.#scope;
     this.#scope = new Scope((name, error) =>
-      this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+      this.#logger.error("Task failed", { task: name, error }),
     );
     this.#runner = this.#start(before, this.#scope, {
       ...this.#options,
@@ -109,7 +108,7 @@ export class NodeTaskManager implements AsyncDisposable {
       return await runTasks(scope, options);
     } catch (error) {
       crashOnBug(error);
-      this.#logger.error("Failed to start the task runner", { error: getErrorMessage(error) });
+      this.#logger.error("Failed to start the task runner", { error });
       return undefined;
     }
   }

@@ -3,7 +3,6 @@ import { getDrainTimeoutMs } from "../../../agent/network/proxy/index.ts";
 import type { TaskInstance, TaskRegistrar } from "../../../agent/tasks/index.ts";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { CheckDefinition, LocalService, ServiceDefinition } from "../../../model/index.ts";
 import { isSwarmId, TASK_CHECK_NAME, type TaskRow } from "../../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../../roles/index.ts";
@@ -44,10 +43,7 @@ export class TaskServiceRegistrar implements TaskRegistrar {
       local?.report(`service:${id}`, isReady ? "passing" : "critical", isReady ? "" : NOT_READY);
     Promise.all([registered, reported]).catch((error: unknown) => {
       crashOnBug(error);
-      this.#logger.warn("Failed to register task as a service", {
-        task: id,
-        error: getErrorMessage(error),
-      });
+      this.#logger.warn("Failed to register task as a service", { task: id, error });
     });
   }
 
@@ -75,7 +71,7 @@ export class TaskServiceRegistrar implements TaskRegistrar {
       crashOnBug(error);
       this.#logger.warn("Stopping a task that other nodes may still send requests to", {
         task: taskId,
-        error: getErrorMessage(error),
+        error,
       });
     }
   }

@@ -1,6 +1,7 @@
 import { type Logger, type Platform, sleepUnlessAborted } from "../../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { Scope } from "../../../lib/util/scope.ts";
+import { LOCAL_WRITE } from "../../../model/index.ts";
 import type {
   AssignedNode,
   NodeAdmissionRequest,
@@ -36,8 +37,6 @@ export interface NodeSessionOptions {
   readonly onNode: (node: AssignedNode) => void;
 }
 
-const WRITE = { datacenter: "", token: "" } as const;
-
 /** Matches the prefixes that agents add to the leader's error message when they forward an RPC. */
 const RPC_ERROR_PREFIXES = /^(rpc error [a-z ]+: )+/;
 
@@ -54,7 +53,7 @@ export class NodeSession implements AsyncDisposable {
     this.#options = options;
     this.#nodeId = options.previousNodeId;
     this.#scope = new Scope((name, error) =>
-      options.logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+      options.logger.error("Task failed", { task: name, error }),
     );
     this.#scope.spawn("node of the swarm", (signal) => this.#run(signal));
   }
@@ -111,9 +110,7 @@ export class NodeSession implements AsyncDisposable {
       if (!this.#isUnknown || signal.aborted) return;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      logger.debug("Failed to check whether this node was removed", {
-        error: getErrorMessage(error),
-      });
+      logger.debug("Failed to check whether this node was removed", { error });
       return;
     }
     this.#nodeId = undefined;
@@ -135,10 +132,10 @@ export class NodeSession implements AsyncDisposable {
       let retryMs = ADMISSION_RETRY_MS;
       try {
         if (!("knownServers" in agent) || agent.knownServers() > 0)
-          return await agent.ownBackend.call("Swarm.Admit", { admission, options: WRITE });
+          return await agent.ownBackend.call("Swarm.Admit", { admission, options: LOCAL_WRITE });
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        logger.debug("Node is not admitted yet", { error: getErrorMessage(error) });
+        logger.debug("Node is not admitted yet", { error });
         if (error.code === "permission-denied") {
           onRefused(error.message.replace(RPC_ERROR_PREFIXES, ""));
           retryMs = RETRY_DELAY_AFTER_REJECTION_MS;

@@ -1,7 +1,6 @@
 import type { TaskRunner } from "../../../agent/tasks/index.ts";
 import type { Logger } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { type RpcBackend, TASK_STREAM_REQUEST_EVENT } from "../../../model/index.ts";
 import {
   createStreamTransport,
@@ -75,7 +74,7 @@ export class TaskStreamAcceptor {
 
   #run(task: Promise<void>): void {
     runInBackground(task, (error) =>
-      this.#options.logger.debug("Failed to serve a stream", { error: getErrorMessage(error) }),
+      this.#options.logger.debug("Failed to serve a stream", { error }),
     );
   }
 }

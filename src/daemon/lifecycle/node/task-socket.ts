@@ -3,7 +3,6 @@ import { type SwarmNodeApi, startEngineApiServer } from "../../../api/docker/ind
 import { DEFAULT_DOCKER_HOST } from "../../../lib/docker-client/index.ts";
 import { ensureSocketRelay, type Logger, type Platform } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
   listContainers,
@@ -72,7 +71,7 @@ export class TaskDockerSocketServer {
     } catch (error) {
       crashOnBug(error);
       this.#options.logger.warn("Tasks that mount the Docker socket cannot reach the cluster", {
-        error: getErrorMessage(error),
+        error,
       });
       return assignments;
     }

@@ -5,11 +5,11 @@ import type {
 } from "../../../agent/network/proxy/index.ts";
 import { ProxyProcessClient } from "../../../agent/network/proxy-process/index.ts";
 import type { Logger, Platform } from "../../../lib/platform/index.ts";
+import { LOCAL_WRITE } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { RunningClient, RunningServer } from "../../roles/index.ts";
 import { DEFAULT_MANAGER_PORT } from "../addresses.ts";
 
-const WRITE = { datacenter: "", token: "" } as const;
 const LOOPBACK = /^127\.|^::1$/;
 
 /**
@@ -83,6 +83,6 @@ export function createRoutingTableClient(
   return {
     nodeId,
     changes: async (request) =>
-      ownBackend.call("Swarm.Traffic", { ...request, nodeId, options: WRITE }),
+      ownBackend.call("Swarm.Traffic", { ...request, nodeId, options: LOCAL_WRITE }),
   };
 }

@@ -1,7 +1,7 @@
 import type { GossipService } from "../../../cluster/gossip/index.ts";
 import { type Clock, formatAddress } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
-import { KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../../lib/util/errors.ts";
 import type { RpcBackend } from "../../../model/index.ts";
 import { createAuthMethods } from "../../../server/auth-methods/index.ts";
 import type { RuntimeConfig, SettingsTree } from "../../config/index.ts";
@@ -38,10 +38,10 @@ export class AutoConfigServer {
         logins.checkSelector(method, assertion.replace(/\$\{\s*(node|segment)\s*\}/g, "x"));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      throw new KvorumError(
+      throw wrapError(
         "config",
-        `auto_config.authorization.static has invalid configuration: ${error.message}`,
-        { cause: error },
+        "auto_config.authorization.static has invalid configuration",
+        error,
       );
     }
     return new AutoConfigServer(config);

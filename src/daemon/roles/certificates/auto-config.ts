@@ -5,7 +5,7 @@ import { createCsr, isCertificateExpired } from "../../../lib/pki/index.ts";
 import { type FileSystem, formatAddress, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { decodeText } from "../../../lib/util/encoding/text-file.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { Scope } from "../../../lib/util/scope.ts";
 import type { SettingsTree } from "../../config/index.ts";
 import { type AgentIdentity, AgentTlsManager } from "../agent-security.ts";
@@ -73,10 +73,7 @@ export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoCon
         return result;
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        logger.error("Failed to get auto_config settings from server", {
-          server: address,
-          error: getErrorMessage(error),
-        });
+        logger.error("Failed to get auto_config settings from server", { server: address, error });
       }
       if (ended.reason !== undefined) throw new StartupAbortedError(ended.reason);
     }
@@ -143,10 +140,7 @@ async function resolveServerAddresses({
     try {
       return (await platform.network.resolve(host)).map((ip) => formatAddress(ip, port));
     } catch (error) {
-      logger.warn("Failed to resolve server address", {
-        server: text,
-        error: getErrorMessage(error),
-      });
+      logger.warn("Failed to resolve server address", { server: text, error });
       return [];
     }
   });

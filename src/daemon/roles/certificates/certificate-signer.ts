@@ -7,7 +7,7 @@ import type {
 import { type CertificateIssueRequest, signCsr } from "../../../lib/pki/index.ts";
 import type { Clock, TlsPeer } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   type ClusterRow,
   getAgentCa,
@@ -240,7 +240,7 @@ export function serveCertificateRequests({
     const { cluster } = state.workloads.view();
     if (cluster !== undefined)
       runInBackground(security.trust(getTrustedCaCertificates(cluster)), (error) =>
-        logger.warn("Failed to trust the cluster's CA", { error: getErrorMessage(error) }),
+        logger.warn("Failed to trust the cluster's CA", { error }),
       );
   };
   update();

@@ -13,7 +13,7 @@ import {
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import {
@@ -77,7 +77,7 @@ export async function startConfiguredJoins({
       try {
         await runRetryJoinLoop(plan, signal);
       } catch (error) {
-        logger.error("Max join retry exhausted, exiting", { error: getErrorMessage(error) });
+        logger.error("Max join retry exhausted, exiting", { error });
         onExhausted();
       }
     });

@@ -1,6 +1,6 @@
 import type { RaftConfiguration, RaftNode, RaftStatus } from "../../../cluster/raft/index.ts";
 import { type Clock, type Logger, waitAtMost } from "../../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import type { RpcBackend } from "../../../model/index.ts";
 import { LEAVE_STEP_TIMEOUT_MS } from "../limits.ts";
 import type { GossipPools } from "../options.ts";
@@ -40,7 +40,7 @@ export async function leaveAsServer({
       if (!(await waitAtMost(clock, LEAVE_STEP_TIMEOUT_MS, finished)))
         throw new KvorumError("timeout", `Timed out after ${LEAVE_STEP_TIMEOUT_MS} ms`);
     } catch (error) {
-      logger.warn(`${what} while leaving`, { error: getErrorMessage(error) });
+      logger.warn(`${what} while leaving`, { error });
     }
   };
   await step("Failed to transfer leadership", handOver);

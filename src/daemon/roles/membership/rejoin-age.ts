@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { onClockJump, type Platform, RecurringTask } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { isImplausiblyOld } from "../../../lib/util/wall-time.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { LAST_SEEN_UPDATE_INTERVAL_MS } from "../limits.ts";
@@ -31,10 +31,7 @@ export async function enforceMaxRejoinAge(
     clock,
     run: record,
     pauseMs: () => LAST_SEEN_UPDATE_INTERVAL_MS,
-    failed: (error) =>
-      log.logger.warn("Failed to record that the server is running", {
-        error: getErrorMessage(error),
-      }),
+    failed: (error) => log.logger.warn("Failed to record that the server is running", { error }),
   });
   // If the setting is disabled, delete the recorded timestamp. It would become stale and prevent
   // the server from starting when the setting is enabled again.

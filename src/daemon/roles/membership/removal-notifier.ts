@@ -3,7 +3,6 @@ import type { GossipUserEvent } from "../../../cluster/gossip/index.ts";
 import type { Logger } from "../../../lib/platform/index.ts";
 import type { MaybeAsync } from "../../../lib/util/async/maybe-async.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import type { MethodRequest, RpcBackend } from "../../../model/index.ts";
 
@@ -94,7 +93,7 @@ export class CatalogRemovalNotifier implements RpcBackend {
         node,
         service: serviceId,
         check: checkId,
-        error: getErrorMessage(error),
+        error,
       });
     }
   }

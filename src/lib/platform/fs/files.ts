@@ -11,7 +11,7 @@ import {
   statfs,
 } from "node:fs/promises";
 import { dirname } from "node:path";
-import { getErrorMessage, KvorumError } from "../../util/errors.ts";
+import { KvorumError, wrapError } from "../../util/errors.ts";
 import type { DiskSpace, FileSystem, FileWriter } from "../interfaces.ts";
 import { lockDataDirectory } from "./directory-lock.ts";
 
@@ -186,8 +186,6 @@ async function withDiskError<T>(action: string, path: string, work: () => Promis
     return await work();
   } catch (error) {
     if (error instanceof KvorumError) throw error;
-    throw new KvorumError("disk", `Cannot ${action} "${path}": ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("disk", `Cannot ${action} "${path}"`, error);
   }
 }

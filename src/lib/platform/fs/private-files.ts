@@ -14,7 +14,7 @@ import {
 } from "node:fs/promises";
 import { freemem, totalmem } from "node:os";
 import { dirname, join } from "node:path";
-import { getErrorMessage, KvorumError } from "../../util/errors.ts";
+import { wrapError } from "../../util/errors.ts";
 import { TimeSlicer } from "../event-loop/time-slicer.ts";
 import type { Clock } from "../interfaces.ts";
 import type { DirectoryContent, FileRoom, PrivateFileWriter } from "../net/host-interfaces.ts";
@@ -150,9 +150,7 @@ async function withDiskError(path: string, run: () => Promise<void>): Promise<vo
   try {
     await run();
   } catch (error) {
-    throw new KvorumError("disk", `Cannot write "${path}": ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("disk", `Cannot write "${path}"`, error);
   }
 }
 

@@ -1,4 +1,5 @@
-import type { LogLevel, LogLine } from "../interfaces.ts";
+import { getErrorMessage } from "../../util/errors.ts";
+import type { LogFields, LogInput, LogLevel, LogLine } from "../interfaces.ts";
 
 const PADDED: { readonly [K in LogLevel]: string } = {
   trace: "[TRACE]",
@@ -49,4 +50,12 @@ export function formatLogJson(line: LogLine): string {
 
 function needsQuotes(value: string): boolean {
   return /[ \t\n\r]/.test(value);
+}
+
+/** Replaces a thrown value in the field `error` with its message. */
+export function toLogFields(input: LogInput): LogFields {
+  const { error } = input;
+  return (
+    typeof error === "object" ? { ...input, error: getErrorMessage(error) } : input
+  ) as LogFields;
 }

@@ -1,5 +1,5 @@
-import type { Clock, LogBroadcaster, LogFields, Logger, LogLevel, LogLine } from "../interfaces.ts";
-import { isLevelAtLeast } from "./log-format.ts";
+import type { Clock, LogBroadcaster, Logger, LogInput, LogLevel, LogLine } from "../interfaces.ts";
+import { isLevelAtLeast, toLogFields } from "./log-format.ts";
 
 interface Listener {
   readonly level: LogLevel;
@@ -33,9 +33,15 @@ export class ProcessLogBroadcaster implements LogBroadcaster {
     };
   }
 
-  publish(level: LogLevel, name: string, message: string, fields: LogFields | undefined): void {
+  publish(level: LogLevel, name: string, message: string, fields: LogInput | undefined): void {
     if (this.#minLevel === undefined || !isLevelAtLeast(level, this.#minLevel)) return;
-    const line: LogLine = { at: this.#clock.wall(), level, name, message, fields };
+    const line: LogLine = {
+      at: this.#clock.wall(),
+      level,
+      name,
+      message,
+      fields: fields && toLogFields(fields),
+    };
     for (const listener of this.#listeners)
       if (isLevelAtLeast(level, listener.level)) listener.onLine(line);
   }
@@ -65,23 +71,23 @@ class NamedLogger implements Logger {
     return new NamedLogger(this.#hub, `${this.#name}.${name}`);
   }
 
-  trace(message: string, fields?: LogFields): void {
+  trace(message: string, fields?: LogInput): void {
     this.#hub.publish("trace", this.#name, message, fields);
   }
 
-  debug(message: string, fields?: LogFields): void {
+  debug(message: string, fields?: LogInput): void {
     this.#hub.publish("debug", this.#name, message, fields);
   }
 
-  info(message: string, fields?: LogFields): void {
+  info(message: string, fields?: LogInput): void {
     this.#hub.publish("info", this.#name, message, fields);
   }
 
-  warn(message: string, fields?: LogFields): void {
+  warn(message: string, fields?: LogInput): void {
     this.#hub.publish("warn", this.#name, message, fields);
   }
 
-  error(message: string, fields?: LogFields): void {
+  error(message: string, fields?: LogInput): void {
     this.#hub.publish("error", this.#name, message, fields);
   }
 

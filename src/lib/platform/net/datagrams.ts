@@ -1,5 +1,5 @@
 import dgram from "node:dgram";
-import { getErrorMessage, KvorumError } from "../../util/errors.ts";
+import { getErrorMessage, KvorumError, wrapError } from "../../util/errors.ts";
 import { formatAddress, parseAddress } from "../dial/index.ts";
 import type { DatagramHandlers, DatagramSocket } from "../interfaces.ts";
 import { UDP_RECEIVE_BUFFER_BYTES } from "../limits.ts";
@@ -20,11 +20,7 @@ export function bindUdpSocket(
     });
     socket.once("error", (error) => {
       socket.close();
-      reject(
-        new KvorumError("unavailable", `Cannot bind to ${address}: ${getErrorMessage(error)}`, {
-          cause: error,
-        }),
-      );
+      reject(wrapError("unavailable", `Cannot bind to ${address}`, error));
     });
     socket.bind({ address: host, port, exclusive: true }, () => {
       socket.removeAllListeners("error");

@@ -1,5 +1,5 @@
 import net from "node:net";
-import { getErrorMessage, KvorumError } from "../../util/errors.ts";
+import { wrapError } from "../../util/errors.ts";
 import { connectToHost, formatAddress, parseAddress, systemResolver } from "../dial/index.ts";
 import type {
   Connection,
@@ -49,9 +49,7 @@ export class RealNetwork implements Network {
     try {
       return await systemResolver.lookUp(host);
     } catch (error) {
-      throw new KvorumError("unavailable", `Cannot resolve "${host}": ${getErrorMessage(error)}`, {
-        cause: error,
-      });
+      throw wrapError("unavailable", `Cannot resolve "${host}"`, error);
     }
   }
 
@@ -105,11 +103,7 @@ export class RealNetwork implements Network {
         attach(socket, onConnection);
       });
       server.once("error", (error) => {
-        reject(
-          new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, {
-            cause: error,
-          }),
-        );
+        reject(wrapError("unavailable", `Cannot listen on ${address}`, error));
       });
       server.listen(target, () => {
         server.removeAllListeners("error");

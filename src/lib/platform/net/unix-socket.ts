@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { statSync } from "node:fs";
 import { chmod, chown, lstat, rm } from "node:fs/promises";
 import { connect, type Server } from "node:net";
-import { getErrorMessage, KvorumError } from "../../util/errors.ts";
+import { KvorumError, wrapError } from "../../util/errors.ts";
 import { getSystemErrorCode } from "../dial/index.ts";
 import { PasswdUserDatabase } from "../process/accounts.ts";
 
@@ -77,9 +77,7 @@ async function prepareAccess({
     name: string,
   ): Promise<{ readonly uid: number; readonly gid: number }> =>
     accounts.find(name, []).catch((error: unknown) => {
-      throw new KvorumError("config", `invalid unix_sockets.${key}: ${getErrorMessage(error)}`, {
-        cause: error,
-      });
+      throw wrapError("config", `invalid unix_sockets.${key}`, error);
     });
   const uid = user === "" ? -1 : (await find("user", user)).uid;
   const gid = group === "" ? -1 : (await find("group", `0:${group}`)).gid;

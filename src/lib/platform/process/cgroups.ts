@@ -1,7 +1,7 @@
 import { access, constants, mkdir, readdir, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { getErrorMessage, KvorumError } from "../../util/errors.ts";
+import { getErrorMessage, wrapError } from "../../util/errors.ts";
 import { getSystemErrorCode } from "../dial/index.ts";
 import { readTextOrEmpty } from "../fs/read-text.ts";
 import { CGROUP_EMPTY_TIMEOUT_MS, CGROUP_POLL_INTERVAL_MS } from "../limits.ts";
@@ -80,11 +80,7 @@ export class LinuxCgroupManager implements CgroupManager {
       for (const directory of directories)
         await writeFile(join(directory, "cgroup.procs"), String(pid));
     } catch (error) {
-      throw new KvorumError(
-        "unavailable",
-        `Control groups cannot be used: ${getErrorMessage(error)}`,
-        { cause: error },
-      );
+      throw wrapError("unavailable", "Control groups cannot be used", error);
     }
   }
 

@@ -9,7 +9,7 @@ import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitForAbort } from "../../util/async/abort.ts";
 import { getBackoffMs } from "../../util/async/backoff.ts";
-import { getErrorMessage, KvorumError } from "../../util/errors.ts";
+import { KvorumError, wrapError } from "../../util/errors.ts";
 import {
   DETACHED_PROCESS_POLL_INTERVAL_MS,
   LOG_DRAIN_TIMEOUT_MS,
@@ -128,11 +128,7 @@ export class OsDetachedProcessRunner implements DetachedProcessRunner {
       },
     );
     await once(child, "spawn").catch((error: unknown) => {
-      throw new KvorumError(
-        "internal",
-        `Cannot start a process in "${workingDirectory}": ${getErrorMessage(error)}`,
-        { cause: error },
-      );
+      throw wrapError("internal", `Cannot start a process in "${workingDirectory}"`, error);
     });
     // Ignore write errors. They mean that the supervisor was killed, and its exit is reported
     // separately.

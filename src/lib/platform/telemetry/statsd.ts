@@ -1,4 +1,3 @@
-import { getErrorMessage } from "../../util/errors.ts";
 import { formatAddress, parseAddress } from "../dial/index.ts";
 import type { Clock, DatagramSocket, Logger, Network } from "../interfaces.ts";
 import { TELEMETRY_DATAGRAM_BYTES, TELEMETRY_RETRY_MS } from "../limits.ts";
@@ -70,7 +69,7 @@ export class StatsdSender implements MetricLineSender {
       if (!this.#hasWarned)
         logger.warn("Cannot send metrics: receiver is unreachable", {
           address: this.#address,
-          error: getErrorMessage(error),
+          error,
         });
       this.#hasWarned = true; // Warn only once, because the outage may be long.
       if (!this.#closed)

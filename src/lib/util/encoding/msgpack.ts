@@ -1,5 +1,5 @@
 import { Packr, RESET_BUFFER_MODE, Unpackr } from "msgpackr";
-import { getErrorMessage, KvorumError } from "../errors.ts";
+import { KvorumError, wrapError } from "../errors.ts";
 import { checkMsgpack } from "./msgpack-check.ts";
 
 const packr = new Packr({
@@ -49,9 +49,7 @@ function encodeWide(value: unknown): Buffer {
   try {
     return packAndCopy(widePackr, value);
   } catch (cause) {
-    throw new KvorumError("too-large", `Cannot encode message: ${getErrorMessage(cause)}`, {
-      cause,
-    });
+    throw wrapError("too-large", "Cannot encode message", cause);
   }
 }
 

@@ -1,4 +1,4 @@
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../../lib/util/errors.ts";
 import type { MethodRequest } from "../../../model/index.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
@@ -59,10 +59,6 @@ async function authenticateJwt(
     return await logins.authenticate({ type: "jwt", config }, bearerToken);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new KvorumError(
-      error.code,
-      `Permission denied: Failed JWT authorization: ${getErrorMessage(error)}`,
-      { cause: error },
-    );
+    throw wrapError(error.code, "Permission denied: Failed JWT authorization", error);
   }
 }

@@ -136,6 +136,6 @@ describe("the fast path and Koa", () => {
 function requestFor(route: Route, headers: string): string {
   const method = route.method === "*" ? "POST" : route.method;
   const path = route.path.replace(/\*.+$/, "some/name");
-  const body = route.body.kind === "none" ? "" : (BODIES[route.path] ?? "{}");
+  const body = route.body === undefined ? "" : (BODIES[route.path] ?? "{}");
   return `${method} ${path} HTTP/1.1\r\nHost: x\r\n${headers}Content-Length: ${body.length}\r\n\r\n${body}`;
 }

@@ -198,7 +198,7 @@ describe("request bodies", { timeout: 120_000 }, () => {
     const { port } = await start();
     const { config } = testOptions(new ScriptedBackend());
     for (const { method, path, body } of HTTP_API_ROUTES) {
-      if (body.kind !== "collect") continue;
+      if (body?.kind !== "collect") continue;
       const { announced, collected } = body.limit(config);
       const head = `${method} ${path.replace(/\*.*/, "x")} HTTP/1.1\r\nHost: 127.0.0.1\r\n`;
       const declared = await sendRaw(port, `${head}Content-Length: ${announced + 1}\r\n\r\n`);

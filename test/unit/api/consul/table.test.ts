@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { getLatencyMetricName } from "../../../../src/api/consul/dispatch.ts";
 import { buildOpenApiDocument } from "../../../../src/api/consul/openapi.ts";
-import { NO_BODY, type Route } from "../../../../src/api/consul/route.ts";
+import type { Route } from "../../../../src/api/consul/route.ts";
 import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { type HttpEndpoint, RouteTable } from "../../../../src/api/consul/table.ts";
 
@@ -50,7 +50,6 @@ describe("RouteTable (Go ServeMux)", () => {
       path: "/v1/x",
       description: "",
       parameters: [],
-      body: NO_BODY,
       responses: {},
       handle: () => assert.fail(),
     };

@@ -103,7 +103,10 @@ describe("disposeWithinTimeout", () => {
   it("names a part that hangs, and continues", async () => {
     const clock = new ManualClock();
     const parts: unknown[] = [];
-    const logger: Logger = { ...SILENT, warn: (_, fields) => void parts.push(fields?.["part"]) };
+    const logger: Logger = {
+      ...SILENT,
+      warn: (_, fields?: Record<string, unknown>) => void parts.push(fields?.["part"]),
+    };
     const hung = { [Symbol.asyncDispose]: () => new Promise<void>(() => undefined) };
     await disposeWithinTimeout("quick", new Scope(), { clock, logger });
     const stopped = disposeWithinTimeout("hung", hung, { clock, logger });

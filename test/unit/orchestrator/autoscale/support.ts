@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { TaskUsageSample } from "../../../../src/model/index.ts";
 import { Autoscaler } from "../../../../src/orchestrator/autoscale/autoscaler.ts";
@@ -11,7 +12,7 @@ export function buildSample(cpuCores: number, memoryBytes = 0): TaskUsageSample 
 /** Runs an autoscaler on a swarm for one leadership term. A logged warning fails the test. */
 export function startAutoscaler(swarm: FakeSwarm): AsyncDisposable & Pick<Autoscaler, "explain"> {
   const warn = (message: string, fields?: unknown): never => {
-    throw new Error(`${message} ${JSON.stringify(fields)}`);
+    throw new Error(`${message} ${inspect(fields)}`);
   };
   const term = new Scope((_name, error) => {
     throw error;

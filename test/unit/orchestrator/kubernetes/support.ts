@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { buildResourcePutChange, getResource, listResources } from "../../../../src/model/index.ts";
 import {
@@ -43,7 +44,7 @@ export class KubeSwarm extends FakeSwarm {
   restartControllers(): void {
     void this.#term?.[Symbol.asyncDispose]();
     const fail = (message: string, fields?: unknown): never => {
-      throw new Error(`${message} ${JSON.stringify(fields)}`);
+      throw new Error(`${message} ${inspect(fields)}`);
     };
     this.#term = new Scope((_name, error) => {
       throw error;

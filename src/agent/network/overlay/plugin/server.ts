@@ -39,10 +39,7 @@ export async function servePlugin(
     try {
       send(200, await call(await readJsonBody(request)));
     } catch (error) {
-      logger.warn("Failed to handle a Docker plugin request", {
-        call: name,
-        error: getErrorMessage(error),
-      });
+      logger.warn("Failed to handle a Docker plugin request", { call: name, error });
       send(200, buildPluginError(getErrorMessage(error)));
     }
   };

@@ -31,7 +31,7 @@ import {
   TRUE_RESPONSE,
   textResponse,
 } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, type Route, type RouteContext } from "../../route.ts";
 import { createAclRoute, getAclRows } from "./shared.ts";
 
 const ID = pathParam("id", "The token's secret");
@@ -69,7 +69,6 @@ export const legacyAclRoutes: readonly Route[] = [
     path: "/v1/acl/destroy/*id",
     description: "Delete a legacy token",
     parameters: [ID, ...WRITE_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "true", 400: "The ID is missing" },
     async handle(call, context) {
       if (call.rest === "") throw NO_ID;
@@ -90,7 +89,6 @@ export const legacyAclRoutes: readonly Route[] = [
     path: "/v1/acl/info/*id",
     description: "Read a legacy token; knowing its secret is sufficient",
     parameters: [ID, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { ...LIST_RESPONSES, 400: "The ID is missing" },
     handle(call, context) {
       if (call.rest === "") throw NO_ID;
@@ -106,7 +104,6 @@ export const legacyAclRoutes: readonly Route[] = [
     path: "/v1/acl/clone/*id",
     description: "Clone a legacy token",
     parameters: [ID, ...WRITE_PARAMETERS],
-    body: NO_BODY,
     responses: WRITE_RESPONSES,
     async handle(call, context) {
       if (call.rest === "") throw NO_ID;
@@ -124,7 +121,6 @@ export const legacyAclRoutes: readonly Route[] = [
     path: "/v1/acl/list",
     description: "List legacy tokens",
     parameters: READ_PARAMETERS,
-    body: NO_BODY,
     responses: LIST_RESPONSES,
     handle: (call, context) =>
       listLegacyTokens(context, async () =>
@@ -141,7 +137,6 @@ export const legacyAclRoutes: readonly Route[] = [
     path: "/v1/acl/replication",
     description: "Get the status of ACL replication from the primary datacenter",
     parameters: WRITE_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "The replication status" },
     handle: async (call, context) =>
       jsonResponse(
@@ -170,7 +165,6 @@ export const legacyAclRoutes: readonly Route[] = [
     path: "/v1/acl/rules/translate/*id",
     description: "Translate a legacy token's rules to the current syntax",
     parameters: [pathParam("id", "The token's accessor ID"), ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: {
       200: "The translated rules",
       400: "The token has no legacy rules, or they are invalid",

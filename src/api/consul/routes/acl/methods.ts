@@ -15,7 +15,7 @@ import { createJsonBodyRule } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { parseWriteOptions, READ_PARAMETERS, WRITE_PARAMETERS } from "../../reads.ts";
 import { TRUE_RESPONSE } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import { pathParam, queryParam, type Route } from "../../route.ts";
 import {
   type AclTableCodec,
   createAclDeleteRoute,
@@ -73,7 +73,6 @@ export const authMethodRoutes: readonly Route[] = [
     path: "/v1/acl/logout",
     description: "Delete the request's token, which must have been created by a login",
     parameters: WRITE_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "true" },
     async handle(call, context) {
       await context.backend.call("Acl.Logout", { options: parseWriteOptions(call, context) });
@@ -101,7 +100,6 @@ export const authMethodRoutes: readonly Route[] = [
     path: "/v1/acl/binding-rule/*id",
     description: "Read a binding rule",
     parameters: [ID, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "The rule", 404: "The binding rule does not exist" },
     handle: (call, context) =>
       readAclRow(
@@ -147,7 +145,6 @@ export const authMethodRoutes: readonly Route[] = [
     path: "/v1/acl/auth-method/*name",
     description: "Read an auth method",
     parameters: [NAME, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "The method", 404: "The auth method does not exist" },
     handle: (call, context) =>
       readAclRow(

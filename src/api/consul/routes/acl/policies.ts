@@ -9,7 +9,7 @@ import {
 } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { READ_PARAMETERS } from "../../reads.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import { pathParam, queryParam, type Route } from "../../route.ts";
 import {
   type AclTableCodec,
   createAclDeleteRoute,
@@ -134,7 +134,6 @@ function createReadRoute<T extends "aclPolicies" | "aclRoles">(
     path,
     description,
     parameters: [parameter, ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "The policy or role", [options.none]: "The policy or role does not exist" },
     handle: (call, context) =>
       readAclRow(call, context, { table: options.table, by, of: call.name }, options),

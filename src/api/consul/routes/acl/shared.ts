@@ -32,13 +32,7 @@ import {
   TRUE_RESPONSE,
   textResponse,
 } from "../../responses/route-response.ts";
-import {
-  NO_BODY,
-  pathParam,
-  type Route,
-  type RouteContext,
-  type RouteParameter,
-} from "../../route.ts";
+import { pathParam, type Route, type RouteContext, type RouteParameter } from "../../route.ts";
 
 const ACL_DISABLED = "ACL support disabled";
 
@@ -149,7 +143,6 @@ export function createAclListRoute<T extends AclTable>(
     path,
     description,
     parameters: [...filters.map(({ by, matches, ...parameter }) => parameter), ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "A list of the matching entries" },
     handle(call, context) {
       const options = parseReadOptions(call, context);
@@ -249,7 +242,6 @@ export function createAclDeleteRoute(
       pathParam(path.slice(path.indexOf("*") + 1), "The ID or name of the entry to delete"),
       ...WRITE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: {
       200: "true, even if the entry did not exist",
       500: "Built-in entries cannot be deleted",

@@ -14,7 +14,7 @@ import { createJsonBodyRule } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, type Route } from "../../route.ts";
+import { pathParam, type Route } from "../../route.ts";
 import { createAclRoute, decodeAclBody } from "./shared.ts";
 
 const NAME = pathParam("name", "The template's name, such as builtin/service");
@@ -32,7 +32,6 @@ export const templateRoutes: readonly Route[] = [
       path: "/v1/acl/templated-policies",
       description: "List the policy templates",
       parameters: [],
-      body: NO_BODY,
     },
     () =>
       Object.fromEntries(
@@ -45,7 +44,6 @@ export const templateRoutes: readonly Route[] = [
       path: "/v1/acl/templated-policy/name/*name",
       description: "Read a policy template",
       parameters: [NAME],
-      body: NO_BODY,
     },
     ({ name }) => {
       const template = POLICY_TEMPLATES.get(name);

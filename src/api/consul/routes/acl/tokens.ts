@@ -27,7 +27,7 @@ import {
 } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import type { RouteResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 import {
   type AclRowSerializer,
   type AclTableCodec,
@@ -119,7 +119,6 @@ export const tokenRoutes: readonly Route[] = [
     path: "/v1/acl/token/self",
     description: "Read the token used for the request",
     parameters: READ_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "The token", 403: "The token does not exist" },
     handle(call, context) {
       const options = parseReadOptions(call, context);
@@ -143,7 +142,6 @@ export const tokenRoutes: readonly Route[] = [
       queryParam("expanded", "boolean", "Include the token's roles and all of its policies"),
       ...READ_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: { 200: "The token", 403: "The token does not exist, or permission is denied" },
     handle(call, context) {
       if (isClone(call)) throw new MethodNotAllowedError(call.method, "PUT");

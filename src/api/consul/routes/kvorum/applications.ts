@@ -12,7 +12,7 @@ import { queryApplications } from "../../lists/applications.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 
 const ID = pathParam(
   "id",
@@ -29,7 +29,6 @@ export const applicationRoutes: readonly Route[] = [
       queryParam("objects", "presence", "Add the objects that a removal deletes"),
       ...WRITE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: {
       200: "`Condition`, `Services`, `Routes`, `Objects` and `Index`",
       404: "The application does not exist",
@@ -51,7 +50,6 @@ export const applicationRoutes: readonly Route[] = [
       queryParam("volumes", "text", "`true` also deletes the volumes of a project or stack"),
       ...WRITE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: {
       200: "`Warnings` about objects that remain because others use them",
       404: "The application does not exist",

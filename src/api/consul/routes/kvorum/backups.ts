@@ -15,7 +15,7 @@ import {
   jsonResponse,
   type RouteResponse,
 } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 
 const VOLUME = queryParam("volume", "text", "A volume's name or ID");
 const VOLUME_ID = pathParam("id", "The volume's full ID");
@@ -28,7 +28,6 @@ export const backupRoutes: readonly Route[] = [
     path: "/v1/backup/init",
     description: "Create the backup repository",
     parameters: [],
-    body: NO_BODY,
     responses: { 200: "The repository was created" },
     async handle(call, context) {
       await (await openWholeRepository(call, context)).create();
@@ -40,7 +39,6 @@ export const backupRoutes: readonly Route[] = [
     path: "/v1/backups",
     description: "List the backups in the repository, or those of one volume",
     parameters: [VOLUME],
-    body: NO_BODY,
     responses: { 200: "The backups, oldest first. `X-Kvorum-Incomplete` says why any are omitted" },
     async handle(call, context) {
       const headers: string[] = [];
@@ -63,7 +61,6 @@ export const backupRoutes: readonly Route[] = [
     path: "/v1/backup/archive/*id",
     description: "Download a backup",
     parameters: [pathParam("id", "The backup's ID, or a prefix")],
-    body: NO_BODY,
     responses: { 200: "A cluster snapshot, or a tar archive of a volume" },
     async handle(call, context) {
       const chunks = await (await openWholeRepository(call, context)).read(call.name, call.caller);
@@ -75,7 +72,6 @@ export const backupRoutes: readonly Route[] = [
     path: "/v1/backup/volumes",
     description: "Read the backup state of one volume, or of all that are backed up",
     parameters: [VOLUME],
-    body: NO_BODY,
     responses: { 200: "Each volume's last backup, running job and last outcome" },
     handle: listStatuses,
   },
@@ -84,7 +80,6 @@ export const backupRoutes: readonly Route[] = [
     path: "/v1/volume/backup/*id",
     description: "Start a backup of a volume",
     parameters: [VOLUME_ID],
-    body: NO_BODY,
     responses: JOB,
     handle: (call, context) => requestJob(call, context, { kind: "backup" }),
   },
@@ -100,7 +95,6 @@ export const backupRoutes: readonly Route[] = [
       queryParam("own", "presence", "Refuse the backup of another volume that had the same name"),
       queryParam("earlier-namespace", "presence", "Allow a backup from an earlier namespace"),
     ],
-    body: NO_BODY,
     responses: JOB,
     handle: (call, context) =>
       requestJob(call, context, {
@@ -117,7 +111,6 @@ export const backupRoutes: readonly Route[] = [
     path: "/v1/volume/confirm/*id",
     description: "Let tasks start on a restored volume",
     parameters: [VOLUME_ID, queryParam("hook", "presence", "First run its current restore hook")],
-    body: NO_BODY,
     responses: { 200: "The restore is confirmed" },
     async handle(call, { backend }) {
       const request = { volumeId: call.name, runsHook: call.query.has("hook") };

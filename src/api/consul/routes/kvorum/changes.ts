@@ -4,7 +4,6 @@ import { parseReadOptions, READ_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import type { RouteResponse } from "../../responses/route-response.ts";
 import {
-  NO_BODY,
   pathParam,
   queryParam,
   type Route,
@@ -34,7 +33,6 @@ export const changeRoutes: readonly Route[] = [
     path: "/v1/changes/kv/*prefix",
     description: "Stream the keys under a prefix, and then each change to them",
     parameters: [pathParam("prefix", "The key prefix, which may be empty"), ...STREAM_PARAMETERS],
-    body: NO_BODY,
     responses: RESPONSES,
     handle: (call, context) => streamChanges(call, context, { kind: "kv", prefix: call.rest }),
   },
@@ -43,7 +41,6 @@ export const changeRoutes: readonly Route[] = [
     path: "/v1/changes/service/*service",
     description: "Stream a service's instances with their checks, and then each change to them",
     parameters: [pathParam("service", "The service's name"), ...STREAM_PARAMETERS],
-    body: NO_BODY,
     responses: RESPONSES,
     handle(call, context) {
       const service = requirePathParam(call, "service name").toLowerCase();

@@ -14,7 +14,7 @@ import {
   jsonResponse,
   type RouteResponse,
 } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 
 const SUMMARIES: Readonly<Record<"GET" | "POST" | "DELETE", string>> = {
   GET: "Read the cluster's services, tasks, nodes, secrets, configs and networks in Docker Engine API format",
@@ -52,7 +52,7 @@ export const dockerEngineRoutes: readonly Route[] = (["GET", "POST", "DELETE"] a
     body:
       method === "POST"
         ? createJsonBodyRule("The request body defined by the Docker Engine API")
-        : NO_BODY,
+        : undefined,
     responses: {
       200: "The response defined by the Docker Engine API. Errors are objects with a `message` field",
       403: "The caller is not allowed to administer the swarm",

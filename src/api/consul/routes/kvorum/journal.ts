@@ -34,7 +34,7 @@ import {
   type EventStreamBody,
   jsonResponse,
 } from "../../responses/route-response.ts";
-import { NO_BODY, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { queryParam, type Route, type RouteContext } from "../../route.ts";
 import { withWorkloadAccess } from "../../workload-access.ts";
 
 type JournalRequest = MethodRequest<"Journal.Read">;
@@ -72,7 +72,6 @@ export const journalRoutes: readonly Route[] = [
       ),
       queryParam("token", "text", "The ACL token. Only events that it can read are returned"),
     ],
-    body: NO_BODY,
     responses: {
       200: "A list of events, oldest first, each with ID, Time, Kind and kind-specific fields. A merged repeat replaces the event with the same FirstID",
       400: "A parameter is invalid",

@@ -45,7 +45,7 @@ import {
 import type { HttpApiRequest } from "../../request.ts";
 import { respondWithList } from "../../responses/list-response.ts";
 import { jsonResponse, TRUE_RESPONSE } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 
 const DEFAULT_MAX_AGE = "168h";
 const DEFAULT_MAX_BYTES = 64 * 1024 * 1024;
@@ -62,7 +62,6 @@ export const keyHistoryRoutes: readonly Route[] = [
     path: "/v1/kv-history/versions/*key",
     description: "List the changes of a key or prefix, newest first",
     parameters: [...SELECTION, queryParam("limit", "integer", "Maximum number of rows")],
-    body: NO_BODY,
     responses: {
       200: "Rows with Index, Time, Writer, Action, Key, and Value and Flags or Count. A complete list ends with the Action `start`, or with a `purge` or `purge-tree` of all selected keys",
     },
@@ -77,7 +76,6 @@ export const keyHistoryRoutes: readonly Route[] = [
     path: "/v1/kv-history/versions/*key",
     description: "Purge the history of a key or prefix",
     parameters: SELECTION,
-    body: NO_BODY,
     responses: { 200: "`true`" },
     async handle(call, context) {
       await callLeader(call, context, "History.Purge", parseSelection(call));
@@ -93,7 +91,6 @@ export const keyHistoryRoutes: readonly Route[] = [
       queryParam("at", "text", "An index, an RFC 3339 time, an age such as `10m`, or `now`"),
       queryParam("partial", "presence", "Name purged keys in rows with PurgedBase64 and Recurse"),
     ],
-    body: NO_BODY,
     responses: {
       200: "A list of entries, which may be empty. An expiring key also has ExpiresAfterMs, and one that is not UTF-8 has KeyBase64",
       400: "`at` is missing, invalid or in the future",
@@ -147,7 +144,6 @@ export const keyHistoryRoutes: readonly Route[] = [
     path: "/v1/kv-history/rules",
     description: "List the prefixes that have durable history",
     parameters: WRITE_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "Rows with Prefix, MaxAge, MaxBytes, Bytes, StartIndex and StartTime" },
     async handle(call, context) {
       const rules = await callLeader(call, context, "History.Rules", {});
@@ -171,7 +167,6 @@ export const keyHistoryRoutes: readonly Route[] = [
       queryParam("max-age", "text", `How long to keep a change. Defaults to ${DEFAULT_MAX_AGE}`),
       queryParam("max-bytes", "integer", `Maximum size. Defaults to ${DEFAULT_MAX_BYTES}`),
     ],
-    body: NO_BODY,
     responses: { 200: "`true`", 409: "The prefix overlaps that of another rule" },
     async handle(call, context) {
       const limits = parseLimits(call);
@@ -184,7 +179,6 @@ export const keyHistoryRoutes: readonly Route[] = [
     path: "/v1/kv-history/rule/*key",
     description: "Turn off durable history for a prefix, and delete it",
     parameters: PREFIX,
-    body: NO_BODY,
     responses: { 200: "`true`", 409: "The prefix overlaps that of another rule" },
     async handle(call, context) {
       await callLeader(call, context, "History.Retain", { prefix: call.rest, limits: undefined });

@@ -8,13 +8,12 @@ import { countKinds, findResource, parseResourceTarget } from "../../lists/kuber
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse, type RouteResponse, textResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 
 const MASK = "********";
 const PATH_FORMAT = "`KIND/NAMESPACE/NAME`, or `KIND/NAME` for a cluster-scoped kind";
 const COMMON = {
   parameters: [pathParam("object", PATH_FORMAT), ...WRITE_PARAMETERS],
-  body: NO_BODY,
   responses: { 200: "The object, without `managedFields`", 404: "The object does not exist" },
 };
 

@@ -17,7 +17,7 @@ import {
 } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { emptyResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 
 type Workload = Deployment | StatefulSet | DaemonSet;
 type ListObjects = <T>(target: ResourceTarget) => Promise<readonly (readonly [T, index: number])[]>;
@@ -36,7 +36,6 @@ export const kubernetesRolloutRoute: Route = {
     queryParam("replicas", "integer", "For `scale`, the number of replicas"),
     ...WRITE_PARAMETERS,
   ],
-  body: NO_BODY,
   responses: {
     200: "The change is stored",
     400: "The change is invalid, or there is no earlier revision",

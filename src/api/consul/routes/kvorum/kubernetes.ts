@@ -3,7 +3,7 @@ import { writeJson } from "../../../../lib/util/json.ts";
 import { parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
-import { NO_BODY, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { queryParam, type Route, type RouteContext } from "../../route.ts";
 
 export const kubernetesRoutes: readonly Route[] = [
   {
@@ -15,7 +15,6 @@ export const kubernetesRoutes: readonly Route[] = [
       queryParam("rotate", "presence", "Replace the administrator's bearer token"),
       queryParam("token", "text", "The ACL token for the request"),
     ],
-    body: NO_BODY,
     responses: {
       200: "An object with `Server`, `CertificateAuthority` and `Token`",
       400: "The agent is not a server, or its `ports.kubernetes` is -1",

@@ -13,7 +13,7 @@ import { parseUint } from "../../numbers.ts";
 import { READ_PARAMETERS, withReadErrorHeaders } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { buildQueryMetaHeaders, jsonResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import { pathParam, queryParam, type Route } from "../../route.ts";
 
 /**
  * Lists for the web UI. The agent searches, sorts and paginates them, so that the browser never
@@ -51,7 +51,6 @@ export const uiListRoutes: readonly Route[] = [
       ),
       ...READ_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: {
       200: "Total, Found, Counts by status, Rows",
       400: "A parameter is invalid",

@@ -23,7 +23,7 @@ import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, type Route, type RouteContext } from "../../route.ts";
 
 const RECEIVER = [pathParam("name", "The receiver's name"), ...WRITE_PARAMETERS];
 const SILENCE = [
@@ -59,7 +59,6 @@ export const notificationRoutes: readonly Route[] = [
     path: "/v1/notify",
     description: "List the receivers, without their secrets, and the active silences",
     parameters: WRITE_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "`Receivers` and `Silences`" },
     handle: (call, context) => forward(call, context, "Notify.List", {}),
   },
@@ -81,7 +80,6 @@ export const notificationRoutes: readonly Route[] = [
     path: "/v1/notify/receiver/*name",
     description: "Delete a receiver",
     parameters: RECEIVER,
-    body: NO_BODY,
     responses: { 200: "`true`", 404: "No such receiver" },
     handle: (call, context) => forward(call, context, "Notify.DeleteReceiver", { name: call.name }),
   },
@@ -90,7 +88,6 @@ export const notificationRoutes: readonly Route[] = [
     path: "/v1/notify/test/*name",
     description: "Send a test message to a receiver",
     parameters: RECEIVER,
-    body: NO_BODY,
     responses: { 200: "`Delivered`, and the receiver's `Response`", 404: "No such receiver" },
     handle: (call, context) => forward(call, context, "Notify.Test", { name: call.name }),
   },
@@ -115,7 +112,6 @@ export const notificationRoutes: readonly Route[] = [
     path: "/v1/notify/silence/*match",
     description: "End a silence",
     parameters: SILENCE,
-    body: NO_BODY,
     responses: { 200: "`true`", 404: "No such silence" },
     handle: (call, context) => forward(call, context, "Notify.DeleteSilence", { match: call.name }),
   },

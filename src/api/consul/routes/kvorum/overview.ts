@@ -4,7 +4,7 @@ import { type ClusterOverview, describeProblem, getProblemId } from "../../../..
 import { parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse } from "../../responses/route-response.ts";
-import { NO_BODY, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { queryParam, type Route, type RouteContext } from "../../route.ts";
 import { withWorkloadAccess } from "../../workload-access.ts";
 
 /** Kvorum extensions that summarize the cluster's health for the web UI and for watches. */
@@ -20,7 +20,6 @@ export const overviewRoutes: readonly Route[] = [
       queryParam("dc", "text", "The datacenter. Defaults to the agent's"),
       queryParam("token", "text", "The ACL token. Only objects that it can read are returned"),
     ],
-    body: NO_BODY,
     responses: {
       200: "Now, Quorum, Orchestrated, Partial, Problems, Rollouts, Nodes, Totals, Conditions",
     },
@@ -40,7 +39,6 @@ export const overviewRoutes: readonly Route[] = [
       queryParam("dc", "text", "The datacenter. Defaults to the agent's"),
       queryParam("token", "text", "The ACL token. Only objects that it can read are returned"),
     ],
-    body: NO_BODY,
     responses: { 200: "Problems, their Total, and Partial if the token may not see all" },
     async handle(call, context) {
       const overview = await readOverview(call, context);

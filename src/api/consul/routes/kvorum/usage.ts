@@ -7,7 +7,7 @@ import {
 import { parseDurationParamMs, parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import { pathParam, queryParam, type Route } from "../../route.ts";
 
 const DATACENTER = queryParam(
   "dc",
@@ -24,7 +24,6 @@ export const usageRoutes: readonly Route[] = [
     path: "/v1/usage/nodes",
     description: "List the capacity and latest resource usage of every node",
     parameters: [DATACENTER],
-    body: NO_BODY,
     responses: { 200: "The nodes. `usage` is null for a node without a recent sample" },
     async handle(call, context) {
       const options = parseWriteOptions(call, context);
@@ -36,7 +35,6 @@ export const usageRoutes: readonly Route[] = [
     path: "/v1/usage/services",
     description: "List the latest CPU and memory usage of every service",
     parameters: [NAMESPACE, DATACENTER],
-    body: NO_BODY,
     responses: { 200: "The services, each with the sum over its measured tasks" },
     async handle(call, context) {
       const services = await context.backend.call(
@@ -60,7 +58,6 @@ export const usageRoutes: readonly Route[] = [
       NAMESPACE,
       DATACENTER,
     ],
-    body: NO_BODY,
     responses: { 200: "The tasks. `usage` is null for a task without a recent sample" },
     async handle(call, context) {
       const tasks = await context.backend.call(
@@ -81,7 +78,6 @@ export const usageRoutes: readonly Route[] = [
     path: "/v1/usage/node/*node",
     description: "Read the usage history of a node",
     parameters: [pathParam("node", "The node's name or ID"), WINDOW, DATACENTER],
-    body: NO_BODY,
     responses: {
       200: "`timestamps`, and a column of values for each metric, with null for gaps",
       404: "The node does not exist",
@@ -100,7 +96,6 @@ export const usageRoutes: readonly Route[] = [
     path: "/v1/usage/service/*service",
     description: "Read the usage history of a service, in total and by task",
     parameters: [pathParam("service", "The service's name or ID"), WINDOW, DATACENTER],
-    body: NO_BODY,
     responses: {
       200: "`timestamps`, and a column of values for each metric, with null for gaps",
       404: "The service does not exist",

@@ -9,7 +9,7 @@ import {
   selectListRows,
 } from "../../responses/list-response.ts";
 import { jsonResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 
 const VOLUME = pathParam("name", "The volume's name, `NAME@NODE`, ID or ID prefix");
 
@@ -20,7 +20,6 @@ export const volumeObjectRoutes: readonly Route[] = [
     path: "/v1/volumes",
     description: "List the volumes of all nodes, with stale copies and unmanaged volumes",
     parameters: WRITE_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "`volumes`, and the `incompleteNodes` that may hold more" },
     async handle(call, context) {
       const { rows, incompleteNodes } = await listVolumes(call, context);
@@ -34,7 +33,6 @@ export const volumeObjectRoutes: readonly Route[] = [
     path: "/v1/volume/info/*name",
     description: "Read a volume and its stale copies",
     parameters: [VOLUME, ...WRITE_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "A list with one entry for each copy", 404: "No volume matches" },
     async handle(call, context) {
       const { rows } = await listVolumes(call, context);
@@ -65,7 +63,6 @@ export const volumeObjectRoutes: readonly Route[] = [
       queryParam("empty", "presence", "Start without the data"),
       ...WRITE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: { 200: "The `name` and `node` of each volume", 409: "Nothing was changed" },
     async handle(call, context) {
       const result = await context.backend.call("Volume.Adopt", {
@@ -91,7 +88,6 @@ export const volumeObjectRoutes: readonly Route[] = [
       ),
       ...WRITE_PARAMETERS,
     ],
-    body: NO_BODY,
     responses: {
       200: "The `name` and `node`. The node deletes the data afterwards",
       409: "The volume is in use",

@@ -13,7 +13,7 @@ import { TRANSFER_POLL_INTERVAL_MS } from "../../limits.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { bytesResponse, emptyResponse, jsonResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 
 const VOLUME = [pathParam("name", "The volume's name, `NAME@NODE` or ID"), ...WRITE_PARAMETERS];
 const STARTED = "The `transfers` that were started, one for each volume, and `warnings`";
@@ -26,7 +26,6 @@ export const volumeTransferRoutes: readonly Route[] = [
     path: "/v1/volume/move/*name",
     description: "Start moving a volume, and those that must stay with it, to another node",
     parameters: [...VOLUME, queryParam("node", "text", "Defaults to a suitable node")],
-    body: NO_BODY,
     responses: { 200: STARTED, 409: REFUSED },
     async handle(call, context) {
       const node = call.query.get("node") || undefined;
@@ -39,7 +38,6 @@ export const volumeTransferRoutes: readonly Route[] = [
     path: "/v1/volume/drain/*node",
     description: "Start moving a node's volumes away, and drain the node once they have moved",
     parameters: [pathParam("node", "The node's name or ID"), ...WRITE_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: STARTED, 409: REFUSED },
     handle: async (call, context) =>
       jsonResponse(
@@ -53,7 +51,6 @@ export const volumeTransferRoutes: readonly Route[] = [
     path: "/v1/volume/export/*name",
     description: "Read a volume as a tar archive",
     parameters: [...VOLUME, queryParam("stop", "presence", "Stop the volume's tasks meanwhile")],
-    body: NO_BODY,
     responses: {
       200: "The archive. `X-Kvorum-Volume-Bytes` is the size of its files. A failure breaks the connection",
       409: REFUSED,
@@ -98,7 +95,6 @@ export const volumeTransferRoutes: readonly Route[] = [
     path: "/v1/volume/transfer/*name",
     description: "Read the state of a volume's current or last move, export or import",
     parameters: VOLUME,
-    body: NO_BODY,
     responses: { 200: "The `phase`, `bytes`, `totalBytes`, `warnings` and `error`" },
     async handle(call, context) {
       const request = { volume: call.name, options: parseWriteOptions(call, context) };
@@ -111,7 +107,6 @@ export const volumeTransferRoutes: readonly Route[] = [
     path: "/v1/volume/transfer/*name",
     description: "Cancel a volume's move, export or import",
     parameters: VOLUME,
-    body: NO_BODY,
     responses: { 200: "The volume stays as it was", 409: "There is nothing to cancel" },
     async handle(call, context) {
       const options = parseWriteOptions(call, context);

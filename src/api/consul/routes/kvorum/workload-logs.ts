@@ -9,7 +9,7 @@ import type {
 import { requirePermission } from "../../agent-acl.ts";
 import type { QueryParams } from "../../query.ts";
 import { bytesResponse } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import { pathParam, queryParam, type Route } from "../../route.ts";
 
 /** Maximum number of services in one request. Each has its own session on the leader. */
 const MAX_SERVICES = 50;
@@ -32,7 +32,6 @@ export const workloadLogsRoute: Route = {
     queryParam("until", "integer", "End of the time range, in Unix milliseconds"),
     queryParam("follow", "presence", "Continue with new lines and new tasks"),
   ],
-  body: NO_BODY,
   responses: {
     200: "One JSON object per line, whose `kind` is `line`, `fault` (a task's log is incomplete) or `missing` (a node did not respond)",
   },

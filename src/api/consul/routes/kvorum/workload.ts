@@ -31,7 +31,7 @@ import {
   jsonResponse,
   type RouteResponse,
 } from "../../responses/route-response.ts";
-import { NO_BODY, pathParam, type Route } from "../../route.ts";
+import { pathParam, type Route } from "../../route.ts";
 
 /** Routes that read and change the workload model directly. */
 export const workloadRoutes: readonly Route[] = [
@@ -61,7 +61,6 @@ export const workloadRoutes: readonly Route[] = [
     path: "/v1/workload/service/*name",
     description: "Read a service's spec in the format of `apply`, without registry credentials",
     parameters: [pathParam("name", "The name or ID of the service"), ...WRITE_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "Its `id`, `version` and `spec`", 404: "The service does not exist" },
     async handle(call, context) {
       const options = parseWriteOptions(call, context);
@@ -115,7 +114,6 @@ export const workloadRoutes: readonly Route[] = [
     path: "/v1/workload/cluster",
     description: "List the nodes and networks that a project can refer to",
     parameters: WRITE_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "`nodes`, `networks`, and this agent's node ID in `localNodeId`" },
     async handle(call, context) {
       const options = parseWriteOptions(call, context);
@@ -130,7 +128,6 @@ export const workloadRoutes: readonly Route[] = [
     path: "/v1/workload/projects",
     description: "List the Compose projects",
     parameters: WRITE_PARAMETERS,
-    body: NO_BODY,
     responses: { 200: "Each `name`, with its `created`, `running` and `exited` replicas" },
     async handle(call, context) {
       const options = parseWriteOptions(call, context);
@@ -142,7 +139,6 @@ export const workloadRoutes: readonly Route[] = [
     path: "/v1/workload/namespace/*name",
     description: "List the objects and tasks of a namespace, without secret values",
     parameters: [pathParam("name", "The namespace or Compose project"), ...READ_PARAMETERS],
-    body: NO_BODY,
     responses: { 200: "A list of rows for each kind of object" },
     async handle(call, context) {
       const { value, more, meta } = await readListFromBackend(call, context, "Workload.List", {

@@ -13,8 +13,14 @@ import {
 } from "../model/workload/index.ts";
 import { deriveNodeId, type OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
-import { MAX_ADMISSION_BATCH, MAX_QUEUED_JOIN_REQUESTS } from "./limits.ts";
 import { getNodeStatusCode } from "./plan/index.ts";
+
+/**
+ * Maximum number of queued join requests, and maximum number of admissions per log entry. If the
+ * queue is full, joining agents must retry.
+ */
+const MAX_QUEUED_JOIN_REQUESTS = 16_384;
+const MAX_ADMISSION_BATCH = 200;
 
 type NewRow = Omit<NodeRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
 

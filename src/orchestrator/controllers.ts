@@ -17,13 +17,7 @@ import {
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { spawnOnWallClock } from "./clock-restart.ts";
-import {
-  LOG_VERSION_POLL_INTERVAL_MS,
-  MAX_PLAN_CHANGES,
-  MAX_RANDOM_TASK_IDS_PER_BATCH,
-  PLANNER_RETRY_DELAY_MS,
-  TASK_ID_BATCH_PREFIX_LENGTH,
-} from "./limits.ts";
+import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
 import { getNextRunTime } from "./next-run.ts";
 import { NodeChangeTracker } from "./node-watch.ts";
 import {
@@ -41,6 +35,18 @@ import {
   separateNewTasks,
   splitPlan,
 } from "./plan-batches.ts";
+
+/** Number of changes after which the planner writes, instead of planning another service. */
+const MAX_PLAN_CHANGES = 500;
+/**
+ * Number of tasks per batch that get fully random IDs, which are easy to tell apart. The IDs of the
+ * remaining tasks share a prefix of `TASK_ID_BATCH_PREFIX_LENGTH` characters and still have 113
+ * random bits.
+ */
+const MAX_RANDOM_TASK_IDS_PER_BATCH = 20;
+const TASK_ID_BATCH_PREFIX_LENGTH = 3;
+/** How often the planner checks whether the last server of an older version has been upgraded. */
+const LOG_VERSION_POLL_INTERVAL_MS = 2_000;
 
 /**
  * Reconciles nodes, services and tasks with their desired state while this server is the leader.

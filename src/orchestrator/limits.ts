@@ -1,18 +1,9 @@
-/** Number of changes after which the planner writes, instead of planning another service. */
-export const MAX_PLAN_CHANGES = 500;
 /**
  * Maximum changes and estimated size of task specs in one log entry of a plan: enough to amortize a
  * write, but few enough to apply in one tick.
  */
 export const MAX_ENTRY_CHANGES = 512;
 export const MAX_ENTRY_SPEC_BYTES = 256 * 1024;
-/**
- * Number of tasks per batch that get fully random IDs, which are easy to tell apart. The IDs of the
- * remaining tasks share a prefix of `TASK_ID_BATCH_PREFIX_LENGTH` characters and still have 113
- * random bits.
- */
-export const MAX_RANDOM_TASK_IDS_PER_BATCH = 20;
-export const TASK_ID_BATCH_PREFIX_LENGTH = 3;
 /** Delay before retrying a failed plan write. */
 export const PLANNER_RETRY_DELAY_MS = 500;
 /**
@@ -20,13 +11,6 @@ export const PLANNER_RETRY_DELAY_MS = 500;
  * immediately.
  */
 export const MEMBER_RESCAN_MIN_INTERVAL_MS = 100;
-/**
- * The interval between member rescans is at least this factor times the duration of the last
- * rescan, which limits CPU use in large pools. It is capped at `MEMBER_RESCAN_MAX_INTERVAL_MS`,
- * since a rescan may be slow only because the machine was busy.
- */
-export const MEMBER_RESCAN_THROTTLE_FACTOR = 20;
-export const MEMBER_RESCAN_MAX_INTERVAL_MS = 500;
 /**
  * Maximum number of attempts to write a node's report when it conflicts with concurrent writes. If
  * all attempts fail, the node must resend the report.
@@ -38,12 +22,6 @@ export const MAX_TASK_STATUSES_PER_ENTRY = 1_000;
  * Maximum queued reports. Each node sends one at a time, so this is the node count plus headroom.
  */
 export const MAX_QUEUED_NODE_REPORTS = 16_384;
-/**
- * Maximum number of queued join requests, and maximum number of admissions per log entry. If the
- * queue is full, joining agents must retry.
- */
-export const MAX_QUEUED_JOIN_REQUESTS = 16_384;
-export const MAX_ADMISSION_BATCH = 200;
 /** Idle timeout of a task log session. Readers poll about once per second. */
 export const LOG_SESSION_IDLE_TIMEOUT_MS = 20_000;
 /** Maximum number of concurrent task log readers. */
@@ -53,8 +31,6 @@ export const MAX_LOG_SESSIONS = 100;
  * KiB.
  */
 export const MAX_LOG_BUFFER_BYTES = 1024 * 1024;
-/** Time for which a new leader waits for nodes to send their first routing table poll. */
-export const ROUTING_FIRST_POLL_GRACE_MS = 1_000;
 /**
  * If a node has not polled for routing changes for this long, the leader assumes that it routes no
  * traffic. The timeout is long because a node updates its kernel state between polls, which can
@@ -74,7 +50,5 @@ export const ROUTING_CONNECT_ATTEMPTS_MS = 10_000;
  */
 export const MAX_RETAINED_ROUTING_CHANGES = 20_000;
 
-/** How often the planner checks whether the last server of an older version has been upgraded. */
-export const LOG_VERSION_POLL_INTERVAL_MS = 2_000;
 /** The IDs of this many nodes fit in one gossip event about deliveries. */
 export const DELIVERY_NODES_PER_EVENT = 12;

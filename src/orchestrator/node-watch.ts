@@ -3,11 +3,15 @@ import type { FrozenTree } from "../lib/util/collections/cow-tree.ts";
 import type { NodeRow } from "../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
-import {
-  MEMBER_RESCAN_MAX_INTERVAL_MS,
-  MEMBER_RESCAN_MIN_INTERVAL_MS,
-  MEMBER_RESCAN_THROTTLE_FACTOR,
-} from "./limits.ts";
+import { MEMBER_RESCAN_MIN_INTERVAL_MS } from "./limits.ts";
+
+/**
+ * The interval between member rescans is at least this factor times the duration of the last
+ * rescan, which limits CPU use in large pools. It is capped at `MEMBER_RESCAN_MAX_INTERVAL_MS`,
+ * since a rescan may be slow only because the machine was busy.
+ */
+const MEMBER_RESCAN_THROTTLE_FACTOR = 20;
+const MEMBER_RESCAN_MAX_INTERVAL_MS = 500;
 
 /**
  * Tracks the nodes that need replanning because their stored row or gossip state changed. The

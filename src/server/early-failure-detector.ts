@@ -1,11 +1,10 @@
 import type { Clock } from "../lib/platform/index.ts";
 import { memoizeByObject } from "../lib/util/memoize.ts";
 import type { Member, MemberSource } from "./interfaces.ts";
-import {
-  MIN_FAILURE_CONFIRMATIONS,
-  SUSPECT_NODE_FAILOVER_DELAY_MS,
-  SUSPICION_POLL_INTERVAL_MS,
-} from "./limits.ts";
+import { MIN_FAILURE_CONFIRMATIONS, SUSPECT_NODE_FAILOVER_DELAY_MS } from "./limits.ts";
+
+/** How often the leader polls gossip suspicions while any exist. */
+const SUSPICION_POLL_INTERVAL_MS = 500;
 
 const asFailed = memoizeByObject((member: Member): Member => ({ ...member, status: "failed" }));
 

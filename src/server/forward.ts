@@ -9,8 +9,14 @@ import {
 import type { NodeId } from "../lib/util/ids.ts";
 import { CallCancellation, createCancelledError } from "./cancel.ts";
 import type { LeadershipTracker } from "./leadership.ts";
-import { FORWARD_RETRY_DELAY_MS, LEADER_CHANGE_GRACE_MS } from "./limits.ts";
 
+/** Maximum random delay before retrying a call that was interrupted by a leader change. */
+const FORWARD_RETRY_DELAY_MS = 100;
+/**
+ * After a new leader is elected, a forwarded write waits this long for the old leader's response,
+ * which may still be in flight.
+ */
+const LEADER_CHANGE_GRACE_MS = 500;
 /** Errors that guarantee that the call had no effect, so any call may be retried. */
 const RETRYABLE_CODES = new Set<ErrorCode>(["no-leader", "not-leader", "unavailable"]);
 /** Errors after which a write may have been applied, so only reads are retried. */

@@ -11,12 +11,11 @@ import { findRolloutFailure, TASK_CHECK_NAME } from "../model/workload/index.ts"
 import type { ServerContext } from "./context.ts";
 import { Journal } from "./event-log/index.ts";
 import type { ServerOptions } from "./interfaces.ts";
-import {
-  JOURNAL_BATCH_DELAY_MS,
-  MAX_JOURNAL_WAIT_MS,
-  MAX_ROUTINE_CHECK_FAILURES,
-} from "./limits.ts";
+import { JOURNAL_BATCH_DELAY_MS, MAX_JOURNAL_WAIT_MS } from "./limits.ts";
 import type { StateStore } from "./state/index.ts";
+
+/** Maximum number of starting tasks whose first passing check is kept out of the journal. */
+const MAX_ROUTINE_CHECK_FAILURES = 10_000;
 
 /** Creates an empty journal for this run of the server. */
 export function createServerJournal({

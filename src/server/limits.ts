@@ -13,26 +13,18 @@ export const MAX_TXN_READ_BYTES = 64 * 1024 * 1024;
  * Each builds all its results when it is applied, and keeps them until the client has read them.
  */
 export const LARGE_TXN_READ_BYTES = 1024 * 1024;
-/** Maximum length of a prepared query template field after expansion. */
-export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 /**
  * A slice also ends once its results have this many rows, because most responses are encoded after
  * the slice, where its clock does not see them. Shorter lists than the second limit do not count.
  */
 export const WATCH_NOTIFY_ROWS_PER_SLICE = 512;
 export const WATCH_NOTIFY_MIN_COUNTED_ROWS = 16;
-/** Maximum duration of a large read, which keeps an old version of the tables in memory. */
-export const MAX_READ_STREAM_AGE_MS = 30 * 60_000;
-/** A prepared query with more instances than this is ordered in time slices and sent in pages. */
-export const MAX_WHOLE_QUERY_INSTANCES = 400;
 /**
  * A large read that has run for this long is ended once the old rows that it keeps in memory exceed
  * both this size and half the size of the store.
  */
 export const READ_STREAM_GRACE_MS = 10_000;
 export const MIN_READ_STREAM_RETAINED_BYTES = 32 * 1024 * 1024;
-/** How often the limits of large reads are checked. */
-export const READ_STREAM_CHECK_INTERVAL_MS = 1_000;
 /**
  * When a lock is released, the server first notifies only the client that has waited longest. That
  * client has `LOCK_HANDOVER_GRACE_MS` to acquire the lock, and the same time again to release it.
@@ -47,31 +39,9 @@ export const MAX_LOCK_NOTIFY_DELAY_MS = 250;
  * server.
  */
 export const LEADER_CONTACT_TIMEOUT_MS = 5_000;
-/**
- * How long a stale read waits for this server to reach the read's floor before it is forwarded. A
- * healthy follower learns of a commit within a few milliseconds.
- */
-export const READ_FLOOR_WAIT_MS = 50;
-/** Maximum random delay before retrying a call that was interrupted by a leader change. */
-export const FORWARD_RETRY_DELAY_MS = 100;
-/**
- * After a new leader is elected, a forwarded write waits this long for the old leader's response,
- * which may still be in flight.
- */
-export const LEADER_CHANGE_GRACE_MS = 500;
 /** Sessions expire after this multiple of their TTL, to tolerate late renewals. Matches Consul. */
 export const SESSION_TTL_MULTIPLIER = 2;
 export const MAX_SESSION_TTL_MS = 24 * 3_600_000;
-/** The flush interval, batch size and queue limit for coordinate updates. These match Consul. */
-export const COORDINATE_FLUSH_INTERVAL_MS = 5_000;
-export const COORDINATE_BATCH_SIZE = 128;
-export const MAX_PENDING_COORDINATES = 640 * 64;
-/**
- * Attempts to destroy an expired session, and the initial retry delay, which doubles each time.
- * These match Consul.
- */
-export const MAX_SESSION_INVALIDATE_ATTEMPTS = 6;
-export const SESSION_INVALIDATE_RETRY_MS = 10_000;
 /**
  * How long deletions stay visible to prefix watchers, and the garbage collection interval. These
  * match Consul's tombstone TTL and granularity.
@@ -97,40 +67,15 @@ export const TOKEN_GC_INTERVAL_MS = 5_000;
  */
 export const TOKEN_EXPIRY_CONFIRMATION_MS = 24 * 3_600_000;
 /**
- * Maximum number of tokens whose authorizer is cached. An entry takes a few hundred bytes, and a
- * miss takes microseconds, because tokens share their compiled policies.
- */
-export const MAX_RESOLVED_TOKENS = 50_000;
-/**
  * Maximum size of one log entry of a bulk ACL change, such as deleting expired tokens. Applying an
  * entry cannot be interrupted, and takes a few milliseconds at this size.
  */
 export const MAX_ACL_BATCH_CHANGES = 128;
 export const MAX_ACL_BATCH_RULE_LENGTH = 512 * 1024;
-/** A deletion fails after this many of its batches have conflicted with concurrent edits. */
-export const MAX_ACL_DELETE_CONFLICTS = 16;
 /** Maximum expired sessions that are being destroyed at once. The others wait in a queue. */
 export const MAX_SESSION_DESTROYS_IN_FLIGHT = 128;
-/**
- * The delay before the next ACL replication round, and the retry delay after a failure. As in
- * Consul, replication runs at most once per second, which batches changes.
- */
-export const ACL_REPLICATION_DELAY_MS = 1_000;
-export const ACL_REPLICATION_RETRY_MS = 5_000;
 /** How often the leader fully reconciles members with the catalog. Matches Consul. */
 export const MEMBER_RECONCILE_INTERVAL_MS = 60_000;
-/**
- * How long a catalog node can be missing from a leader's gossip pool before it is deregistered. A
- * server that has restarted learns of all live members in its first push/pull.
- */
-export const UNKNOWN_MEMBER_GRACE_MS = 10_000;
-/** The pause between back-to-back reconciliations, as a multiple of the previous run's duration. */
-export const RECONCILE_THROTTLE_MULTIPLIER = 4;
-/**
- * Number of members that are reconciled concurrently. The batch is large enough to share a Raft
- * round trip, and small enough not to block the event loop for long.
- */
-export const RECONCILE_BATCH_SIZE = 64;
 /**
  * Rate limit for marking members as failed, because mass failures are usually transient. In each
  * window, the leader marks at most `MASS_FAILURE_FRACTION` of the members or
@@ -139,11 +84,6 @@ export const RECONCILE_BATCH_SIZE = 64;
 export const MASS_FAILURE_FRACTION = 0.25;
 export const MASS_FAILURE_MIN_COUNT = 8;
 export const MASS_FAILURE_WINDOW_MS = 30_000;
-/**
- * How often the leader checks for member changes. The interval is a fraction of the server failure
- * timeout.
- */
-export const MEMBER_CHECK_INTERVAL_MS = 1_000;
 /**
  * A server that is out of contact for this long counts as failed. Roughly Consul's failure
  * detection time on a LAN.
@@ -156,8 +96,6 @@ export const SERVER_FAILURE_TIMEOUT_MS = 10_000;
  */
 export const SUSPECT_NODE_FAILOVER_DELAY_MS = 5_000;
 export const MIN_FAILURE_CONFIRMATIONS = 2;
-/** How often the leader polls gossip suspicions while any exist. */
-export const SUSPICION_POLL_INTERVAL_MS = 500;
 /**
  * A server that has not responded to the leader for this long gets the lowest priority for new
  * tasks. The timeout spans several heartbeats, and a false positive is harmless.
@@ -169,29 +107,15 @@ export const SERVER_UNRESPONSIVE_THRESHOLD_MS = 2_000;
  */
 export const DEAD_SERVER_TIMEOUT_MS = 72 * 3_600_000;
 /**
- * How long autopilot waits before removing a failed server when gossip is enabled. The timeout can
- * be short because a server that recovers is rediscovered through gossip and added again. Consul's
- * autopilot checks every 10 s.
- */
-export const GOSSIP_DEAD_SERVER_TIMEOUT_MS = 10_000;
-/**
  * How long a bootstrap promise is valid. The coordinator must bootstrap within half of this time.
  */
 export const BOOTSTRAP_VOTE_TTL_MS = 10_000;
 /** How often a server with `bootstrap_expect` checks whether enough servers have joined. */
 export const BOOTSTRAP_POLL_MS = 1_000;
-/**
- * How often autopilot polls server health and acts on it. Matches Consul's `ServerHealthInterval`.
- */
-export const AUTOPILOT_INTERVAL_MS = 2_000;
 /** Delay before a new leader retries starting its background tasks. */
 export const LEADER_TASKS_RETRY_MS = 1_000;
 /** Maximum number of tracked lock delays. Those closest to expiry are evicted first. */
 export const MAX_LOCK_DELAYS = 65_536;
-/** How often a server without a leader dials its known peers. */
-export const PEER_DIAL_INTERVAL_MS = 1_000;
-/** How often the leader compares advertised server addresses with the Raft configuration. */
-export const ADDRESS_CHECK_INTERVAL_MS = 2_000;
 /**
  * Size of each log entry of a snapshot restore. Small enough for a server to apply in a few
  * milliseconds.
@@ -204,14 +128,6 @@ export const MAX_RESTORE_CHUNKS_IN_FLIGHT = 16;
  * most 253 characters.
  */
 export const MAX_TEMPLATE_NAME_LENGTH = 1024;
-/** Maximum total length of the templates in a new query, which every execution parses. */
-export const MAX_TEMPLATE_SOURCE_LENGTH = 256 * 1024;
-/** Maximum number of characters by which rendering may lengthen all fields of a query together. */
-export const MAX_TEMPLATE_EXPANSION_LENGTH = 1024 * 1024;
-/** Maximum product of a name's length and the steps and groups of the template's pattern. */
-export const MAX_TEMPLATE_MATCH_WORK = 20_000_000;
-/** Maximum nesting of parentheses, calls and strings in a template, to prevent stack overflow. */
-export const MAX_TEMPLATE_DEPTH = 128;
 /**
  * Maximum number of results and pages in the catalog read cache, and their maximum estimated size.
  * A row's estimate is about twice its JSON text, so it also covers the encodings that are retained.
@@ -240,17 +156,8 @@ export const VERSION_NEGOTIATION_TIMEOUT_MS = 3_000;
  */
 export const MAX_OVERVIEW_ITEMS = 200;
 export const MAX_OVERVIEW_NODES = 1_000;
-/**
- * Maximum number of task groups in an overview, across all nodes. Each group takes about 90 bytes.
- */
-export const MAX_OVERVIEW_TASK_GROUPS = 3_000;
-export const MAX_OVERVIEW_MESSAGE_LENGTH = 500;
 /** Maximum number of effects that are listed under one problem. */
 export const MAX_PROBLEM_EFFECTS = 20;
-/** Maximum number of starting tasks whose first passing check is kept out of the journal. */
-export const MAX_ROUTINE_CHECK_FAILURES = 10_000;
-/** A problem that a server has not seen for this long gets a new start time. */
-export const PROBLEM_MEMORY_MS = 30_000;
 /**
  * How long a request for node usage waits for samples in a store-only cluster, and the minimum time
  * between two requests to its agents. Taking a sample lasts one second.
@@ -259,13 +166,6 @@ export const FIRST_SAMPLE_TIMEOUT_MS = 5_000;
 /** Interval at which that request checks for samples. */
 export const FIRST_SAMPLE_POLL_INTERVAL_MS = 100;
 
-/**
- * Maximum product of the tags and checks of one registration. Each check stores the tags of its
- * service, so the product is the size of the write.
- */
-export const MAX_REGISTRATION_CHECK_TAGS = 500_000;
-/** Maximum length of a login's bearer token. Tokens with many group claims reach tens of kB. */
-export const MAX_BEARER_TOKEN_LENGTH = 256 * 1024;
 /** How long the overview waits for the problems that only the leader knows of. */
 export const LEADER_PROBLEMS_TIMEOUT_MS = 1_000;
 

@@ -1,7 +1,9 @@
 import { getDelayUntilNextPeriodMs, RecurringTask } from "../lib/platform/index.ts";
 import { runInBackground } from "../lib/util/async/background.ts";
 import type { ServerContext } from "./context.ts";
-import { PEER_DIAL_INTERVAL_MS } from "./limits.ts";
+
+/** How often a server without a leader dials its known peers. */
+const PEER_DIAL_INTERVAL_MS = 1_000;
 
 /**
  * Dials the other servers while no leader is known. Raft only talks to known addresses, so after an

@@ -31,8 +31,14 @@ import {
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import { JobLease } from "./job-lease.ts";
-import { JOB_RETRY_DELAY_MS, MAX_QUEUED_JOBS, SCHEDULE_CHECK_INTERVAL_MS } from "./limits.ts";
 import { backUpVolume, cleanUpRestore, type JobContext, restoreVolume } from "./volume-jobs.ts";
+
+/** Interval at which a node compares its volumes' schedules with the clock. */
+const SCHEDULE_CHECK_INTERVAL_MS = 1_000;
+/** Delay before a node retries a job that it could not begin or clean up after. */
+const JOB_RETRY_DELAY_MS = 5_000;
+/** Maximum number of jobs of one kind on a node that wait for their turn. */
+const MAX_QUEUED_JOBS = 1_000;
 
 export interface BackupRunnerOptions extends Omit<JobContext, "queues" | "latestSets"> {
   readonly nodeId: string;

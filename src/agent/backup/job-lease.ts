@@ -10,13 +10,16 @@ import {
   type ControlRequest,
   unwrapControlResult,
 } from "../../model/workload/index.ts";
-import {
-  LEASE_RENEWAL_INTERVAL_MS,
-  QUIET_POLL_INTERVAL_MS,
-  QUIET_TIMEOUT_MS,
-  SLOW_QUERY_REPORT_DELAY_MS,
-  STALL_REPORT_DELAY_MS,
-} from "./limits.ts";
+import { LEASE_RENEWAL_INTERVAL_MS } from "./limits.ts";
+
+/** A backup reports that it waits for the repository after this long without progress. */
+const STALL_REPORT_DELAY_MS = 30_000;
+/** A job reports that it waits for a listing after this long. */
+const SLOW_QUERY_REPORT_DELAY_MS = 10_000;
+/** Interval at which a node asks whether a volume's tasks have stopped. */
+const QUIET_POLL_INTERVAL_MS = 250;
+/** Time allowed for a volume's tasks to stop. */
+const QUIET_TIMEOUT_MS = 600_000;
 
 const STALLED_TRANSFER = "the repository, which has stopped accepting data or sending it";
 const SLOW_QUERY =
@@ -70,7 +73,9 @@ export class JobLease {
 
   async begin(): Promise<BackupGrant> {
     const { backend } = this.#context;
-    return unwrapControlResult(await backend.call("Backup.Begin", { ...this.#job, LOCAL_WRITE }));
+    return unwrapControlResult(
+      await backend.call("Backup.Begin", { ...this.#job, options: LOCAL_WRITE }),
+    );
   }
 
   /** Renews the lease until the job ends. Aborts the job if that fails. */
@@ -98,7 +103,7 @@ export class JobLease {
           marksUnusable,
           bytes: this.#bytes,
           waitsFor: this.#waitsFor || this.#describeStall(),
-          LOCAL_WRITE,
+          options: LOCAL_WRITE,
         }),
       ),
     );
@@ -150,7 +155,7 @@ export class JobLease {
   async finish(result: BackupResult): Promise<void> {
     const { backend } = this.#context;
     await this.#retry(Number.POSITIVE_INFINITY, async () =>
-      backend.call("Backup.Finish", { ...this.#job, result, LOCAL_WRITE }),
+      backend.call("Backup.Finish", { ...this.#job, result, options: LOCAL_WRITE }),
     );
   }
 

@@ -1,9 +1,11 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { LOCAL_WRITE, type RpcBackend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import { unwrapControlResult, type VolumeRow } from "../../model/workload/index.ts";
 import { RECOVERY_POLL_INTERVAL_MS } from "./limits.ts";
+
+const options = { datacenter: "", token: "" } as const;
 
 export interface RecoveryGateOptions {
   readonly nodeId: string;
@@ -25,19 +27,19 @@ export interface GatedContainer {
 
 /** Keeps containers from starting on restored files until those are usable, and runs the hooks. */
 export class RecoveryGate {
-  readonly #LOCAL_WRITE: RecoveryGateOptions;
+  readonly #options: RecoveryGateOptions;
   /** The volumes for which a container is asking the leader, or running the hook. */
   readonly #busy = new Set<string>();
   /** The results of hooks that the leader has not acknowledged, by volume ID. */
   readonly #results = new Map<string, { id: string; failure: string | undefined }>();
 
-  constructor(LOCAL_WRITE: RecoveryGateOptions) {
-    this.#LOCAL_WRITE = LOCAL_WRITE;
+  constructor(options: RecoveryGateOptions) {
+    this.#options = options;
   }
 
   /** Resolves once the container may start. Rejects only if `signal` aborts. */
   async admit(target: GatedContainer, signal: AbortSignal): Promise<void> {
-    const { clock, listRecovering } = this.#LOCAL_WRITE;
+    const { clock, listRecovering } = this.#options;
     const unrelated = new Set<string>();
     const listPending = (): readonly VolumeRow[] =>
       listRecovering().filter(({ id }) => !unrelated.has(id));
@@ -51,9 +53,9 @@ export class RecoveryGate {
 
   /** Takes the next step for a volume. Returns true if the volume does not concern the container. */
   async #advance(volumeId: string, target: GatedContainer): Promise<boolean> {
-    const { nodeId, backend, logger } = this.#LOCAL_WRITE;
+    const { nodeId, backend, logger } = this.#options;
     const { taskId, container } = target;
-    const request = { nodeId, volumeId, LOCAL_WRITE };
+    const request = { nodeId, volumeId, options };
     const canRunHook = !this.#busy.has(volumeId);
     this.#busy.add(volumeId);
     try {

@@ -5,18 +5,21 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asJsonObject, isJsonArray, type JsonValue } from "../../lib/util/json.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
-import {
-  LOCK_RENEWAL_WAIT_MS,
-  LOCK_RETRY_DELAY_MS,
-  LONG_LOCK_WAIT_MS,
-  RESTIC_CHECK_TIMEOUT_MS,
-  RESTIC_PRUNE_TIMEOUT_MS,
-  RESTIC_QUERY_TIMEOUT_MS,
-  SHORT_LOCK_WAIT_MS,
-  STALE_LOCK_AGE_MS,
-} from "./limits.ts";
+import { LOCK_RENEWAL_WAIT_MS, STALE_LOCK_AGE_MS } from "./limits.ts";
 import { type ArchiveProducer, ResticClient, ResticError, type ResticOptions } from "./restic.ts";
 
+/** Time allowed for listing or creating a repository. Restic itself retries for 15 minutes. */
+const RESTIC_QUERY_TIMEOUT_MS = 60_000;
+/** Time allowed for deleting backups and their data. The next prune continues the work. */
+const RESTIC_PRUNE_TIMEOUT_MS = 3_600_000;
+/** Time allowed for checking the repository's structure. */
+const RESTIC_CHECK_TIMEOUT_MS = 3_600_000;
+/** Delay between attempts on a locked repository. */
+const LOCK_RETRY_DELAY_MS = 3_000;
+/** Time for which a job waits for a prune to end before it stops any task. */
+const LONG_LOCK_WAIT_MS = 600_000;
+/** Time for which a transfer waits for a lock. Tasks may be stopped meanwhile. */
+const SHORT_LOCK_WAIT_MS = 60_000;
 /** Marks Kvorum's snapshots. Others in the same repository are never listed or deleted. */
 const OWN_TAG = "kvorum";
 const FILE_NAMES = { cluster: "cluster.snap", volume: "volume.tar" } as const;

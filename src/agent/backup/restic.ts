@@ -8,12 +8,15 @@ import { BugError } from "../../lib/util/assert.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { ExplainedError, explain } from "../../model/index.ts";
-import {
-  MAX_RESTIC_OUTPUT_BYTES,
-  MAX_RESTIC_STDERR_BYTES,
-  RESTIC_IDLE_TIMEOUT_MS,
-  RESTIC_STOP_GRACE_MS,
-} from "./limits.ts";
+
+/** A transfer fails after this long without progress, so that stopped tasks resume. */
+const RESTIC_IDLE_TIMEOUT_MS = 300_000;
+/** Time that restic gets to remove its lock after an interrupt. */
+const RESTIC_STOP_GRACE_MS = 5_000;
+/** Maximum length of restic's standard error that is kept for a message. */
+const MAX_RESTIC_STDERR_BYTES = 4_096;
+/** Maximum size of a listing, which has about 700 bytes for each backup. */
+const MAX_RESTIC_OUTPUT_BYTES = 64 * 1024 * 1024;
 
 const RUN = 'exec restic "$@"';
 /**

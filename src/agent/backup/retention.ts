@@ -1,6 +1,8 @@
 import { groupBy } from "../../lib/util/collections/maps.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
-import { MAX_CLOCK_SKEW_MS } from "./limits.ts";
+
+/** A backup that is dated further ahead than this came from a wrong clock. */
+const MAX_CLOCK_SKEW_MS = 600_000;
 
 /**
  * Returns the series for a volume's next backup. The leader proposes one, but cannot see that the

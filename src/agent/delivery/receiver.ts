@@ -11,15 +11,17 @@ import { createChildAbortController, raceWithAbortSignal } from "../../lib/util/
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { type Explanation, explain } from "../../model/index.ts";
 import type { DeliverySearch } from "../../model/workload/index.ts";
-import {
-  DELIVERY_IDLE_TIMEOUT_MS,
-  FAILURE_MEMORY_MS,
-  MAX_CONCURRENT_DELIVERIES,
-  PROGRESS_INTERVAL_MS,
-  SEARCH_POLL_INTERVAL_MS,
-  SENDER_CONNECT_TIMEOUT_MS,
-} from "./limits.ts";
+import { DELIVERY_IDLE_TIMEOUT_MS, MAX_CONCURRENT_DELIVERIES } from "./limits.ts";
 import type { DeliveryStore } from "./store.ts";
+
+/** Interval at which a receiver repeats its request while the leader searches for a sender. */
+const SEARCH_POLL_INTERVAL_MS = 250;
+/** How long a receiver waits for the chosen sender to connect. */
+const SENDER_CONNECT_TIMEOUT_MS = 15_000;
+/** A failure is remembered for this long, so that waiting tasks do not keep the cluster searching. */
+const FAILURE_MEMORY_MS = 10_000;
+/** Progress is part of a task's status, so each report is a write to the Raft log. */
+const PROGRESS_INTERVAL_MS = 3_000;
 
 export interface DeliveryReceiverOptions {
   readonly stores: readonly DeliveryStore[];

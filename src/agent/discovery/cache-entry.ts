@@ -12,14 +12,21 @@ import {
   RPC_METHODS,
   type RpcBackend,
 } from "../../model/index.ts";
-import {
-  CACHE_MIN_BLOCKING_TIME_MS,
-  CACHE_REAUTHORIZE_WAIT_MS,
-  CACHE_REFRESH_THROTTLE_MS,
-  CACHE_RETRIES_BEFORE_BACKOFF,
-  CACHE_RETRY_MAX_MS,
-  CACHE_RETRY_MS,
-} from "./limits.ts";
+import { CACHE_REAUTHORIZE_WAIT_MS } from "./limits.ts";
+
+/**
+ * If a blocking query returns unchanged data within this time, the cache assumes that the query did
+ * not block and delays the next query.
+ */
+const CACHE_MIN_BLOCKING_TIME_MS = 100;
+const CACHE_REFRESH_THROTTLE_MS = 1_000;
+/**
+ * Backoff after a failed query: a fixed delay for the first retries, then doubling up to one
+ * minute, plus up to 100% jitter. Matches Consul.
+ */
+const CACHE_RETRY_MS = 250;
+const CACHE_RETRIES_BEFORE_BACKOFF = 3;
+const CACHE_RETRY_MAX_MS = 60_000;
 
 export interface CacheEntryOptions {
   /** The RPC backend. It must not add a default token, because the cache does that itself. */

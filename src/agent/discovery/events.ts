@@ -16,7 +16,9 @@ import {
   type RpcBackend,
   type UserEventBody,
 } from "../../model/index.ts";
-import { USER_EVENT_BUFFER_SIZE } from "./limits.ts";
+
+/** Number of recent user events that an agent buffers. Matches Consul. */
+const USER_EVENT_BUFFER_SIZE = 256;
 
 /** The fields of a local service that event filters match against. */
 export interface AgentService {

@@ -8,7 +8,14 @@ import {
   type LocalCheck,
   type LocalService,
 } from "../../model/index.ts";
-import { CHECK_HISTORY_MAX_ENTRIES, FIRST_FAILURE_OUTPUT_DELAY_MS } from "./limits.ts";
+
+/** Number of status changes, with their output, retained per check. */
+const CHECK_HISTORY_MAX_ENTRIES = 10;
+/**
+ * Maximum delay before the first output of a failing check is synced. As in Consul, a service that
+ * is only starting causes no write, but an operator soon sees why a broken one fails.
+ */
+const FIRST_FAILURE_OUTPUT_DELAY_MS = 15_000;
 
 /** A local service or check with its catalog sync state. */
 interface Entry<T> {

@@ -7,12 +7,10 @@ import {
   type ReadOptions,
 } from "../../model/index.ts";
 import { CacheEntry, type CacheEntryOptions } from "./cache-entry.ts";
-import {
-  CACHE_ENTRIES_MAX,
-  CACHE_MAX_BYTES,
-  CACHE_SWEEP_INTERVAL_MS,
-  CACHE_TTL_MS,
-} from "./limits.ts";
+import { CACHE_ENTRIES_MAX, CACHE_MAX_BYTES, CACHE_TTL_MS } from "./limits.ts";
+
+/** Interval between scans for expired cache entries. */
+const CACHE_SWEEP_INTERVAL_MS = 10 * 60_000;
 
 interface CacheResult<T> {
   readonly response: T;

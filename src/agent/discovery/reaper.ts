@@ -1,8 +1,13 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { REAP_INTERVAL_MS } from "./limits.ts";
 import type { LocalState } from "./local-state.ts";
 import type { RunningChecks } from "./running-checks.ts";
+
+/**
+ * Interval between scans for critical services to deregister. Matches Consul's
+ * `check_reap_interval`.
+ */
+const REAP_INTERVAL_MS = 30_000;
 
 export interface CriticalServiceReaperOptions {
   readonly clock: Clock;

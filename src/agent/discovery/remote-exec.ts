@@ -6,15 +6,19 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { type ConsistencyMode, DEFAULT_READ_OPTIONS, type RpcBackend } from "../../model/index.ts";
-import {
-  REMOTE_EXEC_CHUNK_BYTES,
-  REMOTE_EXEC_CONCURRENCY,
-  REMOTE_EXEC_FLUSH_DELAY_MS,
-  REMOTE_EXEC_MAX_BUFFER_BYTES,
-  REMOTE_EXEC_START_FAILED_CODE,
-  REMOTE_EXEC_WAIT_MAX_MS,
-  REMOTE_EXEC_WAIT_MIN_MS,
-} from "./limits.ts";
+
+/** Maximum number of concurrent remote execs. Further requests are ignored. */
+const REMOTE_EXEC_CONCURRENCY = 32;
+/** Exit code reported if the command could not be started. Matches Consul. */
+const REMOTE_EXEC_START_FAILED_CODE = 255;
+/** Remote exec output is flushed when a chunk is full or after the idle time. Both match Consul. */
+const REMOTE_EXEC_CHUNK_BYTES = 4 * 1024;
+const REMOTE_EXEC_FLUSH_DELAY_MS = 500;
+/** Amount of buffered output at which backpressure is applied to the command. */
+const REMOTE_EXEC_MAX_BUFFER_BYTES = 64 * 1024;
+/** Bounds on the heartbeat interval that the client requests. Each heartbeat is a KV write. */
+const REMOTE_EXEC_WAIT_MIN_MS = 100;
+const REMOTE_EXEC_WAIT_MAX_MS = 60_000;
 
 export interface RemoteExecOptions {
   readonly nodeName: string;

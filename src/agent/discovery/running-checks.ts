@@ -3,7 +3,14 @@ import { startCheck } from "./checks/index.ts";
 import { getCheckKind } from "./checks/kind.ts";
 import { TtlCheck } from "./checks/ttl.ts";
 import type { CheckDependencies, CheckJob, CheckRunner } from "./checks/types.ts";
-import { CHECK_OUTPUT_MAX_BYTES, DEREGISTER_CRITICAL_AFTER_MIN_MS } from "./limits.ts";
+
+/** Default limit on a check's output. Matches Consul's `check_output_max_size`. */
+const CHECK_OUTPUT_MAX_BYTES = 4096;
+/**
+ * Lower bound on `deregister_critical_service_after`. Matches Consul's
+ * `check_deregister_interval_min`.
+ */
+const DEREGISTER_CRITICAL_AFTER_MIN_MS = 60_000;
 
 interface Run {
   readonly definition: CheckDefinition;

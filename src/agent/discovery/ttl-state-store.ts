@@ -1,12 +1,16 @@
 import type { Clock, Logger, MonotonicMs } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
-import {
-  CHECK_STATE_SAVES_PER_TTL,
-  MAX_SHORT_TTL_MS,
-  REGISTRATION_FILE_CONCURRENCY,
-} from "./limits.ts";
+import { REGISTRATION_FILE_CONCURRENCY } from "./limits.ts";
 import type { RegistrationFileStore } from "./registration-files.ts";
+
+/** A TTL check's state file is rewritten once it is older than the TTL divided by this number. */
+const CHECK_STATE_SAVES_PER_TTL = 2;
+/**
+ * Longest TTL whose renewals are acknowledged before they are saved. If a crash loses one, the next
+ * follows soon. That is not true of a daily job's check.
+ */
+const MAX_SHORT_TTL_MS = 60_000;
 
 /** An update of a TTL check. */
 interface Report {

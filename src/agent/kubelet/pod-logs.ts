@@ -5,10 +5,12 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { type LogLine, listContainers, type TaskRow } from "../../model/workload/index.ts";
 import type { ContainerAttemptLogOptions } from "../tasks/index.ts";
-import { LOG_SYNC_INTERVAL_MS } from "./limits.ts";
 import { type ContainerRun, getPodDirectoryName, PodLogDirectory } from "./log-directory.ts";
 import { CriLogFile } from "./log-file.ts";
 import type { LocalPod } from "./pods.ts";
+
+/** Interval at which the node looks for new and ended containers whose logs it copies. */
+const LOG_SYNC_INTERVAL_MS = 1_000;
 
 const ALL_OUTPUT = { stdout: true, stderr: true, tail: -1, untilMs: 0 };
 

@@ -1,7 +1,9 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import type { NodePod } from "../../model/index.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
-import { POD_LIST_MAX_AGE_MS } from "./limits.ts";
+
+/** While no task changes, the node asks at this interval whether its pods still exist. */
+const POD_LIST_MAX_AGE_MS = 30_000;
 
 export interface LocalPod extends NodePod {
   /** The task with its latest status, or `undefined` if it has not reached this node yet. */

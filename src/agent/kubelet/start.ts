@@ -9,11 +9,13 @@ import type { Scope } from "../../lib/util/scope.ts";
 import { DEFAULT_READ_OPTIONS, LOCAL_WRITE, type RpcBackend } from "../../model/index.ts";
 import type { TaskRunner } from "../tasks/index.ts";
 import type { UsageMonitor } from "../usage/index.ts";
-import { LISTEN_RETRY_MS } from "./limits.ts";
 import { PodLogWriter } from "./pod-logs.ts";
 import { LocalPodLister } from "./pods.ts";
 import { KubeletServer } from "./server.ts";
 import { StatsReader } from "./stats.ts";
+
+/** Delay before the next attempt to bind a port that was taken. */
+const LISTEN_RETRY_MS = 60_000;
 
 const LOG_ROOT = "/var/log";
 

@@ -16,8 +16,12 @@ import {
   type UsageMonitor,
   type UsageTarget,
 } from "../usage/index.ts";
-import { STATS_CONCURRENCY, STATS_MAX_AGE_MS } from "./limits.ts";
 import type { LocalPod } from "./pods.ts";
+
+/** Scrapes within this time share one reading of the containers. */
+const STATS_MAX_AGE_MS = 5_000;
+/** Maximum number of concurrent requests to the engine's stats API. */
+const STATS_CONCURRENCY = 8;
 
 /** A reading of a running container. */
 export interface ContainerStats extends UsageCounters {

@@ -12,7 +12,9 @@ import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
 import { list, stringSchema } from "../../lib/util/schema.ts";
-import { IMAGE_IMPORT_TIMEOUT_MS } from "./limits.ts";
+
+/** Time allowed for importing the worker's image, which has about 100 MB. */
+const IMAGE_IMPORT_TIMEOUT_MS = 300_000;
 
 const REPOSITORY = "kvorum-volume-worker";
 const SCRIPT = "volume-worker.cjs";

@@ -22,8 +22,11 @@ import {
 import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { WORKER_LINGER_MS, WORKER_PROGRESS_INTERVAL_MS } from "./limits.ts";
 
+/** Interval at which a worker reports its progress to the agent. */
+const WORKER_PROGRESS_INTERVAL_MS = 200;
+/** A failed worker keeps its link open for this long, so that the peer can read the cause. */
+const WORKER_LINGER_MS = 1_000;
 /** Where a worker's container mounts the volume. */
 export const WORKER_VOLUME_PATH = "/volume";
 

@@ -14,10 +14,5 @@ export const MAX_ERROR_TEXT_CHARS = 8192;
 export const MAX_ORDINARY_REQUESTS = 32;
 export const MAX_URGENT_REQUESTS = 16;
 export const MAX_BLOCKING_QUERIES = 128;
-/** Requests of one kind that may wait for a connection. Each takes a few kilobytes. */
-export const MAX_QUEUED_REQUESTS = 100_000;
 /** Idle connections count toward the agent's limit, which the host's other programs share. */
 export const MAX_IDLE_CONNECTIONS = 32;
-/** How far a streamed list is read ahead of its consumer: in memory, then in a temporary file. */
-export const MAX_READ_AHEAD_MEMORY_BYTES = 32 * 1024 * 1024;
-export const MAX_READ_AHEAD_FILE_BYTES = 4 * 1024 * 1024 * 1024;

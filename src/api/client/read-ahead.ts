@@ -1,6 +1,9 @@
 import type { FileHandle } from "node:fs/promises";
 import { setImmediate as nextTick } from "node:timers/promises";
-import { MAX_READ_AHEAD_FILE_BYTES, MAX_READ_AHEAD_MEMORY_BYTES } from "./limits.ts";
+
+/** How far a streamed list is read ahead of its consumer: in memory, then in a temporary file. */
+const MAX_READ_AHEAD_MEMORY_BYTES = 32 * 1024 * 1024;
+const MAX_READ_AHEAD_FILE_BYTES = 4 * 1024 * 1024 * 1024;
 
 /**
  * Yields the chunks of a response while receiving it at full speed. A server keeps a list's version

@@ -1,4 +1,5 @@
-import { MAX_QUEUED_REQUESTS } from "./limits.ts";
+/** Requests of one kind that may wait for a connection. Each takes a few kilobytes. */
+const MAX_QUEUED_REQUESTS = 100_000;
 
 /** A request left the queue without being sent. */
 export class NotSentError extends Error {

@@ -8,7 +8,6 @@ import {
 } from "../../model/workload/index.ts";
 import { createComposeError, type Diagnostic } from "./diagnostics.ts";
 import { followReplacements } from "./lifecycle.ts";
-import { MAX_DEPLOYED_PORTS } from "./limits.ts";
 import {
   isProjectObject,
   planCleanup,
@@ -18,6 +17,9 @@ import {
 } from "./plan.ts";
 import { STACK_IMAGE_LABEL } from "./translate/context.ts";
 import type { TranslatedProject } from "./translate/project.ts";
+
+/** More ports than this cannot fit in a service's 256 KiB, because each takes over 54 bytes. */
+const MAX_DEPLOYED_PORTS = 5_000;
 
 /** A client for the cluster that acts with the caller's ACL token. */
 export interface ClusterClient {

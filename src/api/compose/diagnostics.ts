@@ -1,5 +1,7 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { MAX_COMPOSE_ERRORS } from "./limits.ts";
+
+/** Loading stops after this many errors, because users are unlikely to read more. */
+const MAX_COMPOSE_ERRORS = 100;
 
 /** Source location of a value. */
 export interface SourceLocation {

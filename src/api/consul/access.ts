@@ -9,12 +9,13 @@ import { authorizeCaller, isAdministrator, type PrivilegeLevel } from "../caller
 import { withAclEnforcement } from "./agent-acl.ts";
 import { createBadRequestError } from "./errors.ts";
 import type { AgentAclService, AgentApi } from "./interfaces.ts";
-import { IGNORED_OPTION_LOG_INTERVAL_MS } from "./limits.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
 import { HttpApiRequest } from "./request.ts";
 import { FILTERED_BY_ACLS_HEADERS, type RouteResponse } from "./responses/route-response.ts";
 import type { Route, RouteContext } from "./route.ts";
 
+/** Minimum time between two warnings about ignored query parameters. */
+const IGNORED_OPTION_LOG_INTERVAL_MS = 60_000;
 /** Allows everything. Used when ACLs are disabled. */
 export const ALLOW_ALL_ACL_SERVICE: AgentAclService = {
   authorizer: async () => ALLOW_ALL,

@@ -1,7 +1,7 @@
 import { type JsonObject, writeLargeJson } from "../../lib/util/json.ts";
 import { mapValues } from "../../lib/util/objects.ts";
 import { jsonResponse } from "./responses/route-response.ts";
-import { NO_BODY, type Route, type RouteParameter, type RouteParameterKind } from "./route.ts";
+import type { Route, RouteParameter, RouteParameterKind } from "./route.ts";
 
 /** Serves the OpenAPI document, which is generated from the route table. */
 export const openapiRoute: Route = {
@@ -9,7 +9,6 @@ export const openapiRoute: Route = {
   path: "/v1/openapi.json",
   description: "Get the OpenAPI 3.1 description of this API",
   parameters: [],
-  body: NO_BODY,
   responses: { 200: "An OpenAPI document" },
   handle: (_call, context) =>
     jsonResponse(writeLargeJson(buildOpenApiDocument(context.routes, context.config.version))),

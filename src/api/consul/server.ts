@@ -33,9 +33,13 @@ import { createHttpContext, type HttpContext } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
 import { formatHeaderLines } from "./header-value.ts";
 import type { HttpOptions, HttpServer } from "./interfaces.ts";
-import { DEFAULT_HANDSHAKE_TIMEOUT_MS, SHUTDOWN_GRACE_PERIOD_MS } from "./limits.ts";
 import { resolveRequestTarget } from "./resolve.ts";
 import { writeResponseHeaders } from "./responses/send.ts";
+
+/** Default TLS handshake timeout. It matches Node's default. */
+const DEFAULT_HANDSHAKE_TIMEOUT_MS = 120_000;
+/** Grace period for in-flight requests at shutdown, after which their connections are destroyed. */
+const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
 
 /**
  * Starts the HTTP API on all configured addresses. Rejects with code `unavailable` if an address

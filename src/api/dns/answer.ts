@@ -4,7 +4,6 @@ import { formatIpBytes } from "../../lib/util/net/ip.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { InstanceWithChecks } from "../../model/index.ts";
 import { RCODE, RECORD_TYPE } from "./codes.ts";
-import { MAX_CNAME_DEPTH, MAX_NS_RECORDS } from "./limits.ts";
 import type { CatalogLookup, LookupResult } from "./lookups.ts";
 import { getSubdomainLabels, type ParsedQueryName, parseQueryName } from "./names.ts";
 import { buildNodeMetaRecords, buildNodeRecords } from "./node-records.ts";
@@ -20,6 +19,10 @@ import { buildServiceRecords, filterHealthyInstances } from "./service-records.t
 import { getServiceTtlSeconds } from "./settings.ts";
 import { truncateReply } from "./truncate.ts";
 
+/** Maximum length of a CNAME chain followed within the domain. Matches Consul. */
+const MAX_CNAME_DEPTH = 3;
+/** Maximum NS records in a response. Matches Consul. */
+const MAX_NS_RECORDS = 3;
 /**
  * Record types that can be queried for a node. As in Consul, a query for any other type gets an
  * empty response, whether or not the node exists.

@@ -9,17 +9,25 @@ import {
 import type { DnsMemberList } from "./interfaces.ts";
 import {
   LAST_ANSWER_DELAY_MS,
-  LATE_LOOKUP_SWEEP_MS,
   MAX_EMPTY_LAST_ANSWER_BYTES,
   MAX_LAST_ANSWER_AGE_MS,
   MAX_LAST_ANSWER_BYTES,
-  OUTAGE_ANSWER_DELAY_MS,
-  OUTAGE_MEMORY_MS,
-  OUTAGE_RETRY_INTERVAL_MS,
 } from "./limits.ts";
 import { FAILED_LOOKUP, type FetchedLookup, type LookupResult } from "./lookups.ts";
 import type { ResponseDependencyTracker } from "./response-dependencies.ts";
 import type { DnsSettings } from "./settings.ts";
+
+/**
+ * How long a lookup may take before its last answer is served during an outage, which lasts from a
+ * failed lookup to the next successful one.
+ */
+const OUTAGE_ANSWER_DELAY_MS = 100;
+/** How often lookups are checked against their delay. */
+const LATE_LOOKUP_SWEEP_MS = 50;
+/** An outage also ends after this long without a failure. */
+const OUTAGE_MEMORY_MS = 30_000;
+/** Minimum interval between the retries of a lookup in an outage. */
+const OUTAGE_RETRY_INTERVAL_MS = 1_000;
 
 interface LastAnswersOptions {
   readonly clock: Clock;

@@ -1,8 +1,3 @@
-/**
- * Maximum answers in a UDP response without EDNS, regardless of `udp_answer_limit`. Matches Consul.
- */
-export const UDP_ANSWERS_MAX = 8;
-
 /** Maximum UDP response size if the client advertises no buffer size (RFC 1035 §2.3.4). */
 export const UDP_DEFAULT_BYTES = 512;
 
@@ -11,9 +6,6 @@ export const UDP_MAX_BYTES = 65_535 - 68;
 
 /** Maximum TCP response size, limited by the two-byte length prefix. */
 export const TCP_MAX_BYTES = 65_535;
-
-/** Bytes reserved at the end of a truncated response, as in Consul. */
-export const TRUNCATION_RESERVE_BYTES = 7;
 
 /** The longest name, in bytes on the wire, and the longest label. RFC 1035 §2.3.4. */
 export const NAME_MAX_BYTES = 255;
@@ -33,20 +25,6 @@ export const MAX_CACHED_WIRE_NAMES = 8_192;
  * rows in the state store.
  */
 export const MAX_CACHED_LOOKUPS = 16_384;
-
-/** Maximum length of a CNAME chain followed within the domain. Matches Consul. */
-export const MAX_CNAME_DEPTH = 3;
-
-/**
- * Maximum records included for a CNAME target if the client does not support EDNS. Matches Consul.
- */
-export const MAX_CNAME_TARGET_RECORDS = 5;
-
-/** Maximum NS records in a response. Matches Consul. */
-export const MAX_NS_RECORDS = 3;
-
-/** Maximum length of one string in a TXT record; longer text is split (RFC 1035 §3.3). */
-export const TXT_STRING_MAX_BYTES = 255;
 
 /** Responses from state older than this are counted as stale in metrics. Matches Consul. */
 export const STALE_THRESHOLD_MS = 5_000;
@@ -74,26 +52,6 @@ export const MAX_WRITE_BUFFER_BYTES = 2 * (TCP_MAX_BYTES + 2);
  * query nor reads response data. Consul's DNS library uses 8 s.
  */
 export const CONNECTION_IDLE_MS = 10_000;
-
-/** Maximum entry count and total size of the response cache. */
-export const MAX_CACHED_RESPONSES = 16_384;
-export const MAX_RESPONSE_CACHE_BYTES = 16 * 1024 * 1024;
-
-/** Responses to queries larger than this are not cached. */
-export const MAX_CACHEABLE_QUERY_BYTES = 512;
-
-/**
- * Minimum number of shuffled copies that are cached for each response. Each copy is reshuffled
- * after it has been served `MAX_HITS_PER_SHUFFLED_COPY` times.
- */
-export const MIN_SHUFFLED_COPIES = 8;
-export const MAX_HITS_PER_SHUFFLED_COPY = 64;
-
-/**
- * Size of the hash table that detects repeated queries and lookups. A query or lookup is cached
- * only if it is repeated. Each slot takes 12 bytes.
- */
-export const CACHE_ADMISSION_TABLE_SIZE = 65_536;
 
 /**
  * Cache lifetime of ACL-filtered or shuffled responses. The lifetime is short because caching
@@ -123,14 +81,6 @@ export const HEADER_BYTES = 12;
  * one stalled server, and is below the 2 s after which many resolvers give up (RFC 8767 §5).
  */
 export const LAST_ANSWER_DELAY_MS = 1_500;
-/** The same in an outage, which lasts from a failed lookup to the next successful one. */
-export const OUTAGE_ANSWER_DELAY_MS = 100;
-/** The precision of these two delays. */
-export const LATE_LOOKUP_SWEEP_MS = 50;
-/** An outage also ends after this long without a failure. */
-export const OUTAGE_MEMORY_MS = 30_000;
-/** Minimum interval between the retries of a lookup in an outage. */
-export const OUTAGE_RETRY_INTERVAL_MS = 1_000;
 /** The lower end of the range that RFC 8767 §5 suggests. */
 export const MAX_LAST_ANSWER_AGE_MS = 24 * 3_600_000;
 /** Estimated memory of the last answers with and without records. An instance takes about 2 KB. */

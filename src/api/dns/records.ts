@@ -1,6 +1,8 @@
 import { parseUnmappedIp } from "../../lib/util/net/ip.ts";
 import { RECORD_TYPE } from "./codes.ts";
-import { TXT_STRING_MAX_BYTES } from "./limits.ts";
+
+/** Maximum length of one string in a TXT record; longer text is split (RFC 1035 §3.3). */
+const TXT_STRING_MAX_BYTES = 255;
 
 /** The RDATA of a record. Names have no trailing dot. */
 type RecordData =

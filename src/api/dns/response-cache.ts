@@ -1,17 +1,25 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { EncodedReply } from "./encode.ts";
-import {
-  CACHE_ADMISSION_TABLE_SIZE,
-  LABEL_MAX_BYTES,
-  MAX_CACHEABLE_QUERY_BYTES,
-  MAX_CACHED_RESPONSES,
-  MAX_HITS_PER_SHUFFLED_COPY,
-  MAX_RESPONSE_CACHE_BYTES,
-  MIN_SHUFFLED_COPIES,
-  SHORT_CACHE_TTL_MS,
-} from "./limits.ts";
+import { LABEL_MAX_BYTES, SHORT_CACHE_TTL_MS } from "./limits.ts";
 import type { ResponseDependencyTracker } from "./response-dependencies.ts";
+
+/** Maximum entry count and total size of the response cache. */
+const MAX_CACHED_RESPONSES = 16_384;
+const MAX_RESPONSE_CACHE_BYTES = 16 * 1024 * 1024;
+/** Responses to queries larger than this are not cached. */
+const MAX_CACHEABLE_QUERY_BYTES = 512;
+/**
+ * Minimum number of shuffled copies that are cached for each response. Each copy is reshuffled
+ * after it has been served `MAX_HITS_PER_SHUFFLED_COPY` times.
+ */
+const MIN_SHUFFLED_COPIES = 8;
+const MAX_HITS_PER_SHUFFLED_COPY = 64;
+/**
+ * Size of the hash table that detects repeated queries and lookups. A query or lookup is cached
+ * only if it is repeated. Each slot takes 12 bytes.
+ */
+const CACHE_ADMISSION_TABLE_SIZE = 65_536;
 
 /**
  * A response cache key and the offset at which the question name ends. The offset is used to copy

@@ -7,12 +7,16 @@ import {
 } from "../../model/index.ts";
 import { selectNodeAddress, selectServiceAddress, selectServicePort } from "./addresses.ts";
 import { RECORD_TYPE } from "./codes.ts";
-import { MAX_CNAME_TARGET_RECORDS } from "./limits.ts";
 import { buildNodeMetaRecords, matchesQueryType, stripTrailingDot } from "./node-records.ts";
 import type { DnsQuestion } from "./question.ts";
 import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";
 import type { CnameResolveContext, DnsLookupGenerator } from "./response-context.ts";
 import { computeRecordLimit } from "./truncate.ts";
+
+/**
+ * Maximum records included for a CNAME target if the client does not support EDNS. Matches Consul.
+ */
+const MAX_CNAME_TARGET_RECORDS = 5;
 
 /** The records for a list of instances: answers and, for SRV, the targets' addresses. */
 export interface ServiceDnsRecords {

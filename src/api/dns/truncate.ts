@@ -1,16 +1,17 @@
 import { RECORD_TYPE } from "./codes.ts";
 import { computeEncodedReplySize, estimateMaxReplySize } from "./encode.ts";
-import {
-  TCP_MAX_BYTES,
-  TRUNCATION_RESERVE_BYTES,
-  UDP_ANSWERS_MAX,
-  UDP_DEFAULT_BYTES,
-  UDP_MAX_BYTES,
-} from "./limits.ts";
+import { TCP_MAX_BYTES, UDP_DEFAULT_BYTES, UDP_MAX_BYTES } from "./limits.ts";
 import type { DnsQuestion } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 import { type DnsReply, getEdnsRecordSize } from "./reply.ts";
 import type { DnsResponseContext } from "./response-context.ts";
+
+/**
+ * Maximum answers in a UDP response without EDNS, regardless of `udp_answer_limit`. Matches Consul.
+ */
+const UDP_ANSWERS_MAX = 8;
+/** Bytes reserved at the end of a truncated response, as in Consul. */
+const TRUNCATION_RESERVE_BYTES = 7;
 
 /**
  * Truncates a reply to the transport's size limit. Over UDP without EDNS, also limits the reply to

@@ -9,8 +9,6 @@ export const MAX_REQUEST_HEADER_BYTES = 64 * 1024;
 export const READ_HEADER_TIMEOUT_MS = 60_000;
 /** Timeout for engine ping and version requests, to which a healthy engine responds immediately. */
 export const ENGINE_PROBE_TIMEOUT_MS = 5_000;
-/** Timeout for starting a container, which may have to mount a remote volume. */
-export const CONTAINER_START_TIMEOUT_MS = 600_000;
 /** Grace period for in-flight requests at shutdown. */
 export const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
 /**
@@ -19,12 +17,3 @@ export const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
  */
 export const API_VERSION = "1.41";
 export const MIN_API_VERSION = "1.12";
-/** Number of cluster events retained for `since` queries, the same as in Docker Engine. */
-export const MAX_RETAINED_EVENTS = 256;
-/** Maximum bytes of unsent events before a slow client is disconnected. */
-export const MAX_EVENTS_BACKLOG_BYTES = 4 * 1024 * 1024;
-/**
- * Maximum number of per-task line prefixes that one log stream caches. A limit is needed because a
- * service can keep creating tasks while a client follows its logs.
- */
-export const MAX_CACHED_LOG_PREFIXES = 16_384;

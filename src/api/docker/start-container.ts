@@ -3,10 +3,12 @@ import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/workload/index.ts";
 import type { EngineApiContext } from "./info.ts";
-import { CONTAINER_START_TIMEOUT_MS } from "./limits.ts";
 import { findSwarmNetwork } from "./networks.ts";
 import { createEngineApiError, createEngineApiResponse } from "./response.ts";
 import type { EngineRequestTarget } from "./target.ts";
+
+/** Timeout for starting a container, which may have to mount a remote volume. */
+const CONTAINER_START_TIMEOUT_MS = 600_000;
 
 export function isContainerStartRequest(method: string, path: string): boolean {
   return method === "POST" && /^\/containers\/[^/]+\/start$/.test(path);

@@ -9,11 +9,18 @@ import {
   type SerfEvent,
   type SerfOptions,
 } from "./core/index.ts";
-import {
-  MAX_UDP_BACKLOG_DRAIN_TICKS,
-  MIN_EVENT_LOOP_STALL_MS,
-  STALL_TO_PROBE_TIMEOUT_RATIO,
-} from "./limits.ts";
+
+/**
+ * Maximum event-loop ticks spent draining datagrams after a stall, at about 32 datagrams per tick.
+ */
+const MAX_UDP_BACKLOG_DRAIN_TICKS = 64;
+/**
+ * Thresholds for detecting an event-loop stall. A late timer counts as a stall if the delay exceeds
+ * both `MIN_EVENT_LOOP_STALL_MS` and `STALL_TO_PROBE_TIMEOUT_RATIO` of the probe timeout. Shorter
+ * delays cannot cause false suspicions.
+ */
+const MIN_EVENT_LOOP_STALL_MS = 50;
+const STALL_TO_PROBE_TIMEOUT_RATIO = 0.25;
 
 export interface GossipDriverHooks {
   /**

@@ -1,4 +1,8 @@
-import { MAX_LISTENER_QUEUE_LENGTH } from "./limits.ts";
+/**
+ * Maximum number of queued items per listener. On overflow, the oldest items are dropped and
+ * counted. Listeners recover by resynchronizing periodically.
+ */
+const MAX_LISTENER_QUEUE_LENGTH = 4096;
 
 type Listener<T> = (item: T) => void | Promise<void>;
 

@@ -1,6 +1,8 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { MAX_NODE_METADATA_BYTES } from "./limits.ts";
 import { encodeTags } from "./wire/serf.ts";
+
+/** Memberlist's limit for node metadata, which holds the encoded tags. */
+const MAX_NODE_METADATA_BYTES = 512;
 
 /**
  * Encodes tags as node metadata. Throws an error with code `bad-request` if they exceed the size

@@ -1,6 +1,11 @@
 import type { Counter, Gauge, Histogram, Metrics } from "../../lib/platform/index.ts";
-import { MAX_EVENT_METRIC_CARDINALITY } from "./limits.ts";
 import type { MemberChange } from "./types.ts";
+
+/**
+ * Maximum number of event names that get a separate counter. Bounds metric cardinality, since names
+ * come from the network.
+ */
+const MAX_EVENT_METRIC_CARDINALITY = 64;
 
 /**
  * Gossip metrics, named as in Consul. As in Consul, a server's LAN and WAN pools share the same

@@ -18,13 +18,7 @@ import { GossipEffectExecutor } from "./effects.ts";
 import { formatGossipAddress } from "./ip.ts";
 import { PushPullManager, rejoinGossipPool } from "./join.ts";
 import { KeyManager } from "./key-manager.ts";
-import {
-  BROADCAST_TIMEOUT_MS,
-  DEFAULT_MAX_EVENT_BYTES,
-  LEAVE_PROPAGATE_DELAY_MS,
-  MAX_TCP_USER_MESSAGE_BYTES,
-  RECONNECT_INTERVAL_MS,
-} from "./limits.ts";
+import { DEFAULT_MAX_EVENT_BYTES } from "./limits.ts";
 import { SortedMemberCache, toMergeCandidate, toPoolMember } from "./members.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { QueryManager } from "./queries.ts";
@@ -45,6 +39,20 @@ import { WireError } from "./wire/error.ts";
 import { encodeMessage } from "./wire/memberlist.ts";
 import { decodeQueryFilter, decodeTags, encodeSerfMessage } from "./wire/serf.ts";
 
+/**
+ * Maximum size of a user message received over TCP. The supported Serf versions never send user
+ * messages over TCP.
+ */
+const MAX_TCP_USER_MESSAGE_BYTES = 64 * 1024;
+/** Maximum time to wait for a leave broadcast. Matches Serf's broadcast timeout. */
+const BROADCAST_TIMEOUT_MS = 5_000;
+/**
+ * Maximum time to wait after a leave broadcast, so that it can reach all members. Small pools wait
+ * less. Matches Consul's `LeavePropagateDelay`.
+ */
+const LEAVE_PROPAGATE_DELAY_MS = 3_000;
+/** Interval between attempts to reconnect to failed members. Matches Serf. */
+const RECONNECT_INTERVAL_MS = 30_000;
 /**
  * Protocol versions advertised by Consul 1.8.7: memberlist 1 to 5 (current 2) and Serf 2 to 5
  * (current 4).

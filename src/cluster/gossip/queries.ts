@@ -2,15 +2,19 @@ import type { Clock, RandomSource } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { computeDefaultQueryTimeoutMs, type SerfQueryMessage } from "./core/index.ts";
 import type { GossipDriver } from "./driver.ts";
-import {
-  MAX_CONCURRENT_QUERIES,
-  MAX_RESPONSES_PER_QUERY,
-  QUERY_BYTES_MAX,
-  QUERY_RESPONSE_MAX_BYTES,
-  RELAY_FACTOR_MAX,
-} from "./limits.ts";
+import { QUERY_BYTES_MAX, QUERY_RESPONSE_MAX_BYTES } from "./limits.ts";
 import type { GossipQueryResponse, QueryOptions, RunningQuery } from "./types.ts";
 import { encodeQueryFilter, encodeSerfMessage } from "./wire/serf.ts";
+
+/** Serf's maximum relay factor. */
+const RELAY_FACTOR_MAX = 5;
+/**
+ * Maximum number of buffered responses per query. The limit is more than twice the member count of
+ * the largest known pools.
+ */
+const MAX_RESPONSES_PER_QUERY = 16_384;
+/** Maximum concurrent outgoing queries. */
+const MAX_CONCURRENT_QUERIES = 1024;
 
 /** A single-use stream of a query's responses. Ends at the deadline or on disposal. */
 class QueryResponseStream implements RunningQuery {

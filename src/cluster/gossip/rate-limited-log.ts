@@ -1,5 +1,8 @@
 import type { Clock, Logger, LogInput } from "../../lib/platform/index.ts";
-import { LOG_RATE_LIMIT_LINES, LOG_RATE_LIMIT_WINDOW_MS } from "./limits.ts";
+
+/** Maximum log lines of one kind per window. The rest are summarized in one line. */
+const LOG_RATE_LIMIT_LINES = 5;
+const LOG_RATE_LIMIT_WINDOW_MS = 10_000;
 
 interface WindowState {
   sinceMs: number;

@@ -7,7 +7,6 @@ import {
 import { parseUnmappedIp } from "../../lib/util/net/ip.ts";
 import type { DatagramMessage, GossipAddress, StreamMessage } from "./core/index.ts";
 import { formatGossipAddress, formatGossipIp, toGossipAddress } from "./ip.ts";
-import { MAX_PORT_BIND_ATTEMPTS, MIN_COMPRESSION_BYTES } from "./limits.ts";
 import {
   type GossipTransportDeps,
   type StreamReply,
@@ -15,6 +14,11 @@ import {
   sendStreamRequest,
 } from "./streams.ts";
 import { decodeDatagram, encodeDatagram } from "./wire/envelope.ts";
+
+/** Minimum datagram size for compression. */
+const MIN_COMPRESSION_BYTES = 128;
+/** Maximum attempts to find an ephemeral port that is free for both UDP and TCP. */
+const MAX_PORT_BIND_ATTEMPTS = 16;
 
 export interface TransportHandlers {
   onDatagram(from: GossipAddress, messages: readonly DatagramMessage[]): void;

@@ -2,7 +2,12 @@ import { Resolver } from "node:dns/promises";
 import type { EndpointDnsResolver } from "../../agent/network/proxy/index.ts";
 import type { AuthoritativeZone } from "../../api/dns/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { EXTERNAL_NAME_LOOKUP_TIMEOUT_MS } from "./limits.ts";
+
+/**
+ * Timeout for the DNS lookup of an endpoint's external name. It is shorter than the 5 s after which
+ * DNS clients retry.
+ */
+const EXTERNAL_NAME_LOOKUP_TIMEOUT_MS = 2_000;
 
 /** Creates the zone `cluster.local`, whose external names the host's name servers resolve. */
 export function createEndpointZone(scope: Scope, names: EndpointDnsResolver): AuthoritativeZone {

@@ -18,13 +18,13 @@ import {
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import {
-  POLL_INTERVAL_MS,
-  RESTART_DELAY_MS,
-  SERVICES_PER_MESSAGE,
-  TAKEOVER_TIMEOUT_MS,
-} from "./limits.ts";
+import { POLL_INTERVAL_MS, RESTART_DELAY_MS } from "./limits.ts";
 import type { DnsProxyArguments, DnsProxyCalls } from "./protocol.ts";
+
+/** How long a new agent without a leader leaves the queries to the previous proxy. */
+const TAKEOVER_TIMEOUT_MS = 10_000;
+/** Maximum number of services per message, so that encoding one does not stall the agent. */
+const SERVICES_PER_MESSAGE = 50;
 
 interface DnsProxySupervisorOptions {
   readonly clock: Clock;

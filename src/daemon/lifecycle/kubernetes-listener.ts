@@ -14,13 +14,24 @@ import { API_SERVICE } from "../../model/kubernetes/index.ts";
 import { type ClusterRow, ENDPOINT_DOMAIN } from "../../model/workload/index.ts";
 import { watchWorkloadTables } from "../../orchestrator/index.ts";
 import type { RunningServer } from "../roles/index.ts";
-import {
-  KUBERNETES_ANNOUNCE_RETRY_MS,
-  KUBERNETES_CERTIFICATE_LIFETIME_MS,
-  KUBERNETES_LISTENER_RESYNC_MS,
-  MAX_QUEUED_LISTENER_RESYNCS,
-} from "./limits.ts";
 
+/**
+ * Lifetime of the Kubernetes API's certificate. The certificate is kept in memory and is renewed
+ * halfway through its lifetime.
+ */
+const KUBERNETES_CERTIFICATE_LIFETIME_MS = 90 * 86_400_000;
+/**
+ * Interval at which the Kubernetes listener checks whether its certificate needs renewal, and
+ * retries binding its port if the port was in use.
+ */
+const KUBERNETES_LISTENER_RESYNC_MS = 15_000;
+/**
+ * Maximum number of state checks that can be queued for the Kubernetes API listener. Each check
+ * takes milliseconds.
+ */
+const MAX_QUEUED_LISTENER_RESYNCS = 256;
+/** Delay before a server tries again to add itself to the `kubernetes` Service. */
+const KUBERNETES_ANNOUNCE_RETRY_MS = 3_000;
 /** The address and names under which pods reach the API. */
 const SERVICE_NAMES = [
   API_SERVICE.address,

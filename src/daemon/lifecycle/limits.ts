@@ -2,8 +2,6 @@
 export const MAX_JOIN_RESPONSE_BYTES = 4 * 1024 * 1024;
 /** Retry delay after a failed admission request. */
 export const ADMISSION_RETRY_MS = 500;
-/** Maximum staleness of a server that serves a node's assignments. */
-export const MAX_ASSIGNMENT_STALENESS_MS = 10_000;
 /**
  * Retry delay after the swarm has rejected the node. Only an operator can fix the cause of such a
  * rejection.
@@ -16,10 +14,6 @@ export const ADMISSION_TIMEOUT_MS = 20_000;
  * Docker Engine is down, the description never arrives.
  */
 export const NODE_DESCRIPTION_TIMEOUT_MS = 5_000;
-/** Lifetime of the join listener's certificate, which is renewed halfway through. Matches Swarm. */
-export const JOIN_CERTIFICATE_LIFETIME_DAYS = 90;
-/** Maximum size of a join request, which is typically a few hundred bytes. */
-export const MAX_JOIN_REQUEST_BYTES = 16_384;
 /** Timeout for sending a join request and for receiving its response. */
 export const JOIN_REQUEST_TIMEOUT_MS = 10_000;
 /**
@@ -47,12 +41,6 @@ export const LOG_READER_CHECK_INTERVAL_MS = 15_000;
  */
 export const MAX_DRAIN_RPC_WAIT_MS = 10_000;
 /**
- * Maximum number of addresses in a UDP DNS response to a container. The value is high enough that
- * the packet size is the real limit. Consul returns only three addresses, for compatibility with
- * old resolvers.
- */
-export const CONTAINER_DNS_ANSWER_LIMIT = 100;
-/**
  * How long a leaving node waits for its tasks to start on other nodes. Starting them may require a
  * slow image pull, but the timeout is short so that the leave does not appear to hang.
  */
@@ -71,21 +59,6 @@ export const CATCH_UP_TIMEOUT_MS = 10_000;
  */
 export const CATCH_UP_POLL_INTERVAL_MS = 10;
 /**
- * Lifetime of the Kubernetes API's certificate. The certificate is kept in memory and is renewed
- * halfway through its lifetime.
- */
-export const KUBERNETES_CERTIFICATE_LIFETIME_MS = 90 * 86_400_000;
-/**
- * Interval at which the Kubernetes listener checks whether its certificate needs renewal, and
- * retries binding its port if the port was in use.
- */
-export const KUBERNETES_LISTENER_RESYNC_MS = 15_000;
-/**
- * Maximum number of state checks that can be queued for the Kubernetes API listener. Each check
- * takes milliseconds.
- */
-export const MAX_QUEUED_LISTENER_RESYNCS = 256;
-/**
  * How long the request that activates workloads waits for all agents to become nodes. They normally
  * need less than a second.
  */
@@ -94,7 +67,5 @@ export const ACTIVATION_TIMEOUT_MS = 10_000;
 export const ACTIVATION_POLL_INTERVAL_MS = 50;
 /** How long a node waits before it asks a server of an earlier version about Kubernetes again. */
 export const KUBELET_UPGRADE_RETRY_MS = 30_000;
-/** Delay before a server tries again to add itself to the `kubernetes` Service. */
-export const KUBERNETES_ANNOUNCE_RETRY_MS = 3_000;
 /** How long an agent that is not a node runs its usage monitor: long enough for one sample. */
 export const REQUESTED_SAMPLING_MS = 4_000;

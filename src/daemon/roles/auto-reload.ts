@@ -4,7 +4,9 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { loadCaCertificates, loadKeyPair } from "./https.ts";
-import { AUTO_RELOAD_INTERVAL_MS } from "./limits.ts";
+
+/** How often `auto_reload_config` reads the configuration and its TLS files. */
+const AUTO_RELOAD_INTERVAL_MS = 1_000;
 
 export interface AutoReloadOptions {
   readonly platform: Pick<Platform, "clock" | "files" | "log">;

@@ -9,7 +9,6 @@ import { saveRenewedIdentity } from "./certificates/auto-config.ts";
 import { registerRpcCertificateMetrics } from "./certificates/certificate-metrics.ts";
 import { startAgentComponents } from "./components.ts";
 import { loadAgentId, requestAgentCertificate, runCertificateRenewal } from "./identity.ts";
-import { SERVER_REBALANCE_INTERVAL_MS, SERVER_REBALANCE_JITTER_MS } from "./limits.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveGossipPools } from "./membership/leave.ts";
 import { toLanPoolMember } from "./membership/member-source.ts";
@@ -20,6 +19,13 @@ import { RemoteBackend } from "./remote-backend.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
 import { ServerList } from "./server-list.ts";
 import type { ShutdownController } from "./shutdown.ts";
+
+/**
+ * Interval and jitter for shuffling a client's server list, which rebalances load after an outage.
+ * Matches Consul's `clientRPCMinReuseDuration`.
+ */
+const SERVER_REBALANCE_INTERVAL_MS = 120_000;
+const SERVER_REBALANCE_JITTER_MS = 60_000;
 
 /**
  * Starts a client agent, which has a node ID, a gossip pool and an HTTP API, and forwards requests

@@ -7,8 +7,13 @@ import {
   getDelayUntilNextPeriodMs,
   parseAddress,
 } from "../../lib/platform/index.ts";
-import { SERVER_RECONNECT_INTERVAL_MS } from "./limits.ts";
 import type { GossipMemberSource } from "./membership/member-source.ts";
+
+/**
+ * Interval at which a server looks for peers that are marked as failed in gossip but are still
+ * connected over RPC.
+ */
+const SERVER_RECONNECT_INTERVAL_MS = 2_000;
 
 interface ReconnectOptions {
   readonly lan: GossipService;

@@ -14,9 +14,11 @@ import {
   WAIT_TIMEOUT_FACTOR,
 } from "../../model/index.ts";
 import { ReadFloor } from "../../server/index.ts";
-import { MAX_RPC_RETRY_DELAY_MS } from "./limits.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 import { StallDetector } from "./stall-detector.ts";
+
+/** Maximum pause before retrying after every server has failed. Comparable to Consul's jitter. */
+const MAX_RPC_RETRY_DELAY_MS = 200;
 
 export interface RemoteBackendOptions {
   readonly rpc: RpcTransport;

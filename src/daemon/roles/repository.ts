@@ -15,15 +15,16 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
 import type { BackupOptions } from "./backups.ts";
-import {
-  ABANDONED_LOCK_AGE_MS,
-  BACKUP_CHECK_INTERVAL_MS,
-  BACKUP_LOCK_CHECK_INTERVAL_MS,
-  BACKUP_PRUNE_INTERVAL_MS,
-  BACKUP_RETRY_MS,
-  BACKUP_VERIFY_INTERVAL_MS,
-  MAX_EXPIRED_BACKUPS_PER_RUN,
-} from "./limits.ts";
+import { ABANDONED_LOCK_AGE_MS, BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
+
+/** Verifying the repository downloads its index and lists its files, so it runs once a day. */
+const BACKUP_VERIFY_INTERVAL_MS = 86_400_000;
+/** How often the leader looks for an exclusive lock between snapshots. Each look starts restic. */
+const BACKUP_LOCK_CHECK_INTERVAL_MS = 300_000;
+/** Pruning reads the repository's whole index and blocks backups, so it runs once a day. */
+const BACKUP_PRUNE_INTERVAL_MS = 86_400_000;
+/** Bounds the length of restic's command line. */
+const MAX_EXPIRED_BACKUPS_PER_RUN = 1_000;
 
 export { openRepository } from "../../agent/backup/index.ts";
 

@@ -8,8 +8,10 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { SHUTDOWN_STEP_TIMEOUT_MS } from "./limits.ts";
 import type { NodeOptions, StopReason } from "./options.ts";
+
+/** Timeout for closing each of the Engine API, the published ports and the overlay networks. */
+const SHUTDOWN_STEP_TIMEOUT_MS = 10_000;
 
 /** Shuts down a node exactly once, on a signal or on request, and records the reason. */
 export class ShutdownController {

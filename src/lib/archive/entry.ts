@@ -1,5 +1,7 @@
 import { BadRequestError } from "../util/errors.ts";
-import { MAX_WARNINGS } from "./limits.ts";
+
+/** Maximum number of warnings that are listed. The rest are counted. */
+const MAX_WARNINGS = 10;
 
 export const BLOCK_BYTES = 512;
 

@@ -23,13 +23,7 @@ import {
   resolvePath,
   WarningList,
 } from "./entry.ts";
-import {
-  CHUNK_BYTES,
-  FLUSH_INTERVAL_BYTES,
-  FREE_SPACE_SHARE,
-  HOLE_BYTES,
-  MAX_FREE_SPACE_BYTES,
-} from "./limits.ts";
+import { CHUNK_BYTES, HOLE_BYTES } from "./limits.ts";
 import { readExtents } from "./pack.ts";
 import { EXPORT_MARKS } from "./tar-header.ts";
 import { readArchive } from "./tar-reader.ts";
@@ -42,6 +36,16 @@ import {
   type Tree,
   writeAttributes,
 } from "./tree.ts";
+
+/**
+ * Bytes written between two flushes and checks of the free space. Gigabytes of unwritten data would
+ * delay the syncs of a Raft log on the same disk.
+ */
+const FLUSH_INTERVAL_BYTES = 32 * 1024 * 1024;
+/** Extraction leaves this share of a file system free for the store and other workloads. */
+const FREE_SPACE_SHARE = 0.05;
+/** Upper limit of the space that extraction leaves free. */
+const MAX_FREE_SPACE_BYTES = 1024 * 1024 * 1024;
 
 const SETUID_AND_SETGID = 0o6000;
 const IMPLIED_DIRECTORY_MODE = 0o755;

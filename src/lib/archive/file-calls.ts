@@ -1,6 +1,8 @@
 import { getSystemErrorName, promisify } from "node:util";
 import { KvorumError } from "../util/errors.ts";
-import { MAX_XATTR_BYTES } from "./limits.ts";
+
+/** Linux's limit for the value of an extended attribute, and for the list of their names. */
+const MAX_XATTR_BYTES = 64 * 1024;
 
 const SEEK_DATA = 3;
 const SEEK_HOLE = 4;

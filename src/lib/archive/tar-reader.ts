@@ -11,14 +11,7 @@ import {
   quotePath,
   type WarningList,
 } from "./entry.ts";
-import {
-  CHUNK_BYTES,
-  DEFAULT_RECORD_BYTES,
-  MAX_EXTENTS,
-  MAX_METADATA_BYTES,
-  MAX_PLAIN_PADDING_BYTES,
-  MAX_RECORD_BYTES,
-} from "./limits.ts";
+import { CHUNK_BYTES, MAX_EXTENTS, MAX_METADATA_BYTES } from "./limits.ts";
 import {
   computeChecksum,
   EXPORT_MARKS,
@@ -28,6 +21,13 @@ import {
   POSIX_MAGIC,
   XATTR_PREFIX,
 } from "./tar-header.ts";
+
+/** The record to which tar pads an archive by default. */
+const DEFAULT_RECORD_BYTES = 10 * 1024;
+/** Trailing zeros up to this size are accepted even if no record size explains them. */
+const MAX_PLAIN_PADDING_BYTES = 64 * 1024;
+/** The largest record to which an archive may be padded, that of `tar -b 8192`. */
+const MAX_RECORD_BYTES = 4 * 1024 * 1024;
 
 const TYPES: Readonly<Record<string, Entry["type"]>> = {
   "": "file",

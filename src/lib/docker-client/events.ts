@@ -4,12 +4,16 @@ import { parseJson } from "../util/encoding/json-parse.ts";
 import { asJsonObject, isJsonObject, type JsonValue } from "../util/json.ts";
 import { mapValues } from "../util/objects.ts";
 import type { DockerClient } from "./engine.ts";
-import {
-  EVENT_MAX_BYTES,
-  EVENT_STREAM_IDLE_TIMEOUT_MS,
-  EVENTS_RETRY_MAX_MS,
-  EVENTS_RETRY_MIN_MS,
-} from "./limits.ts";
+
+/**
+ * Maximum event size. An event is a few hundred bytes, or a few kilobytes with container labels.
+ */
+const EVENT_MAX_BYTES = 4 * 1024 * 1024;
+/** Idle time on the event stream after which the engine is pinged, to detect a dead TCP peer. */
+const EVENT_STREAM_IDLE_TIMEOUT_MS = 30_000;
+/** Initial delay before reopening the event stream. Doubles up to `EVENTS_RETRY_MAX_MS`. */
+const EVENTS_RETRY_MIN_MS = 50;
+const EVENTS_RETRY_MAX_MS = 2_000;
 
 interface EngineEvent {
   /** `container`, `image`, `network` … */

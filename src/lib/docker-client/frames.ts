@@ -1,5 +1,10 @@
 import { KvorumError } from "../util/errors.ts";
-import { FRAME_MAX_BYTES } from "./limits.ts";
+
+/**
+ * Maximum frame size. The engine splits log lines at 16 KiB and copies streams in 32 KiB chunks, so
+ * a much larger frame is invalid.
+ */
+const FRAME_MAX_BYTES = 16 * 1024 * 1024;
 
 const HEADER_BYTES = 8;
 

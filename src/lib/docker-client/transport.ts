@@ -11,7 +11,9 @@ import { KvorumError, wrapError } from "../util/errors.ts";
 import { type JsonObject, writeJson } from "../util/json.ts";
 import type { EngineAddress } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
-import { RESPONSE_MAX_BYTES } from "./limits.ts";
+
+/** Maximum size of a buffered response. Inspecting 10,000 containers returns a few megabytes. */
+const RESPONSE_MAX_BYTES = 64 * 1024 * 1024;
 
 /** Reaches an engine over HTTP. Disposing closes the keep-alive connections. */
 export class HttpEngineTransport implements EngineTransport, Disposable {

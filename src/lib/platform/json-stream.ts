@@ -7,7 +7,9 @@ import { indentJson } from "../util/json.ts";
 import type { PageStream } from "../util/page-stream.ts";
 import { runPageStep } from "./event-loop/page-scheduler.ts";
 import type { Clock } from "./interfaces.ts";
-import { STREAM_WRITE_TIMEOUT_MS } from "./limits.ts";
+
+/** Time that a client has to accept one chunk of a streamed response before it is disconnected. */
+const STREAM_WRITE_TIMEOUT_MS = 60_000;
 
 /** A response body in chunks. Each chunk ends between two JSON tokens. */
 export type JsonStream = PageStream<Buffer>;

@@ -1,7 +1,12 @@
 import { randomBytes, randomFillSync } from "node:crypto";
 import { assert } from "../util/assert.ts";
 import type { RandomSource } from "./interfaces.ts";
-import { RANDOM_POOL_BYTES } from "./limits.ts";
+
+/**
+ * Size of the random byte pool. Fetching a page from the system costs about the same as fetching 16
+ * bytes.
+ */
+const RANDOM_POOL_BYTES = 4096;
 
 const MAX_WORD = 2 ** 48;
 const WORD_BYTES = 6;

@@ -29,14 +29,18 @@ import {
   type ScalingHistory,
 } from "./history.ts";
 import type { HpaReconciler } from "./hpa.ts";
-import {
-  MAX_ROLLOUT_SCALE_DOWN_DELAY_MS,
-  STARTUP_PERIOD_MS,
-  TASK_WARM_UP_PERIOD_MS,
-} from "./limits.ts";
+import { TASK_WARM_UP_PERIOD_MS } from "./limits.ts";
 import type { ScalingPolicy } from "./policy.ts";
 import type { TaskObservation } from "./recommend.ts";
 import { readServiceScalingTarget, type ScalingTarget } from "./targets.ts";
+
+/**
+ * Once a task is older than this, becoming ready no longer starts a new warm-up period. Otherwise
+ * an overloaded task with a flapping readiness probe would never be measured.
+ */
+const STARTUP_PERIOD_MS = 300_000;
+/** A rollout blocks scaling down for at most this long, because a stalled one never ends. */
+const MAX_ROLLOUT_SCALE_DOWN_DELAY_MS = 900_000;
 
 interface ServiceState {
   readonly history: ScalingHistory;

@@ -1,5 +1,10 @@
-import { MIN_SCALE_DOWN_WINDOW_MS } from "./limits.ts";
 import type { ScalingPolicy, ScalingRate, ScalingRules } from "./policy.ts";
+
+/**
+ * Minimum stabilization window for scaling down. Samples can lag a replica count change by this
+ * long, and acting on such stale samples would remove too many replicas.
+ */
+const MIN_SCALE_DOWN_WINDOW_MS = 20_000;
 
 /**
  * An autoscaler's recent recommendations and replica count changes, oldest first. Times are

@@ -27,7 +27,6 @@ import { toResources } from "../kubernetes/translate/units.ts";
 import type { ScalingDecision } from "./decide.ts";
 import { describeScalingReason } from "./describe.ts";
 import { buildFailedHpaStatus, buildHpaStatus, differsOnlyInMetrics } from "./hpa-status.ts";
-import { HPA_STATUS_UPDATE_INTERVAL_MS } from "./limits.ts";
 import {
   DEFAULT_SCALE_DOWN_RULES,
   DEFAULT_SCALE_UP_RULES,
@@ -36,6 +35,9 @@ import {
   type ScalingRules,
 } from "./policy.ts";
 import type { ScalingTarget } from "./targets.ts";
+
+/** Minimum time between status writes of a HorizontalPodAutoscaler if only its metrics changed. */
+const HPA_STATUS_UPDATE_INTERVAL_MS = 15_000;
 
 const KIND = "HorizontalPodAutoscaler";
 

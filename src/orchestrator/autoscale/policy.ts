@@ -3,7 +3,9 @@ import {
   DEFAULT_SCALING_TOLERANCE,
   type ScalingResource,
 } from "../../model/workload/index.ts";
-import { DEFAULT_SCALE_DOWN_WINDOW_MS } from "./limits.ts";
+
+/** The default scale-down window, as in Kubernetes. */
+const DEFAULT_SCALE_DOWN_WINDOW_MS = 300_000;
 
 /** The settings of an autoscaler, from a service's labels or a HorizontalPodAutoscaler. */
 export interface ScalingPolicy {

@@ -5,8 +5,13 @@ import {
   type WorkloadChange,
 } from "../../model/workload/index.ts";
 import type { ScalingDecision } from "./decide.ts";
-import { SERVICE_SCALE_UP_WINDOW_MS } from "./limits.ts";
 import { DEFAULT_SCALE_DOWN_RULES, DEFAULT_SCALE_UP_RULES, type ScalingPolicy } from "./policy.ts";
+
+/**
+ * The scale-up stabilization window for services that configure autoscaling through labels. It
+ * filters out spikes that last one or two samples.
+ */
+const SERVICE_SCALE_UP_WINDOW_MS = 12_000;
 
 /** A service to scale, with the policy from its labels or from a HorizontalPodAutoscaler. */
 export interface ScalingTarget {

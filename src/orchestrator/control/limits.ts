@@ -20,28 +20,10 @@ export const MAX_TRANSACTION_ATTEMPTS = 20;
 export const MAX_SECRET_BYTES = 500 * 1024;
 export const MAX_CONFIG_BYTES = 1000 * 1024;
 /**
- * Maximum number of banned agents to remember. The oldest entries are evicted, as those agents are
- * likely long gone.
- */
-export const MAX_BANNED_AGENTS = 1_000;
-/**
- * Maximum number of slot-to-node bindings retained for removed services. Each takes about 150 bytes
- * in the cluster row.
- */
-export const MAX_RETAINED_VOLUME_BINDINGS = 1_000;
-/**
  * Maximum number of objects in one apply request. The limit is needed because all servers apply the
  * request's changes in one step.
  */
 export const MAX_APPLY_OBJECTS = 1_000;
-/** Maximum length of a value in the field changes of a dry run. Longer values are truncated. */
-export const MAX_DIFF_VALUE_LENGTH = 300;
-
-/**
- * Maximum volume rows that change in the transaction that removes a service. The others keep
- * requiring their data.
- */
-export const MAX_VOLUMES_RELEASED_WITH_SERVICE = 300;
 
 /** Bounds on what a volume's row stores about its last backup or restore. */
 export const MAX_BACKUP_MESSAGE_LENGTH = 1_000;

@@ -7,9 +7,14 @@ import {
 } from "../../server/index.ts";
 import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
 import { createOutOfSequenceError, createPreconditionError } from "./errors.ts";
-import { MAX_BANNED_AGENTS } from "./limits.ts";
 import { findNode, isCurrentVersion, listRows } from "./references.ts";
 import type { Transaction } from "./transaction.ts";
+
+/**
+ * Maximum number of banned agents to remember. The oldest entries are evicted, as those agents are
+ * likely long gone.
+ */
+const MAX_BANNED_AGENTS = 1_000;
 
 /**
  * Raft members by agent ID, including non-voters that are alive. Computed once per response,

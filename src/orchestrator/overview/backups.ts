@@ -24,7 +24,9 @@ import {
 import type { VolumeBackupSummary } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { isAbsentFromNode } from "../plan/index.ts";
-import { MAX_BACKUP_DELAY_MS } from "./limits.ts";
+
+/** A backup counts as missed this long after its time, or when the next one is due. */
+const MAX_BACKUP_DELAY_MS = 3_600_000;
 
 /** Describes the volumes that have backup labels or a backup job. Yields after each volume. */
 export function* summarizeBackups(

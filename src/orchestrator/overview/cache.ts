@@ -1,12 +1,21 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import {
-  MAX_SUMMARY_AGE_MS,
-  MAX_SUMMARY_STALENESS_MS,
-  SUMMARY_CACHE_TTL_MULTIPLIER,
-} from "./limits.ts";
 import { type DetailedSummary, summarizeWorkloads } from "./summary.ts";
+
+/** How long a summary of unchanged state is reused. Problems also appear and expire with time. */
+const MAX_SUMMARY_AGE_MS = 5_000;
+/**
+ * After the state changes, a cached summary is still served for this factor times the time that it
+ * took to compute. This limits CPU use in large clusters, while summaries of small clusters stay
+ * current.
+ */
+const SUMMARY_CACHE_TTL_MULTIPLIER = 10;
+/**
+ * Maximum time for which a cached summary is served after the state changes, so that failures
+ * appear promptly.
+ */
+const MAX_SUMMARY_STALENESS_MS = 1_000;
 
 const SUMMARIZED_TABLES = [
   "nodes",

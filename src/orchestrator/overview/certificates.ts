@@ -17,7 +17,9 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { readKeyPair } from "../routing/route-certificates.ts";
-import { CERTIFICATE_EXPIRY_WARNING_MS } from "./limits.ts";
+
+/** How long before its expiry the certificate in a route's secret becomes a problem. */
+const CERTIFICATE_EXPIRY_WARNING_MS = 14 * 86_400_000;
 
 type Subject = Pick<ClusterProblem, "Service" | "Resource">;
 type Finding = Pick<ClusterProblem, "Severity"> & {

@@ -28,12 +28,13 @@ import {
   isTaskTerminal,
   shouldTaskRun,
 } from "../plan/index.ts";
-import {
-  CRASH_LOOP_FAILURE_THRESHOLD,
-  RECENT_FAILURE_WINDOW_MS,
-  RECOVERED_AFTER_MS,
-} from "./limits.ts";
+import { RECENT_FAILURE_WINDOW_MS } from "./limits.ts";
 import { buildServiceProblem, type ServiceState } from "./service-state.ts";
+
+/** The number of failures of one replica that make a crash loop. */
+const CRASH_LOOP_FAILURE_THRESHOLD = 3;
+/** A replica has recovered from a failure once it has run for this long since. */
+const RECOVERED_AFTER_MS = 30_000;
 
 const PROBLEM_CODES: Readonly<Record<TaskFailure["cause"], ProblemCode>> = {
   "out-of-memory": "out-of-memory",

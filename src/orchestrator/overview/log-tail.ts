@@ -2,7 +2,11 @@ import type { Platform } from "../../lib/platform/index.ts";
 import { type ClusterProblem, TASK_LOG_REQUEST_EVENT } from "../../model/index.ts";
 import { encodeLogRequest, generateSwarmId } from "../../model/workload/index.ts";
 import type { TaskLogBroker } from "../log-broker.ts";
-import { LOG_TAIL_LINES, LOG_TAIL_TIMEOUT_MS } from "./limits.ts";
+
+/** The number of a failed task's log lines in a notification. */
+const LOG_TAIL_LINES = 3;
+/** How long a notification waits for those lines. */
+const LOG_TAIL_TIMEOUT_MS = 3_000;
 
 interface LogTailDeps {
   readonly platform: Pick<Platform, "clock" | "random">;

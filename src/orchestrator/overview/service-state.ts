@@ -9,8 +9,10 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { groupBySlot, isRunning, isTaskLive, TaskSpecMatcher } from "../plan/index.ts";
-import { MIN_SERVER_UPTIME_MS } from "./limits.ts";
 import { getNodeName } from "./node.ts";
+
+/** A replica with a health check counts as a server once it has run for this long. */
+const MIN_SERVER_UPTIME_MS = 5 * 60_000;
 
 /** A service and its tasks, grouped in the ways that the overview needs. */
 export interface ServiceState {

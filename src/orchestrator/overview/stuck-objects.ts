@@ -27,12 +27,12 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import { isTerminating } from "../kubernetes/objects.ts";
 import { getNextDueTime } from "../kubernetes/workloads/cron-schedule.ts";
 import { describeObject } from "./kubernetes.ts";
-import {
-  MAX_METRICS_DELAY_MS,
-  MAX_OBJECT_WAIT_MS,
-  MAX_SCHEDULE_DELAY_MS,
-  MAX_STOP_DELAY_MS,
-} from "./limits.ts";
+import { MAX_OBJECT_WAIT_MS, MAX_STOP_DELAY_MS } from "./limits.ts";
+
+/** How long an autoscaler may lack metrics. Its pods may take as long to start. */
+const MAX_METRICS_DELAY_MS = 5 * 60_000;
+/** How long a CronJob's run may delay the next one. `Forbid` exists to allow some delay. */
+const MAX_SCHEDULE_DELAY_MS = 15 * 60_000;
 
 type Finding = Pick<ClusterProblem, "Code" | "Message" | "Reason" | "Since"> & {
   /** The workload or claim, as `Kind namespace/name`, whose tasks' problem would cover this one. */

@@ -3,9 +3,12 @@ import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import { explain, findPart, readMessage } from "../../model/index.ts";
 import type { ServiceView, TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { MAX_JOB_BACKOFF_MS, MIN_JOB_BACKOFF_MS } from "./limits.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { shouldTaskRun } from "./states.ts";
+
+/** Bounds of the delay after a failure in a job that backs off. They are those of Kubernetes. */
+const MIN_JOB_BACKOFF_MS = 10_000;
+const MAX_JOB_BACKOFF_MS = 600_000;
 
 /** Ends a job's run once it has exceeded its failure limit. Returns whether the run has failed. */
 export function enforceFailureLimit(draft: ServiceDraft): boolean {

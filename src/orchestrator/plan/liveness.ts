@@ -1,7 +1,12 @@
 import type { NodeRow, TaskRow } from "../../model/workload/index.ts";
-import { PENDING_TASK_STOP_TIMEOUT_MS } from "./limits.ts";
 import { isTaskScheduled } from "./placement/node-loads.ts";
 import { getTaskStateRank, isTaskTerminal, shouldTaskRun } from "./states.ts";
+
+/**
+ * How long a replacement task waits for the old task to stop, if the old task never started and its
+ * node is ready.
+ */
+const PENDING_TASK_STOP_TIMEOUT_MS = 10_000;
 
 const STARTING = getTaskStateRank("starting");
 

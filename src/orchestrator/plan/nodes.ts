@@ -7,10 +7,18 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { RESTART_GRACE_LABEL } from "./labels.ts";
-import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MAX_MISSED_HEARTBEATS } from "./limits.ts";
 import { buildNodeStatus, getNodeStatusCode, hasLeftCluster } from "./node-status.ts";
 import { isTaskTerminal } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
+
+/**
+ * Default time for which a node keeps its tasks after its agent stops gracefully. It is long enough
+ * for an upgrade.
+ */
+const DEFAULT_RESTART_GRACE_MS = 30_000;
+/** Swarm's default heartbeat period, and the number of periods after which a node is down. */
+const DEFAULT_HEARTBEAT_MS = 5_000;
+const MAX_MISSED_HEARTBEATS = 3;
 
 /** An agent's state in the gossip pool. */
 export interface AgentGossipState {

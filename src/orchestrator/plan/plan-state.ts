@@ -7,16 +7,23 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import {
-  FAILOVER_BACKLOG_THRESHOLD,
-  MAX_CONCURRENT_FAILOVERS_PER_NODE,
-  NODES_PER_CONCURRENT_REBALANCE,
-} from "./limits.ts";
+import { FAILOVER_BACKLOG_THRESHOLD } from "./limits.ts";
 import { NetworkAllocator } from "./network/networks.ts";
 import { IngressPortRegistry } from "./network/published-ports.ts";
 import { NodeLoadTracker } from "./placement/node-loads.ts";
 import { awaitsAdmission, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { VolumeRegistry } from "./volumes/volume-objects.ts";
+
+/**
+ * Maximum concurrent replacements for tasks of lost nodes, per remaining node. Prevents a failover
+ * from overloading the surviving nodes.
+ */
+const MAX_CONCURRENT_FAILOVERS_PER_NODE = 20;
+/**
+ * Number of ready nodes required for each concurrent rebalancing move. At least one move is always
+ * allowed.
+ */
+const NODES_PER_CONCURRENT_REBALANCE = 10;
 
 /**
  * Tracks cluster-wide usage of node resources, published ports and addresses. It reflects the

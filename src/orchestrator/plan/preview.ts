@@ -1,10 +1,12 @@
 import type { RebalancePlan, TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { MAX_REBALANCE_PREVIEW_MOVES } from "./limits.ts";
 import { findBestMove, getUnmovableReason } from "./placement/balance.ts";
 import type { SchedulerNodeInfo } from "./placement/node-loads.ts";
 import { PlanState } from "./plan-state.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
+
+/** Maximum number of moves in a rebalancing preview. */
+const MAX_REBALANCE_PREVIEW_MOVES = 1_000;
 
 /**
  * Computes which tasks rebalancing would move and which services it would skip, without changing

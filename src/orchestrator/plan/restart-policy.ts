@@ -9,14 +9,24 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import {
-  DEFAULT_RESTART_DELAY_MS,
-  MAX_RESTART_DELAY_MS,
-  MAX_RESTART_TIMESTAMPS,
-  NODE_FAILURE_THRESHOLD,
-  NODE_FAILURE_WINDOW_MS,
-  RESTARTS_BEFORE_BACKOFF,
-} from "./limits.ts";
+import { NODE_FAILURE_THRESHOLD, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
+
+/**
+ * Default restart delay, as in Swarm. A task that runs for less than this time counts as an early
+ * exit, and the delay applies from the second consecutive early exit.
+ */
+const DEFAULT_RESTART_DELAY_MS = 5_000;
+/**
+ * Number of consecutive restarts at the default delay. The delay then doubles up to
+ * `MAX_RESTART_DELAY_MS`, so that a crash loop does not keep a node busy.
+ */
+const RESTARTS_BEFORE_BACKOFF = 5;
+const MAX_RESTART_DELAY_MS = 60_000;
+/**
+ * Maximum number of restart timestamps stored for a restart policy with a `Window`. If
+ * `MaxAttempts` is larger, both the attempt limit and the window are scaled down by the same ratio.
+ */
+const MAX_RESTART_TIMESTAMPS = 32;
 
 /**
  * Returns whether the restart policy allows replacing a task that has ended or must leave its node.

@@ -6,7 +6,6 @@ import { planTaskHandover } from "./handover.ts";
 import { holdsSlotIdentity, stopTasksInSlots } from "./identity.ts";
 import { enforceFailureLimit, getFailureLimit, mayStartJobTasks } from "./job-failures.ts";
 import { planJob } from "./jobs.ts";
-import { MAX_TASK_HISTORY, TASK_ORPHAN_TIMEOUT_MS } from "./limits.ts";
 import { planEndpoint } from "./network/endpoint.ts";
 import { replaceOrphanedSidecars } from "./network/shared-network.ts";
 import { placeTasks } from "./placement/place.ts";
@@ -35,6 +34,14 @@ import {
 } from "./volumes/volume-records.ts";
 import { adoptTaskVolumes } from "./volumes/volume-takeover.ts";
 import { recordVolumeBindings } from "./volumes/volumes.ts";
+
+/** Hard limit on tasks retained per slot, because every server holds each row in memory. */
+const MAX_TASK_HISTORY = 1_000;
+/**
+ * Time after which the tasks of a down node are orphaned and their resources released. Matches
+ * Swarm.
+ */
+const TASK_ORPHAN_TIMEOUT_MS = 24 * 3_600_000;
 
 const ASSIGNED = getTaskStateRank("assigned");
 

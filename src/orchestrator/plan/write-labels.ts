@@ -3,8 +3,10 @@ import { estimateSize } from "../../lib/util/estimate-size.ts";
 import { labelUpkeep, NEUTRAL_WRITE, type RowInput, type WriteLabel } from "../../model/index.ts";
 import type { TaskRow, TaskSpec, WorkloadChange } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { MAX_REPLACEMENT_GROWTH_BYTES } from "./limits.ts";
 import { getSlotKey, type ServiceTaskIndex } from "./service-tasks.ts";
+
+/** How much larger a task's spec may be than its predecessor's without needing room. */
+const MAX_REPLACEMENT_GROWTH_BYTES = 1024;
 
 /** Labels a planned change. A slot's tasks form a group, so that none stops without its successor. */
 export function labelPlannedChange(

@@ -17,12 +17,14 @@ import { Condition } from "../condition.ts";
 import {
   ROUTING_ACK_TIMEOUT_MS,
   ROUTING_CONNECT_ATTEMPTS_MS,
-  ROUTING_FIRST_POLL_GRACE_MS,
   ROUTING_WATCHER_IDLE_TIMEOUT_MS,
 } from "../limits.ts";
 import type { RemovalCheck } from "../stale-nodes.ts";
 import { closeRoutesWithOptions } from "./legacy-routes.ts";
 import { VersionedRoutingTable } from "./routing-table.ts";
+
+/** Time for which a new leader waits for nodes to send their first routing table poll. */
+const ROUTING_FIRST_POLL_GRACE_MS = 1_000;
 
 /** The routing state of a node that load-balances traffic. */
 interface Subscriber {

@@ -7,8 +7,6 @@ export const MAX_STREAMS = 512;
  * Maximum bytes buffered in each direction of a stream. A sender blocks when the buffer is full.
  */
 export const MAX_STREAM_BUFFER_BYTES = 256 * 1024;
-/** Maximum size of a request as JSON. Linux limits a single argument to 128 KiB. */
-export const MAX_STREAM_REQUEST_LENGTH = 256 * 1024;
 /** Maximum time that a stream call blocks. It must be well below the RPC timeout. */
 export const STREAM_LONG_POLL_TIMEOUT_MS = 10_000;
 /**

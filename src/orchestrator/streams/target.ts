@@ -10,7 +10,9 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasTaskHostAccess } from "../control/host-privileges.ts";
-import { MAX_STREAM_REQUEST_LENGTH } from "./limits.ts";
+
+/** Maximum size of a request as JSON. Linux limits a single argument to 128 KiB. */
+const MAX_STREAM_REQUEST_LENGTH = 256 * 1024;
 
 /**
  * Validates a request and returns its node. Calls `checkHost` if the stream would give access to a

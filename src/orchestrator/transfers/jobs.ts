@@ -10,11 +10,15 @@ import {
   type VolumeRow,
   type VolumeTransfer,
 } from "../../model/workload/index.ts";
-import {
-  TRANSFER_CONNECT_TIMEOUT_MS,
-  TRANSFER_SILENCE_TIMEOUT_MS,
-  TRANSFER_STALL_TIMEOUT_MS,
-} from "./limits.ts";
+import { TRANSFER_SILENCE_TIMEOUT_MS } from "./limits.ts";
+
+/** An export or import fails if its client has not connected to the node after this long. */
+const TRANSFER_CONNECT_TIMEOUT_MS = 60_000;
+/**
+ * A transfer fails if it copies nothing for this long. Listing millions of files or syncing a slow
+ * disk takes minutes.
+ */
+const TRANSFER_STALL_TIMEOUT_MS = 600_000;
 
 export interface NodeJob extends TransferJob {
   readonly node: VolumeNodeRef;

@@ -22,7 +22,6 @@ import { runTransaction } from "../control/transaction.ts";
 import { findVolumeCopy } from "../control/volumes/references.ts";
 import { PLANNER_RETRY_DELAY_MS } from "../limits.ts";
 import { JobTracker, listJobs } from "./jobs.ts";
-import { TRANSFER_CHECK_INTERVAL_MS } from "./limits.ts";
 import { listArrivingTasks } from "./replicas.ts";
 import { startTransfers } from "./requests.ts";
 import {
@@ -31,6 +30,9 @@ import {
   failTransfer,
   groupActiveTransfers,
 } from "./steps.ts";
+
+/** Interval at which the leader checks transfers for timeouts and stopped tasks. */
+const TRANSFER_CHECK_INTERVAL_MS = 200;
 
 type Request<M extends "Transfer.Cancel" | "Transfer.Sync"> = Omit<MethodRequest<M>, "options">;
 

@@ -23,7 +23,11 @@ import {
   shouldTaskRun,
 } from "../plan/index.ts";
 import { hasUnavailableDependency } from "../unhealthy-tasks.ts";
-import { MAX_MOVE_START_FAILURES, MOVE_START_TIMEOUT_MS } from "./limits.ts";
+
+/** A move returns if a replica is not ready after this long, which allows for a database's recovery. */
+const MOVE_START_TIMEOUT_MS = 600_000;
+/** A move returns once a replica has failed this often on the new node. */
+const MAX_MOVE_START_FAILURES = 3;
 
 const MOVE_ORIGIN_LOG_VERSION = 7;
 

@@ -32,13 +32,18 @@ import { listVolumeTasks } from "../control/volumes/references.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import { listVolumeGroups } from "./groups.ts";
 import { type JobTracker, listJobs, type NodeJob } from "./jobs.ts";
-import {
-  MAX_MOVES_PER_NODE,
-  MAX_TRANSFER_MESSAGE_LENGTH,
-  MAX_TRANSFER_WARNINGS,
-} from "./limits.ts";
 import { checkMovedReplicas, recordOrigin, restartMovedReplicas } from "./replicas.ts";
 import { explainUnsuitableTarget } from "./targets.ts";
+
+/**
+ * Maximum number of moves that one node takes part in at a time. More would share its disk and
+ * network, and keep more workloads stopped for longer.
+ */
+const MAX_MOVES_PER_NODE = 2;
+/** Maximum length of a stored error or warning, which a node or a client supplies. */
+const MAX_TRANSFER_MESSAGE_LENGTH = 500;
+/** Maximum number of stored warnings for one volume. */
+const MAX_TRANSFER_WARNINGS = 12;
 
 /** A transfer in progress, with all of its volumes. */
 export interface ActiveTransfer {

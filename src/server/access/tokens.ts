@@ -7,10 +7,15 @@ import {
   AuthorizerFactory,
 } from "../../model/acl/index.ts";
 import { type AclTokenRow, ANONYMOUS_SECRET, ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
-import { MAX_RESOLVED_TOKENS } from "../limits.ts";
 import type { StateStore } from "../state/index.ts";
 import { createUnknownTokenError } from "./authorization.ts";
 import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "./grants.ts";
+
+/**
+ * Maximum number of tokens whose authorizer is cached. An entry takes a few hundred bytes, and a
+ * miss takes microseconds, because tokens share their compiled policies.
+ */
+const MAX_RESOLVED_TOKENS = 50_000;
 
 /** The server's ACL configuration. */
 export interface ServerAclSettings {

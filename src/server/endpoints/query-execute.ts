@@ -24,13 +24,14 @@ import {
 import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
-import { MAX_WHOLE_QUERY_INSTANCES } from "../limits.ts";
 import { sortByNetworkDistanceInSteps } from "../reads/near.ts";
 import type { ReadRouter } from "../reads/reads.ts";
 import { PageScan, type StateStore, WatchSet } from "../state/index.ts";
 import { splitBySize } from "./assemble.ts";
 import { resolveQuery } from "./query-resolve.ts";
 
+/** A prepared query with more instances than this is ordered in time slices and sent in pages. */
+const MAX_WHOLE_QUERY_INSTANCES = 400;
 /**
  * The number of nearest instances that are searched for one that runs on the source node. If such
  * an instance is found, it is moved to the front of the results, as in Consul.

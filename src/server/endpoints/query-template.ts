@@ -2,12 +2,7 @@ import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { mapValues } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
-import {
-  MAX_TEMPLATE_EXPANSION_LENGTH,
-  MAX_TEMPLATE_MATCH_WORK,
-  MAX_TEMPLATE_NAME_LENGTH,
-  MAX_TEMPLATE_SOURCE_LENGTH,
-} from "../limits.ts";
+import { MAX_TEMPLATE_NAME_LENGTH } from "../limits.ts";
 import {
   evaluateQueryTemplate,
   formatTemplateValue,
@@ -19,6 +14,13 @@ import {
   TemplateSyntaxError,
 } from "../templates/expression.ts";
 import { type AllowedTemplateIdentifiers, parseTemplate } from "../templates/parse.ts";
+
+/** Maximum total length of the templates in a new query, which every execution parses. */
+const MAX_TEMPLATE_SOURCE_LENGTH = 256 * 1024;
+/** Maximum number of characters by which rendering may lengthen all fields of a query together. */
+const MAX_TEMPLATE_EXPANSION_LENGTH = 1024 * 1024;
+/** Maximum product of a name's length and the steps and groups of the template's pattern. */
+const MAX_TEMPLATE_MATCH_WORK = 20_000_000;
 
 type QueryDefinition = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
 

@@ -11,7 +11,12 @@ import {
   type TxnError,
   type TxnOp,
 } from "../../model/index.ts";
-import { MAX_REGISTRATION_CHECK_TAGS } from "../limits.ts";
+
+/**
+ * Maximum product of the tags and checks of one registration. Each check stores the tags of its
+ * service, so the product is the size of the write.
+ */
+const MAX_REGISTRATION_CHECK_TAGS = 500_000;
 
 type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
 

@@ -8,11 +8,12 @@ import {
   type KeyJournalPayload,
 } from "../../model/index.ts";
 import type { ChangeLog, KeyChange, TreeChange } from "../state/index.ts";
-import {
-  EVENT_DEDUP_WINDOW_MS,
-  MAX_JOURNAL_BUFFER_BYTES,
-  MAX_JOURNAL_BUFFER_EVENTS,
-} from "./limits.ts";
+import { EVENT_DEDUP_WINDOW_MS, MAX_JOURNAL_BUFFER_EVENTS } from "./limits.ts";
+
+/**
+ * Bytes of keys, values and other text retained per buffer. The oldest events are evicted first.
+ */
+const MAX_JOURNAL_BUFFER_BYTES = 16 * 1024 * 1024;
 
 interface JournalOptions {
   readonly id: string;

@@ -4,10 +4,6 @@
  */
 export const MAX_JOURNAL_BUFFER_EVENTS = 4_000;
 /**
- * Bytes of keys, values and other text retained per buffer. The oldest events are evicted first.
- */
-export const MAX_JOURNAL_BUFFER_BYTES = 16 * 1024 * 1024;
-/**
  * Repeated events are merged if they occur within this window. The window is longer than the
  * maximum restart backoff, so that a crash loop is reported as one event.
  */

@@ -8,7 +8,13 @@ import type { AclChange, AclReplicationStatus, AclRows, RpcBackend } from "../..
 import type { ServerContext } from "../context.ts";
 import { writeAclInBatches } from "../endpoints/acl/write.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
-import { ACL_REPLICATION_DELAY_MS, ACL_REPLICATION_RETRY_MS } from "../limits.ts";
+
+/**
+ * The delay before the next ACL replication round, and the retry delay after a failure. As in
+ * Consul, replication runs at most once per second, which batches changes.
+ */
+const ACL_REPLICATION_DELAY_MS = 1_000;
+const ACL_REPLICATION_RETRY_MS = 5_000;
 
 type Replicated = "aclPolicies" | "aclRoles" | "aclTokens";
 const TABLES: readonly Replicated[] = ["aclPolicies", "aclRoles", "aclTokens"];

@@ -1,7 +1,9 @@
 import { getDelayUntilNextPeriodMs, RecurringTask } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
-import { ADDRESS_CHECK_INTERVAL_MS } from "../limits.ts";
+
+/** How often the leader compares advertised server addresses with the Raft configuration. */
+const ADDRESS_CHECK_INTERVAL_MS = 2_000;
 
 /**
  * Updates the Raft configuration with the addresses that servers advertise, one change at a time.

@@ -13,9 +13,18 @@ import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { checkServerCanJoin } from "../endpoints/operator.ts";
 import { getServerStats } from "../endpoints/status.ts";
 import type { Member } from "../interfaces.ts";
-import { AUTOPILOT_INTERVAL_MS, GOSSIP_DEAD_SERVER_TIMEOUT_MS } from "../limits.ts";
 import { isFormerServer } from "../members.ts";
 
+/**
+ * How long autopilot waits before removing a failed server when gossip is enabled. The timeout can
+ * be short because a server that recovers is rediscovered through gossip and added again. Consul's
+ * autopilot checks every 10 s.
+ */
+const GOSSIP_DEAD_SERVER_TIMEOUT_MS = 10_000;
+/**
+ * How often autopilot polls server health and acts on it. Matches Consul's `ServerHealthInterval`.
+ */
+const AUTOPILOT_INTERVAL_MS = 2_000;
 /** Delay between a membership change and the next autopilot round. */
 const MEMBER_CHANGE_DELAY_MS = 100;
 

@@ -3,11 +3,11 @@ import { runInBackground } from "../../lib/util/async/background.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { labelUpkeep, type NodeCoordinate } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
-import {
-  COORDINATE_BATCH_SIZE,
-  COORDINATE_FLUSH_INTERVAL_MS,
-  MAX_PENDING_COORDINATES,
-} from "../limits.ts";
+
+/** The flush interval, batch size and queue limit for coordinate updates. These match Consul. */
+const COORDINATE_FLUSH_INTERVAL_MS = 5_000;
+const COORDINATE_BATCH_SIZE = 128;
+const MAX_PENDING_COORDINATES = 640 * 64;
 
 /**
  * Batches coordinate updates and periodically writes the latest one for each node. Coordinates

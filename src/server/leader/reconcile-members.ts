@@ -19,12 +19,7 @@ import {
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { Member } from "../interfaces.ts";
-import {
-  MEMBER_CHECK_INTERVAL_MS,
-  MEMBER_RECONCILE_INTERVAL_MS,
-  RECONCILE_BATCH_SIZE,
-  RECONCILE_THROTTLE_MULTIPLIER,
-} from "../limits.ts";
+import { MEMBER_RECONCILE_INTERVAL_MS } from "../limits.ts";
 import { isFormerServer } from "../members.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { findCheck, getSessionCheckIds } from "../state/index.ts";
@@ -32,6 +27,18 @@ import { MemberFailureLimiter } from "./failure-limiter.ts";
 import { ReturningMemberTracker } from "./returning-members.ts";
 import { SERF_CHECK_ID, UnlistedNodeTracker } from "./unlisted-nodes.ts";
 
+/** The pause between back-to-back reconciliations, as a multiple of the previous run's duration. */
+const RECONCILE_THROTTLE_MULTIPLIER = 4;
+/**
+ * Number of members that are reconciled concurrently. The batch is large enough to share a Raft
+ * round trip, and small enough not to block the event loop for long.
+ */
+const RECONCILE_BATCH_SIZE = 64;
+/**
+ * How often the leader checks for member changes. The interval is a fraction of the server failure
+ * timeout.
+ */
+const MEMBER_CHECK_INTERVAL_MS = 1_000;
 /** An agent that returns after more departures than this finds out at its next full sync. */
 const MAX_DEREGISTERED_NAMES = 10_000;
 

@@ -4,12 +4,14 @@ import { parseDurationMs } from "../../lib/util/duration.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { Session } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
-import {
-  MAX_SESSION_DESTROYS_IN_FLIGHT,
-  MAX_SESSION_INVALIDATE_ATTEMPTS,
-  SESSION_INVALIDATE_RETRY_MS,
-  SESSION_TTL_MULTIPLIER,
-} from "../limits.ts";
+import { MAX_SESSION_DESTROYS_IN_FLIGHT, SESSION_TTL_MULTIPLIER } from "../limits.ts";
+
+/**
+ * Attempts to destroy an expired session, and the initial retry delay, which doubles each time.
+ * These match Consul.
+ */
+const MAX_SESSION_INVALIDATE_ATTEMPTS = 6;
+const SESSION_INVALIDATE_RETRY_MS = 10_000;
 
 const ACTIVITY = { kind: "job", name: "session timers" } as const;
 

@@ -4,8 +4,13 @@ import {
   MASS_FAILURE_FRACTION,
   MASS_FAILURE_MIN_COUNT,
   MEMBER_RECONCILE_INTERVAL_MS,
-  UNKNOWN_MEMBER_GRACE_MS,
 } from "../limits.ts";
+
+/**
+ * How long a catalog node can be missing from a leader's gossip pool before it is deregistered. A
+ * server that has restarted learns of all live members in its first push/pull.
+ */
+const UNKNOWN_MEMBER_GRACE_MS = 10_000;
 
 export const SERF_CHECK_ID = "serfHealth";
 

@@ -27,19 +27,19 @@ import { filterLeaderProblems } from "../access/leader-problems.ts";
 import { canReadSomeNamespace } from "../access/volumes.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
-import {
-  MAX_OVERVIEW_ITEMS,
-  MAX_OVERVIEW_MESSAGE_LENGTH,
-  MAX_OVERVIEW_NODES,
-  MAX_OVERVIEW_TASK_GROUPS,
-  MAX_PROBLEM_EFFECTS,
-} from "../limits.ts";
+import { MAX_OVERVIEW_ITEMS, MAX_OVERVIEW_NODES, MAX_PROBLEM_EFFECTS } from "../limits.ts";
 import type { OrchestratorService, WorkloadSummary } from "../orchestrator-service.ts";
 import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
 import { fetchLeaderProblems, listLeaderProblems } from "./leader-problems.ts";
 import { selectTenantWorkloads } from "./tenant-overview.ts";
 import { createRunningCheckTest, isEsmCheck, isExternalNode } from "./unchecked-nodes.ts";
+
+/**
+ * Maximum number of task groups in an overview, across all nodes. Each group takes about 90 bytes.
+ */
+const MAX_OVERVIEW_TASK_GROUPS = 3_000;
+const MAX_OVERVIEW_MESSAGE_LENGTH = 500;
 
 const NO_WORKLOADS: WorkloadSummary = {
   problems: [],

@@ -1,6 +1,8 @@
 import { forEachInSteps } from "../../lib/util/steps.ts";
 import { type ClusterProblem, getProblemId, type ReportedProblem } from "../../model/index.ts";
-import { PROBLEM_MEMORY_MS } from "../limits.ts";
+
+/** A problem that a server has not seen for this long gets a new start time. */
+const PROBLEM_MEMORY_MS = 30_000;
 
 /**
  * Remembers when each problem began. The replicated state has no start time for some problems, and

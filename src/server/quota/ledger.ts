@@ -1,7 +1,11 @@
 import type { KvorumError } from "../../lib/util/errors.ts";
 import type { WriteLabel } from "../../model/index.ts";
 import type { RowGrowth } from "../state/index.ts";
-import { CALLER_SHARE_RATIO, ROWS_PER_SWEEP } from "./limits.ts";
+
+/** What a purpose or a caller may hold, as a fraction of what the others leave of a reserve. */
+const CALLER_SHARE_RATIO = 0.5;
+/** How many reserved rows are measured again with each write. */
+const ROWS_PER_SWEEP = 8;
 
 /** A limit on some or all rows, as of the applied state. */
 export interface SizeLimit {

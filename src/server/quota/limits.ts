@@ -31,15 +31,8 @@ export const RESERVE_RATIO = 0.2;
 export const MIN_RESERVE_BYTES = MIB;
 /** The reserve while the disk is short, or a restore needs the memory. */
 export const SHORTAGE_RESERVE_BYTES = 4 * MIB;
-/** What a purpose or a caller may hold, as a fraction of what the others leave of a reserve. */
-export const CALLER_SHARE_RATIO = 0.5;
-/** How many reserved rows are measured again with each write. */
-export const ROWS_PER_SWEEP = 8;
 /** Size up to which a session, or a key with its value, can belong to a leader election. */
 export const MAX_ELECTION_WRITE_BYTES = 4 * 1024;
-/** How long after a lock the writes beside it count as a part of the election. */
-export const TAKEOVER_WINDOW_MS = 60_000;
-export const MAX_RECENT_LOCKS = 1024;
 /** Length up to which a check's output is a part of its status. */
 export const MAX_SHORT_OUTPUT_LENGTH = 64;
 /**
@@ -52,13 +45,6 @@ export const TENANT_SHARE_RATIO = 0.7;
  * namespace's size. It thus gets at most 80% of what the others leave, and smaller ones can grow.
  */
 export const TENANT_HEADROOM_RATIO = 0.25;
-/**
- * Multiple of the reserve by which a store must exceed the reserve's start to get a new reserve.
- * Admitted writes cannot reach it; a lower quota or a leader of an older version can.
- */
-export const RESERVE_RESET_RATIO = 1.5;
-/** Fraction of the reserve by which its start may move before the leader records it again. */
-export const RESERVE_RECORD_RATIO = 0.05;
 
 /** Fraction of the quota at which the store counts as nearly full. */
 export const NEARLY_FULL_RATIO = 0.8;

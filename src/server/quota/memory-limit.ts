@@ -14,8 +14,6 @@ import {
   EARLY_REAP_RATIO,
   INHERITED_GROWTH_RATIO,
   NEARLY_FULL_RATIO,
-  RESERVE_RECORD_RATIO,
-  RESERVE_RESET_RATIO,
   SHORTAGE_RESERVE_BYTES,
 } from "./limits.ts";
 import {
@@ -31,6 +29,14 @@ import {
   type QuotaRecordName,
   readQuotaRecord,
 } from "./records.ts";
+
+/**
+ * Multiple of the reserve by which a store must exceed the reserve's start to get a new reserve.
+ * Admitted writes cannot reach it; a lower quota or a leader of an older version can.
+ */
+const RESERVE_RESET_RATIO = 1.5;
+/** Fraction of the reserve by which its start may move before the leader records it again. */
+const RESERVE_RECORD_RATIO = 0.05;
 
 export const MEMORY_LIMIT_ID = "memory";
 

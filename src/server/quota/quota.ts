@@ -29,10 +29,13 @@ import {
 } from "../state/index.ts";
 import { DiskLimit } from "./disk-limit.ts";
 import { type Charge, QuotaLedger, type Reservation, type SizeLimit } from "./ledger.ts";
-import { MAX_RECENT_LOCKS, TAKEOVER_WINDOW_MS } from "./limits.ts";
 import { MEMORY_LIMIT_ID, MemoryLimit, type StoreQuotaOptions } from "./memory-limit.ts";
 import { PrefixLimit } from "./prefix-limit.ts";
 import { TenantShare } from "./tenant-share.ts";
+
+/** How long after a lock the writes beside it count as a part of the election. */
+const TAKEOVER_WINDOW_MS = 60_000;
+const MAX_RECENT_LOCKS = 1024;
 
 type ConditionalBody = CommandBodies[ConditionalCommandType];
 

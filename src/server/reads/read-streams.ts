@@ -4,11 +4,12 @@ import { CONTENDED_IDLE_MS, FairQueue, streamPages } from "../../lib/platform/in
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import type { PageStream } from "../../lib/util/page-stream.ts";
 import { CallCancellation } from "../cancel.ts";
-import {
-  MAX_READ_STREAM_AGE_MS,
-  READ_STREAM_CHECK_INTERVAL_MS,
-  READ_STREAM_GRACE_MS,
-} from "../limits.ts";
+import { READ_STREAM_GRACE_MS } from "../limits.ts";
+
+/** Maximum duration of a large read, which keeps an old version of the tables in memory. */
+const MAX_READ_STREAM_AGE_MS = 30 * 60_000;
+/** How often the limits of large reads are checked. */
+const READ_STREAM_CHECK_INTERVAL_MS = 1_000;
 
 interface ReadStreamOptions {
   readonly clock: Clock;

@@ -24,7 +24,6 @@ import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "../end
 import { compileFilterAndPagination, supportsFilterOrPagination } from "../endpoints/select.ts";
 import type { LeaderForwarder } from "../forward.ts";
 import type { LeadershipTracker } from "../leadership.ts";
-import { READ_FLOOR_WAIT_MS } from "../limits.ts";
 import type { ServerMetrics } from "../metrics.ts";
 import {
   type IndexedResult,
@@ -39,6 +38,12 @@ import { CatalogReadCache } from "./catalog-read-cache.ts";
 import { type LargeRead, readLargeList } from "./large-reads.ts";
 import { createUnknownIndexError, ReadFloor } from "./read-floor.ts";
 import type { ReadStreamLimiter } from "./read-streams.ts";
+
+/**
+ * How long a stale read waits for this server to reach the read's floor before it is forwarded. A
+ * healthy follower learns of a commit within a few milliseconds.
+ */
+const READ_FLOOR_WAIT_MS = 50;
 
 const LEADER_CONTACT = { lastContactMs: 0, knownLeader: true } as const;
 

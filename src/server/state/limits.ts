@@ -57,8 +57,6 @@ export const ROWS_PER_APPLY_PART = 200;
 export const EVENTS_PER_APPLY_PART = 1_000;
 /** Changed keys and topics above which a command wakes all watchers instead of looking them up. */
 export const MAX_NOTIFICATIONS_PER_COMMAND = 20_000;
-/** Tombstones that one step of `kv.reap` rewrites. Subtrees that it drops whole do not count. */
-export const TOMBSTONES_PER_REAP_STEP = 50_000;
 /**
  * The change log holds at most this many changes, from the commands that wrote the last so many
  * bytes. That is about a minute at 1,000 writes per second, which covers the restart of an agent.

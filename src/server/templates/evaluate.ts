@@ -1,7 +1,6 @@
 import { assertNever } from "../../lib/util/assert.ts";
 import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
-import { MAX_QUERY_FIELD_LENGTH } from "../limits.ts";
 import {
   type ArithmeticOperator,
   type ArithmeticTerm,
@@ -10,6 +9,9 @@ import {
   TemplateEvaluationError,
   type TemplatePosition,
 } from "./expression.ts";
+
+/** Maximum length of a prepared query template field after expansion. */
+const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 
 /** A parsed number, or 0 with the error message from Go's `strconv`. */
 interface NumberParseResult<T> {

@@ -1,5 +1,4 @@
 import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
-import { MAX_TEMPLATE_DEPTH } from "../limits.ts";
 import {
   type ArithmeticOperator,
   type ArithmeticTerm,
@@ -8,6 +7,9 @@ import {
   type TemplatePosition,
   TemplateSyntaxError,
 } from "./expression.ts";
+
+/** Maximum nesting of parentheses, calls and strings in a template, to prevent stack overflow. */
+const MAX_TEMPLATE_DEPTH = 128;
 
 /** Names that a template may use. */
 export interface AllowedTemplateIdentifiers {

@@ -1,6 +1,8 @@
 import { DEFAULT_READ_OPTIONS, type LocalCheck, type ReadOptions } from "../../../model/index.ts";
-import { ALIAS_CHECK_RETRY_DELAY_MS } from "../limits.ts";
 import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
+
+/** Retry delay after a failed query of a remote alias check. */
+const ALIAS_CHECK_RETRY_DELAY_MS = 5_000;
 
 /**
  * Starts an alias check, which mirrors the worst status among the checks of another service or

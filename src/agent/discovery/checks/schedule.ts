@@ -2,8 +2,10 @@ import { RecurringTask } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import type { ConcurrencyLimiter } from "../../../lib/util/async/concurrency-limiter.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { CHECK_INTERVAL_MIN_MS } from "../limits.ts";
 import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
+
+/** Minimum check interval. Matches Consul. */
+const CHECK_INTERVAL_MIN_MS = 1_000;
 
 /**
  * One run of a check. The signal is specific to this run. It is aborted when the check stops, and

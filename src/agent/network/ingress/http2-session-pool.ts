@@ -6,9 +6,11 @@ import {
   BACKEND_IDLE_TIMEOUT_MS,
   HTTP2_CONNECTION_WINDOW_BYTES,
   HTTP2_STREAM_WINDOW_BYTES,
-  MAX_BACKEND_STREAMS,
 } from "./limits.ts";
 import { connectToTask } from "./task-socket.ts";
+
+/** Maximum number of concurrent requests on one HTTP/2 connection to a task. */
+const MAX_BACKEND_STREAMS = 100;
 
 type Http2Protocol = "h2" | "h2c";
 

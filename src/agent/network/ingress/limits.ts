@@ -5,8 +5,6 @@
 export const BACKEND_IDLE_TIMEOUT_MS = 1_500;
 /** Maximum number of unused connections per task. */
 export const MAX_IDLE_BACKEND_CONNECTIONS = 256;
-/** Timeout for the TLS handshake with a task that has accepted the connection. */
-export const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** Maximum number of tasks to try for one request. */
 export const MAX_BACKEND_ATTEMPTS = 4;
 /** How long an idle client connection stays open. Cloud load balancers reuse theirs for 60 s. */
@@ -29,20 +27,10 @@ export const MAX_WAITING_CLIENT_REQUESTS = 1_024;
 export const LISTEN_RETRY_MS = 1_000;
 /** Maximum number of concurrent requests on a client's HTTP/2 connection. */
 export const MAX_CLIENT_STREAMS = 250;
-/** Maximum number of concurrent requests on one HTTP/2 connection to a task. */
-export const MAX_BACKEND_STREAMS = 100;
 /** Data that a peer may send ahead on an HTTP/2 stream. The default of 64 KiB slows uploads. */
 export const HTTP2_STREAM_WINDOW_BYTES = 256 * 1024;
 /** Data that may be in transit on all streams of an HTTP/2 connection together. */
 export const HTTP2_CONNECTION_WINDOW_BYTES = 1024 * 1024;
-/** Maximum length of an Authorization header. The cost of some hashes grows with the password. */
-export const MAX_CREDENTIALS_LENGTH = 1_024;
-/** Maximum number of passwords that wait to be hashed. Further requests get status 429. */
-export const MAX_PENDING_PASSWORDS = 256;
-/** The share of one client address, so that a client that guesses cannot lock out the others. */
-export const MAX_PENDING_PASSWORDS_PER_CLIENT = 8;
-/** Number of correct passwords that are remembered, so that each is hashed only once. */
-export const MAX_CACHED_PASSWORDS = 4_096;
 /** How long after a snapshot restore requests wait for the tasks that are starting again. */
 export const RESTORE_WAIT_MS = 30_000;
 /** Interval at which a waiting request looks for a task. */
@@ -56,7 +44,3 @@ export const REFUSAL_GRACE_MS = 60_000;
 
 /** How long to delay requests that a route change newly allows, in case a restriction follows. */
 export const ROUTE_SETTLE_MS = 2_000;
-/** Maximum number of requests that wait for routes to settle. Further ones get status 503. */
-export const MAX_DELAYED_REQUESTS = 10_000;
-/** Maximum number of replaced sets of routes with which a request is compared. */
-export const MAX_PREVIOUS_ROUTE_SETS = 32;

@@ -1,11 +1,13 @@
 import { createHash } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import type { Logger } from "../../../lib/platform/index.ts";
-import {
-  MAX_CACHED_PASSWORDS,
-  MAX_PENDING_PASSWORDS,
-  MAX_PENDING_PASSWORDS_PER_CLIENT,
-} from "./limits.ts";
+
+/** Maximum number of passwords that wait to be hashed. Further requests get status 429. */
+const MAX_PENDING_PASSWORDS = 256;
+/** The share of one client address, so that a client that guesses cannot lock out the others. */
+const MAX_PENDING_PASSWORDS_PER_CLIENT = 8;
+/** Number of correct passwords that are remembered, so that each is hashed only once. */
+const MAX_CACHED_PASSWORDS = 4_096;
 
 /** `busy` means that too many passwords are waiting, and `failed` that the thread has died. */
 type PasswordVerdict = "correct" | "wrong" | "busy" | "failed";

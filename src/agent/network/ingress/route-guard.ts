@@ -9,9 +9,11 @@ import {
 } from "../../../model/workload/index.ts";
 import type { Client } from "./client.ts";
 import type { HttpExchange } from "./exchange.ts";
-import { MAX_CREDENTIALS_LENGTH } from "./limits.ts";
 import { PasswordVerifier } from "./password-verifier.ts";
 import type { RequestTarget } from "./paths.ts";
+
+/** Maximum length of an Authorization header. The cost of some hashes grows with the password. */
+const MAX_CREDENTIALS_LENGTH = 1_024;
 
 /** The response to a request that must not reach a task. */
 interface Refusal {

@@ -1,9 +1,13 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { type IngressRoute, restrictsAccess } from "../../../model/workload/index.ts";
-import { MAX_DELAYED_REQUESTS, MAX_PREVIOUS_ROUTE_SETS } from "./limits.ts";
 import { listLenientPaths } from "./paths.ts";
 import type { RouteMatcher } from "./route-matcher.ts";
+
+/** Maximum number of requests that wait for routes to settle. Further ones get status 503. */
+const MAX_DELAYED_REQUESTS = 10_000;
+/** Maximum number of replaced sets of routes with which a request is compared. */
+const MAX_PREVIOUS_ROUTE_SETS = 32;
 
 /**
  * Delays the requests that a change of routes has just opened. Clients such as kubectl write one

@@ -3,7 +3,9 @@ import { connect as connectTls, createSecureContext, type SecureContext } from "
 import { type Clock, enableTcpKeepAlive } from "../../../lib/platform/index.ts";
 import type { BackendProtocol } from "../../../model/workload/index.ts";
 import { CONNECT_TIMEOUT_MS, type ProxyBackend } from "../proxy/index.ts";
-import { HANDSHAKE_TIMEOUT_MS } from "./limits.ts";
+
+/** Timeout for the TLS handshake with a task that has accepted the connection. */
+const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 let secureContext: SecureContext | undefined;
 

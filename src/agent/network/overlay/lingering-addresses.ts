@@ -1,6 +1,8 @@
 import type { NodeNetworks } from "../../../model/workload/index.ts";
 import type { ForwardingEntry, ForwardingTable } from "./forwarding-table.ts";
-import { ADDRESS_LINGER_MS } from "./limits.ts";
+
+/** Minimum time for which a released address stays reachable, so that its task can drain. */
+const ADDRESS_LINGER_MS = 10_000;
 
 /**
  * Keeps forwarding to a released address for a while, unless it is reused. A restore or a forced

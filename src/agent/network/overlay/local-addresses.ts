@@ -1,8 +1,13 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import type { NodeNetworks } from "../../../model/workload/index.ts";
-import { IP_RELEASE_GRACE_PERIOD_MS } from "./limits.ts";
 import type { IpamBackend } from "./plugin/ipam-driver.ts";
+
+/**
+ * How long a stopped task's IP address stays reserved for its container, so that `docker restart`
+ * can reuse it.
+ */
+const IP_RELEASE_GRACE_PERIOD_MS = 60_000;
 
 /** Allocates addresses for standalone containers. */
 export interface ClusterAddressAllocator {

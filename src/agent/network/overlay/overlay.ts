@@ -47,13 +47,7 @@ import { HostLinkAccess } from "./host-access.ts";
 import { HostVethManager } from "./host-veth.ts";
 import { getNetworkNamespacePath, KernelNetworkClient } from "./kernel.ts";
 import { readKernelNetworkState } from "./kernel-state.ts";
-import {
-  DEFAULT_MTU,
-  RETRY_MAX_MS,
-  RETRY_MIN_MS,
-  TUNNEL_OVERHEAD_BYTES,
-  VXLAN_OVERHEAD_BYTES,
-} from "./limits.ts";
+import { RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import { LingeringAddressTracker } from "./lingering-addresses.ts";
 import { type ClusterAddressAllocator, ContainerAddressTracker } from "./local-addresses.ts";
 import { OVERLAY_DRIVER, OVERLAY_NAMESPACE } from "./names.ts";
@@ -66,6 +60,13 @@ import type { LocalOverlayNetwork } from "./service-rules.ts";
 import { type GatewayInterface, type OverlayInterface, SourceGuard } from "./source-guard.ts";
 import { isWireGuardKey, WireGuardTunnel } from "./tunnel.ts";
 import { IptablesVirtualIpBalancer } from "./virtual-ips.ts";
+
+/** VXLAN encapsulation overhead in bytes, over IPv4 and IPv6 (RFC 7348). */
+const VXLAN_OVERHEAD_BYTES = { 4: 50, 6: 70 };
+/** The standard Ethernet MTU. */
+const DEFAULT_MTU = 1500;
+/** WireGuard encapsulation overhead in bytes, over IPv4 and IPv6. */
+const TUNNEL_OVERHEAD_BYTES = { 4: 60, 6: 80 };
 
 const SOCKET_DIRECTORY = "/run/docker/plugins";
 /**

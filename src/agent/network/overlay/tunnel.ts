@@ -3,13 +3,17 @@ import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { KvorumError, wrapError } from "../../../lib/util/errors.ts";
 import type { KernelNetworkClient, NetworkLink } from "./kernel.ts";
-import {
-  MAX_QUEUED_DEVICE_CHANGES,
-  TUNNEL_KEEPALIVE_SECONDS,
-  TUNNEL_POLL_INTERVAL_MS,
-  TUNNEL_START_TIMEOUT_MS,
-} from "./limits.ts";
+import { MAX_QUEUED_DEVICE_CHANGES } from "./limits.ts";
 import { TUNNEL_DEVICE, TUNNEL_NAMESPACE } from "./names.ts";
+
+/**
+ * Keepalive interval that keeps the tunnel open through stateful firewalls. This is the value that
+ * WireGuard recommends.
+ */
+const TUNNEL_KEEPALIVE_SECONDS = 25;
+/** Startup timeout for a userspace WireGuard process, and the interval for polling it. */
+const TUNNEL_START_TIMEOUT_MS = 10_000;
+const TUNNEL_POLL_INTERVAL_MS = 50;
 
 /** This node's endpoint of the encrypted tunnel. */
 export interface TunnelEndpoint {

@@ -23,7 +23,6 @@ import {
   type ProxyStatus,
   type TrafficProxy,
 } from "../proxy/index.ts";
-import { RESTART_MAX_MS, RESTART_MIN_MS } from "./limits.ts";
 import { ProcessLink } from "./link.ts";
 import {
   getControlSocketPath,
@@ -34,6 +33,10 @@ import {
 } from "./protocol.ts";
 import { recordReport } from "./reporter.ts";
 import { diffStates } from "./state-changes.ts";
+
+/** Initial delay before the agent restarts the proxy. It doubles up to `RESTART_MAX_MS`. */
+const RESTART_MIN_MS = 50;
+const RESTART_MAX_MS = 5_000;
 
 export interface ProxyProcessClientOptions {
   readonly clock: Clock;

@@ -1,8 +1,10 @@
 import { type Logger, RealNetwork, realClock, SystemRandom } from "../../../lib/platform/index.ts";
 import { type ListenFunction, LocalProxy } from "../proxy/index.ts";
-import { STARTUP_WAIT_MS } from "./limits.ts";
 import type { ProxySettings } from "./protocol.ts";
 import type { Reporter } from "./reporter.ts";
+
+/** How long a new ingress proxy waits for unreachable tasks, while its node joins their networks. */
+const STARTUP_WAIT_MS = 10_000;
 
 /** Creates the part of a process that serves connections. */
 export function createProcessProxy(

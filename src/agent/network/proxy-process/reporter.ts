@@ -6,9 +6,15 @@ import {
   toLogFields,
 } from "../../../lib/platform/index.ts";
 import type { TrafficMetrics } from "../proxy/index.ts";
-import { MAX_PENDING_LOG_LINES, MAX_PENDING_SAMPLES, REPORT_DELAY_MS } from "./limits.ts";
 import type { ProcessLink } from "./link.ts";
 import type { ProxyReport, ServiceCounts } from "./protocol.ts";
+
+/** Delay before log lines and metrics are sent, so that one message carries many. */
+const REPORT_DELAY_MS = 100;
+/** Maximum number of log lines that wait for an agent. Later ones are only counted. */
+const MAX_PENDING_LOG_LINES = 1_000;
+/** Maximum number of connection times per service that wait for an agent. Later ones are lost. */
+const MAX_PENDING_SAMPLES = 10_000;
 
 /** Collects a process's log lines and metrics, and holds them while there is no recipient. */
 export class Reporter {

@@ -1,10 +1,12 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { type Logger, realClock } from "../../../lib/platform/index.ts";
 import type { ProxyState, ProxyStatus } from "../proxy/index.ts";
-import { WORKER_RESTART_DELAY_MS } from "./limits.ts";
 import { type CallHandlers, ProcessLink } from "./link.ts";
 import type { ProxyArguments } from "./protocol.ts";
 import { diffStates, omitUdpPorts } from "./state-changes.ts";
+
+/** Delay before a failed worker process is replaced. */
+const WORKER_RESTART_DELAY_MS = 1_000;
 
 interface Worker {
   readonly child: ChildProcess;

@@ -10,11 +10,13 @@ import {
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { API_RELAY_PORT } from "../../../model/workload/index.ts";
-import {
-  API_CONNECT_TIMEOUT_MS,
-  API_SERVER_PENALTY_MS,
-  MAX_API_CONNECTIONS_PER_CLIENT,
-} from "./limits.ts";
+
+/** How long the relay to the Kubernetes API waits for one server to accept a connection. */
+const API_CONNECT_TIMEOUT_MS = 2_000;
+/** How long that relay tries a server last after it has failed. */
+const API_SERVER_PENALTY_MS = 10_000;
+/** Each watch needs a connection. The limit keeps one pod from using all of the agent's sockets. */
+const MAX_API_CONNECTIONS_PER_CLIENT = 512;
 
 export interface ApiRelayOptions {
   /** Listens in the overlay namespace, and connects from the host. */

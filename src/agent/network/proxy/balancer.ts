@@ -1,6 +1,10 @@
 import type { Clock, RandomSource } from "../../../lib/platform/index.ts";
 import { LruCache } from "../../../lib/util/collections/lru-cache.ts";
-import { FAILED_BACKEND_PENALTY_MS, MAX_STICKY_CLIENTS } from "./limits.ts";
+
+/** How long the load balancer deprioritizes a task after a failed connection. */
+const FAILED_BACKEND_PENALTY_MS = 2_000;
+/** Maximum number of client-to-task mappings stored for a port with session affinity. */
+const MAX_STICKY_CLIENTS = 10_000;
 
 /** The address at which a task accepts connections. */
 export interface ProxyBackend {

@@ -1,7 +1,12 @@
 import type { Clock, Counter } from "../../../lib/platform/index.ts";
-import { TRAFFIC_METRICS_FLUSH_INTERVAL_MS } from "./limits.ts";
 import type { TrafficMetrics } from "./metrics.ts";
 import type { RelayByteCounter } from "./relay.ts";
+
+/**
+ * Interval for flushing byte counts to the metrics. Updating them for every chunk would cost as
+ * much as forwarding it.
+ */
+const TRAFFIC_METRICS_FLUSH_INTERVAL_MS = 100;
 
 /**
  * Accumulates the byte counts of all connections to a port and flushes them to the metrics in

@@ -1,8 +1,13 @@
 import { SetMap } from "../../../lib/util/collections/set-map.ts";
 import type { ProxyBackend, RoundRobinBalancer } from "./balancer.ts";
-import { MAX_PROXIED_CONNECTIONS } from "./limits.ts";
 import type { LostTaskDetector, WatchedConnection } from "./lost-task-detector.ts";
 import type { ProxiedConnection } from "./relay.ts";
+
+/**
+ * Maximum number of concurrent proxied connections per process. Each uses two file descriptors and
+ * about 10 KB.
+ */
+const MAX_PROXIED_CONNECTIONS = 16_384;
 
 /** Tracks the connections that this process is proxying, and their tasks. */
 export class ProxiedConnectionTracker {

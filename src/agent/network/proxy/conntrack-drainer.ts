@@ -3,7 +3,14 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { type Conntrack, getDestinationKey, type PortDestination } from "./conntrack.ts";
 import { getPortChainName, type IpFamily, type RoutesByIptablesChain } from "./kernel-rules.ts";
-import { CONNTRACK_POLL_MS, FALLBACK_DRAIN_PERIOD_MS } from "./limits.ts";
+
+/** Interval for polling conntrack while a task drains. */
+const CONNTRACK_POLL_MS = 200;
+/**
+ * Fixed drain period that applies if the `conntrack` tool is missing, since open connections cannot
+ * be listed without it.
+ */
+const FALLBACK_DRAIN_PERIOD_MS = 2_000;
 
 export interface ConntrackDrainerOptions {
   readonly clock: Clock;

@@ -2,7 +2,9 @@ import { once } from "node:events";
 import type { Server } from "node:net";
 import { formatAddress, type HostPort } from "../../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { ACCEPT_BACKLOG } from "./limits.ts";
+
+/** Listen backlog of each port. The kernel applies its own limit as well. */
+const ACCEPT_BACKLOG = 4_096;
 
 /** Makes a server listen on an address. Rejects with code `unavailable` if the port is in use. */
 export type ListenFunction = (server: Server, at: HostPort) => Promise<void>;

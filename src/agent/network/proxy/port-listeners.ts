@@ -6,12 +6,14 @@ import { parseCidrs } from "../../../lib/util/net/subnet.ts";
 import { RoundRobinBalancer } from "./balancer.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { PublishedPort } from "./interfaces.ts";
-import { LISTEN_RETRY_MS } from "./limits.ts";
 import type { ListenFunction } from "./listen.ts";
 import type { TrafficMetrics } from "./metrics.ts";
 import type { PublishedPortRoute } from "./route.ts";
 import { TcpPortProxy } from "./tcp-port.ts";
 import { UdpPortProxy } from "./udp-port.ts";
+
+/** Retry interval for listening on a port that another program is using. */
+const LISTEN_RETRY_MS = 5_000;
 
 export interface PortListenerSetOptions {
   readonly clock: Clock;

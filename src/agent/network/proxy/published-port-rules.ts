@@ -20,8 +20,9 @@ import {
   type RoutesByIptablesChain,
   resolveContainerBackends,
 } from "./kernel-rules.ts";
-import { PROBE_TIMEOUT_MS } from "./limits.ts";
 
+/** Timeout of the loopback connection that tests kernel forwarding. */
+const PROBE_TIMEOUT_MS = 2_000;
 /**
  * The port used to test NAT. Nothing listens on it, so a connection succeeds only if the kernel
  * redirects the connection.

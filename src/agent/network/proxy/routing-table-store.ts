@@ -3,7 +3,11 @@ import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import type { IngressRoute, ServiceRoutingInfo } from "../../../model/workload/index.ts";
-import { ROUTING_TABLE_SAVE_DELAY_MS } from "./limits.ts";
+
+/**
+ * Delay before saving the routing table after a change. Changes made in the meantime are included.
+ */
+const ROUTING_TABLE_SAVE_DELAY_MS = 5_000;
 
 export interface RoutingTableStoreOptions {
   readonly clock: Clock;

@@ -7,12 +7,19 @@ import {
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { BatchedByteCounter } from "./byte-counts.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
-import { BACKEND_RETRY_DELAY_MS, BACKEND_WAIT_TIMEOUT_MS } from "./limits.ts";
 import type { ListenFunction } from "./listen.ts";
 import { TcpRelayListener } from "./node-relay.ts";
 import { buildProxyHeader } from "./proxy-header.ts";
 import type { ProxiedConnection, RelayListener } from "./relay.ts";
 import { isClientAllowed, type PublishedPortRoute } from "./route.ts";
+
+/**
+ * How long a client waits while no task is reachable. A stop-first update leaves a gap of a few
+ * seconds.
+ */
+const BACKEND_WAIT_TIMEOUT_MS = 10_000;
+/** Delay before retrying after every task has failed once. */
+const BACKEND_RETRY_DELAY_MS = 100;
 
 export interface TcpPortProxyOptions {
   readonly clock: Clock;

@@ -8,8 +8,17 @@ import type {
 import { formatAddress } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import type { ProxyBackend } from "./balancer.ts";
-import { MAX_PENDING_DATAGRAMS, MAX_UDP_CLIENTS, UDP_IDLE_TIMEOUT_MS } from "./limits.ts";
 import { isClientAllowed, type PublishedPortRoute } from "./route.ts";
+
+/** Idle timeout of a UDP session. The client's next datagram may then go to another task. */
+const UDP_IDLE_TIMEOUT_MS = 60_000;
+/** Maximum number of concurrent clients per UDP port. Each uses one file descriptor. */
+const MAX_UDP_CLIENTS = 4_096;
+/**
+ * Maximum number of datagrams queued for a new client while its upstream socket opens, which takes
+ * one event-loop tick.
+ */
+const MAX_PENDING_DATAGRAMS = 16;
 
 /** A UDP session. All datagrams of a client go to the same task while the session is active. */
 interface Client {

@@ -6,7 +6,6 @@ import {
   type DiagnosticCollector,
   type SourceLocation,
 } from "../diagnostics.ts";
-import { MAX_COMPOSE_FILES, MAX_EXTENDS_DEPTH } from "../limits.ts";
 import { type ComposeDialect, formatSpellingSuggestion } from "../schema/decoders.ts";
 import {
   type ComposeDocument,
@@ -21,6 +20,11 @@ import { parseYamlInSteps } from "../syntax/yaml.ts";
 import { inlineEnvAndLabelFiles, readDotEnv, readEnvFiles } from "./environment.ts";
 import type { ProjectFileReader } from "./files.ts";
 import { mergeMappings } from "./merge.ts";
+
+/** Maximum number of Compose files in a project, counting each `include` and `extends`. */
+const MAX_COMPOSE_FILES = 500;
+/** Maximum length of a chain of `extends`, which the loader follows recursively. */
+const MAX_EXTENDS_DEPTH = 100;
 
 /** The context for loading the main project or an included project. */
 interface Unit {

@@ -5,11 +5,16 @@ import { FileError } from "../../../lib/util/file-error.ts";
 import { runAllSteps, type StepRunner } from "../../../lib/util/steps.ts";
 import { ExpansionBudget } from "../budget.ts";
 import { createComposeError, type SourceLocation } from "../diagnostics.ts";
-import {
-  MAX_TEXT_FILE_BYTES,
-  MAX_UPLOAD_EXPANDED_VALUES,
-  MAX_UPLOAD_TEXT_BYTES,
-} from "../limits.ts";
+
+/** Maximum size of a Compose or env file. The largest public Compose files have about 100 kB. */
+const MAX_TEXT_FILE_BYTES = 4 * 1024 * 1024;
+/** Maximum size of an uploaded Compose or env file. */
+const MAX_UPLOAD_TEXT_BYTES = 256 * 1024;
+/**
+ * The `ExpansionBudget` of an uploaded project. A 100 kB Compose file uses about a third of this
+ * budget.
+ */
+const MAX_UPLOAD_EXPANDED_VALUES = 500_000;
 
 export type EnvVariableMap = Readonly<Record<string, string | undefined>>;
 

@@ -1,6 +1,5 @@
 import { parseIpBytes } from "../../../lib/util/net/ip.ts";
 import { createComposeError, type SourceLocation } from "../diagnostics.ts";
-import { MAX_SERVICE_PORTS } from "../limits.ts";
 import type { YamlValue } from "../syntax/yaml.ts";
 import {
   declareIgnoredKey,
@@ -12,6 +11,12 @@ import {
 } from "./decoders.ts";
 import { createScalarDecoder, oneOf, stringDecoder } from "./scalars.ts";
 import { attachSourceInfo, getSourceInfo } from "./source-info.ts";
+
+/**
+ * Maximum number of ports that a service can have after port ranges are expanded. The limit allows
+ * every TCP port and every UDP port.
+ */
+const MAX_SERVICE_PORTS = 2 * 65_535;
 
 export interface ComposePort {
   readonly target: number;

@@ -3,8 +3,12 @@ import {
   type DiagnosticCollector,
   type SourceLocation,
 } from "../diagnostics.ts";
-import { MAX_INTERPOLATED_LENGTH, MAX_INTERPOLATION_DEPTH } from "../limits.ts";
 import type { YamlValue } from "./yaml.ts";
+
+/** Maximum depth of `${A:-${B:-…}}`, which the interpolator follows recursively. */
+const MAX_INTERPOLATION_DEPTH = 32;
+/** Maximum length of an interpolated value. Variables in env files can expand exponentially. */
+const MAX_INTERPOLATED_LENGTH = 1024 * 1024;
 
 /** Resolves variables, and receives the warnings and errors about them. */
 export interface VariableScope {

@@ -20,7 +20,12 @@ import {
   type DiagnosticCollector,
   type SourceLocation,
 } from "../diagnostics.ts";
-import { MAX_EXPANDED_YAML_NODES } from "../limits.ts";
+
+/**
+ * Maximum number of values in a Compose file after expanding aliases. Large files have a few
+ * thousand.
+ */
+const MAX_EXPANDED_YAML_NODES = 100_000;
 
 /** Changes how a value is merged with the one from an earlier file. */
 export type MergeTag = "reset" | "override";

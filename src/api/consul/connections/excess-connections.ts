@@ -1,7 +1,12 @@
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Clock } from "../../../lib/platform/index.ts";
-import { MAX_REFUSED_CONNECTIONS, MIN_EVICTION_IDLE_MS, REFUSAL_TIMEOUT_MS } from "../limits.ts";
+
+/** A connection that was used more recently may have its next request on the way. */
+const MIN_EVICTION_IDLE_MS = 1_000;
+/** Excess connections that wait for their 429, and for how long. Others are closed at once. */
+const MAX_REFUSED_CONNECTIONS = 512;
+const REFUSAL_TIMEOUT_MS = 5_000;
 
 /**
  * Handles a connection above a client's limit, by evicting an idle one or responding with 429. The

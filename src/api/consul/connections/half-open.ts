@@ -1,8 +1,12 @@
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { type Clock, isChunked } from "../../../lib/platform/index.ts";
-import { HALF_OPEN_PROBE_DELAYS_MS } from "../limits.ts";
 
+/**
+ * Delays between successive probes of a half-closed connection. Detecting a disconnect takes two
+ * probes: the first triggers a reset, and the second fails once that reset has arrived.
+ */
+const HALF_OPEN_PROBE_DELAYS_MS = [20, 10, 100, 1_000, 10_000, 60_000] as const;
 /** The prefix shared by every response, whatever its status. */
 const STATUS_LINE_PREFIX = "HTTP/1";
 /** The number of status line bytes already sent as probes, per node:http response. */

@@ -1,9 +1,11 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Clock } from "../../../lib/platform/index.ts";
-import { MAX_PIPELINED_REQUESTS } from "../limits.ts";
 import type { ExcessConnections } from "./excess-connections.ts";
 import { probeHalfOpenConnection, takeHalfOpenProbeByte } from "./half-open.ts";
+
+/** Pipelined requests that may wait on one connection before the server stops reading from it. */
+const MAX_PIPELINED_REQUESTS = 128;
 
 interface ConnectionQueue {
   /** The response in progress. */

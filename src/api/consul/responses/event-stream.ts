@@ -2,8 +2,13 @@ import type { Writable } from "node:stream";
 import { constants, createGzip, type Gzip } from "node:zlib";
 import { type Clock, getChunkedSocket, writeChunk } from "../../../lib/platform/index.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
-import { MAX_STREAM_BACKLOG_BYTES } from "../limits.ts";
 import type { EventStreamBody, EventStreamWriter, SharedChunk } from "./route-response.ts";
+
+/**
+ * Maximum number of unsent bytes that a streaming response buffers for a slow client, not counting
+ * the largest pending write.
+ */
+const MAX_STREAM_BACKLOG_BYTES = 512 * 1024;
 
 /** Formats the last server-sent event of a stream that the agent ends. */
 export function formatStreamEndEvent(reason: string): string {

@@ -1,8 +1,10 @@
 import type { Clock, LogLevel, LogLine } from "../../../lib/platform/index.ts";
 import { watchStreamAccess } from "../../callers/index.ts";
-import { DROPPED_LOG_REPORT_INTERVAL_MS } from "../limits.ts";
 import type { RouteContext } from "../route.ts";
 import type { EventStreamBody } from "./route-response.ts";
+
+/** How often `agent/monitor` tries to report dropped lines to a client that is behind. */
+const DROPPED_LOG_REPORT_INTERVAL_MS = 1_000;
 
 /**
  * Streams the agent's log. If the client is too slow, lines are dropped so that logging never

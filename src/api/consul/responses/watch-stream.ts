@@ -5,13 +5,7 @@ import type { ErrorCode } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import { RequestAccessPolicy } from "../access-policy.ts";
 import { dispatchBufferedApiRequest } from "../dispatch.ts";
-import {
-  MAX_EVENT_BATCH_CHARS,
-  MAX_RESUMABLE_WATCHES,
-  STREAM_HEARTBEAT_MS,
-  WATCH_ERROR_RETRY_MS,
-  WATCH_REQUERY_DELAY_MS,
-} from "../limits.ts";
+import { MAX_RESUMABLE_WATCHES, STREAM_HEARTBEAT_MS } from "../limits.ts";
 import { QueryParams } from "../query.ts";
 import { HttpApiRequest, type RequestTransportInfo } from "../request.ts";
 import type { ResolvedTarget } from "../resolve.ts";
@@ -24,6 +18,18 @@ import {
   type RouteResponse,
 } from "./route-response.ts";
 import { logListFailure } from "./send-list.ts";
+
+/**
+ * Maximum number of characters in a batch of events. Without this limit, a batch with thousands of
+ * large responses could exceed the maximum string length.
+ */
+const MAX_EVENT_BATCH_CHARS = 256 * 1024 * 1024;
+/**
+ * Delay before a watch repeats a query that returned no change. After an error, such as a missing
+ * leader, `WATCH_ERROR_RETRY_MS` applies instead.
+ */
+const WATCH_REQUERY_DELAY_MS = 100;
+const WATCH_ERROR_RETRY_MS = 1_000;
 
 const TOO_LARGE = quoteJson(
   `Pending results on this stream exceed ${MAX_EVENT_BATCH_CHARS / 2 ** 20} MiB in total`,

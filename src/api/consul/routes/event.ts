@@ -1,7 +1,6 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import { type AgentEvent, computeEventIndex, writeJsonList } from "../../../model/index.ts";
-import { MAX_EVENT_BODY_BYTES } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import {
   getTargetDatacenter,
@@ -18,6 +17,12 @@ import {
   type Route,
   type RouteContext,
 } from "../route.ts";
+
+/**
+ * Maximum size of an event request body. Gossip separately rejects payloads over about 400 bytes,
+ * with Consul's message.
+ */
+const MAX_EVENT_BODY_BYTES = 512 * 1024;
 
 const PAYLOAD: RequestBodyRule = {
   kind: "collect",

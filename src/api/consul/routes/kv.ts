@@ -16,11 +16,7 @@ import {
 } from "../../../model/index.ts";
 import { requireKeyExpiry } from "../connections/upgrade.ts";
 import { type KeyListFormat, parseKeyRange, respondWithKeys } from "../key-pages.ts";
-import {
-  CHUNKED_BODY_LIMIT_MULTIPLIER,
-  KV_LIST_CACHE_MAX_BYTES,
-  MAX_WHOLE_KEY_LIST_ROWS,
-} from "../limits.ts";
+import { KV_LIST_CACHE_MAX_BYTES, MAX_WHOLE_KEY_LIST_ROWS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import {
   parseReadOptions,
@@ -42,6 +38,13 @@ import {
   type RouteResponse,
 } from "../responses/route-response.ts";
 import { pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
+
+/**
+ * A KV value that is sent with chunked encoding may be up to this many times the KV size limit.
+ * Consul also lets such values exceed the limit, but a cap is needed because the value is held in
+ * memory.
+ */
+const CHUNKED_BODY_LIMIT_MULTIPLIER = 4;
 
 const KEY = pathParam(
   "key",

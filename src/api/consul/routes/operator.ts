@@ -9,7 +9,6 @@ import {
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { createBadRequestError } from "../errors.ts";
-import { DEFAULT_TRACE_TIMEOUT_MS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import {
   parseDurationParamMs,
@@ -26,6 +25,9 @@ import {
   TRUE_RESPONSE,
 } from "../responses/route-response.ts";
 import { queryParam, type Route } from "../route.ts";
+
+/** Default time that the Raft trace endpoint waits for a write to occur. */
+const DEFAULT_TRACE_TIMEOUT_MS = 2_000;
 
 /**
  * Operator routes. Adding a server and transferring leadership are Kvorum extensions, for clusters

@@ -1,8 +1,14 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { DEFAULT_CPU_PROFILE_SECONDS, MAX_CPU_PROFILE_SECONDS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import { bytesResponse, jsonResponse, textResponse } from "../responses/route-response.ts";
 import { pathParam, queryParam, type Route } from "../route.ts";
+
+/**
+ * Default duration of a CPU profile, as in Go. The duration is capped because the profile is held
+ * in memory.
+ */
+const DEFAULT_CPU_PROFILE_SECONDS = 30;
+const MAX_CPU_PROFILE_SECONDS = 120;
 
 /**
  * Serves process profiles at Go's `pprof` paths, where the `debug` command expects them. The

@@ -2,7 +2,9 @@ import type { Clock } from "../../../lib/platform/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import { Listeners } from "../../../lib/util/listeners.ts";
 import type { ClusterEvent } from "../../../model/workload/index.ts";
-import { MAX_RETAINED_EVENTS } from "../limits.ts";
+
+/** Number of cluster events retained for `since` queries, the same as in Docker Engine. */
+const MAX_RETAINED_EVENTS = 256;
 
 /** An event with its Unix time in nanoseconds. */
 export interface TimestampedEvent {

@@ -17,12 +17,13 @@ import {
 } from "../../../lib/util/json.ts";
 import { LOG_PROBE_NAME_PREFIX } from "../../../model/workload/index.ts";
 import type { EngineApiContext } from "../info.ts";
-import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";
 import { buildEngineApiHeaders } from "../response.ts";
 import type { TimestampedEvent } from "./log.ts";
 import { formatEngineTimestamp, parseEngineTimestamp } from "./time.ts";
 
+/** Maximum bytes of unsent events before a slow client is disconnected. */
+const MAX_EVENTS_BACKLOG_BYTES = 4 * 1024 * 1024;
 /**
  * Object types that can be used as filter names. Such a filter matches a prefix of the object's ID
  * or name.

@@ -21,10 +21,15 @@ import { getNotManagerReason } from "../cluster.ts";
 import { parseEngineTimestamp } from "../events/time.ts";
 import type { EngineApiContext } from "../info.ts";
 import type { SwarmNodeApi } from "../interfaces.ts";
-import { MAX_CACHED_LOG_PREFIXES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";
 import { buildEngineApiHeaders, createEngineApiError } from "../response.ts";
 import { LOGS_PATH } from "./path.ts";
+
+/**
+ * Maximum number of per-task line prefixes that one log stream caches. A limit is needed because a
+ * service can keep creating tasks while a client follows its logs.
+ */
+const MAX_CACHED_LOG_PREFIXES = 16_384;
 
 const STREAMS = { stdout: 1, stderr: 2 } as const;
 /**

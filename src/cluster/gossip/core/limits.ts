@@ -14,16 +14,6 @@ export const MAX_EVENTS_PER_LAMPORT_TIME = 256;
 /** Maximum size of a relayed message, which must fit in one datagram. */
 export const MAX_RELAY_MESSAGE_BYTES = 1400;
 /**
- * Maximum number of times that a suspicion timeout is extended. An unhealthy node extends its
- * unconfirmed suspicions to avoid wrongly declaring most of the pool dead.
- */
-export const MAX_SUSPICION_EXTENSIONS = 3;
-/**
- * Minimum pool size at which suspicion timeouts may be extended. In a smaller pool, most members
- * can really fail together, so many suspicions do not imply that this node is unhealthy.
- */
-export const SUSPICION_EXTENSION_MIN_MEMBERS = 5;
-/**
  * Maximum number of parts in a compound message. Memberlist computes the header length modulo 256,
  * so it misparses messages with more parts.
  */

@@ -1,16 +1,22 @@
 import { assertNever } from "../../../lib/util/assert.ts";
-import {
-  INCARNATION_MAX,
-  MAX_SUSPICION_EXTENSIONS,
-  MEMBERS_MAX,
-  SUSPICION_EXTENSION_MIN_MEMBERS,
-} from "./limits.ts";
+import { INCARNATION_MAX, MEMBERS_MAX } from "./limits.ts";
 import { areBytesEqual, isSameAddress, type MemberRow, toMember } from "./members.ts";
 import type { AliveMessage, DeadMessage, PushPullNode, SuspectMessage } from "./messages.ts";
 import type { GossipCoreState } from "./state.ts";
 import { SuspicionTimer } from "./suspicion.ts";
 import { computeMaxSuspicionTimeoutMs } from "./timing.ts";
 import type { GossipOptions } from "./types.ts";
+
+/**
+ * Maximum number of times that a suspicion timeout is extended. An unhealthy node extends its
+ * unconfirmed suspicions to avoid wrongly declaring most of the pool dead.
+ */
+const MAX_SUSPICION_EXTENSIONS = 3;
+/**
+ * Minimum pool size at which suspicion timeouts may be extended. In a smaller pool, most members
+ * can really fail together, so many suspicions do not imply that this node is unhealthy.
+ */
+const SUSPICION_EXTENSION_MIN_MEMBERS = 5;
 
 const NO_BYTES = new Uint8Array();
 

@@ -3,11 +3,8 @@ import { type DatagramMessage, MAX_COMPOUND_PARTS, type StreamMessage } from "..
 import { decryptPayload, ENCRYPTION_OVERHEAD_BYTES, encryptPayload } from "./encryption.ts";
 import { TruncatedMessageError, WireError } from "./error.ts";
 import {
-  MAX_COMPRESSION_INPUT_BYTES,
   MAX_DECOMPRESSED_BYTES,
-  MAX_DECOMPRESSED_DATAGRAM_BYTES,
   MAX_ENCRYPTED_STREAM_BYTES,
-  MAX_MESSAGE_NESTING_DEPTH,
   MAX_STREAM_SCAN_BYTES,
 } from "./limits.ts";
 import { lzwCompress, lzwDecompress } from "./lzw.ts";
@@ -21,6 +18,21 @@ import { GossipMsgpackWriter } from "./pack.ts";
 import { bytesCodec, type Codec, structCodec, uint8Codec } from "./schema.ts";
 import { GossipMsgpackReader } from "./unpack.ts";
 
+/**
+ * Maximum nesting depth of compression and compound layers. Memberlist nests only two layers. The
+ * limit prevents CPU exhaustion.
+ */
+const MAX_MESSAGE_NESTING_DEPTH = 8;
+/**
+ * Maximum size of a stream message to compress. Larger ones are sent uncompressed, because
+ * compressing is several times slower than a LAN transfer.
+ */
+const MAX_COMPRESSION_INPUT_BYTES = 32 * 1024;
+/**
+ * Maximum size of a decompressed datagram. Senders limit datagrams to 1,400 bytes, but receivers
+ * must accept the largest UDP payload.
+ */
+const MAX_DECOMPRESSED_DATAGRAM_BYTES = 256 * 1024;
 /** Size of the type byte and length that precede an encrypted stream message. */
 const SEAL_HEADER_BYTES = 5;
 

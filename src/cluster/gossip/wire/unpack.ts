@@ -1,5 +1,7 @@
 import { TruncatedMessageError, WireError } from "./error.ts";
-import { MAX_UNKNOWN_FIELD_DEPTH } from "./limits.ts";
+
+/** Maximum nesting depth when skipping an unknown field. */
+const MAX_UNKNOWN_FIELD_DEPTH = 16;
 
 /**
  * Reads MessagePack with the same type coercions as go-msgpack 0.5.5. Any other type mismatch

@@ -26,13 +26,14 @@ import {
   SWARM_DOMAIN,
   toSignedCertificate,
 } from "../../roles/index.ts";
-import {
-  JOIN_CERTIFICATE_LIFETIME_DAYS,
-  JOIN_REQUEST_TIMEOUT_MS,
-  MAX_JOIN_REQUEST_BYTES,
-} from "../limits.ts";
+import { JOIN_REQUEST_TIMEOUT_MS } from "../limits.ts";
 import { getLiveServerAddresses } from "../servers.ts";
 import type { SwarmJoinResponse } from "./join-response.ts";
+
+/** Lifetime of the join listener's certificate, which is renewed halfway through. Matches Swarm. */
+const JOIN_CERTIFICATE_LIFETIME_DAYS = 90;
+/** Maximum size of a join request, which is typically a few hundred bytes. */
+const MAX_JOIN_REQUEST_BYTES = 16_384;
 
 export interface JoinListenerOptions {
   readonly agent: RunningServer;

@@ -7,9 +7,14 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { createEndpointZone, DnsProxySupervisor } from "../../dns-proxy/index.ts";
 import type { RunningClient, RunningServer } from "../../roles/index.ts";
-import { CONTAINER_DNS_ANSWER_LIMIT } from "../limits.ts";
 import type { RunTasksOptions } from "./task-runner.ts";
 
+/**
+ * Maximum number of addresses in a UDP DNS response to a container. The value is high enough that
+ * the packet size is the real limit. Consul returns only three addresses, for compatibility with
+ * old resolvers.
+ */
+const CONTAINER_DNS_ANSWER_LIMIT = 100;
 /**
  * Files that list the system's name servers. With systemd-resolved, the first has only the local
  * stub and the second has the upstream servers.

@@ -12,7 +12,9 @@ import {
   type NodeReport,
   type NodeReportResult,
 } from "../../../model/workload/index.ts";
-import { MAX_ASSIGNMENT_STALENESS_MS } from "../limits.ts";
+
+/** Maximum staleness of a server that serves a node's assignments. */
+const MAX_ASSIGNMENT_STALENESS_MS = 10_000;
 
 const READ = {
   ...LOCAL_WRITE,

@@ -13,9 +13,16 @@ import {
 } from "../../../model/acl/index.ts";
 import type { RpcBackend } from "../../../model/index.ts";
 import type { AclConfig, AgentTokens } from "../../config/index.ts";
-import { AGENT_TOKEN_RESOLVE_TIMEOUT_MS, MAX_CACHED_TOKENS } from "../limits.ts";
 import type { HostAccessAuthorizer } from "../options.ts";
 import type { AgentTokenStore, TokenFile } from "./tokens.ts";
+
+/** Maximum number of resolved ACL tokens that an agent caches. */
+const MAX_CACHED_TOKENS = 10_000;
+/**
+ * Timeout for resolving the agent's own token during a request for local containers. After the
+ * timeout, the cached result is used.
+ */
+const AGENT_TOKEN_RESOLVE_TIMEOUT_MS = 1_000;
 
 interface CachedToken {
   readonly at: number;

@@ -10,9 +10,12 @@ import { Scope } from "../../../lib/util/scope.ts";
 import type { SettingsTree } from "../../config/index.ts";
 import { type AgentIdentity, AgentTlsManager } from "../agent-security.ts";
 import { loadAgentId } from "../identity.ts";
-import { AUTO_CONFIG_RETRY_MAX_MS, AUTO_CONFIG_RETRY_MS } from "../limits.ts";
 import type { NodeOptions, NodePlatform } from "../options.ts";
 import { StartupAbortedError } from "../shutdown.ts";
+
+/** Initial and maximum backoff between rounds of failed `auto_config` requests. */
+const AUTO_CONFIG_RETRY_MS = 1_000;
+const AUTO_CONFIG_RETRY_MAX_MS = 60_000;
 
 const FILE = "auto-config.json";
 const SERVER_PORT = 8300;

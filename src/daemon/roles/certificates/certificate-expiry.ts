@@ -1,11 +1,10 @@
 import type { X509Certificate } from "node:crypto";
 import { getCertificateIssueTime, getCertificateLifetimeMs } from "../../../lib/pki/index.ts";
 import { isImplausiblyOld } from "../../../lib/util/wall-time.ts";
-import {
-  AGENT_CERTIFICATE_LIFETIME_MS,
-  CERTIFICATE_GRACE_PERIOD_MS,
-  MIN_AGENT_CERTIFICATE_LIFETIME_MS,
-} from "../limits.ts";
+import { AGENT_CERTIFICATE_LIFETIME_MS, CERTIFICATE_GRACE_PERIOD_MS } from "../limits.ts";
+
+/** The shortest `--cert-expiry`, as in Swarm. */
+const MIN_AGENT_CERTIFICATE_LIFETIME_MS = 3_600_000;
 
 /**
  * Returns the lifetime of new certificates from a swarm's `NodeCertExpiry` (`--cert-expiry`), or

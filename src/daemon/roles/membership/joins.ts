@@ -16,13 +16,25 @@ import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import {
-  FLOOD_JOIN_INTERVAL_MS,
-  INITIAL_JOIN_BACKOFF_MS,
-  REJOIN_INTERVAL_MS,
-  WAN_NAME_RECLAIM_DELAY_MS,
-} from "../limits.ts";
 import type { GossipPools } from "../options.ts";
+
+/**
+ * Interval at which a server checks for local servers that are missing from the WAN pool. Matches
+ * Consul's flood interval.
+ */
+const FLOOD_JOIN_INTERVAL_MS = 60_000;
+/** Time for a WAN member's failure to spread before another server claims its name. */
+const WAN_NAME_RECLAIM_DELAY_MS = 2_000;
+/**
+ * Minimum interval at which an agent retries its join addresses after all servers, or all other
+ * members of its pool, have disappeared.
+ */
+const REJOIN_INTERVAL_MS = 5_000;
+/**
+ * Delay before the first retry of a failed join at startup. The delay doubles after each retry.
+ * Once `retry_interval` has elapsed, retries continue at that fixed interval.
+ */
+const INITIAL_JOIN_BACKOFF_MS = 500;
 
 interface StartJoinsOptions {
   readonly config: RuntimeConfig;

@@ -2,8 +2,10 @@ import type { RaftConfiguration, RaftNode, RaftStatus } from "../../../cluster/r
 import { type Clock, type Logger, waitAtMost } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { RpcBackend } from "../../../model/index.ts";
-import { LEAVE_STEP_TIMEOUT_MS } from "../limits.ts";
 import type { GossipPools } from "../options.ts";
+
+/** Timeout for each step of a graceful leave: the leadership transfer and the removal from Raft. */
+const LEAVE_STEP_TIMEOUT_MS = 5_000;
 
 interface LeaveServerOptions {
   readonly raft: Pick<RaftNode, "onConfiguration"> & {

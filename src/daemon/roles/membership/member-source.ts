@@ -11,8 +11,13 @@ import type { JournalPayload } from "../../../model/index.ts";
 import { EXTERNAL_ACCESSOR_TAG, EXTERNAL_CHECKER_TAG } from "../../../model/index.ts";
 import type { LanPoolMember, MemberSource, SuspectedMember } from "../../../server/index.ts";
 import { broadcastSyncRequest } from "../announcements.ts";
-import { MEMBERS_CACHE_TTL_MS } from "../limits.ts";
 import type { GossipPools } from "../options.ts";
+
+/**
+ * How long the member list is cached. Membership events invalidate the cache immediately, but a
+ * member's leaving status and failure duration can be out of date by up to this long.
+ */
+const MEMBERS_CACHE_TTL_MS = 50;
 
 /**
  * Provides a server with the LAN pool's members. Includes only members whose tags identify them

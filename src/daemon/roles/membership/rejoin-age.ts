@@ -4,7 +4,12 @@ import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isImplausiblyOld } from "../../../lib/util/wall-time.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import { LAST_SEEN_UPDATE_INTERVAL_MS } from "../limits.ts";
+
+/**
+ * Interval at which a server writes its last-seen timestamp to disk. The interval is much shorter
+ * than `server_rejoin_age_max`.
+ */
+const LAST_SEEN_UPDATE_INTERVAL_MS = 10 * 60_000;
 
 /**
  * Rejects with code `config` if this server has been stopped for longer than

@@ -5,9 +5,16 @@ import {
   type SocketConstructorOpts,
   type TcpSocketConnectOpts,
 } from "node:net";
-import { CONNECT_FALLBACK_DELAY_MS, MIN_PER_ADDRESS_TIMEOUT_MS } from "./limits.ts";
 import { systemResolver } from "./names/resolver.ts";
 import { Timer } from "./timer.ts";
+
+/**
+ * Delay before the other address family is tried in parallel. Same as Go; RFC 8305 recommends 250
+ * ms.
+ */
+const CONNECT_FALLBACK_DELAY_MS = 300;
+/** Minimum timeout per address, if that much time remains. Same as Go. */
+const MIN_PER_ADDRESS_TIMEOUT_MS = 2_000;
 
 export interface ConnectOptions {
   /** Total timeout, covering the DNS lookup and all addresses. */

@@ -1,9 +1,11 @@
 import type { Socket } from "node:net";
 import { formatAddress } from "./address.ts";
 import { dial, dialTls } from "./dial.ts";
-import { MAX_PROXY_RESPONSE_HEADER_BYTES } from "./limits.ts";
 import { buildProxyAuthorization, getProxyForUrl } from "./proxy.ts";
 import { DialError, type DialTimeoutOptions, type TlsDialTarget } from "./target.ts";
+
+/** Maximum size of the headers in a proxy's CONNECT response. Only the status line is used. */
+const MAX_PROXY_RESPONSE_HEADER_BYTES = 64 * 1024;
 
 /** A connection on which an HTTP request for a URL can be sent. */
 export interface UrlConnection {

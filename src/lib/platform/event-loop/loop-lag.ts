@@ -1,16 +1,20 @@
 import type { EventLoopLagMonitor, EventLoopStall, Histogram, Metrics } from "../interfaces.ts";
 import { isAllocationSlowWhileMarking } from "../internals/garbage-collector.ts";
-import {
-  EVENT_LOOP_PROBE_INTERVAL_MS,
-  EVENT_LOOP_STALL_THRESHOLD_MS,
-  LONGEST_STALL_WINDOW_MS,
-  MAX_MARKING_PAUSE_MS,
-} from "../limits.ts";
+import { EVENT_LOOP_STALL_THRESHOLD_MS } from "../limits.ts";
 import { realClock } from "../time/clock.ts";
 import { getDelayUntilNextPeriodMs } from "../time/recurring.ts";
 import { TickSampler } from "./tick-sampler.ts";
 import { getSharedBudget } from "./time-slicer.ts";
 
+/** Window of the gauges of the longest stall. It covers Prometheus's default scrape interval. */
+const LONGEST_STALL_WINDOW_MS = 60_000;
+/**
+ * Interval between event-loop lag probes. At one second, the probe shares its wakeup with the other
+ * periodic tasks. Raft and gossip detect stalls with their own timers.
+ */
+const EVENT_LOOP_PROBE_INTERVAL_MS = 1_000;
+/** Longest pause of long work while V8 marks the heap. Marking takes about a second per GiB. */
+const MAX_MARKING_PAUSE_MS = 2_000;
 /** The metric suffix and the description of each part of a stall. */
 const STALL_PARTS = [
   ["totalMs", "", "Event-loop stall"],

@@ -1,10 +1,12 @@
 import type { Clock, EventLoopStall, Logger } from "../interfaces.ts";
 import {
   EVENT_LOOP_STALL_THRESHOLD_MS,
-  SEVERE_STALL_MS,
   STALL_LOG_INTERVAL_MS,
   STALL_LOG_LINES_PER_INTERVAL,
 } from "../limits.ts";
+
+/** A stall of this length can cause an election, and is logged as a warning whatever its cause. */
+const SEVERE_STALL_MS = 500;
 
 /**
  * Returns a listener that logs stalls with their cause. Each interval logs a few causes once each,

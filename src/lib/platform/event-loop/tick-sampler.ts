@@ -12,16 +12,22 @@ import {
   setActivityEndListener,
 } from "../../util/activity.ts";
 import type { EventLoopStall } from "../interfaces.ts";
-import {
-  BUSY_LOOP_SAMPLE_INTERVAL_MS,
-  MAX_PARKED_TICKS,
-  MAX_TICK_SAMPLES_PER_INTERVAL,
-  MIN_ATTRIBUTED_ACTIVITY_MS,
-  MIN_BUSY_MS_PER_INTERVAL,
-  MIN_RECORDED_STALL_MS,
-  SAMPLER_PARK_DELAY_MS,
-} from "../limits.ts";
 
+/** Shorter event-loop ticks are normal, and are not recorded in the stall metrics. */
+const MIN_RECORDED_STALL_MS = 10;
+/** Shorter activities are not candidates for the cause of a stall, which keeps marks cheap. */
+const MIN_ATTRIBUTED_ACTIVITY_MS = 1;
+/** After this many ticks within one interval, the next sample is taken by a timer. */
+const MAX_TICK_SAMPLES_PER_INTERVAL = 8;
+const BUSY_LOOP_SAMPLE_INTERVAL_MS = 10;
+/** The timer keeps taking the samples while each of its intervals has this much work. */
+const MIN_BUSY_MS_PER_INTERVAL = 0.5;
+/**
+ * Ticks are sampled for this long after the last marked activity, which covers its continuations.
+ */
+const SAMPLER_PARK_DELAY_MS = 250;
+/** With more ticks than this between two polls, their total time is not taken for a stall. */
+const MAX_PARKED_TICKS = 64;
 /** Node delivers a collection's entry up to two ticks after the tick in which it happened. */
 const GC_ENTRY_DELAY_TICKS = 3;
 

@@ -1,12 +1,9 @@
 import { type Activity, getCurrentActivity, markActivity } from "../../util/activity.ts";
 import type { Clock } from "../interfaces.ts";
-import {
-  HOLD_FACTOR,
-  MAX_HOLD_MS,
-  MAX_RESUMED_JOBS_PER_TICK,
-  MIN_HOLD_MS,
-  TIME_SLICE_MS,
-} from "../limits.ts";
+import { HOLD_FACTOR, MAX_HOLD_MS, MIN_HOLD_MS, TIME_SLICE_MS } from "../limits.ts";
+
+/** Maximum time-sliced jobs that resume in one tick. Each costs an immediate while it waits. */
+const MAX_RESUMED_JOBS_PER_TICK = 64;
 
 type SlicerClock = Pick<Clock, "now" | "soon" | "after">;
 

@@ -4,13 +4,14 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvorumError } from "../../util/errors.ts";
 import { getSystemErrorCode } from "../dial/index.ts";
-import {
-  LOCK_HOLDER_EXIT_TIMEOUT_MS,
-  LOCK_HOLDER_POLL_INTERVAL_MS,
-  SOCKET_PATH_MAX_BYTES,
-} from "../limits.ts";
+import { SOCKET_PATH_MAX_BYTES } from "../limits.ts";
 import { getProcessIdentity, isProcessAlive } from "../process/process-table.ts";
 import { tryReadText } from "./read-text.ts";
+
+/** How long a starting process waits for the previous holder of the data directory lock to exit. */
+const LOCK_HOLDER_EXIT_TIMEOUT_MS = 1_000;
+/** Poll interval while waiting for the lock holder to exit. */
+const LOCK_HOLDER_POLL_INTERVAL_MS = 50;
 
 const LOCK_NAME = "lock";
 /**

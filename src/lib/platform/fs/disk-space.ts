@@ -1,11 +1,15 @@
 import { formatMebibytes } from "../../util/byte-size.ts";
 import { KvorumError } from "../../util/errors.ts";
 import type { DiskSpace, FileSystem, FileWriter } from "../interfaces.ts";
-import {
-  BYTES_PER_DISK_SPACE_CHECK,
-  DISK_RESERVE_RATIO,
-  MAX_DISK_RESERVE_BYTES,
-} from "../limits.ts";
+
+/**
+ * Disk space that is kept free for the Raft log. It covers one LevelDB compaction and the entries
+ * that arrive between two measurements. A small file system reserves a fraction of its size.
+ */
+const MAX_DISK_RESERVE_BYTES = 64 * 1024 * 1024;
+const DISK_RESERVE_RATIO = 1 / 8;
+/** Bytes of a large file that are written between two measurements of the free space. */
+const BYTES_PER_DISK_SPACE_CHECK = 1024 * 1024;
 
 /** Returns the number of bytes that are kept free for the Raft log on a file system. */
 export function getDiskReserveBytes({ capacityBytes }: DiskSpace): number {

@@ -1,6 +1,10 @@
 import type { MetricValue } from "prom-client";
 import type { Clock, MetricLabels } from "../interfaces.ts";
-import { MAX_QUANTILE_SAMPLES, QUANTILE_WINDOW_SECONDS } from "../limits.ts";
+
+/** Length of the time window over which Prometheus quantiles are computed. */
+const QUANTILE_WINDOW_SECONDS = 60;
+/** Maximum observations stored per series for quantiles. Beyond this, a random sample is stored. */
+const MAX_QUANTILE_SAMPLES = 512;
 
 const EMPTY = new Float64Array(0);
 

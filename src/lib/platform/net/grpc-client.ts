@@ -4,13 +4,14 @@ import type { Socket } from "node:net";
 import { ByteCollector } from "../../util/byte-collector.ts";
 import { quoteGoString } from "../../util/encoding/go-quote.ts";
 import { DialError, type DialTimeoutOptions } from "../dial/index.ts";
-import { GRPC_REPLY_MAX_BYTES } from "../limits.ts";
 import { realClock } from "../time/clock.ts";
 import { Deadline } from "../time/deadline.ts";
 import { parseGoAddress } from "./go-address.ts";
 import type { GrpcClient, GrpcRequest, GrpcResponse } from "./host-interfaces.ts";
 import { dialInNamespace, dialTlsInNamespace } from "./namespace-dial.ts";
 
+/** Maximum size of a received message. Same as grpc-go, whose error message includes the number. */
+const GRPC_REPLY_MAX_BYTES = 4 * 1024 * 1024;
 /** The gRPC status codes that this client reports. */
 const GRPC_STATUS = {
   cancelled: 1,

@@ -1,11 +1,6 @@
 import type { Socket } from "node:net";
 import { getSocketFd } from "../internals/socket.ts";
 import {
-  KEEPALIVE_FALLBACK_IDLE_MS,
-  KEEPALIVE_PROBES,
-  TCP_KEEPALIVE_INTERVAL_MS,
-} from "../limits.ts";
-import {
   IPPROTO_TCP,
   SO_KEEPALIVE,
   SOL_SOCKET,
@@ -14,6 +9,19 @@ import {
   TCP_KEEPINTVL,
 } from "../linux.ts";
 import { loadSystemCalls, type SystemCalls } from "../system-calls.ts";
+
+/** Idle time before the first TCP keepalive probe, and the interval between probes. Same as Go. */
+const TCP_KEEPALIVE_INTERVAL_MS = 15_000;
+/**
+ * Unanswered probes before a connection is dropped. This allows five minutes for the network to
+ * recover.
+ */
+const KEEPALIVE_PROBES = 20;
+/**
+ * Idle time before the first probe when only Node's keepalive setting is available. Node then sends
+ * ten probes, one second apart.
+ */
+const KEEPALIVE_FALLBACK_IDLE_MS = 290_000;
 
 let calls: SystemCalls | undefined;
 let isLoadStarted = false;

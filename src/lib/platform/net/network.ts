@@ -9,7 +9,6 @@ import type {
   Listener,
   Network,
 } from "../interfaces.ts";
-import { LISTEN_BACKLOG, SEND_HIGH_WATER_BYTES } from "../limits.ts";
 import { loadSystemCalls } from "../system-calls.ts";
 import { ConnectError } from "./connect-error.ts";
 import { bindUdpSocket } from "./datagrams.ts";
@@ -17,6 +16,16 @@ import { enableTcpKeepAlive } from "./keep-alive.ts";
 import { SocketConnection } from "./socket-connection.ts";
 import { bindWildcardUdpSocket } from "./wildcard-udp-socket.ts";
 
+/**
+ * Maximum number of connections waiting for `accept`. Ten thousand clients may reconnect
+ * simultaneously after a restart. The kernel may cap this value.
+ */
+const LISTEN_BACKLOG = 4096;
+/**
+ * Bytes that a connection buffers before `write` returns false. Holds a few of the largest Raft
+ * batches.
+ */
+const SEND_HIGH_WATER_BYTES = 256 * 1024;
 /** Default maximum size of a request datagram. */
 const REQUEST_MAX_BYTES = 4_096;
 

@@ -1,8 +1,12 @@
 import { spawn } from "node:child_process";
 import { request } from "node:http";
-import { SOCKET_HANDOVER_TIMEOUT_MS } from "../limits.ts";
 import { moveToHelperCgroup } from "../process/cgroups.ts";
 
+/**
+ * How long to wait for a standby server to release its Unix socket. A timeout is needed because the
+ * socket may belong to an unrelated process that never responds.
+ */
+const SOCKET_HANDOVER_TIMEOUT_MS = 5_000;
 /**
  * The HTTP path that stops the standby server. The server closes its listening socket before it
  * responds, so the caller can bind that socket immediately.

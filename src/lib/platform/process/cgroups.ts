@@ -4,13 +4,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { getErrorMessage, wrapError } from "../../util/errors.ts";
 import { getSystemErrorCode } from "../dial/index.ts";
 import { readTextOrEmpty } from "../fs/read-text.ts";
-import { CGROUP_EMPTY_TIMEOUT_MS, CGROUP_POLL_INTERVAL_MS } from "../limits.ts";
 import type {
   CgroupManager,
   ProcessLimits,
   UnsupportedCgroupLimits,
 } from "../net/host-interfaces.ts";
 import { sendSignal } from "./process-table.ts";
+
+/** Timeout and poll interval for a cgroup to become empty after its processes are killed. */
+const CGROUP_EMPTY_TIMEOUT_MS = 2_000;
+const CGROUP_POLL_INTERVAL_MS = 5;
 
 const ROOT = "/sys/fs/cgroup";
 /**

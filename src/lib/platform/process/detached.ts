@@ -10,11 +10,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { waitForAbort } from "../../util/async/abort.ts";
 import { getBackoffMs } from "../../util/async/backoff.ts";
 import { KvorumError, wrapError } from "../../util/errors.ts";
-import {
-  DETACHED_PROCESS_POLL_INTERVAL_MS,
-  LOG_DRAIN_TIMEOUT_MS,
-  PROCESS_TREE_KILL_TIMEOUT_MS,
-} from "../limits.ts";
 import type {
   DetachedProcess,
   DetachedProcessOptions,
@@ -33,6 +28,13 @@ import {
   type ProcessEntry,
   sendSignal,
 } from "./process-table.ts";
+
+/** Poll interval for processes that are not our children and therefore emit no exit event. */
+const DETACHED_PROCESS_POLL_INTERVAL_MS = 250;
+/** Timeout for killed processes to exit. Only a process in uninterruptible sleep takes longer. */
+const PROCESS_TREE_KILL_TIMEOUT_MS = 10_000;
+/** Timeout for a task's log writers to drain their pipes. */
+const LOG_DRAIN_TIMEOUT_MS = 10_000;
 
 const PIPES = ["output.pipe", "errors.pipe"];
 

@@ -1,14 +1,17 @@
 import type { Clock, Counter, Logger, Metrics, Network } from "../interfaces.ts";
-import {
-  METRICS_INTERVAL_MS,
-  TELEMETRY_FLUSH_INTERVAL_MS,
-  TELEMETRY_SAMPLES_MAX,
-  TELEMETRY_SERIES_MAX,
-} from "../limits.ts";
+import { METRICS_INTERVAL_MS, TELEMETRY_SAMPLES_MAX } from "../limits.ts";
 import type { MetricLineSender, TelemetrySeries, TelemetrySink } from "./sink.ts";
 import { StatsdSender } from "./statsd.ts";
 import { StatsiteSender } from "./statsite.ts";
 import { UnixSocketMetricSender } from "./unix-sender.ts";
+
+/** How often metrics are flushed to external sinks. Same as Consul. */
+const TELEMETRY_FLUSH_INTERVAL_MS = 100;
+/**
+ * Maximum number of series of each metric type per flush. The limit is about ten times the number
+ * of series that an agent normally has.
+ */
+const TELEMETRY_SERIES_MAX = 10_000;
 
 /**
  * Buffers metrics between flushes. Counters are summed, gauges keep their last value, and samples

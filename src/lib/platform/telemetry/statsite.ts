@@ -1,11 +1,11 @@
 import { getErrorMessage } from "../../util/errors.ts";
 import type { Clock, Connection, Logger, Network } from "../interfaces.ts";
-import {
-  TELEMETRY_BACKLOG_BYTES,
-  TELEMETRY_CONNECT_TIMEOUT_MS,
-  TELEMETRY_RETRY_MS,
-} from "../limits.ts";
+import { TELEMETRY_RETRY_MS } from "../limits.ts";
 import type { MetricLineSender } from "./sink.ts";
+
+/** Maximum bytes buffered for a sink that is not reading. */
+const TELEMETRY_BACKLOG_BYTES = 1024 * 1024;
+const TELEMETRY_CONNECT_TIMEOUT_MS = 2_000;
 
 /**
  * Sends lines over TCP to `telemetry.statsite_address` and reconnects on failure. Drops lines while

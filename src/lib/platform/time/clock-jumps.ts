@@ -1,10 +1,14 @@
 import { isInFuture, MAX_CLOCK_SKEW_MS } from "../../util/wall-time.ts";
 import type { Clock } from "../interfaces.ts";
-import {
-  CLOCK_JUMP_CHECK_INTERVAL_MS,
-  MAX_CLOCK_SLEW_RATIO,
-  MIN_CLOCK_JUMP_MS,
-} from "../limits.ts";
+
+/**
+ * A change of the wall clock against the monotonic clock counts as a jump if it exceeds this size
+ * plus this fraction of the time since the last comparison.
+ */
+const MIN_CLOCK_JUMP_MS = 5_000;
+const MAX_CLOCK_SLEW_RATIO = 0.1;
+/** Interval at which `onClockJump` compares the two clocks. */
+const CLOCK_JUMP_CHECK_INTERVAL_MS = 5_000;
 
 /** Notices jumps of the wall clock by comparing it with the monotonic clock on each call. */
 export class WallClockMonitor {

@@ -1,6 +1,11 @@
 import type { Clock } from "../interfaces.ts";
-import { PROCESS_PAUSE_PROBE_INTERVAL_MS } from "../limits.ts";
 import { getDelayUntilNextPeriodMs } from "./recurring.ts";
+
+/**
+ * Interval at which this process checks whether it was paused, so that failure detectors do not
+ * blame peers for a local stall.
+ */
+const PROCESS_PAUSE_PROBE_INTERVAL_MS = 500;
 
 /**
  * Tracks how long this process was suspended or starved of CPU. It could not receive messages

@@ -11,7 +11,6 @@ import {
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { applyServiceSpecUpdate, omitStoreMetadata } from "../../plan/index.ts";
 import { wrapErrorsWithObjectRef } from "../errors.ts";
-import { MAX_DIFF_VALUE_LENGTH } from "../limits.ts";
 import {
   warnAboutAnonymousVolumes,
   warnAboutReplacedVolumes,
@@ -30,6 +29,8 @@ import {
 import type { Transaction } from "../transaction.ts";
 import type { ObjectApplyOutcome } from "./objects.ts";
 
+/** Maximum length of a value in the field changes of a dry run. Longer values are truncated. */
+const MAX_DIFF_VALUE_LENGTH = 300;
 /**
  * Matches secret and config ID fields. They are omitted from diffs, because the corresponding name
  * field already shows the change.

@@ -22,7 +22,6 @@ import {
   omitStoreMetadata,
   type RevisionContext,
 } from "../../plan/index.ts";
-import { MAX_RETAINED_VOLUME_BINDINGS } from "../limits.ts";
 import { checkOwner } from "../ownership.ts";
 import { getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
@@ -43,6 +42,11 @@ import {
 import { checkLabels, checkRouteOptionSupport, warnAboutMissingRouteSecrets } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 
+/**
+ * Maximum number of slot-to-node bindings retained for removed services. Each takes about 150 bytes
+ * in the cluster row.
+ */
+const MAX_RETAINED_VOLUME_BINDINGS = 1_000;
 /** Maximum number of containers that one request warns of. */
 const MAX_WRITER_WARNINGS = 5;
 

@@ -18,7 +18,6 @@ import {
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { isAbsentFromNode, omitStoreMetadata, usesVolumes } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";
-import { MAX_VOLUMES_RELEASED_WITH_SERVICE } from "../limits.ts";
 import { getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import {
@@ -28,6 +27,12 @@ import {
   iterateServiceVolumes,
   listVolumeServices,
 } from "./references.ts";
+
+/**
+ * Maximum volume rows that change in the transaction that removes a service. The others keep
+ * requiring their data.
+ */
+const MAX_VOLUMES_RELEASED_WITH_SERVICE = 300;
 
 /** Deletes a volume with all its data, or the one stale copy that `NAME@NODE` refers to. */
 export function removeVolume(

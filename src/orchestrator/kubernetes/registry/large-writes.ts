@@ -2,7 +2,9 @@ import { type Clock, FairQueue, waitForTimeSlice } from "../../../lib/platform/i
 import { estimateSizeBySampling } from "../../../lib/util/estimate-size.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import { getCaller } from "../../../model/index.ts";
-import { LARGE_OBJECT_BYTES } from "./limits.ts";
+
+/** Larger objects are validated and committed one at a time, so that KV writes overtake a burst. */
+const LARGE_OBJECT_BYTES = 64 * 1024;
 
 const getQueue = memoizeByObject((clock: Clock) => new FairQueue("commits", clock));
 

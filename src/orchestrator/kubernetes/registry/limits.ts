@@ -11,9 +11,6 @@ export const MAX_ANNOTATION_BYTES = 256 * 1024;
  * receives a conflict error.
  */
 export const MAX_WRITE_ATTEMPTS = 16;
-/** Maximum stabilization window and policy period of an autoscaler, as in Kubernetes. */
-export const MAX_HPA_WINDOW_SECONDS = 3600;
-export const MAX_HPA_PERIOD_SECONDS = 1800;
 /**
  * Maximum cost of one CEL expression, and of all rules for one object. A unit is about one node of
  * an expression. An expression cannot yield, and reaches its limit in about 30 ms.
@@ -27,5 +24,3 @@ export const MAX_MATCH_STEPS = 300_000;
 export const MAX_CACHED_EXPRESSIONS = 2_000;
 /** Validation of a custom object or a definition stops after this many errors. */
 export const MAX_SCHEMA_ERRORS = 100;
-/** Larger objects are validated and committed one at a time, so that KV writes overtake a burst. */
-export const LARGE_OBJECT_BYTES = 64 * 1024;

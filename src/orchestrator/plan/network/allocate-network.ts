@@ -16,8 +16,10 @@ import {
   OVERLAY_OPTIONS,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { FIRST_VXLAN_ID } from "../limits.ts";
 import type { NetworkAllocator } from "./networks.ts";
+
+/** First automatically assigned VXLAN ID. As in Swarm, lower IDs are reserved for manual use. */
+const FIRST_VXLAN_ID = 4_096;
 
 const VXLAN_OPTION = OVERLAY_OPTIONS.vxlanIds;
 /** VXLAN IDs have 24 bits. */

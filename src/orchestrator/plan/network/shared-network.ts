@@ -8,7 +8,6 @@ import {
   type TaskRow,
 } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
-import { SIDECAR_DATA_RECHECK_MS } from "../limits.ts";
 import { addTask } from "../new-task.ts";
 import { getTaskRequirements, type TaskRequirements } from "../placement/task-requirements.ts";
 import { splitByJobRun } from "../restart.ts";
@@ -16,6 +15,9 @@ import { hasRunningContainer, isTaskTerminal, shouldTaskRun } from "../states.ts
 import { orderBySuccession, staysInRevision } from "../updates/revision-sizes.ts";
 import { type DataLocation, locateTaskData } from "../volumes/volume-placement.ts";
 import { countReplicas } from "../volumes/volume-search.ts";
+
+/** How often a task checks whether the data of its sidecars has been found. */
+const SIDECAR_DATA_RECHECK_MS = 1_000;
 
 /**
  * Returns the task whose network a sidecar's task can join, or what it waits for. Replicas pair up

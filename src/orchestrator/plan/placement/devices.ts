@@ -3,12 +3,14 @@
 import { getDelayEnd } from "../../../lib/util/wall-time.ts";
 import { getServiceView, type TaskRow } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
-import { DEVICE_SEARCH_TIMEOUT_MS } from "../limits.ts";
 import { shouldTaskRun } from "../states.ts";
 import { willReportVolumes } from "../volumes/volume-inventories.ts";
 import { findFailingFilter } from "./filters.ts";
 import { isTaskScheduled } from "./node-loads.ts";
 import { listDevicePaths, type TaskRequirements } from "./task-requirements.ts";
+
+/** How long a new task waits for nodes to report whether they have the devices that it needs. */
+const DEVICE_SEARCH_TIMEOUT_MS = 10_000;
 
 /**
  * Returns the Unix time in milliseconds until which a task waits for suitable nodes to say whether

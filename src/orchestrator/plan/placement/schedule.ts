@@ -1,8 +1,13 @@
 import { getScheduleBaseTime } from "../../../lib/util/wall-time.ts";
 import { getServiceView, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
-import { MAX_CONCURRENT_JOB_RUNS } from "../limits.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
+
+/**
+ * Maximum concurrent runs of a scheduled job that allows overlap, so that a hung job cannot fill
+ * the cluster.
+ */
+const MAX_CONCURRENT_JOB_RUNS = 10;
 
 interface Schedule {
   readonly scheduled: boolean;

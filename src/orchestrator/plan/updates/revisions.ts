@@ -9,7 +9,6 @@ import {
   type TaskRow,
   type UpdateStatus,
 } from "../../../model/workload/index.ts";
-import { MAX_SERVICE_VERSIONS } from "../limits.ts";
 import { getJobSchedule } from "../placement/schedule.ts";
 import { isRunning, isTaskLive } from "../states.ts";
 import type { StoreMetadata } from "../store-metadata.ts";
@@ -22,6 +21,12 @@ import {
   withModeOf,
   withRunStateOf,
 } from "./spec-changes.ts";
+
+/**
+ * Number of previous specs retained per service. Matches Kubernetes. Each spec can be as large as 1
+ * MB.
+ */
+const MAX_SERVICE_VERSIONS = 10;
 
 export interface RevisionContext {
   /** Time of the change, in Unix milliseconds. */

@@ -25,7 +25,6 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
-import { MAX_IMAGE_VOLUMES } from "../limits.ts";
 import { hasTaskEverStarted } from "../liveness.ts";
 import { listSearchedDevices } from "../placement/devices.ts";
 import { isTaskScheduled } from "../placement/node-loads.ts";
@@ -36,6 +35,9 @@ import { resolveVolumeClaims } from "./volume-objects.ts";
 import { listAdoptableCopies, listDeclaredDirectories } from "./volume-search.ts";
 import { adoptSubstitutes, listServiceVolumes } from "./volume-takeover.ts";
 import { hasPersistentVolumes, usesVolumes } from "./volumes.ts";
+
+/** Maximum number of image volumes that a service records. Images declare one or two. */
+const MAX_IMAGE_VOLUMES = 32;
 
 /**
  * Binds a task's volumes to the node that was chosen for it, and returns the fields to store with

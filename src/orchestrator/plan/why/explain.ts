@@ -17,13 +17,15 @@ import {
   type WorkloadExplainResponse,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { MAX_TASKS_IN_EXPLANATION } from "../limits.ts";
 import { needsScheduling } from "../placement/place.ts";
 import { isRunning, isTaskLive, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { isUpdatePausedByUser } from "../updates/update-status.ts";
 import { suggestRemedies } from "./advisor.ts";
 import { describeTask } from "./describe-task.ts";
 import { listServiceBlockers } from "./waiting.ts";
+
+/** Maximum number of tasks in one explanation. */
+const MAX_TASKS_IN_EXPLANATION = 200;
 
 export type ExplanationSubject =
   | { readonly kind: "service"; readonly row: ServiceRow }

@@ -11,10 +11,12 @@ import { createUnknownTokenError, throwPermissionDenied } from "../../access/aut
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
-import { MAX_BEARER_TOKEN_LENGTH } from "../../limits.ts";
 import { checkTemplatedPolicies } from "./grants.ts";
 import { allocateTokenIds } from "./tokens.ts";
 import { deleteAclRow, rejectAclRequest, writeAclRow } from "./write.ts";
+
+/** Maximum length of a login's bearer token. Tokens with many group claims reach tens of kB. */
+const MAX_BEARER_TOKEN_LENGTH = 256 * 1024;
 
 /**
  * Authenticates the bearer token and creates an ACL token from the auth method's matching binding

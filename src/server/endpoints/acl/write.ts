@@ -9,12 +9,11 @@ import {
   type WriteLabel,
 } from "../../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../../context.ts";
-import {
-  MAX_ACL_BATCH_CHANGES,
-  MAX_ACL_BATCH_RULE_LENGTH,
-  MAX_ACL_DELETE_CONFLICTS,
-} from "../../limits.ts";
+import { MAX_ACL_BATCH_CHANGES, MAX_ACL_BATCH_RULE_LENGTH } from "../../limits.ts";
 import { readAclRow } from "./read.ts";
+
+/** A deletion fails after this many of its batches have conflicted with concurrent edits. */
+const MAX_ACL_DELETE_CONFLICTS = 16;
 
 /**
  * Applies the changes atomically. Throws an error with code `conflict` if a row was modified

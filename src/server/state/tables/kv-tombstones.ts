@@ -2,12 +2,13 @@ import type { ByteString } from "../../../lib/util/byte-string.ts";
 import { type CowTree, getPrefixRangeEnd } from "../../../lib/util/collections/cow-tree.ts";
 import { integerSchema, record, stringSchema } from "../../../lib/util/schema.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
-import { TOMBSTONES_PER_REAP_STEP } from "../limits.ts";
 import type { CommandOutcome } from "../outcome.ts";
 import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import type { StateTables } from "./tables.ts";
 
+/** Tombstones that one step of `kv.reap` rewrites. Subtrees that it drops whole do not count. */
+const TOMBSTONES_PER_REAP_STEP = 50_000;
 /*
  * A tombstone keeps the index of a deletion, so that the index of each enclosing prefix rises.
  * Compaction frees it without changing the index of any prefix that still has keys: it moves the

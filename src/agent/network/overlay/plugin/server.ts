@@ -5,7 +5,11 @@ import { parseJson } from "../../../../lib/util/encoding/json-parse.ts";
 import { BadRequestError, getErrorMessage } from "../../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../../lib/util/json.ts";
 import { getOwnEntry } from "../../../../lib/util/objects.ts";
-import { MAX_REQUEST_BYTES, PLUGIN_SHUTDOWN_GRACE_MS } from "../limits.ts";
+
+/** Maximum size of a plugin request. Real requests from the engine are only a few lines long. */
+const MAX_REQUEST_BYTES = 1024 * 1024;
+/** How long the engine's requests to the plugin have to finish when the agent stops. */
+const PLUGIN_SHUTDOWN_GRACE_MS = 1_000;
 
 /** Plugin handlers by method name. If a handler rejects, the user sees the error message. */
 export type PluginHandlers = Readonly<

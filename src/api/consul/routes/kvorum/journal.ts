@@ -19,12 +19,7 @@ import {
   readReason,
 } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../errors.ts";
-import {
-  DEFAULT_JOURNAL_PAGE_SIZE,
-  JOURNAL_FOLLOW_PAGE_SIZE,
-  MAX_JOURNAL_PAGE_SIZE,
-  STREAM_HEARTBEAT_MS,
-} from "../../limits.ts";
+import { STREAM_HEARTBEAT_MS } from "../../limits.ts";
 import { parseUint } from "../../numbers.ts";
 import { parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
@@ -36,6 +31,15 @@ import {
 } from "../../responses/route-response.ts";
 import { queryParam, type Route, type RouteContext } from "../../route.ts";
 import { withWorkloadAccess } from "../../workload-access.ts";
+
+/** Default number of events in a journal response. */
+const DEFAULT_JOURNAL_PAGE_SIZE = 200;
+const MAX_JOURNAL_PAGE_SIZE = 5_000;
+/**
+ * Page size for clients that stream the journal. It exceeds the journal's capacity so that a page
+ * is never truncated, which would drop the oldest events.
+ */
+const JOURNAL_FOLLOW_PAGE_SIZE = 1_000_000;
 
 type JournalRequest = MethodRequest<"Journal.Read">;
 

@@ -2,7 +2,6 @@ import { runPageSteps } from "../../../../lib/platform/index.ts";
 import { KvorumError } from "../../../../lib/util/errors.ts";
 import { writeJson } from "../../../../lib/util/json.ts";
 import { createBadRequestError } from "../../errors.ts";
-import { DEFAULT_UI_LIST_ROWS, MAX_UI_LIST_ROWS } from "../../limits.ts";
 import {
   findUiListHandler,
   UI_LISTS,
@@ -14,6 +13,10 @@ import { READ_PARAMETERS, withReadErrorHeaders } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { buildQueryMetaHeaders, jsonResponse } from "../../responses/route-response.ts";
 import { pathParam, queryParam, type Route } from "../../route.ts";
+
+/** Default number of rows in a list response for the web UI. */
+const DEFAULT_UI_LIST_ROWS = 100;
+const MAX_UI_LIST_ROWS = 1_000;
 
 /**
  * Lists for the web UI. The agent searches, sorts and paginates them, so that the browser never

@@ -9,11 +9,13 @@ import type {
   TransferRequest,
   TransferStatus,
 } from "../../../../model/workload/index.ts";
-import { TRANSFER_POLL_INTERVAL_MS } from "../../limits.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { bytesResponse, emptyResponse, jsonResponse } from "../../responses/route-response.ts";
 import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+
+/** Interval at which a request that exports or imports a volume asks the leader for its state. */
+const TRANSFER_POLL_INTERVAL_MS = 100;
 
 const VOLUME = [pathParam("name", "The volume's name, `NAME@NODE` or ID"), ...WRITE_PARAMETERS];
 const STARTED = "The `transfers` that were started, one for each volume, and `warnings`";

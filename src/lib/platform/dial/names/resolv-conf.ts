@@ -1,6 +1,12 @@
 import { isIP } from "node:net";
 import { formatAddress } from "../address.ts";
-import { MAX_NAME_SERVERS, MAX_SEARCH_DOMAINS } from "../limits.ts";
+
+/**
+ * Maximum numbers of name servers and search domains used from resolv.conf, as in libc
+ * (resolv.conf(5)).
+ */
+const MAX_NAME_SERVERS = 3;
+const MAX_SEARCH_DOMAINS = 32;
 
 /** Resolver settings from resolv.conf(5). */
 export interface ResolvConf {

@@ -4,10 +4,11 @@ import { isIP, isIPv6 } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { domainToASCII } from "node:url";
 import { containsAddress, parseCidr } from "../../../util/net/subnet.ts";
-import { RESOLVER_CONFIG_CHECK_INTERVAL_MS } from "../limits.ts";
 import { LookupError } from "./lookup-error.ts";
 import { expandSearchNames, parseResolvConf, type ResolvConf } from "./resolv-conf.ts";
 
+/** How often the resolver's configuration files are checked for changes. Same as Go. */
+const RESOLVER_CONFIG_CHECK_INTERVAL_MS = 5_000;
 /** The address policy table of RFC 6724, section 2.1. */
 const KINDS = [
   { prefix: parseCidr("::1/128"), precedence: 50 },

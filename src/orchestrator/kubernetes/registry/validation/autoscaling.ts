@@ -5,9 +5,11 @@ import {
   type HpaScalingRules,
   parseQuantity,
 } from "../../../../model/kubernetes/index.ts";
-import { MAX_HPA_PERIOD_SECONDS, MAX_HPA_WINDOW_SECONDS } from "../limits.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 
+/** Maximum stabilization window and policy period of an autoscaler, as in Kubernetes. */
+const MAX_HPA_WINDOW_SECONDS = 3600;
+const MAX_HPA_PERIOD_SECONDS = 1800;
 /** Maps each type of metric to the field that holds its source. */
 const SOURCE_FIELDS: ReadonlyMap<string, string> = new Map([
   ["ContainerResource", "containerResource"],

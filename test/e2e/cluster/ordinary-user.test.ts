@@ -21,6 +21,7 @@ describe("an agent without root", { timeout: 300_000 }, () => {
   it("runs the commands at the top of the README", async () => {
     const commands = readProjectFile("README.md")
       .split("\n")
+      .map((line) => line.replace(/^\$ /, ""))
       .filter((line) => /^(curl|bin\/kvorum) /.test(line));
     assert(commands.some((line) => line.includes("service create")));
     const output = await user.run(commands.join("\n").replaceAll("127.0.0.1", user.address));

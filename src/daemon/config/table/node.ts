@@ -192,7 +192,7 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
   ),
   intSetting(
     "ingress_http_port",
-    "Port on which this node serves [HTTP routes](networking.md#http-routes) while one exists, or -1 to disable it.",
+    "Port on which this node serves [HTTP routes](routes.md) while one exists, or -1 to disable it.",
     { default: 80, own: true },
   ),
   intSetting(
@@ -202,12 +202,12 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
   ),
   stringListSetting(
     "ingress_trusted_proxies",
-    "Network (CIDR) of a load balancer whose `X-Forwarded-` headers the [HTTP routes](networking.md#http-routes) trust.",
+    "Network (CIDR) of a load balancer whose `X-Forwarded-` headers the [HTTP routes](routes.md) trust.",
     { own: true },
   ),
   boolSetting(
     "ingress_access_log",
-    "Writes a [line for each request](networking.md#access-log) on the HTTP routes to the agent's log.",
+    "Writes a [line for each request](routes.md#access-log) on the HTTP routes to the agent's log.",
     { own: true },
   ),
   intSetting(

@@ -1,0 +1,50 @@
+// Extracts the files and commands from a page of the manual. README.md describes the notation.
+import assert from "node:assert/strict";
+
+interface FileStep {
+  readonly kind: "file";
+  readonly path: string;
+  readonly text: string;
+}
+
+export interface CommandStep {
+  readonly kind: "command";
+  /** The name in the prompt: a machine or `all`. */
+  readonly target: string;
+  readonly command: string;
+  readonly output: string;
+  readonly flags: readonly string[];
+}
+
+type Step = FileStep | CommandStep;
+
+export function parseSteps(page: string): readonly Step[] {
+  const blocks = [...page.matchAll(/^```(\w[^\n]*)\n(.*?)^```$/gms)];
+  return blocks.flatMap(([, fence = "", text = ""]): readonly Step[] => {
+    const path = / file=(\S+)/.exec(fence)?.[1];
+    if (path !== undefined) return [{ kind: "file", path, text }];
+    const [language, ...flags] = fence.split(" ");
+    if (language !== "console") return [];
+    return text.split(/^(?=[\w-]*\$ )/m).map((part) => parseCommand(part, flags));
+  });
+}
+
+function parseCommand(text: string, flags: readonly string[]): CommandStep {
+  const [, prompt, command = "", output = ""] =
+    /^([\w-]*)\$ (.*?)(?<!\\)\n(.*)$/s.exec(text) ?? assert.fail(`No prompt in: ${text}`);
+  return { kind: "command", target: prompt || "node-1", command, output, flags };
+}
+
+/** Reports whether a command has printed what the page shows. */
+export function matchesOutput({ output, flags }: CommandStep, actual: string): boolean {
+  const toPattern = (word: string): string =>
+    flags.includes("varies") && /\d/.test(word)
+      ? "\\S+"
+      : word.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&");
+  const pattern = splitWords(output).map(toPattern).join(" ").replace(/ ?… ?/g, ".*");
+  return new RegExp(`^${pattern}$`).test(splitWords(actual).join(" "));
+}
+
+function splitWords(text: string): readonly string[] {
+  return text.trim().split(/\s+/);
+}

@@ -273,6 +273,10 @@ const tls: CommandGroup = {
         ),
       },
     },
+    renew: createLeafCommand(
+      "Renews a route's ACME certificate (Kvorum only)",
+      async () => (await import("./docker/tls-renew.ts")).tlsRenewCommand,
+    ),
   },
 };
 

@@ -18,7 +18,8 @@ export function startAcme(
     await new CertificateManager(context, {
       settings,
       nodes,
-      openSession: async (...args) => (await import("./acme/client.ts")).openAcmeSession(...args),
+      openSession: async (...args) =>
+        (await import("./acme/client.ts")).openAcmeSession(context.platform, ...args),
     }).run(signal);
   });
 }

@@ -1,4 +1,4 @@
-import type { Logger, Platform } from "../lib/platform/index.ts";
+import type { Logger, OutboundHttpClient, Platform } from "../lib/platform/index.ts";
 import type { PageStream } from "../lib/util/page-stream.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type {
@@ -111,7 +111,7 @@ export interface VolumeBackupSummary {
 
 /** The server facilities that the orchestrator depends on: the store, the member list and Raft. */
 export interface OrchestratorContext {
-  readonly platform: Platform;
+  readonly platform: Platform & { readonly web?: OutboundHttpClient };
   readonly logger: Logger;
   readonly datacenter: string;
   /** This server's agent ID. */

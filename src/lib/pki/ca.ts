@@ -45,6 +45,11 @@ export async function createPrivateKey(): Promise<string> {
   return (await loadX509()).createPrivateKey();
 }
 
+/** Returns a certificate's ID for ACME (RFC 9773 §4.1), unless it lacks an authority key ID. */
+export async function getRenewalId(pem: string): Promise<string | undefined> {
+  return (await loadX509()).getRenewalId(pem);
+}
+
 /** Generates a private key and a certificate signing request for it and for any DNS names. */
 export async function createCsr(hosts: readonly string[] = []): Promise<CertificateRequest> {
   return (await loadX509()).createCsr(hosts);

@@ -6,6 +6,7 @@ export {
   createPrivateKey,
   createSelfSigned,
   crossSign,
+  getRenewalId,
   issueAgentCertificate,
   issueCertificate,
   parseCaInfo,

@@ -9,6 +9,7 @@ export {
   createCsr,
   createPrivateKey,
   crossSign,
+  getRenewalId,
   issueCertificate,
   parseCaInfo,
   signCsr,

@@ -94,6 +94,15 @@ export async function createPrivateKey(): Promise<string> {
   return keyPem(await generateKeyPair());
 }
 
+export function getRenewalId(pem: string): string | undefined {
+  const certificate = new X509Certificate(pem);
+  const keyId = certificate.getExtension(AuthorityKeyIdentifierExtension)?.keyId;
+  if (keyId === undefined) return undefined;
+  // In DER, a positive integer whose highest bit is set begins with a zero byte.
+  const serial = certificate.serialNumber.replace(/^(?=[89a-f])/i, "00");
+  return [keyId, serial].map((hex) => Buffer.from(hex, "hex").toString("base64url")).join(".");
+}
+
 export async function createCsr(hosts: readonly string[]): Promise<CertificateRequest> {
   const names = hosts.map((value) => ({ type: "dns", value }) as const);
   const keys = await generateKeyPair();

@@ -1,8 +1,12 @@
 export {
   connectToHost,
   createTimeoutSignal,
+  type DialTimeoutOptions,
   describeDialError,
+  dialTls,
+  dialUrl,
   formatAddress,
+  getOutboundIdentity,
   getSystemErrorCode,
   type HostPort,
   loadSystemCas,
@@ -68,6 +72,7 @@ export { ConnectError } from "./net/connect-error.ts";
 export {
   type ConnectionOwner,
   getConnectionOwner,
+  markAsHealthCheckConnection,
   SUPPORTS_SOCKET_OWNER_LOOKUP,
 } from "./net/connection-owner.ts";
 export type * from "./net/engine-transport.ts";
@@ -119,7 +124,7 @@ export {
   parseLocalTime,
   parseRfc3339Time,
 } from "./time/go-time.ts";
-export { formatHttpDate, parseHttpDate } from "./time/http-date.ts";
+export { formatHttpDate, getRetryAfterMs } from "./time/http-date.ts";
 export { ProcessPauseTracker } from "./time/pause-tracker.ts";
 export { getDelayUntilNextPeriodMs, RecurringTask } from "./time/recurring.ts";
 export { InterruptibleSleeper, sleepUnlessAborted, waitAtMost } from "./time/sleep.ts";

@@ -175,6 +175,7 @@ export const CONTROL_METHODS = {
    * manager.
    */
   "Cluster.Restrict": defineMethod(CONTROL, { enabled: booleanSchema }, yields<void>()),
+  "Certificate.Renew": defineMethod(CONTROL, { host: stringSchema }, yields<void>()),
   ...BACKUP_CONTROL_METHODS,
 } as const;
 

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createCsr, getValidityPeriod } from "../../lib/pki/index.ts";
-import { Deadline, parseHttpDate, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { Deadline, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { Backoff, getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { type Explanation, explain } from "../../model/index.ts";
@@ -10,17 +10,17 @@ import {
   withCertificateProblem,
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import { AcmeError, type AcmeSession } from "./authority.ts";
+import { AcmeError, type AcmeSession, getRequestedDelayMs } from "./authority.ts";
 import {
   ATTEMPT_TIMEOUT_MS,
-  DOMAIN_WINDOW_MS,
   MAX_POLL_INTERVAL_MS,
   MAX_PROBLEM_LENGTH,
   MAX_RETRY_DELAY_MS,
   MIN_POLL_INTERVAL_MS,
   MIN_RETRY_DELAY_MS,
   ORDER_WINDOW_MS,
-  RENEWAL_FRACTION,
+  SHORT_LIFETIME_MS,
+  SHORTENED_RETRY_DELAY_MS,
 } from "./limits.ts";
 import { type Candidate, type HostState, isResumable } from "./plan.ts";
 
@@ -31,7 +31,7 @@ const TRANSIENT_CODES = ["rateLimited", "serverInternal"];
 
 export interface AttemptOptions {
   readonly context: OrchestratorContext;
-  readonly openSession: (signal: AbortSignal) => Promise<AcmeSession>;
+  readonly session: AcmeSession;
   /** Resolves when the nodes have the stored challenges. */
   readonly waitForNodes: () => Promise<void>;
   /** Aborts when this server's leadership ends. */
@@ -58,14 +58,13 @@ export class CertificateAttempt {
   /** Stores the certificate or the failure. Rejects with a `KvorumError` if the store fails. */
   async run(): Promise<void> {
     const { context, signal } = this.#options;
-    if (!isResumable(this.#state)) await this.#begin();
     using deadline = new Deadline(context.platform.clock, ATTEMPT_TIMEOUT_MS, signal);
     try {
       await this.#succeed(await this.#obtain(deadline.signal));
     } catch (error) {
       if (signal.aborted) return;
       if (error instanceof KvorumError) throw error;
-      await this.#fail(deadline.hasExpired ? new Error("the CA did not finish in time") : error);
+      await this.#fail(error);
     }
   }
 
@@ -73,8 +72,9 @@ export class CertificateAttempt {
     return Math.round(this.#options.context.platform.clock.wall());
   }
 
-  /** Counts the attempt as a failure until it has succeeded. */
-  #begin(): Promise<void> {
+  /** Charges the order, and counts it as a failure until it has succeeded. Call it before `run`. */
+  async begin(): Promise<void> {
+    if (isResumable(this.#state)) return;
     const { failures, attempts } = this.#state;
     const now = this.#now;
     const recent = attempts.filter(({ at }) => at + ORDER_WINDOW_MS > now);
@@ -82,37 +82,49 @@ export class CertificateAttempt {
       ...this.#state,
       isAttempting: true,
       failures: failures + 1,
-      retryAt: now + getBackoffMs(failures, MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS),
+      retryAt: now + getRetryDelayMs(this.#state, now),
       attempts: [...recent, { at: now, tenant: this.#tenant }],
     });
   }
 
   async #obtain(signal: AbortSignal): Promise<IssuedCertificate> {
-    const { context, openSession, waitForNodes } = this.#options;
-    const host = this.#state.id;
-    const session = await openSession(signal);
+    const { context, session, waitForNodes } = this.#options;
+    const { id: host, firstIssue, issued } = this.#state;
+    // Without `firstIssue`, the certificate is from another CA.
+    const replaced = firstIssue && issued?.certificate;
     let order =
-      this.#state.order ?? (await this.#saveOrder({ url: await session.createOrder(host) }));
+      this.#state.order ??
+      (await this.#saveOrder({ url: await session.createOrder(host, replaced) }));
     const { url } = order;
     const polls = new Backoff(MIN_POLL_INTERVAL_MS, MAX_POLL_INTERVAL_MS);
-    for (;;) {
-      signal.throwIfAborted();
+    // Some CAs show the error of a validation only while they still repeat it.
+    let lastError: AcmeError | undefined;
+    while (!signal.aborted) {
       const progress = await session.getProgress(url);
       if (progress.status === "valid") return toIssued(host, progress.certificate, order.key);
+      lastError = progress.error ?? lastError;
+      if (progress.status === "invalid") {
+        const { order: _, ...withoutOrder } = this.#state;
+        this.#state = withoutOrder;
+        throw lastError ?? new AcmeError("", "invalid order");
+      }
       if (progress.status === "ready") {
+        lastError = undefined;
         const { request, key } = await createCsr([host]);
         order = await this.#saveOrder({ url, key });
         await session.finalize(url, request);
         polls.reset();
-      } else if (progress.status === "pending" && progress.challenge !== undefined) {
+      } else if (progress.challenge !== undefined) {
         const { token, keyAuthorization } = progress.challenge;
         if (order.challenge?.token !== token)
           order = await this.#saveOrder({ url, challenge: { token, keyAuthorization } });
         await waitForNodes();
         await session.requestValidation(progress.challenge);
       }
-      await sleepUnlessAborted(context.platform.clock, polls.nextMs(), signal);
+      const delayMs = Math.max(polls.nextMs(), progress.retryAfterMs ?? 0);
+      await sleepUnlessAborted(context.platform.clock, delayMs, signal);
     }
+    throw lastError ?? new Error("the CA did not finish in time");
   }
 
   async #succeed(issued: IssuedCertificate): Promise<void> {
@@ -136,7 +148,7 @@ export class CertificateAttempt {
     const keepsOrder = reported === undefined || TRANSIENT_CODES.includes(code);
     const text = getErrorMessage(error).slice(0, MAX_PROBLEM_LENGTH);
     const failed = withCertificateProblem(state, explainFailure(code, state.id, text));
-    const retryAt = Math.max(state.retryAt, parseRetryAfter(reported?.retryAfter ?? "", this.#now));
+    const retryAt = Math.max(state.retryAt, this.#now + getRequestedDelayMs(error));
     await this.#save({
       ...failed,
       ...(keepsOrder && order && { order }),
@@ -172,7 +184,8 @@ function toIssued(host: string, certificate: string, key = ""): IssuedCertificat
   if (key === "" || !leaf.checkPrivateKey(createPrivateKey(key)) || !leaf.checkHost(host))
     throw new AcmeError("", "the CA returned a certificate for another name or key");
   const { from, to } = getValidityPeriod(leaf);
-  const renewAt = Math.round(from + (to - from) * RENEWAL_FRACTION);
+  const fraction = to - from < SHORT_LIFETIME_MS ? 1 / 2 : 2 / 3;
+  const renewAt = Math.round(from + (to - from) * fraction);
   return { certificate, key, renewAt, expiresAt: to };
 }
 
@@ -182,8 +195,10 @@ function explainFailure(code: string, name: string, text: string): Explanation {
   return explain(sentence, { name, text });
 }
 
-/** Returns the time that a `Retry-After` header names, at most a week ahead, or 0. */
-function parseRetryAfter(value: string, now: number): number {
-  const time = /^\d+$/.test(value) ? now + Number(value) * 1000 : parseHttpDate(value);
-  return Math.min(time || 0, now + DOMAIN_WINDOW_MS);
+/** Returns the backoff of a host, but at most a quarter of the time to or since its expiry. */
+function getRetryDelayMs({ failures, issued }: HostState, now: number): number {
+  const backoffMs = getBackoffMs(failures, MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS);
+  if (issued === undefined) return backoffMs;
+  const quarterMs = Math.round(Math.abs(issued.expiresAt - now) / 4);
+  return Math.min(backoffMs, Math.max(quarterMs, SHORTENED_RETRY_DELAY_MS));
 }

@@ -2,8 +2,13 @@ import type { AcmeSettings } from "../../model/workload/index.ts";
 
 /** An order's status (RFC 8555 §7.1.6), with the data that its next step needs. */
 export type OrderProgress =
-  | { readonly status: "pending"; readonly challenge?: PendingChallenge }
-  | { readonly status: "ready" | "processing" }
+  | {
+      readonly status: "pending" | "ready" | "processing" | "invalid";
+      readonly challenge?: PendingChallenge;
+      /** Why the last validation failed. A CA that tries again leaves the order pending. */
+      readonly error?: AcmeError;
+      readonly retryAfterMs?: number;
+    }
   | { readonly status: "valid"; readonly certificate: string };
 
 export interface PendingChallenge {
@@ -12,14 +17,23 @@ export interface PendingChallenge {
   readonly url: string;
 }
 
+/** The period in which the CA wants a certificate renewed (RFC 9773), in Unix milliseconds. */
+export interface RenewalWindow {
+  readonly start: number;
+  readonly end: number;
+  readonly retryAfterMs: number;
+}
+
 /** A connection to a CA. Methods reject with an `AcmeError` if the CA reports a failure. */
 export interface AcmeSession {
-  /** Returns the URL of a new order. */
-  createOrder(host: string): Promise<string>;
+  /** Returns the URL of a new order. `replaced` is the certificate that it renews. */
+  createOrder(host: string, replaced?: string): Promise<string>;
   /** Reads an order. A challenge is returned only until its validation has been requested. */
   getProgress(orderUrl: string): Promise<OrderProgress>;
   requestValidation(challenge: PendingChallenge): Promise<void>;
   finalize(orderUrl: string, csr: string): Promise<void>;
+  /** Returns `undefined` if the CA offers no renewal information. */
+  getRenewalWindow(certificate: string): Promise<RenewalWindow | undefined>;
 }
 
 /** Registers or finds the account of a key. The session's requests stop when `signal` aborts. */
@@ -33,12 +47,17 @@ export type AcmeSessionOpener = (
 export class AcmeError extends Error {
   /** The error type without its prefix, such as `rateLimited`. */
   readonly code: string;
-  /** The value of the `Retry-After` header, or empty. */
-  readonly retryAfter: string;
+  /** The delay in the `Retry-After` header, or 0. */
+  readonly retryAfterMs: number;
 
-  constructor(code: string, message: string, retryAfter = "") {
+  constructor(code: string, message: string, retryAfterMs = 0) {
     super(message);
     this.code = code;
-    this.retryAfter = retryAfter;
+    this.retryAfterMs = retryAfterMs;
   }
+}
+
+/** Returns the delay that the CA asked for with an error, or 0. */
+export function getRequestedDelayMs(error: unknown): number {
+  return error instanceof AcmeError ? error.retryAfterMs : 0;
 }

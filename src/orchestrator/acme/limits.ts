@@ -10,8 +10,11 @@ export const MIN_RETRY_DELAY_MS = 5 * MINUTE_MS;
 export const MAX_RETRY_DELAY_MS = 24 * HOUR_MS;
 /** How often an attempt that was interrupted before its order starts again without a delay. */
 export const MAX_IMMEDIATE_RESTARTS = 3;
-/** The time between attempts for a host whose route is removed and created again. */
-export const RECREATED_RETRY_DELAY_MS = 15 * MINUTE_MS;
+/** Keeps a host below five failures per hour when a new route or an expiry cuts its delay. */
+export const SHORTENED_RETRY_DELAY_MS = 15 * MINUTE_MS;
+/** The first and the longest delay for all hosts while the CA or the account is unavailable. */
+export const MIN_OUTAGE_DELAY_MS = 15_000;
+export const MAX_OUTAGE_DELAY_MS = 10 * MINUTE_MS;
 
 /** Let's Encrypt allows an account 300 orders in this period. */
 export const ORDER_WINDOW_MS = 3 * HOUR_MS;
@@ -23,9 +26,18 @@ export const RENEWAL_ORDER_LIMITS: SharedLimit = { namespace: 40, namespaces: 26
 export const DOMAIN_WINDOW_MS = 7 * 24 * HOUR_MS;
 export const DOMAIN_LIMITS: SharedLimit = { namespace: 20, namespaces: 40, operator: 50 };
 
-/** The part of its lifetime after which a certificate is renewed, as Let's Encrypt recommends. */
-export const RENEWAL_FRACTION = 2 / 3;
-/** Time limit for one attempt. Attempts run one at a time. */
+/** A certificate is renewed after two thirds of its lifetime, or half if that is below this. */
+export const SHORT_LIFETIME_MS = 10 * 24 * HOUR_MS;
+/** How often the CA is asked for its renewal windows, and how soon again after a failure. */
+export const RENEWAL_INFO_INTERVAL_MS = 6 * HOUR_MS;
+export const RENEWAL_INFO_RETRY_MS = HOUR_MS;
+/** Exceeds a namespace's share of new orders, so that its slow hosts leave room for others. */
+export const MAX_CONCURRENT_ATTEMPTS = NEW_HOST_ORDER_LIMITS.namespace + 4;
+/** How often a request is repeated because the CA has rejected its nonce. */
+export const MAX_NONCE_RETRIES = 5;
+/** Some CAs validate or sign before they respond. */
+export const REQUEST_TIMEOUT_MS = MINUTE_MS;
+/** How long an attempt polls its order. */
 export const ATTEMPT_TIMEOUT_MS = 2 * MINUTE_MS;
 /** The first and the longest interval for polling an order. */
 export const MIN_POLL_INTERVAL_MS = 500;

@@ -13,11 +13,12 @@ import {
   DOMAIN_LIMITS,
   DOMAIN_WINDOW_MS,
   MAX_CHANGES_PER_WRITE,
+  MAX_CONCURRENT_ATTEMPTS,
   MAX_IMMEDIATE_RESTARTS,
   NEW_HOST_ORDER_LIMITS,
   ORDER_WINDOW_MS,
-  RECREATED_RETRY_DELAY_MS,
   RENEWAL_ORDER_LIMITS,
+  SHORTENED_RETRY_DELAY_MS,
 } from "./limits.ts";
 import { explainUnsupportedName, getRegisteredDomain, isInScope } from "./names.ts";
 
@@ -26,6 +27,12 @@ export type HostState = RowInput<CertificateRow>;
 export interface Candidate {
   readonly state: HostState;
   readonly tenant: string;
+}
+
+/** A failure to reach the CA or to find the account, for which all hosts wait. */
+export interface Outage {
+  readonly text: string;
+  readonly retryAt: number;
 }
 
 export interface CertificatePlan {
@@ -40,30 +47,38 @@ export interface CertificatePlan {
 export class CertificatePlanner {
   readonly #settings: AcmeSettings;
   readonly #now: number;
+  readonly #outage: Outage | undefined;
   readonly #orders: RateLimitBudget;
   readonly #domains = new Map<string, RateLimitBudget>();
   readonly #changes: WorkloadChange[] = [];
   #next: Candidate | undefined;
   #dueAt = Number.POSITIVE_INFINITY;
 
-  constructor(settings: AcmeSettings, now: number) {
+  constructor(settings: AcmeSettings, now: number, outage: Outage | undefined) {
     this.#settings = settings;
     this.#now = now;
+    this.#outage = outage;
     this.#orders = new RateLimitBudget(now, ORDER_WINDOW_MS);
   }
 
-  /** `hosts` maps each host that needs a certificate to its tenant. Yields after each row. */
+  /**
+   * `hosts` maps each host that needs a certificate to its tenant. The rows of the `running` hosts
+   * belong to their attempts. Yields after each row.
+   */
   *plan(
     rows: WorkloadStateView["certificates"],
     hosts: ReadonlyMap<string, string>,
+    running: ReadonlySet<string>,
   ): Generator<void, CertificatePlan> {
     for (const [host, row] of rows.entries()) {
       for (const attempt of row.attempts) this.#orders.add(attempt);
-      if (row.firstIssue !== undefined) this.#getDomainBudget(host).add(row.firstIssue);
-      if (!hosts.has(host)) this.#update(row, this.#planUnused(toState(row)));
+      const issue = row.firstIssue ?? (running.has(host) ? row.attempts.at(-1) : undefined);
+      if (issue !== undefined) this.#getDomainBudget(host).add(issue);
+      if (!hosts.has(host) && !running.has(host)) this.#update(row, this.#planUnused(toState(row)));
       yield;
     }
     for (const [host, tenant] of hosts) {
+      if (running.has(host)) continue;
       const row = rows.get(host);
       const state = row && toState(row);
       if (this.#settings.email !== "" && isInScope(host, this.#settings))
@@ -71,7 +86,8 @@ export class CertificatePlanner {
       else if (state !== undefined) this.#update(row, this.#planUnmanaged(state));
       yield;
     }
-    return { changes: this.#changes, next: this.#next, dueAt: this.#dueAt };
+    const next = running.size < MAX_CONCURRENT_ATTEMPTS ? this.#next : undefined;
+    return { changes: this.#changes, next, dueAt: this.#dueAt };
   }
 
   /** Returns a host's state for the configured CA. Another CA's certificate is due at once. */
@@ -106,7 +122,12 @@ export class CertificatePlanner {
       if (!this.#hasPassed(Math.max(retryAt, state.issued?.renewAt ?? 0))) return state;
       const wait = this.#explainWait(state, tenant);
       // The message stays until the host's turn, so that a free slot does not rewrite every row.
-      if (wait !== undefined) return state.problem ? state : withCertificateProblem(state, wait);
+      if (wait !== undefined)
+        return hasOwnProblem(state) ? state : withCertificateProblem(state, wait);
+    }
+    if (this.#outage !== undefined && !this.#hasPassed(this.#outage.retryAt)) {
+      const { text } = this.#outage;
+      return withCertificateProblem(state, explain("acme-failed", { name: state.id, text }));
     }
     const candidate = { state, tenant };
     if (this.#next === undefined || this.#compare(candidate, this.#next) < 0)
@@ -133,7 +154,7 @@ export class CertificatePlanner {
       (state.firstIssue?.at ?? 0) + DOMAIN_WINDOW_MS,
     );
     if (this.#hasPassed(keepUntil)) return undefined;
-    const retryAt = Math.min(state.retryAt, lastAttemptAt + RECREATED_RETRY_DELAY_MS);
+    const retryAt = Math.min(state.retryAt, lastAttemptAt + SHORTENED_RETRY_DELAY_MS);
     return withCertificateProblem({ ...state, retryAt, isRefused: false }, undefined);
   }
 
@@ -193,6 +214,12 @@ export class CertificatePlanner {
 /** Reports whether an attempt was interrupted after it had stored its order. */
 export function isResumable({ isAttempting, order }: HostState): boolean {
   return isAttempting && order !== undefined;
+}
+
+/** Reports whether a host has a problem other than one that an outage has left behind. */
+function hasOwnProblem(state: HostState): boolean {
+  const problem = readCertificateProblem(state);
+  return problem !== undefined && (problem.Code !== "acme-failed" || state.failures > 0);
 }
 
 function isRenewal({ firstIssue }: HostState): boolean {

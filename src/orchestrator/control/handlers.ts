@@ -8,6 +8,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { applyWorkload } from "./apply/apply.ts";
+import { renewCertificate } from "./certificates.ts";
 import { setClusterRestrictedMode, updateCluster } from "./cluster.ts";
 import { insertNetwork } from "./networks/create.ts";
 import { deleteNetwork, pruneNetworks } from "./networks/remove.ts";
@@ -74,6 +75,7 @@ const HANDLERS: {
   "Network.Create": (tx, { spec }) => insertNetwork(tx, spec),
   "Network.Remove": (tx, { target }) => deleteNetwork(tx, requireNetwork(tx.view, target)),
   "Network.Prune": pruneNetworks,
+  "Certificate.Renew": renewCertificate,
   "Cluster.Update": updateCluster,
   "Cluster.Restrict": setClusterRestrictedMode,
   "Backup.Request": async (tx, request) => (await loadBackups()).requestBackupJob(tx, request),

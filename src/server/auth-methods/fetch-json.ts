@@ -1,4 +1,4 @@
-import type { OutboundHttpClient } from "../../lib/platform/index.ts";
+import { getOutboundIdentity, type OutboundHttpClient } from "../../lib/platform/index.ts";
 import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
@@ -32,12 +32,7 @@ export async function fetchJson(
     url,
     headers,
     ...(body === undefined ? { method: "GET" } : { method: "POST", body: Buffer.from(body) }),
-    identity: {
-      authorities: caCert === "" ? [] : [Buffer.from(caCert)],
-      own: undefined,
-      serverName: "",
-      minVersion: "TLSv1.2",
-    },
+    identity: getOutboundIdentity(caCert),
     timeoutMs: TIMEOUT_MS,
     keepBytes: MAX_RESPONSE_BYTES,
   });

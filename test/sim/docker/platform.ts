@@ -104,8 +104,8 @@ function createProbeClient(engine: SimEngine, process: SimProcess): OutboundHttp
       if (programs.length === 0) throw new KvorumError("unavailable", `${url}: connection refused`);
       const body = { retained: Buffer.alloc(0), totalBytes: 0 };
       return programs.every(({ isServing }) => isServing)
-        ? { status: 200, statusText: "OK", body }
-        : { status: 503, statusText: "Service Unavailable", body };
+        ? { status: 200, statusText: "OK", headers: {}, body }
+        : { status: 503, statusText: "Service Unavailable", headers: {}, body };
     },
   };
 }

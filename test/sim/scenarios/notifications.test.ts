@@ -30,7 +30,12 @@ class Webhook implements OutboundHttpClient {
     }
     if (this.state === "mute") return new Promise(() => undefined);
     const status = this.state === "up" ? 200 : 503;
-    return { status, statusText: "", body: { retained: Buffer.alloc(0), totalBytes: 0 } };
+    return {
+      status,
+      statusText: "",
+      headers: {},
+      body: { retained: Buffer.alloc(0), totalBytes: 0 },
+    };
   }
 }
 

@@ -120,7 +120,12 @@ export function addWebServer(
       if (status === undefined) return web.request(request);
       await new Promise<void>((resolve) => clock.after(1, resolve));
       const retained = Buffer.from(typeof body === "string" ? body : JSON.stringify(body));
-      return { status, statusText: "", body: { retained, totalBytes: retained.length } };
+      return {
+        status,
+        statusText: "",
+        headers: {},
+        body: { retained, totalBytes: retained.length },
+      };
     },
   };
 }

@@ -1,12 +1,26 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { createCa, createSelfSigned, signCsr } from "../../../src/lib/pki/index.ts";
+import {
+  createCa,
+  createPrivateKey,
+  createSelfSigned,
+  issueCertificate,
+  signCsr,
+} from "../../../src/lib/pki/index.ts";
+import type { OutboundHttpClient } from "../../../src/lib/platform/index.ts";
 import { waitForAbort } from "../../../src/lib/util/async/abort.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import type { AcmeSettings, RouteSpec } from "../../../src/model/workload/index.ts";
-import { AcmeError, type AcmeSession } from "../../../src/orchestrator/acme/authority.ts";
+import {
+  AcmeError,
+  type AcmeSession,
+  type OrderProgress,
+  type RenewalWindow,
+} from "../../../src/orchestrator/acme/authority.ts";
+import { openAcmeSession } from "../../../src/orchestrator/acme/client.ts";
 import { CertificateManager } from "../../../src/orchestrator/acme/manager.ts";
+import { handleControlRequest } from "../../../src/orchestrator/control/handlers.ts";
 import {
   listCertificateExpiries,
   listCertificateProblems,
@@ -38,13 +52,19 @@ class Site implements AsyncDisposable {
   failure: (host: string) => Error | undefined = () => undefined;
   /** If true, the leader never finishes waiting for the nodes. */
   isStalled = false;
-  /** If true, the leader never finishes opening a session with the CA. */
+  /** If true, the leader never finishes placing an order. */
   isCaSilent = false;
   sessions = 0;
+  outage: Error | undefined;
+  lifetimeMs = 90 * DAY_MS;
+  window: RenewalWindow | undefined;
+  /** Overrides the progress of a host's order. */
+  progress: (host: string) => OrderProgress | undefined = () => undefined;
   #term = new Scope();
-  /** The number of times that the manager has read the store, and whether it is in an attempt. */
+  /** The number of times that the manager has read the store. */
   #reads = 0;
-  #attempt: AbortSignal | undefined;
+  /** The orders whose keys and certificates are being generated, which takes real time. */
+  readonly #finalizing = new Set<string>();
 
   constructor() {
     // The other controllers have nothing to do here.
@@ -85,7 +105,6 @@ class Site implements AsyncDisposable {
     };
     const view = () => {
       this.#reads += 1;
-      this.#attempt = undefined;
       return context.view();
     };
     const manager = new CertificateManager(
@@ -97,10 +116,8 @@ class Site implements AsyncDisposable {
         },
         openSession: async (_settings, _key, signal) => {
           this.sessions += 1;
-          if (this.isCaSilent) await waitForAbort(signal);
-          signal.throwIfAborted();
-          this.#attempt = signal;
-          return this.#createSession();
+          if (this.outage !== undefined) throw this.outage;
+          return this.#createSession(signal);
         },
       },
     );
@@ -125,7 +142,7 @@ class Site implements AsyncDisposable {
     for (let idleTurns = 0; idleTurns < 10; idleTurns++) {
       const reads = this.#reads;
       await new Promise((resolve) => setImmediate(resolve));
-      if (this.#attempt !== undefined || this.#reads !== reads) idleTurns = 0;
+      if (this.#finalizing.size > 0 || this.#reads !== reads) idleTurns = 0;
     }
   }
 
@@ -133,29 +150,39 @@ class Site implements AsyncDisposable {
     return this.#term[Symbol.asyncDispose]();
   }
 
-  #createSession(): AcmeSession {
+  #createSession(signal: AbortSignal): AcmeSession {
     const find = (url: string) => this.orders[Number(url)] ?? assert.fail();
     const now = () => this.swarm.clock.wall();
     return {
-      createOrder: async (host) => String(this.orders.push({ host, at: now() }) - 1),
+      createOrder: async (host) => {
+        if (this.isCaSilent) await waitForAbort(signal);
+        signal.throwIfAborted();
+        return String(this.orders.push({ host, at: now() }) - 1);
+      },
+      getRenewalWindow: async () => this.window,
       getProgress: async (url) => {
-        const { isValid, certificate } = find(url);
+        const { host, isValid, certificate } = find(url);
+        const override = this.progress(host);
+        if (override !== undefined) return override;
         if (certificate !== undefined) return { status: "valid", certificate };
         const challenge = { url, token: `t${url}`, keyAuthorization: "proof" };
         return isValid ? { status: "ready" } : { status: "pending", challenge };
       },
       requestValidation: async ({ url }) => {
+        signal.throwIfAborted();
         const error = this.failure(find(url).host);
         if (error !== undefined) throw error;
         find(url).isValid = true;
+        this.#finalizing.add(url);
       },
       finalize: async (url, csr) => {
         find(url).certificate = await signCsr(CA, csr, {
           subject: { organization: "test", unit: "test", commonName: "test" },
           addresses: [find(url).host],
           now: now(),
-          lifetimeMs: 90 * DAY_MS,
+          lifetimeMs: this.lifetimeMs,
         });
+        this.#finalizing.delete(url);
       },
     };
   }
@@ -271,7 +298,7 @@ describe("ACME certificates", () => {
 
   it("wait for as long as Retry-After says", async () => {
     await using site = new Site();
-    site.failure = () => new AcmeError("rateLimited", "too many", "7200");
+    site.failure = () => new AcmeError("rateLimited", "too many", 2 * HOUR_MS);
     site.setRoute("a", ["a.example.com"]);
     site.elect();
     await site.run();
@@ -280,6 +307,89 @@ describe("ACME certificates", () => {
     assert.match(site.problems.join(), /too many/);
     await site.run(HOUR_MS);
     assert.deepEqual([site.problems, site.ingress.certificates.length], [[], 1]);
+  });
+
+  it("charge no orders while the CA is unreachable, and back off once for all hosts", async () => {
+    await using site = new Site();
+    site.outage = new Error("connection refused");
+    site.failure = () => new AcmeError("dns", "none");
+    site.setIngress("shop", listHosts(21, "example.com"));
+    site.elect({ isLetsEncrypt: false });
+    await site.run();
+    const count = (problem: RegExp): number =>
+      [...site.swarm.view.certificates.entries()].filter(([, row]) => problem.test(row.problem))
+        .length;
+    assert.deepEqual([site.sessions, count(/connection refused/)], [1, 21]);
+    site.outage = undefined;
+    await site.run(15_000);
+    assert.deepEqual([site.orders.length, count(/has used its share/)], [20, 1]);
+  });
+
+  for (const status of ["pending", "invalid"] as const)
+    it(`proceed beside a slow host, which reports its challenge's error if the order ends ${status}`, async () => {
+      await using site = new Site();
+      const error = new AcmeError("dns", "no such host");
+      site.progress = (host) =>
+        host === "a.example.com" ? { status: "pending", error, retryAfterMs: 30_000 } : undefined;
+      site.setRoute("a", ["a.example.com", "b.example.com"]);
+      site.elect();
+      await site.run();
+      assert.deepEqual(site.ingress.httpsHosts, ["b.example.com"]);
+      site.progress = () => ({ status, retryAfterMs: 30_000 });
+      await site.run(MINUTE_MS);
+      await site.run(MINUTE_MS);
+      assert.match(site.problems.join(), /a.example.com: Validation failed.*no such host/);
+      assert.equal(site.swarm.view.certificates.get("a.example.com")?.order, undefined);
+    });
+
+  it("with a short life are renewed at half, and retried more often as they expire", async () => {
+    await using site = new Site();
+    site.lifetimeMs = DAY_MS;
+    site.setRoute("a", ["a.example.com"]);
+    site.elect();
+    await site.run();
+    site.failure = () => new AcmeError("connection", "timeout");
+    await site.run(12 * HOUR_MS);
+    assert.equal(site.orders.length, 2);
+    for (let step = 0; step < 48; step++) await site.run(15 * MINUTE_MS);
+    assert.ok(site.orders.filter(({ at }) => at > START + 22 * HOUR_MS).length >= 3);
+  });
+
+  it("are renewed in the window that the CA suggests, unless it is invalid", async () => {
+    await using site = new Site();
+    site.setRoute("a", ["a.example.com"]);
+    site.elect();
+    await site.run();
+    const suggest = async (from: number, to: number): Promise<number> => {
+      site.window = { start: START + from * DAY_MS, end: START + to * DAY_MS, retryAfterMs: 0 };
+      await site.run(6 * HOUR_MS);
+      const { renewAt = 0 } = site.swarm.view.certificates.get("a.example.com")?.issued ?? {};
+      return Math.floor((renewAt - START) / DAY_MS);
+    };
+    assert.deepEqual(
+      [await suggest(30, 31), await suggest(95, 96), await suggest(Number.NaN, 1)],
+      [30, 30, 30],
+    );
+    await suggest(-2, -1);
+    assert.equal(site.orders.length, 2);
+  });
+
+  it("are ordered on request, after a refusal and before they are due", async () => {
+    await using site = new Site();
+    site.failure = () => new AcmeError("rejectedIdentifier", "no");
+    site.setRoute("a", ["a.example.com", "*.example.com"]);
+    site.elect();
+    await site.run();
+    site.failure = () => undefined;
+    const renew = async (host: string): Promise<string> => {
+      const result = await handleControlRequest(site.swarm.context, "Certificate.Renew", { host });
+      await site.run();
+      return "error" in result ? result.error.message : (site.ingress.certificates[0]?.key ?? "");
+    };
+    assert.notEqual(await renew("a.example.com"), await renew("A.example.com."));
+    assert.equal(site.orders.length, 3);
+    assert.match(await renew("*.example.com"), /wildcard/);
+    assert.match(await renew("b.example.com"), /No route/);
   });
 
   it("explain the names that cannot get one, and do not retry them", async () => {
@@ -398,5 +508,80 @@ describe("ACME certificates", () => {
       ["certificate-expiring warning"],
       ["certificate-invalid critical"],
     ]);
+  });
+});
+
+describe("an ACME session", () => {
+  /** Opens a session with a CA that gives the replies in order. Records each URL and payload. */
+  async function open(...replies: readonly (readonly [status: number, json: object])[]) {
+    const directory = { newAccount: "account", newOrder: "order", renewalInfo: "info/" };
+    const script = [[200, directory] as const, [201, {}] as const, ...replies];
+    const requests: string[] = [];
+    const web: OutboundHttpClient = {
+      async request({ url, body }) {
+        const { payload = "" } = JSON.parse(String(body ?? "{}"));
+        requests.push(url + Buffer.from(payload, "base64url"));
+        const [status, json] = script.shift() ?? assert.fail(url);
+        const retained = Buffer.from(JSON.stringify(json));
+        const headers = { "replay-nonce": "n", location: "url" };
+        return { status, statusText: "", headers, body: { retained, totalBytes: retained.length } };
+      },
+    };
+    await using swarm = new FakeSwarm();
+    const { signal } = new AbortController();
+    const session = await openAcmeSession(
+      { ...swarm.context.platform, web },
+      SETTINGS,
+      await createPrivateKey(),
+      signal,
+    );
+    requests.length = 0;
+    return { session, requests };
+  }
+  const buildProblem = (code: string) => ({
+    type: `urn:ietf:params:acme:error:${code}`,
+    detail: code,
+  });
+
+  it("names the certificate that an order replaces, unless the CA objects", async () => {
+    const subject = { organization: "test", unit: "test", commonName: "test" };
+    const { certificate } = await issueCertificate(CA, {
+      subject,
+      addresses: [],
+      now: START,
+      lifetimeMs: DAY_MS,
+    });
+    const { session, requests } = await open(
+      [
+        200,
+        { suggestedWindow: { start: "2027-01-01T00:00:00Z", end: "2027-01-02T01:00:00+01:00" } },
+      ],
+      [400, buildProblem("badNonce")],
+      [409, buildProblem("alreadyReplaced")],
+      [201, {}],
+    );
+    assert.deepEqual(await session.getRenewalWindow(certificate), {
+      start: START,
+      end: START + DAY_MS,
+      retryAfterMs: 0,
+    });
+    const [, id] = /^info\/([\w-]+\.[\w-]+)$/.exec(requests.shift() ?? "") ?? assert.fail();
+    assert.equal(await session.createOrder("a.example.com", certificate), "url");
+    assert.deepEqual(
+      requests.map((request) => request.includes(`"replaces":"${id}"`)),
+      [true, true, false],
+    );
+  });
+
+  it("treats a pending order as invalid if its challenge is", async () => {
+    const challenges = [{ type: "http-01", status: "invalid", error: buildProblem("dns") }];
+    const { session } = await open(
+      [200, { status: "pending", authorizations: ["a"] }],
+      [200, { status: "pending", challenges }],
+    );
+    assert.deepEqual(await session.getProgress("url"), {
+      status: "invalid",
+      error: new AcmeError("dns", "dns"),
+    });
   });
 });

@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { formatAddress, type HostPort } from "./address.ts";
 import { connectToHost } from "./connect.ts";
@@ -21,7 +22,7 @@ export async function dial({ host, port }: HostPort, limits: DialTimeoutOptions)
 export async function dialTls(
   target: TlsDialTarget,
   limits: DialTimeoutOptions,
-  connect: typeof dial = dial,
+  connect: (target: HostPort, limits: DialTimeoutOptions) => Promise<Duplex> = dial,
 ): Promise<TLSSocket> {
   const { upgradeToTls: secure } = await import("./secure.ts");
   return secure(await connect(target, limits), target, limits.signal);

@@ -15,6 +15,6 @@ export { buildProxyAuthorization, getProxyForUrl } from "./proxy.ts";
 export { loadSystemCas } from "./system-cas.ts";
 export { DialError, type DialTimeoutOptions, type TlsDialTarget } from "./target.ts";
 export { createTimeoutSignal, Timer } from "./timer.ts";
-export type { TlsIdentity } from "./tls-identity.ts";
+export { getOutboundIdentity, type TlsIdentity } from "./tls-identity.ts";
 export { withSecurityLevelZero } from "./trust.ts";
 export { emitWarning } from "./warning.ts";

@@ -1,4 +1,5 @@
 import { isIP } from "node:net";
+import { redactUrl } from "../../util/net/redact-url.ts";
 import { containsAddress, matchesAnySubnet, parseCidr, parseCidrs } from "../../util/net/subnet.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -23,10 +24,11 @@ export function getProxyForUrl(url: URL, env: Environment = process.env): URL | 
     .some((item) => item !== "" && matchesNoProxy(item, host, port));
   if (excepted) return undefined;
   const proxyUrl = /^[a-z][a-z0-9+.-]*:\/\//i.test(proxy) ? proxy : `http://${proxy}`;
-  if (!URL.canParse(proxyUrl)) throw new Error(`invalid proxy address ${JSON.stringify(proxy)}`);
+  if (!URL.canParse(proxyUrl))
+    throw new Error(`invalid proxy address ${JSON.stringify(redactUrl(proxyUrl))}`);
   const found = new URL(proxyUrl);
   if (found.protocol !== "http:" && found.protocol !== "https:")
-    throw new Error(`${name} is ${proxy}: only proxies by http and https are supported`);
+    throw new Error(`${name} is ${redactUrl(proxy)}: only proxies by http and https are supported`);
   return found;
 }
 

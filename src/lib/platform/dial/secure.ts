@@ -1,4 +1,5 @@
 import { isIP, type Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { checkPeerCertificate } from "./certificate-errors.ts";
 import { describeHandshakeError } from "./go-errors.ts";
@@ -11,7 +12,7 @@ import { getClientSecureContext } from "./trust.ts";
  * it reports the same error as Go.
  */
 export async function upgradeToTls(
-  tcp: Socket,
+  tcp: Duplex & Partial<Pick<Socket, `${"local" | "remote"}${"Address" | "Port"}`>>,
   { host, identity, skipVerify, protocols }: TlsDialTarget,
   signal: AbortSignal,
 ): Promise<TLSSocket> {

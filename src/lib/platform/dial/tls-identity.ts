@@ -9,3 +9,16 @@ export interface TlsIdentity {
   /** Minimum TLS version. Defaults to TLS 1.0. */
   readonly minVersion?: "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
 }
+
+/** This object is shared, because secure contexts are cached by identity. */
+const SYSTEM_TRUST: TlsIdentity = {
+  authorities: [],
+  own: undefined,
+  serverName: "",
+  minVersion: "TLSv1.2",
+};
+
+/** Returns settings that trust the CAs in `pem`, or the system's CAs if it is empty. */
+export function getOutboundIdentity(pem = ""): TlsIdentity {
+  return pem === "" ? SYSTEM_TRUST : { ...SYSTEM_TRUST, authorities: [Buffer.from(pem)] };
+}

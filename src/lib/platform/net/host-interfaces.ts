@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from "node:http";
 import type { JsonObject } from "../../util/json.ts";
 import type { TlsIdentity } from "../dial/index.ts";
 
@@ -349,6 +350,7 @@ export interface HttpClientResponse {
    * none.
    */
   readonly statusText: string;
+  readonly headers: IncomingHttpHeaders;
   readonly body: OutputTail;
 }
 

@@ -124,6 +124,7 @@ async function exchange(
           kind: "answer",
           status,
           statusText: response.statusMessage || (http.STATUS_CODES[status] ?? ""),
+          headers: response.headers,
           body: body.take(),
         });
       response.on("data", (chunk: Buffer) => body.add(chunk));

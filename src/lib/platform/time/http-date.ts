@@ -5,7 +5,11 @@ export function formatHttpDate(at: UnixMs): string {
   return new Date(at).toUTCString();
 }
 
-/** Parses a time in an HTTP header. Returns `NaN` if it is invalid. */
-export function parseHttpDate(text: string): number {
-  return Date.parse(text);
+/** Returns the delay that a `Retry-After` header asks for, or 0 if it is absent or invalid. */
+export function getRetryAfterMs(
+  { "retry-after": value = "" }: { readonly "retry-after"?: string | undefined },
+  now: UnixMs,
+): number {
+  const delayMs = /^\d+(\.\d+)?$/.test(value) ? Number(value) * 1000 : Date.parse(value) - now;
+  return delayMs > 0 ? Math.ceil(delayMs) : 0;
 }

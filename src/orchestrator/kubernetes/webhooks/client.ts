@@ -1,9 +1,21 @@
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { Agent, type RequestOptions, request } from "node:https";
+import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { connect } from "node:tls";
-import { createFrameSocket, inputQueue, readBoundedBody } from "../../../lib/platform/index.ts";
+import {
+  connectToHost,
+  createFrameSocket,
+  type DialTimeoutOptions,
+  dialTls,
+  dialUrl,
+  getOutboundIdentity,
+  getRetryAfterMs,
+  inputQueue,
+  markAsHealthCheckConnection,
+  readBoundedBody,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { checkJsonValueCount } from "../../../lib/util/encoding/json-size.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
@@ -76,7 +88,7 @@ class WebhookClient extends Agent {
     try {
       // A request that is still waiting for its connection does not react to the signal.
       const bytes = await Promise.race([
-        this.#post(config, JSON.stringify(review), signal),
+        this.#post(config, JSON.stringify(review), { timeoutMs, signal }),
         once(signal, "abort").then(() => Promise.reject(signal.reason)),
       ]);
       return await inputQueue.call("webhooks", () => parseResponse(bytes));
@@ -93,24 +105,30 @@ class WebhookClient extends Agent {
 
   /** Node calls this method when the pool has no idle connection for a request. */
   override createConnection(
-    options: RequestOptions & { readonly service?: ServiceReference },
+    { open }: RequestOptions & { readonly open?: () => Promise<Socket> },
     done: (error: unknown, socket?: Duplex) => void,
   ): undefined {
-    const { service, host, port, servername, ca } = options;
-    const target = { host: host ?? "", port: Number(port), servername, ca };
-    const open = async () => connect({ ...target, ...(service && (await this.#dial(service))) });
-    open().then((socket) => done(null, socket), done);
+    open?.().then((socket) => {
+      markAsHealthCheckConnection(socket);
+      done(null, socket);
+    }, done);
   }
 
-  async #post(config: WebhookClientConfig, body: string, signal: AbortSignal): Promise<Buffer> {
-    const { service, caBundle } = config;
+  async #post(
+    config: WebhookClientConfig,
+    body: string,
+    limits: DialTimeoutOptions,
+  ): Promise<Buffer> {
+    const { signal } = limits;
+    const { clock } = this.#context.platform;
     const options = {
       method: "POST",
       headers: { "Content-Type": "application/json", Accept: "application/json" },
       agent: this,
       signal,
-      ...(service && { service }),
-      ...(caBundle && { ca: Buffer.from(caBundle, "base64") }),
+      open: () => this.#connect(config, limits),
+      // The pool does not share connections between requests with different CAs.
+      ca: config.caBundle,
     };
     const outgoing = request(getUrl(config), options).on("error", () => undefined);
     let response: IncomingMessage;
@@ -118,8 +136,16 @@ class WebhookClient extends Agent {
       [response] = await once(outgoing.end(body), "response");
     } catch (error) {
       // The webhook may have closed an idle connection just before it was used again.
-      if (outgoing.reusedSocket && !signal.aborted) return this.#post(config, body, signal);
+      if (outgoing.reusedSocket && !signal.aborted) return this.#post(config, body, limits);
       throw error;
+    }
+    const retryMs = getRetryAfterMs(response.headers, clock.wall());
+    const isBusy = response.statusCode === 429 || response.statusCode === 503;
+    if (isBusy && retryMs > 0 && retryMs < limits.timeoutMs) {
+      outgoing.destroy();
+      await sleepUnlessAborted(clock, retryMs, signal);
+      signal.throwIfAborted();
+      return this.#post(config, body, limits);
     }
     try {
       const { statusCode = 0 } = response;
@@ -133,17 +159,28 @@ class WebhookClient extends Agent {
     }
   }
 
-  /** Returns a connection to a random ready pod of a Service, or the Service's external name. */
-  async #dial({
-    namespace,
-    name,
-    port,
-  }: ServiceReference): Promise<{ socket: Duplex } | { host: string }> {
+  /** Opens a TLS connection. The proxy settings apply to a URL, but not to a Service. */
+  async #connect(config: WebhookClientConfig, limits: DialTimeoutOptions): Promise<Socket> {
+    const { service, caBundle = "" } = config;
+    const url = new URL(getUrl(config));
+    const identity = getOutboundIdentity(Buffer.from(caBundle, "base64").toString());
+    const tls = { identity, skipVerify: false };
+    if (service === undefined) return (await dialUrl(url, tls, limits)).socket;
+    const target = { ...tls, host: url.hostname, port: service.port, protocols: ["http/1.1"] };
+    return dialTls(target, limits, () => this.#dial(service, limits));
+  }
+
+  /** Returns a connection to a random ready pod of a Service, or to its external name. */
+  async #dial(
+    { namespace, name, port }: ServiceReference,
+    limits: DialTimeoutOptions,
+  ): Promise<Duplex> {
     const { view, openStream, platform } = this.#context;
     const { resources } = view();
     const service = getResource(resources, "Service", namespace, name)?.object;
     if (service === undefined) throw new Error(`service "${name}" not found`);
-    if (service.spec.externalName !== undefined) return { host: service.spec.externalName };
+    const { externalName } = service.spec;
+    if (externalName !== undefined) return connectToHost(externalName, port, limits);
     const servicePort = service.spec.ports?.find((each) => each.port === port);
     if (servicePort === undefined) throw new Error(`service "${name}" has no port ${port}`);
     const pods = iterateResources(resources, "Pod", namespace);
@@ -157,7 +194,7 @@ class WebhookClient extends Agent {
       instance: { namespace, name: metadata.name },
       action: { kind: "connect", port: chosen.port },
     });
-    return { socket: createFrameSocket(stream) };
+    return createFrameSocket(stream);
   }
 }
 

@@ -62,7 +62,7 @@ const ROUTES = {
     GET /v1/workload/service/*name; POST /v1/kubernetes/rollout/*action;
     GET /v1/kubernetes/object/*object; POST /v1/kubernetes/reveal/*object;
     POST,PUT /v1/kubernetes/edit/*object;
-    POST /v1/workload/run-state; GET /v1/workload/projects;
+    POST /v1/workload/run-state; POST /v1/workload/renew/*host; GET /v1/workload/projects;
     POST /v1/workload/streams; POST /v1/workload/stream/*operation;
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
     POST /v1/operator/raft/transfer-leader; PUT /v1/kubernetes/credentials;
@@ -120,7 +120,7 @@ const METHODS = {
     Workload.Apply; Workload.List; Service.GetSpec; Service.Create; Service.Update; Service.Remove;
     Service.Promote; Service.Release; Service.Rebalance; Node.Update; Node.Remove; Secret.Create;
     Secret.Update; Secret.Remove; Config.Create; Config.Update; Config.Remove; Network.Create;
-    Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict;
+    Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict; Certificate.Renew;
     Delivery.Authorize; Transfer.Start; Transfer.Get; Transfer.Cancel;
     Volume.List; Volume.Adopt; Volume.Remove; Workload.Summarize;
     Backup.Authorize; Backup.Confirm; Backup.Request; Backup.Status; Kubelet.Locate;

@@ -36,7 +36,7 @@ export function buildRpcSample(
       "key prefix node service name idOrName networkId session authMethod bearerToken",
     ),
     ...fillFields("", "separator near serviceId checkId after of seen journal datacenter founder"),
-    ...fillFields("", "since"),
+    ...fillFields("", "since host"),
     ...fillFields(false, "connect onlyPassing descending localOnly begin values"),
     ...fillFields(0, "limit relayFactor waitMs"),
     ...fillFields([], "tags pieces busy awaited names servers kinds"),

@@ -171,6 +171,7 @@ export async function startAgent(
         request: async (request) => ({
           status: 200,
           statusText: "OK",
+          headers: {},
           body: empty,
           ...(await options.web?.(request.url, request)),
         }),

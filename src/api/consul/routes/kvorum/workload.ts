@@ -94,6 +94,18 @@ export const workloadRoutes: readonly Route[] = [
     },
   },
   {
+    method: "POST",
+    path: "/v1/workload/renew/*host",
+    description: "Order a new certificate and key for a route's host from the ACME server",
+    parameters: [pathParam("host", "The host name"), ...WRITE_PARAMETERS],
+    responses: { 200: "The order is due or in progress", 404: "The host does not use ACME" },
+    async handle(call, context) {
+      const request = { host: call.name, options: parseWriteOptions(call, context) };
+      const result = await context.backend.call("Certificate.Renew", request);
+      return toResponse("error" in result ? result : { value: {} });
+    },
+  },
+  {
     method: "PUT",
     path: "/v1/workload/files/*digest",
     description: "Store files of a Compose project on this agent, for delivery to other nodes",

@@ -4,10 +4,20 @@ import type { DeliveryResult, ReceiverRow } from "../../model/index.ts";
 import {
   FAILURES_BEFORE_PROBLEM,
   MAX_MESSAGE_GAP_MS,
+  MAX_RETRY_AFTER_MS,
   MAX_RETRY_MS,
   MIN_RETRY_MS,
 } from "./limits.ts";
 import { type Notice, type NoticeChange, NoticePlanner, type Scan } from "./planner.ts";
+
+/** The result of an attempt, with the facts that determine the next one. */
+export interface Delivery extends DeliveryResult {
+  /** Whether the receiver objects to this message, and may accept another. */
+  readonly isRefused?: boolean;
+  /** Whether the message was delivered to only some of its recipients. */
+  readonly isPartial?: boolean;
+  readonly retryAfterMs?: number;
+}
 
 /** The storage and the transport of a courier. Each promise may reject with a `KvorumError`. */
 export interface CourierDeps {
@@ -16,7 +26,7 @@ export interface CourierDeps {
   listNotices(receiver: string): readonly Notice[];
   writeNotices(receiver: string, changes: readonly NoticeChange[]): Promise<void>;
   /** Makes one attempt to deliver the notices. For a heartbeat, the list is empty. */
-  send(receiver: ReceiverRow, notices: readonly Notice[]): Promise<DeliveryResult>;
+  send(receiver: ReceiverRow, notices: readonly Notice[]): Promise<Delivery>;
   /** Records the error of a receiver that keeps failing, or that it works again. */
   recordFailure(receiver: ReceiverRow, error: string | undefined): Promise<void>;
 }
@@ -31,6 +41,8 @@ export class Courier {
   #isBusy = false;
   #runningComputations = 0;
   #failures = 0;
+  /** The number of refused messages since the last accepted one. */
+  #refusals = 0;
   #nextAttemptAt = 0;
   /** The notices of an accepted message whose delivery has not been stored yet. */
   #delivered: readonly Notice[] = [];
@@ -81,6 +93,7 @@ export class Courier {
       // An operator who has corrected the receiver should not wait for the backoff.
       this.#settings = settings;
       this.#failures = 0;
+      this.#refusals = 0;
       this.#nextAttemptAt = 0;
     }
     const isHeartbeat = spec.type === "heartbeat";
@@ -89,20 +102,31 @@ export class Courier {
       .filter((notice) => this.#planner.isSendable(notice, scan));
     if (clock.now() < this.#nextAttemptAt || (pending.length === 0 && !isHeartbeat)) return;
 
-    const { Delivered, Response } = await this.#deps.send(receiver, pending);
+    // Each refusal halves the message and selects other notices, so a bad one blocks no others.
+    const parts = Math.min(2 ** this.#refusals, pending.length);
+    const notices = pending.filter((_, index) => index % parts === this.#refusals % parts);
+    const delivery = await this.#deps.send(receiver, notices);
+    const { Delivered, Response, isRefused, isPartial, retryAfterMs = 0 } = delivery;
     if (Delivered) {
       this.#failures = 0;
+      this.#refusals = 0;
       this.#nextAttemptAt =
         clock.now() + (isHeartbeat ? spec.delayMs : Math.min(spec.delayMs, MAX_MESSAGE_GAP_MS));
-      this.#delivered = pending;
+      this.#delivered = notices;
       if (!isHeartbeat)
-        logger.info("Notification sent", { receiver: id, problems: pending.length });
+        logger.info("Notification sent", { receiver: id, problems: notices.length });
+      if (isPartial) logger.warn("Failed to notify a recipient", { receiver: id, error: Response });
       await this.#storeDelivery(id);
-      await this.#deps.recordFailure(receiver, undefined);
+      await this.#deps.recordFailure(receiver, isPartial ? Response : undefined);
       return;
     }
-    const backoffMs = getBackoffMs(this.#failures++, MIN_RETRY_MS, MAX_RETRY_MS);
-    const retryMs = isHeartbeat ? Math.min(backoffMs, spec.delayMs) : backoffMs;
+    if (isRefused) this.#refusals += 1;
+    const maxBackoffMs = isRefused ? MAX_MESSAGE_GAP_MS : MAX_RETRY_MS;
+    const backoffMs = getBackoffMs(this.#failures++, MIN_RETRY_MS, maxBackoffMs);
+    const retryMs = Math.max(
+      isHeartbeat ? Math.min(backoffMs, spec.delayMs) : backoffMs,
+      Math.min(retryAfterMs, MAX_RETRY_AFTER_MS),
+    );
     this.#nextAttemptAt = clock.now() + retryMs;
     logger.warn("Failed to send a notification", {
       receiver: id,

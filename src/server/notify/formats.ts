@@ -1,6 +1,10 @@
 import { createHash } from "node:crypto";
 import type { NotifiedProblem } from "../../model/index.ts";
-import { MAX_DESCRIBED_PROBLEMS, MAX_NTFY_MESSAGE_BYTES } from "./limits.ts";
+import {
+  MAX_DESCRIBED_PROBLEMS,
+  MAX_NTFY_MESSAGE_BYTES,
+  MAX_PROBLEMS_IN_SHORT_FORM,
+} from "./limits.ts";
 import type { Notice } from "./planner.ts";
 
 const ZERO_WIDTH_SPACE = "\u200b";
@@ -19,6 +23,8 @@ export interface Message {
   readonly title: string;
   /** Critical problems come first, and resolved ones last. */
   readonly entries: readonly Entry[];
+  /** The number of entries that the text describes. It only counts the others. */
+  readonly maxDescribed: number;
   /** The page of the only problem, or else the overview. */
   readonly url: string;
 }
@@ -48,8 +54,15 @@ export function buildMessage(
     datacenter,
     title: `[${datacenter}] ${only === undefined ? countEntries(entries) : formatHeading(only)}`,
     entries,
+    maxDescribed: MAX_DESCRIBED_PROBLEMS,
     url: only?.url ?? `${base}overview`,
   };
+}
+
+/** Returns a message without details, whose text describes fewer problems. */
+export function shortenMessage(message: Message): Message {
+  const entries = message.entries.map((entry) => ({ ...entry, details: [] }));
+  return { ...message, entries, maxDescribed: MAX_PROBLEMS_IN_SHORT_FORM };
 }
 
 /** Returns the headline without facts such as `0 of 1 ready`, which no longer hold at the end. */
@@ -77,9 +90,10 @@ function formatHeading(entry: Entry): string {
 }
 
 /** Formats the first entries, and says where to find the others. */
-function formatEntries({ entries, url }: Message, format: (entry: Entry) => string): string {
-  const omitted = entries.length - MAX_DESCRIBED_PROBLEMS;
-  const parts = entries.slice(0, MAX_DESCRIBED_PROBLEMS).map(format);
+function formatEntries(message: Message, format: (entry: Entry) => string): string {
+  const { entries, maxDescribed, url } = message;
+  const omitted = entries.length - maxDescribed;
+  const parts = entries.slice(0, maxDescribed).map(format);
   return [...parts, ...(omitted > 0 ? [`And ${omitted} more: ${url}`] : [])].join("\n\n");
 }
 

@@ -49,6 +49,8 @@ export const DELIVERY_TIMEOUT_MS = 15_000;
 /** The pause after a failed attempt doubles within this range. */
 export const MIN_RETRY_MS = 2_000;
 export const MAX_RETRY_MS = 5 * 60_000;
+/** A wrong `Retry-After` header must not silence a receiver for longer than this. */
+export const MAX_RETRY_AFTER_MS = 3_600_000;
 /** After this many failed attempts in a row, the receiver is a problem in the overview. */
 export const FAILURES_BEFORE_PROBLEM = 3;
 /** The end of a problem is dropped if it cannot be delivered for this long. */
@@ -60,6 +62,8 @@ export const MAX_DETAILS_LENGTH = 1_200;
 export const MAX_HEADLINE_LENGTH = 300;
 /** A message for people describes this many problems, and counts the others. */
 export const MAX_DESCRIBED_PROBLEMS = 10;
+/** The same for a shortened message, which should fit into Discord's 2,000 characters. */
+export const MAX_PROBLEMS_IN_SHORT_FORM = 5;
 /** ntfy turns a message of more than 4,096 bytes into an attachment. */
 export const MAX_NTFY_MESSAGE_BYTES = 4_000;
 /** How much of a receiver's response is read, and how much of that is shown. */

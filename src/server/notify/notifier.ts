@@ -40,7 +40,7 @@ export class Notifier {
     this.#context = context;
     this.#orchestrator = orchestrator;
     this.#directory = directory;
-    this.#sender = new MessageSender(web, context.settings.datacenter);
+    this.#sender = new MessageSender(web, context.settings.datacenter, context.platform.clock);
   }
 
   /** Sends the cluster's problems and heartbeats until the leadership term ends. */
@@ -101,9 +101,14 @@ export class Notifier {
       path: "overview",
     } as const;
     const notices = [{ phase: "starting", problem }] as const;
-    const result = await this.#sender.send(receiver.spec, notices, new AbortController().signal);
-    if (result.Delivered) await recordFailure(this.#context, receiver, undefined);
-    return result;
+    const { signal } = new AbortController();
+    const { Delivered, Response, isPartial } = await this.#sender.send(
+      receiver.spec,
+      notices,
+      signal,
+    );
+    if (Delivered) await recordFailure(this.#context, receiver, isPartial ? Response : undefined);
+    return { Delivered, Response };
   }
 
   /** Stores a silence, and deletes the expired ones. */

@@ -1,8 +1,9 @@
 import { unescape as percentDecode } from "node:querystring";
-import type { OutboundHttpClient } from "../../lib/platform/index.ts";
+import { type Clock, getRetryAfterMs, type OutboundHttpClient } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { DeliveryResult, ReceiverSpec } from "../../model/index.ts";
+import type { ReceiverSpec } from "../../model/index.ts";
+import type { Delivery } from "./courier.ts";
 import {
   buildMessage,
   formatNtfyBody,
@@ -10,6 +11,7 @@ import {
   formatSlackBody,
   formatWebhookBody,
   type Message,
+  shortenMessage,
 } from "./formats.ts";
 import {
   DELIVERY_TIMEOUT_MS,
@@ -20,42 +22,43 @@ import {
 import type { Notice } from "./planner.ts";
 import { toSingleLine } from "./sightings.ts";
 
+/** The statuses with which a receiver objects to the content or the size of a message. */
+const REFUSAL_STATUSES = [400, 413, 422];
+
 /** Sends a message in the format and over the protocol of its receiver. */
 export class MessageSender {
   readonly #web: OutboundHttpClient | undefined;
   readonly #datacenter: string;
+  readonly #clock: Clock;
 
-  constructor(web: OutboundHttpClient | undefined, datacenter: string) {
+  constructor(web: OutboundHttpClient | undefined, datacenter: string, clock: Clock) {
     this.#web = web;
     this.#datacenter = datacenter;
+    this.#clock = clock;
   }
 
-  /** Makes one attempt. Rejects only if `signal` aborts. */
+  /** Sends a message, and then its short form if it is refused. Rejects only if `signal` aborts. */
   async send(
     spec: ReceiverSpec,
     notices: readonly Notice[],
     signal: AbortSignal,
-  ): Promise<DeliveryResult> {
+  ): Promise<Delivery> {
     signal.throwIfAborted();
     const message = buildMessage(notices, { datacenter: this.#datacenter, uiUrl: spec.uiUrl });
-    const { Delivered, Response } = await this.#deliver(spec, message, signal).catch(
-      (error: unknown) => {
-        if (!(error instanceof KvorumError) || signal.aborted) throw error;
-        // The HTTP client's message begins with the method and the URL.
-        return { Delivered: false, Response: error.message.replace(/^(Get|Post) "\S*": /, "") };
-      },
-    );
-    return {
-      Delivered,
-      Response: toSingleLine(hideSecrets(Response, spec), MAX_SHOWN_RESPONSE_LENGTH),
-    };
+    let result: Delivery;
+    try {
+      result = await this.#deliver(spec, message, signal);
+      if (result.isRefused) result = await this.#deliver(spec, shortenMessage(message), signal);
+    } catch (error) {
+      if (!(error instanceof KvorumError) || signal.aborted) throw error;
+      // The HTTP client's message begins with the method and the URL.
+      result = { Delivered: false, Response: error.message.replace(/^(Get|Post) "\S*": /, "") };
+    }
+    const Response = toSingleLine(hideSecrets(result.Response, spec), MAX_SHOWN_RESPONSE_LENGTH);
+    return { ...result, Response };
   }
 
-  async #deliver(
-    spec: ReceiverSpec,
-    message: Message,
-    signal: AbortSignal,
-  ): Promise<DeliveryResult> {
+  async #deliver(spec: ReceiverSpec, message: Message, signal: AbortSignal): Promise<Delivery> {
     switch (spec.type) {
       case "webhook":
         return this.#request(spec, formatWebhookBody(message), signal);
@@ -85,7 +88,7 @@ export class MessageSender {
     { url, secret }: ReceiverSpec,
     json: object | undefined,
     signal: AbortSignal,
-  ): Promise<DeliveryResult> {
+  ): Promise<Delivery> {
     if (this.#web === undefined) throw new KvorumError("unavailable", "no HTTP client");
     const body = json && Buffer.from(JSON.stringify(json));
     const headers: [string, string][] = [["User-Agent", "Kvorum"]];
@@ -104,9 +107,12 @@ export class MessageSender {
       signal,
     });
     const text = response.body.retained.toString().trim();
+    const retryAfterMs = getRetryAfterMs(response.headers, this.#clock.wall());
     return {
       Delivered: response.status >= 200 && response.status < 300,
       Response: `${response.status} ${response.statusText}${text === "" ? "" : `: ${text}`}`,
+      ...(body && REFUSAL_STATUSES.includes(response.status) && { isRefused: true }),
+      ...(retryAfterMs > 0 && { retryAfterMs }),
     };
   }
 }

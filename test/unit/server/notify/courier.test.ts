@@ -4,7 +4,7 @@ import type { Clock, Logger } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { runAllSteps } from "../../../../src/lib/util/steps.ts";
 import type { ReceiverRow, ReceiverSpec, ReportedProblem } from "../../../../src/model/index.ts";
-import { Courier } from "../../../../src/server/notify/courier.ts";
+import { Courier, type Delivery } from "../../../../src/server/notify/courier.ts";
 import { MAX_NOTICES_PER_RECEIVER } from "../../../../src/server/notify/limits.ts";
 import { type Notice, NoticePlanner } from "../../../../src/server/notify/planner.ts";
 import { listSightings, type Sighting } from "../../../../src/server/notify/sightings.ts";
@@ -35,6 +35,7 @@ class Bench {
   isReachable = true;
   isWritable = true;
   onSend = ignore;
+  respond: (parts: readonly string[]) => Partial<Delivery> = () => ({});
   wallOffsetMs = 0;
   #now = 0;
   #courier = this.#createCourier();
@@ -81,8 +82,9 @@ class Bench {
         const parts = notices.map(
           (one) => (one.phase === "ending" ? "-" : "+") + one.problem.subject,
         );
-        if (this.isReachable) this.messages.push([this.#now / 1_000, ...parts].join(" "));
-        return { Delivered: this.isReachable, Response: "503" };
+        const result = { Delivered: this.isReachable, Response: "503", ...this.respond(parts) };
+        if (result.Delivered) this.messages.push([this.#now / 1_000, ...parts].join(" "));
+        return result;
       },
     });
   }
@@ -111,6 +113,45 @@ describe("the messages to a receiver", () => {
     await bench.run(300);
     assert.deepEqual(bench.messages, ["60 +web", "355 -web"]);
     assert.equal(bench.notices.size, 0);
+  });
+
+  it("wait for as long as Retry-After says, but at most an hour", async () => {
+    const bench = new Bench();
+    const delaysMs = [60_000, 1e12];
+    bench.respond = () => ({
+      Delivered: delaysMs.length === 0,
+      retryAfterMs: delaysMs.shift() ?? 0,
+    });
+    await bench.run(4_000, [WEB], 10);
+    assert.deepEqual(bench.attempts, [60, 120, 3_720]);
+  });
+
+  it("deliver the other problems if the receiver refuses one", async () => {
+    const names = ["a", "b", "c", "d", "e"];
+    for (const bad of names) {
+      const bench = new Bench();
+      bench.respond = (parts) =>
+        parts.includes(`+${bad}`) ? { Delivered: false, isRefused: true } : {};
+      await bench.run(
+        600,
+        names.map((name) => sight(name)),
+      );
+      await bench.run(
+        200,
+        [...names, "f"].map((name) => sight(name)),
+      );
+      assert.deepEqual(
+        bench.messages.join().match(/[a-f]/g)?.sort(),
+        [...names, "f"].filter((name) => name !== bad),
+      );
+    }
+  });
+
+  it("report a refused recipient, and are not repeated for the others", async () => {
+    const bench = new Bench();
+    bench.respond = () => ({ isPartial: true, Response: "451" });
+    await bench.run(300, [WEB]);
+    assert.deepEqual([bench.messages, bench.failure], [["60 +web"], "451"]);
   });
 
   it("omit problems that are shorter than the delay and far apart", async () => {

@@ -1,14 +1,19 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders } from "node:http";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
+import { TLSSocket } from "node:tls";
+import { realClock } from "../../../../src/lib/platform/index.ts";
 import { NodeOutboundHttpClient } from "../../../../src/lib/platform/net/http-client.ts";
-import type { DeliveryResult, ReceiverSpec } from "../../../../src/model/index.ts";
+import type { ReceiverSpec } from "../../../../src/model/index.ts";
+import type { Delivery } from "../../../../src/server/notify/courier.ts";
 import type { Notice } from "../../../../src/server/notify/planner.ts";
 import { MessageSender } from "../../../../src/server/notify/sender.ts";
 import { toNotifiedProblem } from "../../../../src/server/notify/sightings.ts";
 import { validateReceiver } from "../../../../src/server/notify/validate.ts";
+import { SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
 
 const MARKUP = "<!channel> @here <https://a.example|b> ``` & \u001b[31mred\r\nBcc: c@example.com";
 const SPEC: ReceiverSpec = {
@@ -35,7 +40,7 @@ function buildNotice(Service: string, output: string, phase: Notice["phase"] = "
 }
 
 describe("a message", () => {
-  const sender = new MessageSender(new NodeOutboundHttpClient(), "dc1");
+  const sender = new MessageSender(new NodeOutboundHttpClient(), "dc1", realClock);
   let origin = "";
   let last = { url: "", headers: {} as IncomingHttpHeaders, body: "" };
   const server = createServer(async (request, response) => {
@@ -45,6 +50,10 @@ describe("a message", () => {
     else if (url.startsWith("/moved")) response.writeHead(307, { Location: "/" }).end();
     else if (url.startsWith("/echo"))
       response.writeHead(404).end(`${url} ${headers.authorization}`);
+    else if (url === "/short" && JSON.parse(last.body).text.length > 2_000)
+      response.writeHead(400).end();
+    else if (url.startsWith("/busy?"))
+      response.writeHead(429, { "Retry-After": decodeURI(url.slice("/busy?".length)) }).end();
     else response.end("ok");
   });
   before(async () => {
@@ -55,7 +64,7 @@ describe("a message", () => {
   const send = (
     { url = "/", ...spec }: Partial<ReceiverSpec>,
     notices = [buildNotice("web", MARKUP)],
-  ): Promise<DeliveryResult> =>
+  ): Promise<Delivery> =>
     sender.send({ ...SPEC, ...spec, url: origin + url }, notices, new AbortController().signal);
 
   it("reaches a webhook with the reason, a link and an ID that a retry repeats", async () => {
@@ -110,6 +119,53 @@ describe("a message", () => {
     );
     assert.ok(JSON.stringify(first).length < 2_000);
     assert.notEqual(first?.id, second?.id);
+  });
+
+  it("is shortened for a receiver that refuses more than 2,000 characters", async () => {
+    const notices = Array.from({ length: 100 }, (_, at) => buildNotice(`s${at}`, "x".repeat(150)));
+    assert.equal((await send({ type: "slack", url: "/short" }, notices)).Delivered, true);
+    assert.match(JSON.parse(last.body).text, /And 95 more/);
+  });
+
+  it("yields the receiver's Retry-After, from seconds or a date", async () => {
+    const getMinutes = async (value: string): Promise<number> =>
+      Math.round(((await send({ url: `/busy?${value}` })).retryAfterMs ?? 0) / 60_000);
+    const values = ["60", new Date(Date.now() + 600_000).toUTCString(), "soon", "-5"];
+    assert.deepEqual(await Promise.all(values.map(getMinutes)), [1, 10, 0, 0]);
+  });
+
+  it("passes a local relay with an untrusted certificate, and names a refused recipient", async (t) => {
+    const replies = [
+      [/^EHLO [\w-]+\./, "250-relay\r\n250 STARTTLS"],
+      [/^EHLO/, "421 not a domain"],
+      [/^STARTTLS/, "220 ready"],
+      [/^RCPT TO:<late/, "451 try later"],
+      [/^DATA/, "354 continue"],
+      [/^MAIL|^RCPT|\.\r\n$/, "250 ok"],
+    ] as const;
+    const serve = (socket: Socket): Socket =>
+      socket
+        .on("error", () => undefined)
+        .on("data", (data) => {
+          const [, reply] = replies.find(([pattern]) => pattern.test(String(data))) ?? [];
+          if (reply !== undefined) socket.write(`${reply}\r\n`);
+          if (reply === "220 ready")
+            serve(new TLSSocket(socket, { isServer: true, cert: SERVER_CERT, key: SERVER_KEY }));
+        });
+    const relay = createTcpServer((socket) => serve(socket).write("220 relay\r\n"));
+    await once(relay.listen(0, "127.0.0.1"), "listening");
+    t.after(() => relay.close());
+    const url = `smtp://127.0.0.1:${(relay.address() as AddressInfo).port}`;
+    const to = ["ops@example.com", "late@example.com"];
+    const spec = { ...SPEC, type: "email", url, from: "kvorum@example.com", to } as const;
+    assert.deepEqual(
+      await sender.send(spec, [buildNotice("web", "")], new AbortController().signal),
+      {
+        Delivered: true,
+        isPartial: true,
+        Response: "250 ok, but refused late@example.com: 451 try later",
+      },
+    );
   });
 
   it("is not redirected", async () => {

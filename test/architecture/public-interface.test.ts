@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { HTTP_API_ROUTES } from "../../src/api/consul/routes/index.ts";
 import { READ_ROUTES, WRITE_ROUTES } from "../../src/api/docker/swarm/routes.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
-import { ROOT_CONFIG_SCHEMA as SETTINGS } from "../../src/daemon/config/schema/root.ts";
+import { ROOT_CONFIG_SCHEMA as SETTINGS } from "../../src/daemon/config/decode.ts";
 import { ROOT, readProjectFile } from "./files.ts";
 import {
   listCommands,

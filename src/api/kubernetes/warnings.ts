@@ -1,9 +1,12 @@
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { explain } from "../../model/index.ts";
 import {
   type AnyKubeObject,
+  type BuiltInKind,
   describeInactivePolicy,
   EXTERNAL_CLASS_ANNOTATION,
   findSupportedMetric,
+  getApiVersion,
   type HorizontalPodAutoscaler,
   isPolicyEnforced,
   isScalableKind,
@@ -11,13 +14,32 @@ import {
   readServiceAccess,
   type Service,
 } from "../../model/kubernetes/index.ts";
+import {
+  getSchemaForKind,
+  type StructType,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+  type ValueType,
+} from "../../model/kubernetes/schema/index.ts";
 import { listBackupWarnings, readIngressAnnotations } from "../../model/workload/index.ts";
-import { APPLIED_KINDS, INERT_KINDS } from "./fields/declarations.ts";
-import { NO_EFFECT } from "./fields/exceptions.ts";
-import { listFieldWarnings } from "./fields/walk.ts";
+import {
+  APPLIED_FIELDS,
+  APPLIED_KINDS,
+  HARMLESS_FIELDS,
+  INERT_KINDS,
+  MATCHING_VALUES,
+  REFUSED_FIELDS,
+  toFieldSet,
+} from "./fields/declarations.ts";
+import { FIELD_CHECKS, NO_EFFECT } from "./fields/exceptions.ts";
 
 const OPEN_NODE_PORT_WARNING =
   "spec.ports[].nodePort: a load balancer's restrictions do not apply to its node ports; to close them, set spec.allocateLoadBalancerNodePorts to false and remove each nodePort";
+
+const APPLIED = toFieldSet(APPLIED_FIELDS);
+const HARMLESS = toFieldSet(HARMLESS_FIELDS);
+const REFUSED = toFieldSet(REFUSED_FIELDS);
+const HEADER_FIELDS = ["apiVersion", "kind", "metadata", "status"];
 
 /** Returns a warning for each part of an object that Kvorum stores but does not act on. */
 export function listWarnings(object: AnyKubeObject): readonly string[] {
@@ -102,4 +124,49 @@ function listIngressWarnings({ metadata }: AnyKubeObject): readonly string[] {
 
 function describeInertField(path: string): string {
   return `${path}: ${NO_EFFECT}`;
+}
+
+/** Returns what Kvorum does with a field. A field without a declaration is `inert`. */
+export function classifyField(
+  struct: StructType,
+  name: string,
+): "applied" | "harmless" | "refused" | "inert" {
+  if (struct.fields.has("metadata")) {
+    if (name === "spec") return "applied";
+    if (HEADER_FIELDS.includes(name)) return "harmless";
+  }
+  const key = `${struct.name}.${name}`;
+  if (APPLIED.has(key)) return "applied";
+  if (HARMLESS.has(key)) return "harmless";
+  return REFUSED.has(key) ? "refused" : "inert";
+}
+
+/** Returns a warning for each field of a built-in object that does not have its usual effect. */
+export function listFieldWarnings(object: AnyKubeObject): readonly string[] {
+  const warnings = new Set<string>();
+  const { namespace } = object.metadata;
+  const visit = (value: unknown, type: ValueType | undefined, path: string): void => {
+    if (type?.kind === "list")
+      for (const item of toArrayOrEmpty(value)) visit(item, type.item, `${path}[]`);
+    if (type?.kind !== "struct") return;
+    const parent = toObjectOrEmpty(value);
+    for (const [name, child] of Object.entries(parent)) {
+      const key = `${type.name}.${name}`;
+      const support = classifyField(type, name);
+      const childPath = path === "" ? name : `${path}.${name}`;
+      const check = FIELD_CHECKS[key];
+      const isIgnored = check === undefined && support === "inert" && asksForEffect(key, child);
+      const warning = isIgnored ? NO_EFFECT : check?.(child, { parent, namespace });
+      if (warning !== undefined) warnings.add(`${childPath}: ${warning}`);
+      if (support === "applied") visit(child, type.fields.get(name)?.type, childPath);
+    }
+  };
+  visit(object, getSchemaForKind(getApiVersion(object.kind as BuiltInKind), object.kind), "");
+  return [...warnings].sort();
+}
+
+/** Reports whether the value of an inert field asks for something that Kvorum does not do. */
+function asksForEffect(key: string, value: unknown): boolean {
+  const inertValues = [false, {}, ...(MATCHING_VALUES[key] ?? [])];
+  return !inertValues.some((inert) => deepEqual(inert, value));
 }

@@ -2,9 +2,18 @@ import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { translateKeyAliases } from "./key-aliases.ts";
-import type { ConfigObjectSchema, SettingKind } from "./schema/kinds.ts";
-import { ROOT_CONFIG_SCHEMA } from "./schema/root.ts";
+import {
+  type ConfigObjectSchema,
+  createObjectSettingKind,
+  type SettingKind,
+} from "./schema/kinds.ts";
 import type { SettingsTree, SettingValue } from "./settings.ts";
+import { ALL_SETTINGS } from "./table/index.ts";
+
+interface Section extends Map<string, SettingKind | Section> {}
+
+/** Every key that a configuration file may have. */
+export const ROOT_CONFIG_SCHEMA: ConfigObjectSchema = buildKeySchema(buildSections());
 
 /** A configuration source is invalid. Messages match Consul's where it has an equivalent. */
 export class ConfigError extends KvorumError {
@@ -255,4 +264,32 @@ function jsonName(value: JsonValue): string {
   if (value === null) return "null";
   if (isJsonArray(value)) return "array";
   return typeof value === "boolean" ? "bool" : typeof value === "string" ? "string" : "number";
+}
+
+function buildSections(): Section {
+  const root: Section = new Map();
+  for (const { key, kind } of ALL_SETTINGS) {
+    const path = key.split(".");
+    const name = path.pop() ?? "";
+    let section = root;
+    for (const part of path) {
+      const inner = section.get(part) ?? new Map<string, SettingKind | Section>();
+      section.set(part, inner);
+      // The cast is safe, because no key is both a setting and a section.
+      section = inner as Section;
+    }
+    section.set(name, kind);
+  }
+  return root;
+}
+
+function buildKeySchema(section: Section): ConfigObjectSchema {
+  const kinds = new Map(
+    [...section].map(([name, kind]): [string, SettingKind] => {
+      if (!(kind instanceof Map)) return [name, kind];
+      const inner = buildKeySchema(kind);
+      return [name, createObjectSettingKind(() => inner)];
+    }),
+  );
+  return { kinds, aliases: new Map() };
 }

@@ -21,13 +21,13 @@ export { measureKvEntry, measureValue } from "./size.ts";
 export {
   getSnapshotClusterVersion,
   inspectSnapshot,
+  measureSnapshot,
   SnapshotLoader,
   type StateSnapshot,
 } from "./snapshot.ts";
 export { SnapshotBuilder } from "./snapshot-builder.ts";
 export { formatSnapshotRecord, getSnapshotRecordKey } from "./snapshot-display.ts";
 export { SnapshotRecordReader } from "./snapshot-format.ts";
-export { measureSnapshot } from "./snapshot-size.ts";
 export { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 export type { PagePosition, StateRead } from "./state-read.ts";
 export { type CommandObserver, StateStore } from "./store.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { serializeTask } from "../../../src/api/docker/swarm/json/task.ts";
+import { serializeTask } from "../../../src/api/docker/swarm/tasks.ts";
 import type { NetworkSpec } from "../../../src/model/workload/index.ts";
 import { NetworkAttachmentManager } from "../../../src/orchestrator/attachments.ts";
 import { AddressPool } from "../../../src/orchestrator/plan/network/networks.ts";

@@ -17,11 +17,17 @@ import {
   type PolicyUpdateRequest,
   type TaskRow,
 } from "../../../model/workload/index.ts";
-import { EMPTY_IPTABLES_RULE_SET, Firewall, Reconciler } from "../host/index.ts";
+import {
+  EMPTY_IPTABLES_RULE_SET,
+  Firewall,
+  type IptablesRuleSet,
+  type IptablesTables,
+  planIptablesChanges,
+  Reconciler,
+} from "../host/index.ts";
 import { DISPATCH_CHAINS, isPolicyChain } from "./chains.ts";
 import { type Isolation, PolicyCompiler } from "./compiler.ts";
 import { GatewayTracker, type LocalEndpoints } from "./gateway.ts";
-import { PolicyFirewall } from "./policy-firewall.ts";
 import {
   buildGatewayRules,
   buildIpv6Rules,
@@ -326,4 +332,40 @@ export class NetworkPolicyEnforcer {
 
 function createUnenforcedError(reason: string): KvorumError {
   return new KvorumError("unavailable", `Cannot enforce the pod's network policies: ${reason}`);
+}
+
+/** Writes rule sets to a firewall, and reads the kernel's rules only when asked to verify them. */
+class PolicyFirewall {
+  readonly #firewall: Pick<Firewall, "apply">;
+  /** The rules as last written; `undefined` before the first write and after a failed one. */
+  #written: IptablesTables | undefined;
+  /** Whether this run of the agent has written rules that it has not removed since. */
+  #hasRules = false;
+
+  constructor(firewall: Pick<Firewall, "apply">) {
+    this.#firewall = firewall;
+  }
+
+  /**
+   * Applies the rules. Returns true if it restored rules that another program had changed. Fails
+   * with code `unavailable`.
+   */
+  async apply(desired: IptablesRuleSet, verify: boolean): Promise<boolean> {
+    const isEmpty = desired.hooks.length === 0;
+    const before = this.#written;
+    const assumed = verify && !isEmpty ? undefined : before;
+    this.#written = undefined;
+    let changed = false;
+    try {
+      changed = await this.#firewall.apply(desired, assumed);
+    } catch (error) {
+      // An agent without access to the firewall cannot have left rules there.
+      if (!isEmpty || this.#hasRules) throw error;
+    }
+    this.#hasRules = !isEmpty;
+    const hooks = desired.hooks.map(({ chain, rule }) => [chain, [rule]] as const);
+    this.#written = { mangle: new Map([...(desired.chains["mangle"] ?? []), ...hooks]) };
+    // A container that stops changes the desired rules before its own pass is requested.
+    return changed && planIptablesChanges(before ?? {}, desired, isPolicyChain).length === 0;
+  }
 }

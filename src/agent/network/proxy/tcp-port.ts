@@ -1,16 +1,17 @@
 import {
   type Clock,
+  type Counter,
   type HostPort,
   type Logger,
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import { BatchedByteCounter } from "./byte-counts.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { ListenFunction } from "./listen.ts";
+import type { TrafficMetrics } from "./metrics.ts";
 import { TcpRelayListener } from "./node-relay.ts";
 import { buildProxyHeader } from "./proxy-header.ts";
-import type { ProxiedConnection, RelayListener } from "./relay.ts";
+import type { ProxiedConnection, RelayByteCounter, RelayListener } from "./relay.ts";
 import { isClientAllowed, type PublishedPortRoute } from "./route.ts";
 
 /**
@@ -20,6 +21,12 @@ import { isClientAllowed, type PublishedPortRoute } from "./route.ts";
 const BACKEND_WAIT_TIMEOUT_MS = 10_000;
 /** Delay before retrying after every task has failed once. */
 const BACKEND_RETRY_DELAY_MS = 100;
+
+/**
+ * Interval for flushing byte counts to the metrics. Updating them for every chunk would cost as
+ * much as forwarding it.
+ */
+const TRAFFIC_METRICS_FLUSH_INTERVAL_MS = 100;
 
 export interface TcpPortProxyOptions {
   readonly clock: Clock;
@@ -116,4 +123,46 @@ export class TcpPortProxy implements AsyncDisposable {
     route.metrics.failures.add(1);
     relay.reset();
   }
+}
+
+/**
+ * Accumulates the byte counts of all connections to a port and flushes them to the metrics in
+ * batches.
+ */
+class BatchedByteCounter implements RelayByteCounter {
+  readonly #clock: Clock;
+  readonly #metrics: TrafficMetrics;
+  #received = 0;
+  #sent = 0;
+  #armed = false;
+
+  constructor(clock: Clock, metrics: TrafficMetrics) {
+    this.#clock = clock;
+    this.#metrics = metrics;
+  }
+
+  received(bytes: number): void {
+    this.#received += bytes;
+    if (!this.#armed) this.#arm();
+  }
+
+  sent(bytes: number): void {
+    this.#sent += bytes;
+    if (!this.#armed) this.#arm();
+  }
+
+  #arm(): void {
+    this.#armed = true;
+    this.#clock.after(TRAFFIC_METRICS_FLUSH_INTERVAL_MS, () => {
+      this.#armed = false;
+      addIfPositive(this.#metrics.received, this.#received);
+      addIfPositive(this.#metrics.sent, this.#sent);
+      this.#received = 0;
+      this.#sent = 0;
+    });
+  }
+}
+
+function addIfPositive(counter: Counter, bytes: number): void {
+  if (bytes > 0) counter.add(bytes);
 }

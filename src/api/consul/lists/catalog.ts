@@ -21,6 +21,20 @@ import {
   type UiListRow,
 } from "./row.ts";
 
+/** Lists the instances of the service named in the `under` query parameter. */
+export const listInstanceRows: UiListHandler = async (call, context, add) => {
+  const instances = await readListFromBackend(call, context, "Health.ServiceNodes", {
+    service: call.query.get("under"),
+    connect: false,
+    tags: [],
+    nodeMeta: {},
+    near: "",
+    options: parseReadOptions(call, context),
+  });
+  await forEachRow(context, instances, (instance) => add(buildInstanceRow(instance)));
+  return instances.meta;
+};
+
 /** Lists one row per service, with the status of its worst check. */
 export async function readCatalogServiceRows(
   call: HttpApiRequest,
@@ -118,6 +132,29 @@ function nodeRow(
       Leader: services.some(
         ({ id, port }) => id === "consul" && bracketIpv6Host(`${node.address}:${port}`) === leader,
       ),
+    }),
+  };
+}
+
+function buildInstanceRow({ node, service, checks }: InstanceWithChecks): UiListRow {
+  const { status, check } = findWorstCheck(checks);
+  const host = service.address || node.address;
+  const address = service.port === 0 ? host : bracketIpv6Host(`${host}:${service.port}`);
+  const tags = service.tags ?? [];
+  const { slot, "service-id": serviceId } = service.meta ?? {};
+  const task = slot && serviceId ? `${service.service}.${slot === "0" ? node.node : slot}` : "";
+  return {
+    order: `${task || service.id}\n${node.node}`,
+    status,
+    search: () => [service.id, task, node.node, address, ...tags].join("\n"),
+    toJson: () => ({
+      ID: service.id,
+      ...(task !== "" && { Task: task }),
+      Node: node.node,
+      Address: address,
+      Status: status,
+      Reason: formatCheckReason(check),
+      Tags: [...tags],
     }),
   };
 }

@@ -1,6 +1,5 @@
 import { listApplicationRows } from "./applications.ts";
-import { listNodeRows } from "./catalog.ts";
-import { listInstanceRows } from "./instances.ts";
+import { listInstanceRows, listNodeRows } from "./catalog.ts";
 import { listKeyRows } from "./keys.ts";
 import { listKindRows, listResourceRows } from "./kubernetes.ts";
 import { createSummaryList, listVolumeRows } from "./objects.ts";

@@ -2,6 +2,7 @@ import {
   type EngineNode,
   type EngineTlsInfo,
   listMissingCapabilities,
+  type NodeDescription,
   type NodeRow,
   type NodeSpec,
 } from "../../../model/workload/index.ts";
@@ -11,6 +12,7 @@ import {
   getManagerMembership,
   getNodeHostname,
   listRows,
+  type ManagerMembership,
 } from "../../../orchestrator/index.ts";
 import { createInternalServerError } from "./errors.ts";
 import {
@@ -20,10 +22,9 @@ import {
   matchesPrefixFilter,
   parseFilters,
 } from "./filters.ts";
-import { serializeNode } from "./json/node.ts";
+import { omitZeroValues, serializeObjectMeta } from "./json/common.ts";
 import { respondWithList } from "./list.ts";
 import { parseLenientBoolParam, parseVersionParam } from "./query.ts";
-import type { SwarmWriteHandler } from "./request-context.ts";
 import {
   buildResponse,
   buildUpdateResponse,
@@ -31,6 +32,7 @@ import {
   EMPTY_OK_RESPONSE,
   type SwarmReadContext,
   type SwarmReadHandler,
+  type SwarmWriteHandler,
 } from "./request-context.ts";
 import { nodeSpecGoSchema } from "./schemas/objects.ts";
 import { serializeTlsInfo } from "./swarm.ts";
@@ -38,6 +40,9 @@ import { serializeTlsInfo } from "./swarm.ts";
 const FILTERS = ["name", "id", "label", "node.label", "role", "membership"];
 const ROLES = ["worker", "manager"] as const;
 const AVAILABILITIES = ["active", "pause", "drain"] as const;
+
+/** The port on which managers accept join requests, as in Docker Swarm. */
+const MANAGER_PORT = 2377;
 
 /**
  * Handles `GET /nodes`. The Kvorum-specific parameter `capabilities=1` adds `MissingCapabilities`
@@ -129,3 +134,63 @@ export const removeNode: SwarmWriteHandler = async (call) => {
   });
   return EMPTY_OK_RESPONSE;
 };
+
+interface NodeContext {
+  /** The CA that nodes trust. */
+  readonly tls: EngineTlsInfo;
+  readonly managers: ManagerMembership;
+}
+
+/** Serializes a node for `GET /nodes/{id}`. */
+function serializeNode(row: NodeRow, { tls, managers }: NodeContext): EngineNode {
+  const { spec, description, status } = row;
+  return {
+    ...serializeObjectMeta(row),
+    Spec: {
+      ...omitZeroValues({ Name: spec.Name }),
+      Labels: spec.Labels,
+      Role: spec.Role,
+      Availability: spec.Availability,
+    },
+    Description:
+      description === undefined
+        ? { Hostname: getNodeHostname(row), Platform: {}, Resources: {}, Engine: {}, TLSInfo: {} }
+        : { TLSInfo: tls, ...dockerDescription(description) },
+    Status: omitZeroValues({ State: status.state, Message: status.message, Addr: status.address }),
+    ...managerJson(row, managers),
+  };
+}
+
+/** Omits the fields that Docker's API does not have. */
+function dockerDescription({
+  MissingCapabilities: _missing,
+  EngineOutage: _outage,
+  DiskPressure: _pressure,
+  FeatureLevel: _featureLevel,
+  ReportsVolumes: _reportsVolumes,
+  HasBackupRepository: _hasRepository,
+  KubeletPort: _kubeletPort,
+  ...description
+}: NodeDescription): NodeDescription {
+  return description;
+}
+
+function managerJson(
+  { agentId, spec, status, managerAddress = "" }: NodeRow,
+  managers: ManagerMembership,
+): Pick<EngineNode, "ManagerStatus"> {
+  const member = managers.byAgent.get(agentId);
+  // A demoted node is offline while it restarts as a worker. Do not report it as an unreachable
+  // manager.
+  if (member === undefined || (spec.Role === "worker" && member.status !== "alive")) return {};
+  const manager = {
+    ...omitZeroValues({ Leader: managers.leader === agentId }),
+    // A non-voter does not count toward the quorum yet.
+    Reachability:
+      member.status !== "alive" ? "unreachable" : member.voter ? "reachable" : "unknown",
+    Addr:
+      managerAddress ||
+      `${status.address.includes(":") ? `[${status.address}]` : status.address}:${MANAGER_PORT}`,
+  };
+  return { ManagerStatus: manager };
+}

@@ -2,22 +2,24 @@ import { posix } from "node:path";
 import type {
   Container,
   EnvVar,
+  PodSpec,
   Probe,
   ProbeHandler,
   Protocol,
+  SecurityContext,
 } from "../../../model/kubernetes/index.ts";
-import type {
-  ContainerAction,
-  ContainerPort,
-  ContainerSpec,
-  EnvSource,
-  Resources,
-  Probe as TaskProbe,
+import {
+  type ContainerAction,
+  type ContainerPort,
+  type ContainerSpec,
+  type EnvSource,
+  isProcessImage,
+  type Privileges,
+  type Resources,
+  type Probe as TaskProbe,
 } from "../../../model/workload/index.ts";
-import { isProcessImage } from "../../../model/workload/index.ts";
 import { MAX_TERMINATION_GRACE_SECONDS } from "../limits.ts";
 import { type PodContext, resolveFieldRef, resolveResourceVariable } from "./downward-api.ts";
-import { translateSecurityContext } from "./security.ts";
 import { secondsToNanos, toResources } from "./units.ts";
 import { findVolume, toSecretOrConfigRef, translateMount } from "./volumes.ts";
 
@@ -191,4 +193,48 @@ function translateHandler({
       Headers: httpHeaders.map(({ name, value }) => ({ Name: name, Value: value })),
     },
   };
+}
+
+/** Translates a container's security context, with the pod's settings as defaults. */
+function translateSecurityContext(
+  { securityContext: pod = {} }: PodSpec,
+  container: Container,
+): ContainerSpec {
+  const context: SecurityContext = { ...pod, ...container.securityContext };
+  const { runAsUser, runAsGroup, capabilities } = context;
+  const groups = pod.supplementalGroups ?? [];
+  // The form `:GROUP` keeps the image's user.
+  const user = `${runAsUser ?? ""}${runAsGroup === undefined ? "" : `:${runAsGroup}`}`;
+  const privileges = translatePrivileges(context);
+  return {
+    ...(user !== "" && { User: user }),
+    ...(groups.length > 0 && { Groups: groups.map(String) }),
+    ...(context.runAsNonRoot === true && { RunAsNonRoot: true }),
+    ...(context.privileged === true && { Privileged: true }),
+    ...(context.readOnlyRootFilesystem === true && { ReadOnly: true }),
+    ...(capabilities?.add && { CapabilityAdd: capabilities.add.map(normalizeCapability) }),
+    ...(capabilities?.drop && { CapabilityDrop: capabilities.drop.map(normalizeCapability) }),
+    ...(Object.keys(privileges).length > 0 && { Privileges: privileges }),
+    ...(pod.sysctls && {
+      Sysctls: Object.fromEntries(pod.sysctls.map(({ name, value }) => [name, value])),
+    }),
+  };
+}
+
+/** `RuntimeDefault` needs no translation, because the engine applies its default profiles. */
+function translatePrivileges({
+  allowPrivilegeEscalation,
+  seccompProfile,
+  appArmorProfile,
+}: SecurityContext): Privileges {
+  return {
+    ...(allowPrivilegeEscalation === false && { NoNewPrivileges: true }),
+    ...(seccompProfile?.type === "Unconfined" && { Seccomp: { Mode: "unconfined" } }),
+    ...(appArmorProfile?.type === "Unconfined" && { AppArmor: { Mode: "disabled" } }),
+  };
+}
+
+function normalizeCapability(name: string): string {
+  const upper = name.toUpperCase();
+  return upper === "ALL" || upper.startsWith("CAP_") ? upper : `CAP_${upper}`;
 }

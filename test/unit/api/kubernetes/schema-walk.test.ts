@@ -10,8 +10,11 @@ import {
   toFieldSet,
 } from "../../../../src/api/kubernetes/fields/declarations.ts";
 import { FIELD_CHECKS } from "../../../../src/api/kubernetes/fields/exceptions.ts";
-import { classifyField, listFieldWarnings } from "../../../../src/api/kubernetes/fields/walk.ts";
-import { listWarnings } from "../../../../src/api/kubernetes/warnings.ts";
+import {
+  classifyField,
+  listFieldWarnings,
+  listWarnings,
+} from "../../../../src/api/kubernetes/warnings.ts";
 import {
   type AnyKubeObject,
   type BuiltInKind,

@@ -11,6 +11,20 @@ const MAX_REQUEST_BYTES = 1024 * 1024;
 /** How long the engine's requests to the plugin have to finish when the agent stops. */
 const PLUGIN_SHUTDOWN_GRACE_MS = 1_000;
 
+/**
+ * Handles the calls with which an engine registers the plugin. It makes them once, and after a
+ * failure it refuses the plugin's networks until it restarts.
+ */
+export const HANDSHAKE_HANDLERS: Readonly<Record<string, () => JsonObject>> = {
+  "Plugin.Activate": () => ({ Implements: ["NetworkDriver", "IpamDriver"] }),
+  "NetworkDriver.GetCapabilities": () => ({ Scope: "local", ConnectivityScope: "global" }),
+  "IpamDriver.GetCapabilities": () => ({ RequiresMACAddress: false, RequiresRequestReplay: false }),
+  "IpamDriver.GetDefaultAddressSpaces": () => ({
+    LocalDefaultAddressSpace: "kvorum-local",
+    GlobalDefaultAddressSpace: "kvorum-global",
+  }),
+};
+
 /** Plugin handlers by method name. If a handler rejects, the user sees the error message. */
 export type PluginHandlers = Readonly<
   Record<string, (request: JsonObject) => JsonObject | Promise<JsonObject>>

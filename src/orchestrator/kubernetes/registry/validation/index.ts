@@ -20,8 +20,7 @@ import {
   validateWebhookConfiguration,
 } from "./extensions.ts";
 import { validateNamespace } from "./namespace.ts";
-import { validateNetworkPolicy } from "./network-policy.ts";
-import { validateIngress, validateService } from "./networking.ts";
+import { validateIngress, validateNetworkPolicy, validateService } from "./networking.ts";
 import { validatePod } from "./pod.ts";
 import { validateBinding, validateRole } from "./rbac.ts";
 import {

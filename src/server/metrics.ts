@@ -1,34 +1,9 @@
-import type { Counter, Gauge, Histogram, Metrics } from "../lib/platform/index.ts";
+import type { Metrics } from "../lib/platform/index.ts";
 
 /** Server metrics, under Consul's telemetry names. */
-export interface ServerMetrics {
-  readonly query: Counter;
-  readonly blocking: Gauge;
-  readonly streaming: Gauge;
-  readonly kvApply: Histogram;
-  readonly txnApply: Histogram;
-  readonly txnRead: Histogram;
-  readonly sessionApply: Histogram;
-  readonly sessionRenew: Histogram;
-  readonly sessionInvalidate: Histogram;
-  readonly sessionActive: Gauge;
-  readonly catalogRegister: Histogram;
-  readonly catalogDeregister: Histogram;
-  readonly queryApply: Histogram;
-  readonly queryExecute: Histogram;
-  readonly consistentRead: Histogram;
-  readonly crossForward: Counter;
-  readonly barrier: Histogram;
-  readonly reconcile: Histogram;
-  readonly reconcileMember: Histogram;
-  readonly heldBack: Counter;
-  readonly reap: Histogram;
-  readonly autopilotHealthy: Gauge;
-  readonly autopilotTolerance: Gauge;
-  readonly isLeader: Gauge;
-}
+export type ServerMetrics = Readonly<ReturnType<typeof createServerMetrics>>;
 
-export function createServerMetrics(metrics: Metrics): ServerMetrics {
+export function createServerMetrics(metrics: Metrics) {
   return {
     query: metrics.counter("rpc.query", "Read requests handled by this server"),
     blocking: metrics.gauge(

@@ -5,7 +5,7 @@ import { buildClientTags } from "../../../src/cluster/gossip/consul/tags.ts";
 import { LAN_TIMING } from "../../../src/cluster/gossip/core/timing.ts";
 import { Keyring } from "../../../src/cluster/gossip/keyring.ts";
 import { encodeNodeMeta } from "../../../src/cluster/gossip/meta.ts";
-import { GossipMetrics } from "../../../src/cluster/gossip/metrics.ts";
+import { createGossipMetrics } from "../../../src/cluster/gossip/metrics.ts";
 import { GossipRateLimitedLog } from "../../../src/cluster/gossip/rate-limited-log.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
@@ -59,7 +59,7 @@ async function join({
     files: platform.files,
     nonce: () => platform.random.bytes(12),
   });
-  const metrics = new GossipMetrics(platform.metrics);
+  const metrics = createGossipMetrics(platform.metrics);
   const parts = {
     platform,
     keyring,

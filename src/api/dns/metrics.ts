@@ -1,19 +1,9 @@
-import type { Counter, Histogram, Metrics } from "../../lib/platform/index.ts";
+import type { Metrics } from "../../lib/platform/index.ts";
 
 /** DNS metrics. The first three use Consul's names; the rest are specific to Kvorum. */
-export interface DnsMetrics {
-  readonly domainQuery: Histogram;
-  readonly ptrQuery: Histogram;
-  readonly staleQueries: Counter;
-  readonly malformed: Counter;
-  readonly dropped: Counter;
-  readonly unsent: Counter;
-  readonly recursorFailed: Counter;
-  readonly lastAnswers: Counter;
-  readonly cacheHits: Counter;
-}
+export type DnsMetrics = Readonly<ReturnType<typeof createDnsMetrics>>;
 
-export function createDnsMetrics(metrics: Metrics, node: string): DnsMetrics {
+export function createDnsMetrics(metrics: Metrics, node: string) {
   const labels = { node };
   return {
     domainQuery: metrics.histogram(

@@ -7,18 +7,19 @@ import {
   prependPages,
 } from "../../lib/util/page-stream.ts";
 import { splitBySize } from "../../lib/util/split-by-size.ts";
-import type {
-  KubeletEndpoint,
-  MethodRequest,
-  MethodResponse,
-  NodeUsage,
-  ReadOptions,
-  ResourceChange,
-  ResourceRow,
-  ResourceTarget,
-  ResourceWriteResult,
-  RpcBackend,
-  TaskUsage,
+import {
+  DEFAULT_READ_OPTIONS,
+  type KubeletEndpoint,
+  type MethodRequest,
+  type MethodResponse,
+  type NodeUsage,
+  type ReadOptions,
+  type ResourceChange,
+  type ResourceRow,
+  type ResourceTarget,
+  type ResourceWriteResult,
+  type RpcBackend,
+  type TaskUsage,
 } from "../../model/index.ts";
 import type { AnyKubeObject, ApiFailure } from "../../model/kubernetes/index.ts";
 import {
@@ -60,15 +61,7 @@ export class ResourceClient {
   constructor(backend: RpcBackend, token: string, datacenter = "") {
     this.token = token;
     this.#backend = backend;
-    this.#options = {
-      datacenter,
-      token,
-      consistency: "default",
-      maxStaleMs: undefined,
-      minIndex: 0,
-      maxWaitMs: 0,
-      filter: "",
-    };
+    this.#options = { ...DEFAULT_READ_OPTIONS, datacenter, token };
   }
 
   /** Rejects with code `permission-denied` if the token is unknown. */

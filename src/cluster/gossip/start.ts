@@ -5,7 +5,7 @@ import type { GossipAddress } from "./core/index.ts";
 import { toGossipAddress } from "./ip.ts";
 import { Keyring } from "./keyring.ts";
 import { encodeNodeMeta } from "./meta.ts";
-import { GossipMetrics } from "./metrics.ts";
+import { createGossipMetrics, type GossipMetrics } from "./metrics.ts";
 import { GossipPool } from "./pool.ts";
 import { GossipRateLimitedLog } from "./rate-limited-log.ts";
 import { SerfSnapshotFile, type SerfSnapshotState } from "./snapshot.ts";
@@ -23,7 +23,7 @@ export async function startGossip(
 ): Promise<GossipService> {
   checkSettings(settings);
   const log = platform.log.logger.named("gossip").named(settings.label);
-  const metrics = new GossipMetrics(platform.metrics);
+  const metrics = createGossipMetrics(platform.metrics);
   const keyring = new Keyring(settings.encryption, {
     files: platform.files,
     nonce: () => platform.random.bytes(12),

@@ -1,35 +1,9 @@
-import type { Counter, Gauge, Histogram, Metrics } from "../../lib/platform/index.ts";
-import type { RaftRole } from "./core/index.ts";
+import type { Metrics } from "../../lib/platform/index.ts";
 
 /** Raft metrics, using Consul's names where they exist. */
-export interface RaftMetrics {
-  readonly apply: Counter;
-  readonly barrier: Counter;
-  readonly verifyLeader: Counter;
-  readonly commitTime: Histogram;
-  readonly commitNumLogs: Gauge;
-  readonly dispatchLog: Histogram;
-  readonly dispatchNumLogs: Gauge;
-  readonly leaderLastContact: Histogram;
-  readonly states: Readonly<Record<RaftRole, Counter>>;
-  readonly heartbeatTimeout: Counter;
-  readonly fsmApply: Histogram;
-  readonly fsmSnapshot: Histogram;
-  readonly fsmRestore: Histogram;
-  readonly snapshotCreate: Histogram;
-  readonly snapshotPersist: Histogram;
-  readonly takeSnapshot: Histogram;
-  readonly installSnapshot: Histogram;
-  readonly appliedIndex: Gauge;
-  readonly lastIndex: Gauge;
-  readonly logBytes: Gauge;
-  readonly diskAvailable: Gauge;
-  readonly diskNeeded: Gauge;
-  readonly diskLow: Gauge;
-  readonly stalls: Counter;
-}
+export type RaftMetrics = Readonly<ReturnType<typeof createRaftMetrics>>;
 
-export function createRaftMetrics(metrics: Metrics): RaftMetrics {
+export function createRaftMetrics(metrics: Metrics) {
   const candidate = metrics.counter("raft.state.candidate", "Elections started by this server");
   return {
     apply: metrics.counter("raft.apply", "Commands proposed"),

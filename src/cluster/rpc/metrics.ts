@@ -1,20 +1,9 @@
-import type { Counter, Gauge, Metrics } from "../../lib/platform/index.ts";
+import type { Metrics } from "../../lib/platform/index.ts";
 
 /** The RPC module's metrics, under Consul's telemetry names. */
-export interface RpcMetrics {
-  readonly request: Counter;
-  readonly requestError: Counter;
-  readonly acceptConn: Counter;
-  readonly refusedConn: Counter;
-  readonly refusedTls: Counter;
-  /** Open incoming and outgoing connections. */
-  readonly tlsLinks: Gauge;
-  readonly plainLinks: Gauge;
-  readonly raftHandoff: Counter;
-  readonly raftDropped: Counter;
-}
+export type RpcMetrics = Readonly<ReturnType<typeof createRpcMetrics>>;
 
-export function createRpcMetrics(metrics: Metrics): RpcMetrics {
+export function createRpcMetrics(metrics: Metrics) {
   return {
     request: metrics.counter("rpc.request", "RPC requests received from other agents"),
     requestError: metrics.counter(

@@ -1,10 +1,5 @@
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
-import {
-  compileFilter,
-  FilterError,
-  FilterSyntaxError,
-  type FilterType,
-} from "../../model/filter/index.ts";
+import { compileFilter, FilterError, type FilterType } from "../../model/filter/index.ts";
 import type { LoginIdentity } from "../index.ts";
 import type { RawAuthMethodConfig } from "./settings.ts";
 
@@ -38,7 +33,7 @@ export function toLoginIdentity<Principal>(
       try {
         return compileFilter(selector, kind)(principal);
       } catch (error) {
-        if (error instanceof FilterError || error instanceof FilterSyntaxError) return false;
+        if (error instanceof FilterError) return false;
         throw error;
       }
     },
@@ -50,7 +45,7 @@ export function checkSelector<Principal>({ kind }: AuthMethod<Principal>, select
   try {
     compileFilter(selector, kind);
   } catch (error) {
-    if (!(error instanceof FilterError || error instanceof FilterSyntaxError)) throw error;
+    if (!(error instanceof FilterError)) throw error;
     throw wrapError("internal", "invalid Binding Rule: Selector is invalid", error);
   }
 }

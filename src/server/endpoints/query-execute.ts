@@ -28,7 +28,7 @@ import { sortByNetworkDistanceInSteps } from "../reads/near.ts";
 import type { ReadRouter } from "../reads/reads.ts";
 import { PageScan, type StateStore, WatchSet } from "../state/index.ts";
 import { splitBySize } from "./assemble.ts";
-import { resolveQuery } from "./query-resolve.ts";
+import { fold, resolveQuery } from "./query-resolve.ts";
 
 /** A prepared query with more instances than this is ordered in time slices and sent in pages. */
 const MAX_WHOLE_QUERY_INSTANCES = 400;
@@ -338,8 +338,4 @@ function swapToFront(
   const copy = [...list];
   swapItems(copy, 0, at);
   return copy;
-}
-
-function fold(name: string): string {
-  return name.toLowerCase();
 }

@@ -92,6 +92,6 @@ function hasAnyTag({ service }: InstanceWithChecks, tags: readonly string[]): bo
   return tags.length > 0 && (service.tags ?? []).some((tag) => tags.includes(fold(tag)));
 }
 
-function fold(name: string): string {
+export function fold(name: string): string {
   return name.toLowerCase();
 }

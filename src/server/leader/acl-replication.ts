@@ -4,7 +4,13 @@ import type { FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { AclChange, AclReplicationStatus, AclRows, RpcBackend } from "../../model/index.ts";
+import {
+  type AclChange,
+  type AclReplicationStatus,
+  type AclRows,
+  DEFAULT_READ_OPTIONS,
+  type RpcBackend,
+} from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { writeAclInBatches } from "../endpoints/acl/write.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
@@ -104,15 +110,7 @@ export class AclReplicator {
     if (primary === undefined)
       throw new KvorumError("unavailable", "The primary datacenter is not known");
     const token = this.#context.access.settings.replicationToken?.() ?? "";
-    const options = {
-      datacenter: "",
-      token,
-      consistency: "default",
-      maxStaleMs: undefined,
-      minIndex,
-      maxWaitMs: 0,
-      filter: "",
-    } as const;
+    const options = { ...DEFAULT_READ_OPTIONS, token, minIndex };
     let cancelRead: (() => void) | undefined;
     const onAbort = (): void => cancelRead?.();
     signal.addEventListener("abort", onAbort);

@@ -1,8 +1,7 @@
 import type { GrpcClient, GrpcRequest } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { schedulePeriodicCheck } from "./schedule.ts";
-import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
+import type { CheckDependencies, CheckJob, CheckResult } from "./types.ts";
 
 const METHOD = "/grpc.health.v1.Health/Check";
 const SERVING = 1;
@@ -13,15 +12,8 @@ const CODES =
     " ",
   );
 
-/** Starts a gRPC check, which uses version 1 of the gRPC health checking protocol. */
-export function startGrpcCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return schedulePeriodicCheck(job, dependencies, {
-    slots: dependencies.networkSlots,
-    run: (signal) => probe(job, dependencies, signal),
-  });
-}
-
-async function probe(
+/** Runs a gRPC check, which uses version 1 of the gRPC health checking protocol. */
+export async function runGrpcCheck(
   { definition }: CheckJob,
   { grpc, identity }: CheckDependencies,
   signal: AbortSignal,

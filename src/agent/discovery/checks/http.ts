@@ -1,18 +1,10 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { redactUrl } from "../../../lib/util/net/redact-url.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { schedulePeriodicCheck } from "./schedule.ts";
-import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
+import type { CheckDependencies, CheckJob, CheckResult } from "./types.ts";
 
-/** Starts an HTTP check. A 2xx status is passing, 429 is warning, and anything else is critical. */
-export function startHttpCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return schedulePeriodicCheck(job, dependencies, {
-    slots: dependencies.networkSlots,
-    run: (signal) => probe(job, dependencies, signal),
-  });
-}
-
-async function probe(
+/** Runs an HTTP check. A 2xx status is passing, 429 is warning, and anything else is critical. */
+export async function runHttpCheck(
   { definition, outputMaxBytes }: CheckJob,
   { web, identity }: CheckDependencies,
   signal: AbortSignal,

@@ -1,12 +1,13 @@
 import { assertNever } from "../../../lib/util/assert.ts";
 import { startAliasCheck } from "./alias.ts";
 import { startDockerCheck } from "./docker.ts";
-import { startGrpcCheck } from "./grpc.ts";
-import { startHttpCheck } from "./http.ts";
+import { runGrpcCheck } from "./grpc.ts";
+import { runHttpCheck } from "./http.ts";
 import type { CheckKind } from "./kind.ts";
 import { startH2PingCheck, startTlsCheck, startUdpCheck } from "./probes.ts";
-import { startScriptCheck } from "./script.ts";
-import { startTcpCheck } from "./tcp.ts";
+import { schedulePeriodicCheck } from "./schedule.ts";
+import { runScriptCheck } from "./script.ts";
+import { runTcpCheck } from "./tcp.ts";
 import { TtlCheck } from "./ttl.ts";
 import type { CheckDependencies, CheckJob, CheckRunner } from "./types.ts";
 
@@ -16,23 +17,28 @@ export function startCheck(
   job: CheckJob,
   dependencies: CheckDependencies,
 ): CheckRunner {
+  const schedule = (run: typeof runHttpCheck, slots = dependencies.networkSlots): CheckRunner =>
+    schedulePeriodicCheck(job, dependencies, {
+      slots,
+      run: (signal) => run(job, dependencies, signal),
+    });
   switch (kind) {
     case "ttl":
       return new TtlCheck(job, dependencies);
     case "http":
-      return startHttpCheck(job, dependencies);
+      return schedule(runHttpCheck);
     case "tcp":
-      return (job.definition.tcpUseTls === true ? startTlsCheck : startTcpCheck)(job, dependencies);
+      return job.definition.tcpUseTls ? startTlsCheck(job, dependencies) : schedule(runTcpCheck);
     case "udp":
       return startUdpCheck(job, dependencies);
     case "h2ping":
       return startH2PingCheck(job, dependencies);
     case "grpc":
-      return startGrpcCheck(job, dependencies);
+      return schedule(runGrpcCheck);
     case "docker":
       return startDockerCheck(job, dependencies);
     case "script":
-      return startScriptCheck(job, dependencies);
+      return schedule(runScriptCheck, dependencies.programSlots);
     case "alias":
       return startAliasCheck(job, dependencies);
     default:

@@ -2,18 +2,10 @@ import { formatCommandOutput } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { SCRIPT_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { schedulePeriodicCheck } from "./schedule.ts";
-import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
+import type { CheckDependencies, CheckJob, CheckResult } from "./types.ts";
 
-/** Starts a script check. Exit code 0 is passing, 1 is warning, and anything else is critical. */
-export function startScriptCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return schedulePeriodicCheck(job, dependencies, {
-    slots: dependencies.programSlots,
-    run: (signal) => run(job, dependencies, signal),
-  });
-}
-
-async function run(
+/** Runs a script check. Exit code 0 is passing, 1 is warning, and anything else is critical. */
+export async function runScriptCheck(
   { definition, outputMaxBytes }: CheckJob,
   { processes }: CheckDependencies,
   signal: AbortSignal,

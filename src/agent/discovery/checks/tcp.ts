@@ -1,18 +1,10 @@
 import { describeDialError, formatAddress, parseGoAddress } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { schedulePeriodicCheck } from "./schedule.ts";
-import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
+import type { CheckDependencies, CheckJob, CheckResult } from "./types.ts";
 
-/** Starts a TCP check, which opens a connection and closes it immediately. */
-export function startTcpCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return schedulePeriodicCheck(job, dependencies, {
-    slots: dependencies.networkSlots,
-    run: (signal) => connect(job, dependencies, signal),
-  });
-}
-
-async function connect(
+/** Runs a TCP check, which opens a connection and closes it immediately. */
+export async function runTcpCheck(
   { definition }: CheckJob,
   { network }: CheckDependencies,
   signal: AbortSignal,

@@ -1,15 +1,9 @@
-import type { Counter, Histogram, Metrics } from "../../../lib/platform/index.ts";
+import type { Metrics } from "../../../lib/platform/index.ts";
 
 /** Metrics for connections to one service through this node's published ports. */
-export interface TrafficMetrics {
-  readonly connections: Counter;
-  readonly failures: Counter;
-  readonly sent: Counter;
-  readonly received: Counter;
-  readonly connectTime: Histogram;
-}
+export type TrafficMetrics = Readonly<ReturnType<typeof createTrafficMetrics>>;
 
-export function createTrafficMetrics(metrics: Metrics, service: string): TrafficMetrics {
+export function createTrafficMetrics(metrics: Metrics, service: string) {
   const labels = { service };
   return {
     connections: metrics.counter(

@@ -297,9 +297,21 @@ export function requirePathParam(call: HttpApiRequest, what: string): string {
   return call.name;
 }
 
-/** Returns the tag filters. As in Consul, Connect queries ignore them. */
-export function getTagParams(call: HttpApiRequest, connect: boolean): readonly string[] {
-  return connect ? [] : call.query.all("tag");
+/** Parses a request for a service's instances. As in Consul, Connect queries ignore tags. */
+export function parseInstancesRequest(
+  call: HttpApiRequest,
+  context: RouteContext,
+  connect: boolean,
+): MethodRequest<"Catalog.ServiceNodes"> {
+  const options = parseReadOptions(call, context);
+  return {
+    service: requirePathParam(call, "service name"),
+    connect,
+    tags: connect ? [] : call.query.all("tag"),
+    nodeMeta: parseNodeMetaParams(call),
+    near: getNearParam(call, context),
+    options,
+  };
 }
 
 async function listServices(
@@ -340,16 +352,8 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
     responses: { 200: "A list of instances", 400: "A parameter is invalid" },
     handle(call, context): Promise<RouteResponse> {
       rejectNamespaceParam(call);
-      const options = parseReadOptions(call, context);
-      const service = requirePathParam(call, "service name");
-      const request = {
-        service,
-        connect,
-        tags: getTagParams(call, connect),
-        nodeMeta: parseNodeMetaParams(call),
-        near: getNearParam(call, context),
-        options,
-      };
+      const request = parseInstancesRequest(call, context, connect);
+      const { options } = request;
       return withReadErrorHeaders(async () => {
         const { read, source } = await readThroughCache(
           call,

@@ -36,9 +36,9 @@ import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-
 import {
   FILTER,
   getNearParam,
-  getTagParams,
   META,
   NEAR,
+  parseInstancesRequest,
   requirePathParam,
   SERVICE_INSTANCE_PARAMETERS,
 } from "./catalog.ts";
@@ -170,17 +170,9 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
     },
     handle(call, context): Promise<RouteResponse> {
       rejectNamespaceParam(call);
-      const options = parseReadOptions(call, context);
-      const service = requirePathParam(call, "service name");
+      const request = parseInstancesRequest(call, context, connect);
+      const { options } = request;
       const onlyPassing = parsePassingParam(call);
-      const request = {
-        service,
-        connect,
-        tags: getTagParams(call, connect),
-        nodeMeta: parseNodeMetaParams(call),
-        near: getNearParam(call, context),
-        options,
-      };
       return withReadErrorHeaders(async () => {
         const { read, source } = await readThroughCache(
           call,

@@ -30,8 +30,8 @@ import { notificationRoutes } from "./kvorum/notifications.ts";
 import { overviewRoutes } from "./kvorum/overview.ts";
 import { streamRoutes } from "./kvorum/streams.ts";
 import { usageRoutes } from "./kvorum/usage.ts";
+import { volumeObjectRoutes } from "./kvorum/volume-objects.ts";
 import { volumeTransferRoutes } from "./kvorum/volume-transfers.ts";
-import { volumeRoutes } from "./kvorum/volumes.ts";
 import { workloadRoutes } from "./kvorum/workload.ts";
 import { workloadLogsRoute } from "./kvorum/workload-logs.ts";
 import { meshRoutes } from "./mesh.ts";
@@ -84,7 +84,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...workloadRoutes,
   workloadLogsRoute,
   ...applicationRoutes,
-  ...volumeRoutes,
+  ...volumeObjectRoutes,
   ...volumeTransferRoutes,
   ...backupRoutes,
   ...composeRoutes,

@@ -1,5 +1,6 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import {
+  DEFAULT_READ_OPTIONS,
   gatherPages,
   type ReadOptions,
   type RpcBackend,
@@ -23,14 +24,6 @@ import { requiresNewerApiVersion } from "./services/input.ts";
 
 const UPGRADE_REQUIRED =
   "The service uses options that older managers would ignore: upgrade all managers first";
-
-const LEADER_READ = {
-  consistency: "default",
-  maxStaleMs: undefined,
-  minIndex: 0,
-  maxWaitMs: 0,
-  filter: "",
-} as const;
 
 /**
  * Serves a cluster request on an agent. The agent decodes a request that has a typed method, and
@@ -65,7 +58,7 @@ export async function sendSwarmRequest(
       return await handler({ ...route, ask: call });
     }
     if (request.path === "/networks") {
-      const read: ReadOptions = { ...options, ...LEADER_READ, acceptsPages: true };
+      const read: ReadOptions = { ...DEFAULT_READ_OPTIONS, ...options, acceptsPages: true };
       const response = await backend.call("Network.List", { options: read }, onCancel);
       const { value } = await gatherPages("Network.List", response);
       const query = new URLSearchParams(request.query);

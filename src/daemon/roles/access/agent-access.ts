@@ -11,7 +11,7 @@ import {
   DENY_ALL,
   withDenialDetail,
 } from "../../../model/acl/index.ts";
-import type { RpcBackend } from "../../../model/index.ts";
+import { DEFAULT_READ_OPTIONS, type RpcBackend } from "../../../model/index.ts";
 import type { AclConfig, AgentTokens } from "../../config/index.ts";
 import type { HostAccessAuthorizer } from "../options.ts";
 import type { AgentTokenStore, TokenFile } from "./tokens.ts";
@@ -180,15 +180,7 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
   async #resolveToken(token: string): Promise<Authorizer> {
     const { backend, datacenter, clock, isServer } = this.#options;
     const consistency = isServer ? "stale" : "default";
-    const options = {
-      datacenter: "",
-      token,
-      consistency,
-      maxStaleMs: undefined,
-      minIndex: 0,
-      maxWaitMs: 0,
-      filter: "",
-    } as const;
+    const options = { ...DEFAULT_READ_OPTIONS, token, consistency } as const;
     const { value } = await backend.call("Acl.Resolve", { datacenter, options });
     if (this.#authorizers.needsPrecompiling(value.rules))
       await new TimeSlicer(clock).drive(this.#authorizers.precompile(value.rules));

@@ -65,33 +65,38 @@ export interface MetricFamily {
   readonly series: AnyMetricSeries[];
 }
 
-/** One counter under one set of labels. */
-export class CounterSeries implements Counter {
+interface SeriesOptions {
+  readonly labels: MetricLabels;
+  readonly sink: TelemetrySinkHolder;
+}
+
+abstract class Series {
   readonly name: string;
   readonly labels: MetricLabels;
+  protected readonly sinkHolder: TelemetrySinkHolder;
+
+  constructor(name: string, { labels, sink }: SeriesOptions) {
+    this.name = name;
+    this.labels = labels;
+    this.sinkHolder = sink;
+  }
+}
+
+/** One counter under one set of labels. */
+export class CounterSeries extends Series implements Counter {
   open = new MetricAggregate();
   closed = new MetricAggregate();
   /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
   muted = false;
   /** Total since the process started. */
   total = 0;
-  readonly #sinkHolder: TelemetrySinkHolder;
-
-  constructor(
-    name: string,
-    { labels, sink }: { readonly labels: MetricLabels; readonly sink: TelemetrySinkHolder },
-  ) {
-    this.name = name;
-    this.labels = labels;
-    this.#sinkHolder = sink;
-  }
 
   add(amount: number): void {
     assert(amount >= 0, "a counter increment must not be negative");
     if (this.muted) return;
     this.open.add(amount);
     this.total += amount;
-    this.#sinkHolder.sink?.counter(this, amount);
+    this.sinkHolder.sink?.counter(this, amount);
   }
 
   rotateInterval(): void {
@@ -101,27 +106,15 @@ export class CounterSeries implements Counter {
 }
 
 /** One gauge under one set of labels. */
-export class GaugeSeries implements Gauge {
-  readonly name: string;
-  readonly labels: MetricLabels;
+export class GaugeSeries extends Series implements Gauge {
   value = 0;
   /** Whether a filter excludes this series. The value is then recorded but not forwarded. */
   muted = false;
-  readonly #sinkHolder: TelemetrySinkHolder;
-
-  constructor(
-    name: string,
-    { labels, sink }: { readonly labels: MetricLabels; readonly sink: TelemetrySinkHolder },
-  ) {
-    this.name = name;
-    this.labels = labels;
-    this.#sinkHolder = sink;
-  }
 
   /** Sets the value. Non-finite values are stored as 0, so that they do not reach dashboards. */
   set(value: number): void {
     this.value = Number.isFinite(value) ? value : 0;
-    if (!this.muted) this.#sinkHolder.sink?.gauge(this, this.value);
+    if (!this.muted) this.sinkHolder.sink?.gauge(this, this.value);
   }
 
   rotateInterval(): void {
@@ -130,39 +123,23 @@ export class GaugeSeries implements Gauge {
 }
 
 /** One histogram under one set of labels. */
-export class HistogramSeries implements Histogram {
-  readonly name: string;
-  readonly labels: MetricLabels;
+export class HistogramSeries extends Series implements Histogram {
   open = new MetricAggregate();
   closed = new MetricAggregate();
   /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
   muted = false;
   readonly summary: SummarySeries;
-  readonly #sinkHolder: TelemetrySinkHolder;
 
-  constructor(
-    name: string,
-    {
-      labels,
-      summary,
-      sink,
-    }: {
-      readonly labels: MetricLabels;
-      readonly summary: SummarySeries;
-      readonly sink: TelemetrySinkHolder;
-    },
-  ) {
-    this.name = name;
-    this.labels = labels;
-    this.#sinkHolder = sink;
-    this.summary = summary;
+  constructor(name: string, options: SeriesOptions & { readonly summary: SummarySeries }) {
+    super(name, options);
+    this.summary = options.summary;
   }
 
   observe(value: number): void {
     if (this.muted || !Number.isFinite(value)) return;
     this.open.add(value);
     this.summary.observe(value);
-    this.#sinkHolder.sink?.sample(this, value);
+    this.sinkHolder.sink?.sample(this, value);
   }
 
   rotateInterval(): void {

@@ -13,6 +13,8 @@ export const COMPOSED_SENTENCES = {
   "task-stop-no-engine": "Is waiting to stop on {node}, whose Docker Engine is unavailable",
   "task-stopping": "Is stopping on {node}",
   "task-pending": "Waits for a node: {reason}",
+  "task-gate-quota": "its pod waits for room in a ResourceQuota",
+  "task-gate-scheduling": "its pod has scheduling gates",
   "task-unscheduled": "it has not been scheduled yet",
   "task-node-left": "Was on node {node}, which has left the cluster",
   "task-node-down": "Was last seen on {node}, which is down",

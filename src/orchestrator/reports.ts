@@ -235,7 +235,7 @@ function toTaskReport(
 function withReadinessTime(task: TaskRow, status: TaskStatus, now: number): TaskStatus {
   if (status.ready === undefined && task.status.ready === undefined) return status;
   const { readyChangedAt: _reported, ...rest } = status;
-  const isChanged = isTaskReady(task) !== isTaskReady({ status });
+  const isChanged = isTaskReady(task) !== isTaskReady({ ...task, status });
   const readyChangedAt = isChanged ? now : task.status.readyChangedAt;
   return readyChangedAt === undefined ? rest : { ...rest, readyChangedAt };
 }

@@ -14,7 +14,7 @@ import { TaskError } from "./errors.ts";
 import { ExpansionBudget } from "./expansion-budget.ts";
 import type { ContainerAssignment, TaskAssignment } from "./interfaces.ts";
 import { ENVIRONMENT_LIMITS, MAX_ENV_EXPANSION_LENGTH, MAX_HOSTNAME_LENGTH } from "./limits.ts";
-import { resolveField, resolveValueSource, type TaskFields } from "./task-data.ts";
+import { resolveEnvSource, resolveField, type TaskFields } from "./task-data.ts";
 
 /**
  * Matches `$(NAME)` up to the first `)`, or the escape sequence `$$`. It also matches the rest of a
@@ -93,7 +93,7 @@ export function expandTaskSpec(
     Expansion === "variables" ? expandVariables(text, variables, budget) : text;
   // Count before decoding, so that each retry of an oversized container is cheap.
   const sources = EnvSources.map((source) => {
-    const values = work.run === undefined ? [] : resolveValueSource(work, source, work.run.fields);
+    const values = work.run === undefined ? [] : resolveEnvSource(work, source, work.run.fields);
     budget.spendEntries(source.Name, values);
     return { source, values };
   });

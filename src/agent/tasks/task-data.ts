@@ -3,6 +3,7 @@ import { memoizeByObject } from "../../lib/util/memoize.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import { explain } from "../../model/index.ts";
 import {
+  BINARY_KEYS_LABEL,
   buildTaskName,
   type FileSource,
   formatMetadataFile,
@@ -74,6 +75,15 @@ export function resolveValueSource(
       : explain(`${Data.Kind}-no-key`, { name, key: JSON.stringify(Key) });
   throw new TaskError(problem, { isWaitingForData: true });
 }
+
+/** Resolves a variable's source. The import of a whole config omits its binary entries. */
+export const resolveEnvSource: typeof resolveValueSource = (work, source, fields) => {
+  const values = resolveValueSource(work, source, fields);
+  if (source.Data?.Kind !== "config") return values;
+  const config = work.assigned.configs.find(({ spec }) => spec.Name === source.Data?.Name);
+  const binaryKeys = new Set(config?.spec.Labels[BINARY_KEYS_LABEL]?.split(","));
+  return binaryKeys.size === 0 ? values : values.filter(([key]) => !binaryKeys.has(key));
+};
 
 /** Returns the task field that a source selects, or `undefined` if it selects none. */
 export function resolveField(

@@ -4,6 +4,7 @@ import type {
   KubeObject,
   LabelSelector,
   ObjectReference,
+  SelectorRequirement,
   StringMap,
   Time,
 } from "./meta.ts";
@@ -138,3 +139,27 @@ export interface Lease extends KubeObject<"Lease"> {
     readonly renewTime?: string;
   };
 }
+
+export interface ResourceQuota extends KubeObject<"ResourceQuota"> {
+  readonly spec?: {
+    readonly hard?: ResourceList;
+    readonly scopes?: readonly string[];
+    readonly scopeSelector?: { readonly matchExpressions?: readonly ScopeRequirement[] };
+  };
+  readonly status?: { readonly hard?: ResourceList; readonly used?: ResourceList };
+}
+
+type ScopeRequirement = Omit<SelectorRequirement, "key"> & { readonly scopeName: string };
+
+export interface LimitRange extends KubeObject<"LimitRange"> {
+  readonly spec?: { readonly limits?: readonly LimitRangeItem[] };
+}
+
+export type LimitRangeItem = { readonly type: string } & {
+  readonly [K in
+    | "min"
+    | "max"
+    | "default"
+    | "defaultRequest"
+    | "maxLimitRequestRatio"]?: ResourceList;
+};

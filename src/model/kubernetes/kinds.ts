@@ -3,10 +3,12 @@ import type {
   ConfigMap,
   Event,
   Lease,
+  LimitRange,
   Namespace,
   Node,
   PersistentVolume,
   PersistentVolumeClaim,
+  ResourceQuota,
   Secret,
   ServiceAccount,
   StorageClass,
@@ -135,6 +137,7 @@ type TypedObject =
   | IngressClass
   | Job
   | Lease
+  | LimitRange
   | Namespace
   | NetworkPolicy
   | Node
@@ -144,6 +147,7 @@ type TypedObject =
   | PodDisruptionBudget
   | ReplicaSet
   | ReplicationController
+  | ResourceQuota
   | Secret
   | Service
   | ServiceAccount

@@ -2,8 +2,8 @@ import type { IntOrString, KubeObject, LabelSelector } from "./meta.ts";
 import type { Protocol } from "./pod.ts";
 
 /**
- * The annotation that the leader adds to every NetworkPolicy that is written. Earlier versions
- * stored policies without effect, and an upgrade must not cut off the pods that those select.
+ * The annotation that the leader adds when a NetworkPolicy, ResourceQuota or LimitRange is written.
+ * Earlier versions stored these without effect, and an upgrade must not restrict running workloads.
  */
 export const POLICY_ENFORCED_ANNOTATION = "kvorum.io/enforced";
 
@@ -34,7 +34,7 @@ export interface NetworkPolicy extends KubeObject<"NetworkPolicy"> {
   };
 }
 
-export function isPolicyEnforced({ metadata }: NetworkPolicy): boolean {
+export function isPolicyEnforced({ metadata }: KubeObject): boolean {
   return metadata.annotations?.[POLICY_ENFORCED_ANNOTATION] === "true";
 }
 

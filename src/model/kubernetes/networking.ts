@@ -59,6 +59,8 @@ export interface EndpointPort {
   readonly appProtocol?: string;
 }
 
+export const SERVICE_NAME_LABEL = "kubernetes.io/service-name";
+
 export interface EndpointSlice extends KubeObject<"EndpointSlice"> {
   readonly addressType: "IPv4" | "IPv6" | "FQDN";
   readonly ports?: readonly EndpointPort[];

@@ -31,6 +31,9 @@ export interface PodSpec {
   readonly restartPolicy: "Always" | "OnFailure" | "Never";
   readonly terminationGracePeriodSeconds: number;
   readonly tolerations?: readonly { readonly key?: string; readonly effect?: string }[];
+  readonly schedulingGates?: readonly { readonly name: string }[];
+  readonly readinessGates?: readonly { readonly conditionType: string }[];
+  readonly priorityClassName?: string;
   readonly activeDeadlineSeconds?: number;
   readonly dnsPolicy: "ClusterFirst" | "ClusterFirstWithHostNet" | "Default" | "None";
   readonly dnsConfig?: {
@@ -348,4 +351,11 @@ export function listContainers(spec: PodSpec): readonly Container[] {
 /** Reports whether a resource is one that nodes must advertise, such as `nvidia.com/gpu`. */
 export function isExtendedResource(name: string): boolean {
   return name.includes("/");
+}
+
+/** Returns the condition types of the readiness gates that a pod has not passed. */
+export function listUnmetGates({ spec, status }: Pick<Pod, "spec" | "status">): readonly string[] {
+  const met = new Set(status?.conditions?.map((each) => each.status === "True" && each.type));
+  const types = spec.readinessGates?.map(({ conditionType }) => conditionType) ?? [];
+  return types.filter((type) => !met.has(type));
 }

@@ -41,6 +41,18 @@ export function canonicalizeQuantity(text: string): Quantity | undefined {
     : `${mantissa}${DECIMAL_SUFFIXES[power]}`;
 }
 
+/** Returns a quantity in thousandths, whose sums are exact. An absent quantity is 0. */
+export function parseMillis(text: Quantity = "0"): number {
+  return Math.round((parseQuantity(text) ?? 0) * 1000);
+}
+
+/** Formats thousandths as a quantity, with a binary suffix if `like` has one and it is exact. */
+export function formatMillis(millis: number, like: Quantity): Quantity {
+  const isBinary = like.endsWith("i") && millis % 1_024_000 === 0;
+  const text = isBinary ? `${BigInt(millis) / 1_024_000n}Ki` : `${BigInt(millis)}m`;
+  return canonicalizeQuantity(text) ?? String(millis / 1000);
+}
+
 /** Converts a percentage such as `25%` to that share of `total`. A number is returned unchanged. */
 export function resolvePercentage(value: IntOrString, total: number, round: "up" | "down"): number {
   if (typeof value === "number") return value;

@@ -1,11 +1,14 @@
 import type { TaskRow } from "./rows.ts";
-import type { ContainerSpec, Labels, TaskSpec } from "./spec.ts";
+import type { ContainerSpec, Labels, TaskGate, TaskSpec } from "./spec.ts";
 
 /** Number of task ID characters in an instance name. */
 const INSTANCE_SUFFIX_LENGTH = 7;
 
 /** The name of the catalog check that reflects a task's health. */
 export const TASK_CHECK_NAME = "Health check of the task";
+
+/** The label of a config that lists, with commas, the entries that are not imported as variables. */
+export const BINARY_KEYS_LABEL = "kvorum.io/binary-keys";
 
 /** Returns a task's zero-based position among the replicas of its service. */
 export function getReplicaOrdinal({ slot }: Pick<TaskRow, "slot">): number {
@@ -46,9 +49,17 @@ export function listContainers(spec: TaskSpec): readonly ContainerSpec[] {
   return [...(spec.InitContainers ?? []), ...main, ...(spec.Sidecars ?? [])];
 }
 
-/** Reports whether a task is running and passes its readiness probes, if it has any. */
-export function isTaskReady({ status }: Pick<TaskRow, "status">): boolean {
-  return status.state === "running" && status.ready !== false;
+type GatedTask = Partial<Pick<TaskRow, "gates" | "spec">>;
+
+/** Returns the gates that still hold a task back. */
+export function listTaskGates({ gates, spec }: GatedTask): readonly TaskGate[] {
+  return gates ?? spec?.Gates ?? [];
+}
+
+/** Reports whether a task is running and passes its readiness probes and gates, if it has any. */
+export function isTaskReady(task: Pick<TaskRow, "status"> & GatedTask): boolean {
+  const { state, ready } = task.status;
+  return state === "running" && ready !== false && !listTaskGates(task).includes("readiness");
 }
 
 /** Exit code of a run whose program could not be started. Matches the container runtimes. */

@@ -386,6 +386,8 @@ export interface TaskRow extends Row {
   readonly deadlineAt?: number;
   /** Keeps a new task unscheduled until the admission webhooks have reviewed its pod. */
   readonly needsAdmission?: boolean;
+  /** The remaining gates. If absent, `spec.Gates` applies. */
+  readonly gates?: NonNullable<TaskSpec["Gates"]>;
   /** Increases with each change to the labels, annotations or grace period that the node needs. */
   readonly edits?: number;
   /** The `ServiceRow.specIndex` that the task was created from. */

@@ -101,7 +101,12 @@ export interface TaskSpec extends TaskOptions<ContainerSpec> {
   readonly Runtime?: string;
   /** The JSON of the Kubernetes pod template, if admission webhooks have changed it. */
   readonly AdmittedTemplate?: string;
+  /** The gates with which each task starts. */
+  readonly Gates?: readonly TaskGate[];
 }
+
+/** Keeps a task unready (`readiness`) or unscheduled, until the controller of its pod removes it. */
+export type TaskGate = "quota" | "scheduling" | "readiness";
 
 export interface ContainerSpec extends ContainerOptions {
   /**

@@ -2,7 +2,9 @@ import { buildResourceId, explain, listResources } from "../../model/index.ts";
 import type { KubeObject, PodTemplateSpec } from "../../model/kubernetes/index.ts";
 import type { TaskRow, TaskSpec } from "../../model/workload/index.ts";
 import { recordCreationFailure } from "./events.ts";
+import { hashValue } from "./objects.ts";
 import { findEnforcedPolicy, formatPolicy } from "./pod-security/policy.ts";
+import { listLimits } from "./quotas/limit-ranges.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES, TOPICS } from "./topics.ts";
 import { mountApiAccess } from "./translate/api-access.ts";
@@ -58,6 +60,7 @@ export function reviewNewPods(
 /** Repeats the pass when a review may have another outcome, and reports a refusal. */
 function followReview(pass: ReconcileContext, workload: KubeObject, review: Review<unknown>): void {
   for (const kind of CONFIGURATION_KINDS) pass.subscribe(INDEXES.kind(kind, ""));
+  pass.subscribe(INDEXES.kind("LimitRange", pass.namespace));
   pass.subscribe(TOPICS.spec(buildResourceId("Namespace", "", pass.namespace)));
   if (review.kind === "admitted") return;
   pass.scheduleAt(review.retryAt);
@@ -74,13 +77,15 @@ function buildRequest(
   const policy = findEnforcedPolicy(pass.peek("Namespace", pass.namespace));
   const generateName = `${instance.Prefix}-`;
   const rows = CONFIGURATION_KINDS.flatMap((kind) => listResources(pass.view.resources, kind));
-  const versions = rows.map(({ modifyIndex }) => modifyIndex);
+  const limits = listLimits(pass.view, pass.namespace);
+  const versions = [hashValue(limits), ...rows.map(({ modifyIndex }) => modifyIndex)];
   return {
     workload,
     // Injectors copy the mount of the service account token to their own containers.
     template: { ...template, spec: mountApiAccess(pass, template.spec) },
     generateName,
     policy,
+    limits,
     key: [workload.metadata.uid, revision, policy && formatPolicy(policy), ...versions].join(),
   };
 }

@@ -1,4 +1,5 @@
 import type { RandomSource } from "../../lib/platform/index.ts";
+import { getPrefixRangeEnd } from "../../lib/util/collections/cow-tree.ts";
 import { buildResourceDeleteChange, buildResourcePutChange } from "../../model/index.ts";
 import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
 import type { WorkloadChange } from "../../model/workload/index.ts";
@@ -60,6 +61,13 @@ export class ChangeBatch {
 
   isStaged(id: string): boolean {
     return this.#objects.has(id);
+  }
+
+  /** Iterates over the stored and staged objects whose IDs have a prefix. */
+  *listByPrefix(prefix: string): Iterable<AnyKubeObject> {
+    for (const [id, row] of this.view.resources.entries(prefix, getPrefixRangeEnd(prefix)))
+      if (!this.isStaged(id)) yield row.object;
+    for (const [id, object] of this.#objects) if (object && id.startsWith(prefix)) yield object;
   }
 
   listStagedMembers(key: string): Iterable<string> {

@@ -32,7 +32,7 @@ import { reconcileObject } from "./reconcile.ts";
 import { ReconcileContext, type ReviewQueues } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
 import { type PortErrorSource, StoreIndex } from "./store-index.ts";
-import { INDEXES } from "./topics.ts";
+import { INDEXES, TOPICS } from "./topics.ts";
 import type { WebhookContext } from "./webhooks/client.ts";
 import { ReviewQueue } from "./webhooks/review-queue.ts";
 import { WorkQueue } from "./work-queue.ts";
@@ -107,6 +107,9 @@ export class KubernetesController {
       const [port, protocol = ""] = key.split("/");
       const balancers = INDEXES.loadBalancersByPort(protocol, Number(port));
       for (const id of this.#index.members.get(balancers)) this.#queue.add(id);
+      if (protocol === "http")
+        for (const id of this.#subscriptions.listSubscribers(TOPICS.ingressPorts))
+          this.#queue.add(id);
       wake.call();
     });
     using _waits = this.#quotaWaits.watch((serviceId) => {

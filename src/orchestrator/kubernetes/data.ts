@@ -1,5 +1,5 @@
 import type { ConfigMap, Secret, StringMap } from "../../model/kubernetes/index.ts";
-import type { SecretSpec } from "../../model/workload/index.ts";
+import { BINARY_KEYS_LABEL, type SecretSpec } from "../../model/workload/index.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { syncTokenSecret } from "./service-accounts.ts";
@@ -30,9 +30,10 @@ function buildSpec(
   object: ConfigMap | Secret,
   entries: StringMap,
 ): SecretSpec {
+  const binary = object.kind === "ConfigMap" ? object.binaryData : undefined;
   return {
     Name: qualifyName(namespace, object.metadata.name),
-    Labels: {},
+    Labels: binary ? { [BINARY_KEYS_LABEL]: Object.keys(binary).join() } : {},
     Namespace: namespace,
     Owner: toObjectOwner(object),
     Entries: entries,

@@ -7,6 +7,7 @@ import type { ReconcileContext } from "./reconcile-context.ts";
 
 /** The reasons of lasting warnings, each with its problem in `../overview`. A new one needs both. */
 type LastingReason =
+  | "AddressIgnored" // None, because many such Services exist only for discovery.
   | "BackendNotFound" // route-broken
   | "CertificateNotIssued" // certificate-not-issued
   | "ClusterIPInUse" // workload-invalid
@@ -16,7 +17,7 @@ type LastingReason =
   | "FailedGetScale" // autoscaler-failing
   | "HostInUse" // route-conflict
   | "HostShared" // None, because both Ingresses are served.
-  | "NotEnforced" // policy-unenforced
+  | "NotEnforced" // policy-unenforced, for a NetworkPolicy
   | "PortClosed" // port-closed, unless only nodes of an older release are affected
   | "PortInUse" // port-closed
   | "PortUnavailable" // port-closed, of the node

@@ -13,6 +13,7 @@ import {
   splitApiVersion,
 } from "../../model/kubernetes/index.ts";
 import { admitDeletion } from "./admitted-deletions.ts";
+import { MAX_OWNER_CYCLE_LENGTH } from "./limits.ts";
 import { findController, isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
 import { isDeploymentRevision } from "./orphans.ts";
 import { hasOperatorPolicy } from "./pod-security/policy.ts";
@@ -151,10 +152,27 @@ function finalize(pass: ReconcileContext, object: AnyKubeObject): void {
   const { finalizers = [] } = object.metadata;
   const propagates = finalizers.some((name) => PROPAGATION_FINALIZERS.includes(name));
   const awaited = finalizers.includes("orphan") ? "allDependents" : "blockingDependents";
-  if (propagates && hasDependents(pass, object, awaited)) return;
+  const waits = propagates && hasDependents(pass, object, awaited);
+  if (waits && !waitsForItself(pass, object)) return;
   const finalized = PROPAGATION_FINALIZERS.reduce(withoutFinalizer, object);
   pass.put(finalized);
   pass.delete(finalized);
+}
+
+/** Reports whether an object is part of a cycle of foreground deletions that block each other. */
+function waitsForItself(pass: ReconcileContext, object: AnyKubeObject): boolean {
+  const blocked = new Set([object]);
+  for (const dependent of blocked) {
+    for (const reference of dependent.metadata.ownerReferences ?? []) {
+      if (!reference.blockOwnerDeletion || getOwnerState(pass, dependent, reference) !== "waiting")
+        continue;
+      if (reference.uid === object.metadata.uid) return true;
+      const kind = findOwnerKind(pass, reference);
+      const owner = kind && pass.peek(kind, reference.name);
+      if (owner !== undefined && blocked.size < MAX_OWNER_CYCLE_LENGTH) blocked.add(owner);
+    }
+  }
+  return false;
 }
 
 function hasDependents(

@@ -48,3 +48,5 @@ export const MIN_COOLDOWN_PASS_MS = 5;
 export const INGRESS_PORTS: readonly number[] = [80, 443];
 /** Size up to which `managedFields` may grow when a workload is scaled in a full store. */
 export const MAX_NEUTRAL_MANAGED_FIELDS_BYTES = 32 * 1024;
+/** Bounds the search for a cycle of owners, which does not yield. */
+export const MAX_OWNER_CYCLE_LENGTH = 100;

@@ -39,6 +39,7 @@ function describeScheduling(before: Pod, after: Pod): EventReport | undefined {
   );
   if (is === undefined || (was?.status === is.status && was.message === is.message))
     return undefined;
+  if (is.reason === "SchedulingGated") return undefined;
   if (is.status === "False")
     return { type: "Warning", reason: "FailedScheduling", message: is.message ?? "" };
   const { namespace, name } = after.metadata;

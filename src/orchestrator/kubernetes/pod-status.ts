@@ -22,7 +22,7 @@ import {
 } from "../../model/workload/index.ts";
 import { isTaskTerminal, needsScheduling } from "../plan/index.ts";
 import { CLAIM_BINDING_GRACE_MS } from "./limits.ts";
-import { mergeConditions, toConditionStatus } from "./objects.ts";
+import { findCondition, mergeConditions, toConditionStatus } from "./objects.ts";
 import { getTaskImage } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
@@ -43,6 +43,7 @@ const OWN_CONDITIONS = [
   "PodScheduled",
 ];
 
+const GATES_NOT_READY = { status: "False", reason: "ReadinessGatesNotReady" } as const;
 const UNREADY_REASONS: Readonly<Record<string, string>> = {
   Succeeded: "PodCompleted",
   Failed: "PodFailed",
@@ -53,9 +54,7 @@ export function isPodFinished({ status }: Pod): boolean {
 }
 
 export function isPodReady({ status }: Pod): boolean {
-  return (
-    status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true
-  );
+  return findCondition(status?.conditions, "Ready")?.status === "True";
 }
 
 /** Reports whether a pod's phase and readiness, which workloads count, match its task. */
@@ -75,19 +74,19 @@ export function buildPodStatus(
   const base = { qosClass: getQosClass(pod.spec) };
   if (task === undefined || needsScheduling(task)) {
     const message = task?.status.error;
-    if (!message || mayAwaitClaims(pass, pod, task))
+    const isGated = pod.spec.schedulingGates !== undefined;
+    // The planner's message about a gate remains for a moment after the gate is gone.
+    const code = task && readError(task.status)?.Code;
+    const isOutdated = code === "task-gate-quota" || (code === "task-gate-scheduling" && !isGated);
+    if (!message || isOutdated || mayAwaitClaims(pass, pod, task))
       return { ...base, phase: "Pending", ...withConditions([]) };
-    const unschedulable = {
-      type: "PodScheduled",
-      status: "False",
-      reason: "Unschedulable",
-      message,
-    } as const;
+    const reason = isGated ? "SchedulingGated" : "Unschedulable";
+    const unschedulable = { type: "PodScheduled", status: "False", reason, message } as const;
     return { ...base, phase: "Pending", ...withConditions([unschedulable]) };
   }
   const node = pass.getNode(task.nodeId);
   const isUnreachable = isTaskNodeUnreachable(task, node);
-  const isReady = isTaskReady(task) && !isUnreachable;
+  const isReady = isTaskReady({ status: task.status }) && !isUnreachable;
   // Mark an unreachable pod's containers as not ready, because kubectl's READY column counts them.
   const withCurrentReadiness = (status: ContainerStatus): ContainerStatus =>
     isUnreachable && status.state?.running !== undefined ? { ...status, ready: false } : status;
@@ -128,7 +127,7 @@ export function buildPodStatus(
         ...(phase === "Succeeded" && { reason: "PodCompleted" }),
         ...(!isInitialized && { reason: "ContainersNotInitialized" }),
       },
-      { type: "Ready", ...readiness },
+      { type: "Ready", ...(isReady && !isTaskReady(task) ? GATES_NOT_READY : readiness) },
       { type: "ContainersReady", ...readiness },
       { type: "PodScheduled", status: "True" },
     ]),
@@ -153,7 +152,7 @@ function mayAwaitClaims(pass: ReconcileContext, { spec }: Pod, task: TaskRow): b
   return end > pass.now;
 }
 
-function getPodAddress({ networks }: TaskRow): string | undefined {
+export function getPodAddress({ networks }: TaskRow): string | undefined {
   return networks[0]?.addresses[0]?.split("/")[0];
 }
 
@@ -249,7 +248,7 @@ function buildTerminatedState({
   };
 }
 
-function getQosClass(spec: PodSpec): NonNullable<PodStatus["qosClass"]> {
+export function getQosClass(spec: PodSpec): NonNullable<PodStatus["qosClass"]> {
   const amounts = listContainers(spec).flatMap(({ resources }) =>
     ["cpu", "memory"].map((name) => {
       const limit = resources?.limits?.[name];

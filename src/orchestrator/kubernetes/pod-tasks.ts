@@ -1,7 +1,17 @@
 import { deriveUid } from "../../lib/platform/index.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
-import { type Container, type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
-import { getInstanceName, listContainers, type TaskRow } from "../../model/workload/index.ts";
+import {
+  type Container,
+  listUnmetGates,
+  type Pod,
+  TASK_ID_ANNOTATION,
+} from "../../model/kubernetes/index.ts";
+import {
+  getInstanceName,
+  listContainers,
+  type TaskGate,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
 /** Returns the task that runs a pod. */
@@ -25,6 +35,12 @@ export function isPodOfTask({ metadata }: Pod, task: TaskRow): boolean {
 /** Returns the image that a task runs in a container, which can differ from the Pod's spec. */
 export function getTaskImage({ spec }: TaskRow, { name, image }: Container): string {
   return listContainers(spec).find(({ Name }) => Name === name)?.Image ?? image;
+}
+
+/** Returns the gates that a pod, or a new pod of a template, asks for. */
+export function listPodGates(pod: Pick<Pod, "spec" | "status">): readonly TaskGate[] {
+  const gates: TaskGate[] = pod.spec.schedulingGates?.length ? ["scheduling"] : [];
+  return listUnmetGates(pod).length > 0 ? [...gates, "readiness"] : gates;
 }
 
 const derivedCache = new WeakMap<object, boolean>();

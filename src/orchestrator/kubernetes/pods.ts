@@ -24,6 +24,7 @@ import {
   evictTask,
   isTaskLive,
   isTaskTerminal,
+  needsScheduling,
   shouldTaskRun,
 } from "../plan/index.ts";
 import { findAdmittedTemplate } from "./admitted-templates.ts";
@@ -42,6 +43,7 @@ import { findService } from "./orphans.ts";
 import { recordPodEvents, recordProbeFailures } from "./pod-events.ts";
 import { buildPodStatus, isPodFinished, isPodStatusCurrent } from "./pod-status.ts";
 import { findPodTask, isControllerCreatedPod, isPodOfTask } from "./pod-tasks.ts";
+import { admitCreation } from "./quotas/resource-quotas.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { reportMissingToken } from "./service-accounts.ts";
 import type { Steps } from "./steps.ts";
@@ -84,6 +86,7 @@ export function* syncPods(
   getOrigin: (task: TaskRow) => PodOwnerAndTemplate,
 ): Steps<readonly TaskRow[]> {
   const live: TaskRow[] = [];
+  const refusedRevisions = new Set<number>();
   for (const task of tasks) {
     yield;
     if (awaitsAdmission(task)) continue;
@@ -96,10 +99,17 @@ export function* syncPods(
       continue;
     }
     if (pod === undefined) {
+      const needsRoom = task.gates?.includes("quota") && needsScheduling(task);
+      if (needsRoom && refusedRevisions.has(task.specIndex)) continue;
       if (pass.deferIfFull(tasks.length)) continue;
       const origin = getOrigin(task);
       if (!canOwnPods(pass, origin.controller)) continue;
-      pod = createPod(pass, task, name, origin);
+      pod = buildPod(pass, task, name, origin);
+      if (needsRoom && !(yield* admitCreation(pass, origin.controller, pod))) {
+        refusedRevisions.add(task.specIndex);
+        continue;
+      }
+      pod = updatePod(pass, pod, task);
       // The quota may refuse the Pod of a pending task again, so the status must not count it yet.
       if (pass.wasOverQuota) continue;
     }
@@ -178,7 +188,7 @@ function isFinishedJobTask({ jobIteration, status, desiredState, reason }: TaskR
   );
 }
 
-function createPod(
+function buildPod(
   pass: ReconcileContext,
   task: TaskRow,
   name: string,
@@ -197,7 +207,7 @@ function createPod(
     annotations: { ...template.metadata?.annotations, [TASK_ID_ANNOTATION]: task.id },
     ownerReferences: [toControllerReference(controller)],
   });
-  return updatePod(pass, { ...header, spec }, task);
+  return { ...header, spec };
 }
 
 /**

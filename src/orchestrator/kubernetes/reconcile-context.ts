@@ -1,6 +1,7 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { matchesLabelRequirements } from "../../lib/util/label-selector.ts";
 import {
+  type AnyKubeObject,
   isResourceKind,
   type Kind,
   type KubeObject,
@@ -97,6 +98,12 @@ export class ReconcileContext extends ObjectEditor {
   list<K extends Kind>(key: IndexKey<K>): Iterable<KubeObjectOfKind<K>> {
     this.subscribe(key);
     return this.#iterate([key]);
+  }
+
+  /** Iterates over the namespace's objects of any kind, in no particular order. */
+  listAll(kind: Kind): Iterable<AnyKubeObject> {
+    this.subscribe(TOPICS.contents(kind, this.namespace));
+    return this.batch.listByPrefix(this.getId(kind, ""));
   }
 
   /** Iterates like `list`, without subscribing to the statuses, which the caller must not use. */

@@ -13,6 +13,7 @@ import { reconcileNode } from "./nodes.ts";
 import { isTerminating } from "./objects.ts";
 import { isDeploymentRevision, removeUnusedServices } from "./orphans.ts";
 import { reconcilePod } from "./pods.ts";
+import { reconcileRestriction } from "./quotas/resource-quotas.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { reconcileClusterRole } from "./roles.ts";
 import type { Steps } from "./steps.ts";
@@ -47,6 +48,9 @@ export function* reconcileObject(pass: ReconcileContext): Steps {
       return pass.name === "" ? expireEvents(pass) : undefined;
     case "Ingress":
       return reconcileIngress(pass);
+    case "LimitRange":
+    case "ResourceQuota":
+      return yield* reconcileRestriction(pass);
     case "Namespace":
       return reconcileNamespace(pass);
     case "NetworkPolicy":

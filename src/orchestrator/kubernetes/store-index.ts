@@ -19,7 +19,7 @@ import {
   type Kind,
   type LoadBalancerStatus,
 } from "../../model/kubernetes/index.ts";
-import type { NodeRow } from "../../model/workload/index.ts";
+import type { NodeRow, RouteRow, ServiceRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { RoutingTablePublisher } from "../routing/routing-publisher.ts";
 import { MultiMap } from "./multi-map.ts";
@@ -28,7 +28,14 @@ import { assignNodeNames, buildLoadBalancerStatus } from "./node-summary.ts";
 import { getEventExpiry, isTerminating, listNamespacedKinds } from "./objects.ts";
 import { diffRows, findOwnerId, OWNED_TABLES, type OwnedRow } from "./owned-rows.ts";
 import type { Steps } from "./steps.ts";
-import { listIndexKeys, listServiceKeys, listTaskKeys, ROW_INDEXES, TOPICS } from "./topics.ts";
+import {
+  listIndexKeys,
+  listRouteKeys,
+  listServiceKeys,
+  listTaskKeys,
+  ROW_INDEXES,
+  TOPICS,
+} from "./topics.ts";
 
 /** Receives the consequences of a change to the store. */
 export interface ChangeListener {
@@ -57,6 +64,8 @@ export class StoreIndex {
   );
   readonly ports: PortErrorSource | undefined;
   loadBalancerStatus: LoadBalancerStatus = { loadBalancer: { ingress: [] } };
+  /** The ports of the ingress proxy that routes need. */
+  proxyUsage = { http: false, https: false };
   #nodeNames: ReadonlyMap<string, string> = new Map();
   #nodeIds: ReadonlyMap<string, string> = new Map();
   /** The names of each namespace's events, ordered by expiry. */
@@ -99,8 +108,7 @@ export class StoreIndex {
     }
     yield* this.#updateOwnedRows(previous, view);
     yield* this.hosts.update(previous, view);
-    if (previous !== undefined && (previous.routes.size === 0) !== (view.routes.size === 0))
-      this.#listener.fire(TOPICS.ingressProxy);
+    yield* this.#updateProxyUsage(previous, view);
     for (const { key, before, after } of diffRows(previous?.certificates, view.certificates)) {
       if (before?.problem !== after?.problem) this.#listener.fire(TOPICS.acmeProblem(key));
       yield;
@@ -156,6 +164,7 @@ export class StoreIndex {
     const keys = listIndexKeys(object);
     enqueue(id);
     for (const topic of [id, ...keys]) fire(topic);
+    fire(TOPICS.contents(object.kind, namespace));
     if (hasSameSpec(before?.object, after?.object)) return;
     const previousKeys = before === undefined ? [] : listIndexKeys(before.object);
     this.#reindex(id, previousKeys, after === undefined ? [] : keys);
@@ -244,6 +253,17 @@ export class StoreIndex {
       this.#listener.fire(TOPICS.service(key));
       yield;
     }
+  }
+
+  *#updateProxyUsage(previous: WorkloadStateView | undefined, view: WorkloadStateView): Steps {
+    for (const table of ["routes", "services"] as const)
+      for (const row of diffRows<RouteRow | ServiceRow>(previous?.[table], view[table]))
+        yield this.#reindex(row.key, listRouteKeys(row.before), listRouteKeys(row.after));
+    const http = this.members.count(ROW_INDEXES.routes("http")) > 0;
+    const tlsUsers = this.members.count(ROW_INDEXES.routes("https")) + view.certificates.size;
+    const usage = { http, https: http && tlsUsers > 0 };
+    if (!deepEqual(usage, this.proxyUsage)) this.#listener.fire(TOPICS.ingressProxy);
+    this.proxyUsage = usage;
   }
 
   *#updateNodes(previous: WorkloadStateView | undefined, view: WorkloadStateView): Steps {

@@ -1,16 +1,22 @@
 // Carries a client's changes to a pod over to its task.
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { type Pod, parseTime } from "../../model/kubernetes/index.ts";
-import { getTaskLabels, type TaskRow } from "../../model/workload/index.ts";
+import {
+  getTaskLabels,
+  isTaskReady,
+  listTaskGates,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { isTaskLive, isTaskTerminal, omitStoreMetadata } from "../plan/index.ts";
 import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
+import { listPodGates } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { secondsToNanos } from "./translate/units.ts";
 
 const DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost";
 
 /**
- * Copies a pod's labels, deletion cost and deadline to its task. Annotations
+ * Copies a pod's labels, gates, deletion cost and deadline to its task. Annotations
  * can be large, so they are copied only if a file of the task shows them.
  */
 export function syncTaskMetadata(pass: ReconcileContext, pod: Pod, task: TaskRow): void {
@@ -21,7 +27,12 @@ export function syncTaskMetadata(pass: ReconcileContext, pod: Pod, task: TaskRow
   const deletionCost = Number.parseInt(annotations[DELETION_COST_ANNOTATION] ?? "", 10) || 0;
   const deadlineAt = findEditedDeadline(pod, task);
   const hasNewDeadline = deadlineAt !== undefined && deadlineAt !== task.deadlineAt;
+  // A revision that was translated without gates keeps running without them.
+  const gates = task.spec.Gates?.filter((gate) => listPodGates(pod).includes(gate)) ?? [];
+  const changesReadiness = isTaskReady(task) !== isTaskReady({ ...task, gates });
   const changes = {
+    ...(!deepEqual(gates, listTaskGates(task)) && { gates }),
+    ...(changesReadiness && { status: { ...task.status, readyChangedAt: pass.now } }),
     ...(hasNewDeadline && { deadlineAt }),
     ...(deletionCost !== (task.deletionCost ?? 0) && { deletionCost }),
     ...(!deepEqual(labels, getTaskLabels(task)) && { labels }),

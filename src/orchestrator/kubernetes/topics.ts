@@ -1,10 +1,17 @@
-import type {
-  AnyKubeObject,
-  Kind,
-  PersistentVolume,
-  WebhookConfigurationKind,
+import {
+  type AnyKubeObject,
+  type Kind,
+  type PersistentVolume,
+  SERVICE_NAME_LABEL,
+  type WebhookConfigurationKind,
 } from "../../model/kubernetes/index.ts";
-import type { ServiceRow, TaskRow } from "../../model/workload/index.ts";
+import {
+  getRouteLabels,
+  type RouteRow,
+  type ServiceRow,
+  type TaskRow,
+  toRouteSpec,
+} from "../../model/workload/index.ts";
 import { isTaskTerminal } from "../plan/index.ts";
 import { findController } from "./objects.ts";
 import type { OwnedTable } from "./owned-rows.ts";
@@ -20,6 +27,8 @@ export type ListedKind =
   | "CustomResourceDefinition"
   | WebhookConfigurationKind
   | "IngressClass"
+  | "LimitRange"
+  | "ResourceQuota"
   | "Service"
   | "StorageClass"
   | "ValidatingAdmissionPolicy"
@@ -49,6 +58,8 @@ export const INDEXES = {
   reservedVolumes: (namespace: string, claimName: string): IndexKey<"PersistentVolume"> =>
     `reserved:${namespace}/${claimName}`,
   unboundVolumes: (className: string): IndexKey<"PersistentVolume"> => `unbound:${className}`,
+  slices: (namespace: string, serviceName: string): IndexKey<"EndpointSlice"> =>
+    `slices:${namespace}/${serviceName}`,
   loadBalancersByPort: (protocol: string, port: number): IndexKey<"Service"> =>
     `load-balancers:${protocol}/${port}`,
 };
@@ -57,6 +68,7 @@ export const INDEXES = {
 export const ROW_INDEXES = {
   owned: (table: OwnedTable, ownerId: string): string => `owned:${table}/${ownerId}`,
   servicesByPort: (protocol: string, port: number): string => `published:${protocol}/${port}`,
+  routes: (scheme: "http" | "https"): string => `routes:${scheme}`,
   /** A namespace's tasks that may have containers, and its services, which can start more. */
   running: (namespace: string): string => `running:${namespace}`,
 };
@@ -65,6 +77,7 @@ export const ROW_INDEXES = {
 export const TOPICS = {
   /** Fires when `topic` does, except for changes to only the status of an object. */
   spec: (topic: string): string => `spec:${topic}`,
+  contents: (kind: Kind, namespace: string): string => `contents:${kind}/${namespace}`,
   task: (id: string): string => `task:${id}`,
   service: (id: string): string => `service:${id}`,
   tasksOfService: (id: string): string => `tasks:${id}`,
@@ -84,8 +97,10 @@ export const TOPICS = {
   acmeProblem: (host: string): string => `acme-problem:${host}`,
   /** The definition of a custom kind, by the group and the kind that clients use. */
   definition: (group: string, kind: string): string => `definition:${kind}.${group}`,
-  /** Whether any route exists. */
+  /** Whether routes use the HTTP port, and whether they use the HTTPS port. */
   ingressProxy: "ingress-proxy",
+  /** The nodes on which a service holds a port of the ingress proxy. */
+  ingressPorts: "ingress-ports",
 };
 
 /** Returns the keys of the indexes that contain an object. They never depend on its status. */
@@ -134,8 +149,12 @@ function listKindSpecificKeys(object: AnyKubeObject, namespace: string): readonl
     case "ValidatingAdmissionPolicy":
     case "ValidatingAdmissionPolicyBinding":
     case "ValidatingWebhookConfiguration":
+    case "LimitRange":
+    case "ResourceQuota":
     case "StorageClass":
-      return [INDEXES.kind(object.kind, "")];
+      return [INDEXES.kind(object.kind, namespace)];
+    case "EndpointSlice":
+      return [INDEXES.slices(namespace, object.metadata.labels?.[SERVICE_NAME_LABEL] ?? "")];
     default:
       return [];
   }
@@ -159,4 +178,13 @@ export function listServiceKeys(service: ServiceRow | undefined): readonly strin
 export function listTaskKeys(task: TaskRow | undefined): readonly string[] {
   if (task?.spec.Namespace === undefined || task.nodeId === "" || isTaskTerminal(task)) return [];
   return [ROW_INDEXES.running(task.spec.Namespace)];
+}
+
+/** Returns the keys of the proxy's ports that a route, or the route label of a service, needs. */
+export function listRouteKeys(row: RouteRow | ServiceRow | undefined): readonly string[] {
+  const { spec } = row ?? {};
+  const route = spec && "Mode" in spec ? toRouteSpec(spec.Name, getRouteLabels(spec)) : spec;
+  if (route === undefined) return [];
+  const hasTls = route.Tls?.length || route.Rules.some(({ Options }) => Options?.RedirectToHttps);
+  return [ROW_INDEXES.routes("http"), ...(hasTls ? [ROW_INDEXES.routes("https")] : [])];
 }

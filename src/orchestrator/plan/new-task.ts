@@ -78,13 +78,16 @@ export function addTask(
     reason: { kind: "pending", at: now, index, by, ...encodeMessage(message) },
     ...(restarts === undefined ? {} : { restarts }),
     ...(needsAdmission(draft, spec) && { needsAdmission: true }),
+    ...(isRestrictedBy("ResourceQuota", draft) && { gates: ["quota"] }),
   };
   draft.put(task);
   return task;
 }
 
-/** Reports whether webhooks may refuse a workload's new pod, or give it another spec than this. */
-function needsAdmission({ service, context }: ServiceDraft, spec: TaskSpec): boolean {
+/** Reports whether admission may refuse a workload's new pod, or give it another spec than this. */
+function needsAdmission(draft: ServiceDraft, spec: TaskSpec): boolean {
+  const { service, context } = draft;
+  if (isRestrictedBy("LimitRange", draft)) return true;
   const { FrontEnd, Kind } = service.spec.Owner ?? {};
   if (FrontEnd !== "kubernetes" || Kind === "Pod") return false;
   const kinds = [
@@ -94,4 +97,10 @@ function needsAdmission({ service, context }: ServiceDraft, spec: TaskSpec): boo
   ] as const;
   const hasWebhooks = kinds.some((kind) => listResources(context.view.resources, kind).length > 0);
   return hasWebhooks || spec.AdmittedTemplate !== undefined;
+}
+
+function isRestrictedBy(kind: "LimitRange" | "ResourceQuota", draft: ServiceDraft): boolean {
+  const { Owner, Namespace = "" } = draft.service.spec;
+  if (Owner?.FrontEnd !== "kubernetes" || Owner.Kind === "Pod") return false;
+  return listResources(draft.context.view.resources, kind, Namespace).length > 0;
 }

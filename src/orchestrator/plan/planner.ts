@@ -252,6 +252,7 @@ export class Planner {
   #requiresReplan(before: TaskRow, after: TaskRow): boolean {
     if (isEvicted(after) && !isEvicted(before)) return true;
     if (before.needsAdmission !== after.needsAdmission) return true;
+    if (before.gates?.join() !== after.gates?.join()) return true;
     if (before.notBefore !== after.notBefore) return true;
     if (!hasProgressed(before, after)) return false;
     if (before.status.state === after.status.state) return this.#awaitingStart.has(after.serviceId);

@@ -3,6 +3,7 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import {
   buildTaskName,
   type EndpointPort,
+  type EndpointRow,
   expandContainerSpec,
   getDriverCapability,
   getInstanceName,
@@ -84,6 +85,17 @@ export function toEndpointBackend(
     networks,
   };
   return { rank, info };
+}
+
+/** Returns the entries for an endpoint's listed addresses, which belong to no task or node. */
+export function listAddressBackends({ id, spec }: EndpointRow): readonly TaskRoutingInfo[] {
+  return (spec.Backends ?? []).map(({ Address: host, Hostname: hostname, Ports }) => {
+    const ports = spec.Ports.flatMap(({ Protocol, Port }, at) =>
+      Ports[at] ? { Protocol, TargetPort: Port, PublishedPort: Ports[at] } : [],
+    );
+    const key = `${id}/${host}:${Ports.join()}`;
+    return { id: key, name: "", hostname, nodeId: "", host, ports, networks: [] };
+  });
 }
 
 /** Moves the entry for a service's first network, which its routes use, to the front of a list. */

@@ -22,6 +22,7 @@ import { IngressResolver } from "./ingress-resolver.ts";
 import {
   isRoutable,
   isSelectable,
+  listAddressBackends,
   putFirstNetworkFirst,
   toEndpointBackend,
   toServiceBackend,
@@ -190,6 +191,7 @@ export class VersionedRoutingTable {
     const selector = spec.Selector && { namespace: spec.Namespace, labels: spec.Selector };
     this.#selectors.setSelector(id, selector);
     const entry = createEntry(toEndpointHead(row, networkId));
+    for (const info of listAddressBackends(row)) entry.tasks.set(info.id, { rank: "ready", info });
     for (const taskId of selector ? [...this.#selectors.listObjects(selector)].sort() : []) {
       const task = this.#leaving.has(taskId) ? undefined : view.tasks.get(taskId);
       entry.tasks.set(taskId, task && toEndpointBackend(view, task, { spec, networkId }));
@@ -470,6 +472,7 @@ function toEndpointHead({ id, spec, createIndex }: EndpointRow, networkId: strin
       })),
       isLocalOnly: LocalOnly,
       isSticky: Sticky,
+      ...(spec.HeldPorts && { heldPorts: spec.HeldPorts }),
       ...(spec.ApiServers && { apiServers: spec.ApiServers }),
       ...(restrictedPorts.length > 0 && { restrictedPorts }),
     },

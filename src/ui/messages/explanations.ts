@@ -22,6 +22,8 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   },
   "task-stopping": { ru: "Останавливается на {node}", zh: "正在 {node} 上停止" },
   "task-pending": { ru: "Ожидает узел: {reason}", zh: "等待节点：{reason}" },
+  "task-gate-quota": { ru: "под ждёт места в ResourceQuota", zh: "Pod 在等待 ResourceQuota 配额" },
+  "task-gate-scheduling": { ru: "у пода заданы schedulingGates", zh: "Pod 设有调度门控" },
   "task-unscheduled": { ru: "ещё не назначена", zh: "尚未调度" },
   "task-node-left": {
     ru: "Была на узле {node}, который покинул кластер",

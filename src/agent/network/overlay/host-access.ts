@@ -5,7 +5,7 @@ import {
   type IptablesRuleSet,
   runNetworkCommand,
 } from "../host/index.ts";
-import { HOST_LINK_PREFIX } from "./names.ts";
+import { EXIT_ADDRESS, HOST_LINK_PREFIX } from "./names.ts";
 
 /** The routing table with the routes through the node's links. The number spells `KV` in ASCII. */
 export const HOST_LINK_TABLE = 0x4b56;
@@ -13,6 +13,7 @@ export const HOST_LINK_TABLE = 0x4b56;
 const PRIORITIES = { hostRoutes: HOST_LINK_TABLE, links: HOST_LINK_TABLE + 1 };
 const IN_CHAIN = "KVORUM-LINK-IN";
 const OUT_CHAIN = "KVORUM-LINK-OUT";
+const EXIT_CHAIN = "KVORUM-LINK-EXIT";
 const ALLOW_ESTABLISHED = "-m conntrack --ctstate RELATED,ESTABLISHED -j RETURN";
 
 /** The node's link to one overlay network. */
@@ -40,7 +41,7 @@ export class HostLinkAccess {
   constructor(processes: ProcessRunner, userId: number) {
     this.#processes = processes;
     this.#userIds = [...new Set([0, userId])];
-    const owns = (chain: string): boolean => chain === IN_CHAIN || chain === OUT_CHAIN;
+    const owns = (chain: string): boolean => [IN_CHAIN, OUT_CHAIN, EXIT_CHAIN].includes(chain);
     this.#firewall = new Firewall({ processes, program: "iptables", owns });
   }
 
@@ -98,13 +99,26 @@ function buildFirewallRules(
       .filter(({ isOpenToUsers }) => isOpenToUsers)
       .map(({ device }) => `-o ${device} -m owner --socket-exists -j RETURN`),
   ];
+  // Only the pod network is open to users, and only its cluster IPs have backends outside it.
+  const exits = links.filter(({ isOpenToUsers }) => isOpenToUsers);
+  const outgoing = exits.map(({ device }) => `-s ${EXIT_ADDRESS}/32 -i ${device}`);
+  const replies = exits.map(({ device }) => `-d ${EXIT_ADDRESS}/32 -o ${device}`);
+  const filter = new Map([
+    [EXIT_CHAIN, [...outgoing, ...replies].map((one) => `${one} -j ACCEPT`)],
+  ]);
+  const nat = new Map([[EXIT_CHAIN, [`-s ${EXIT_ADDRESS}/32 -j MASQUERADE`]]]);
+  const exitHooks = [
+    { table: "filter", chain: "FORWARD", rule: `-j ${EXIT_CHAIN}`, after: "-j DOCKER-USER" },
+    { table: "nat", chain: "POSTROUTING", rule: `-j ${EXIT_CHAIN}` },
+  ];
   const mangle = new Map([
-    [IN_CHAIN, [ALLOW_ESTABLISHED, "-j DROP"]],
+    [IN_CHAIN, [ALLOW_ESTABLISHED, ...outgoing.map((one) => `${one} -j RETURN`), "-j DROP"]],
     [OUT_CHAIN, [ALLOW_ESTABLISHED, ...allowed, "-j DROP"]],
   ]);
   return {
-    chains: { mangle },
+    chains: { mangle, ...(exits.length > 0 && { filter, nat }) },
     hooks: [
+      ...(exits.length > 0 ? exitHooks : []),
       { table: "mangle", chain: "PREROUTING", rule: `-i ${HOST_LINK_PREFIX}+ -j ${IN_CHAIN}` },
       { table: "mangle", chain: "POSTROUTING", rule: `-o ${HOST_LINK_PREFIX}+ -j ${OUT_CHAIN}` },
     ],

@@ -11,7 +11,12 @@ import { deriveContainerMac } from "./forwarding-table.ts";
 import { HOST_LINK_TABLE, type HostLink, type HostLinkAccess } from "./host-access.ts";
 import type { KernelNetworkClient } from "./kernel.ts";
 import type { ClusterAddressAllocator } from "./local-addresses.ts";
-import { HOST_ENDPOINT_PREFIX, HOST_LINK_PREFIX } from "./names.ts";
+import {
+  EXIT_ADDRESS,
+  HOST_ENDPOINT_PREFIX,
+  HOST_LINK_PREFIX,
+  OVERLAY_NAMESPACE,
+} from "./names.ts";
 
 export interface HostVethManagerOptions {
   readonly clock: Clock;
@@ -145,6 +150,7 @@ export class HostVethManager implements AsyncDisposable {
     for (const device of stale) await this.#remove(device);
     const repaired = await this.#restrictAccess([...desired.values()]);
     for (const link of missing) await this.#add(link);
+    for (const link of desired.values()) if (link.isOpenToUsers) await this.#routeExit(link);
     this.#isClean = links.length === 0;
     return repaired || stale.length + missing.length > 0;
   }
@@ -198,6 +204,16 @@ export class HostVethManager implements AsyncDisposable {
     ];
     await this.#options.kernel.runWithInput(lines, "ip", "-batch", "-");
     this.#configured.set(device, address);
+  }
+
+  /** Routes the connections of cluster IPs with outside backends through the host, and back. */
+  async #routeExit({ device, network, address }: DesiredLink): Promise<void> {
+    const { kernel } = this.#options;
+    const [own, gateway] = [address, network.gateways[0]].map((cidr) => cidr?.split("/")[0]);
+    const back = `route replace ${EXIT_ADDRESS} via ${gateway} dev ${device} onlink`;
+    await kernel.runWithInput([back], "ip", "-batch", "-");
+    const out = `route replace default via ${own}`;
+    await kernel.runWithInput([out], "ip", "-n", OVERLAY_NAMESPACE, "-batch", "-");
   }
 
   async #remove(device: string): Promise<void> {

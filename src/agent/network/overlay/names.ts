@@ -14,6 +14,8 @@ export const TUNNEL_DEVICE = "kvwg";
 export const HOST_LINK_PREFIX = "kvh";
 /** Prefix of the endpoint IDs of those links. Docker Engine's endpoint IDs are hexadecimal. */
 export const HOST_ENDPOINT_PREFIX = "host";
+/** The source of connections that leave the pod network for a backend of a cluster IP. */
+export const EXIT_ADDRESS = "169.254.75.86";
 
 const BRIDGE_PREFIX = "kvb";
 const VXLAN_PREFIX = "kvx";

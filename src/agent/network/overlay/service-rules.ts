@@ -5,7 +5,7 @@ import type {
   ServiceRoutingInfo,
   TaskRoutingInfo,
 } from "../../../model/workload/index.ts";
-import { API_RELAY_PORT } from "../../../model/workload/index.ts";
+import { API_RELAY_PORT, HOST_RESOLVER_ADDRESS } from "../../../model/workload/index.ts";
 import { isFenceChain } from "../fence/index.ts";
 import type {
   IptablesChains,
@@ -15,7 +15,7 @@ import type {
 } from "../host/index.ts";
 import { canonicalizeCidr } from "../host/index.ts";
 import { isPolicyChain } from "../policy/index.ts";
-import { getBridgePortName, HOST_ENDPOINT_PREFIX } from "./names.ts";
+import { EXIT_ADDRESS, getBridgePortName, HOST_ENDPOINT_PREFIX } from "./names.ts";
 
 /** A network that has containers on this node. */
 export interface LocalOverlayNetwork {
@@ -44,15 +44,21 @@ const UDP = "KVORUM-UDP";
  */
 const TRIAL = "KVORUM-TRIAL";
 
+const TO_HOST = `-m physdev --physdev-out ${getBridgePortName(HOST_ENDPOINT_PREFIX)}+ --physdev-is-bridged`;
+/** Lets a virtual IP lead through the node's link to a backend outside the network. */
+const ACCEPT_EXIT = `${TO_HOST} -m conntrack --ctstate DNAT -j ACCEPT`;
+
 const HOOKS: readonly IptablesHook[] = [
   // Load balancing requires IP forwarding, so this rule is needed to prevent routing between
   // networks.
   { table: "filter", chain: "FORWARD", rule: "-m physdev ! --physdev-is-bridged -j DROP" },
+  { table: "filter", chain: "FORWARD", rule: ACCEPT_EXIT },
   // The node's link serves its proxies. Containers must not reach the host's listeners through it.
   {
     table: "filter",
     chain: "FORWARD",
-    rule: `-m physdev --physdev-out ${getBridgePortName(HOST_ENDPOINT_PREFIX)}+ --physdev-is-bridged -m conntrack --ctstate NEW -j DROP`,
+    rule: `${TO_HOST} -m conntrack --ctstate NEW -j DROP`,
+    after: ACCEPT_EXIT,
   },
   { table: "raw", chain: "PREROUTING", rule: `-p udp -j ${UDP}` },
   { table: "nat", chain: "PREROUTING", rule: `-j ${SERVICES}` },
@@ -125,7 +131,7 @@ function buildEndpointAddress(
   all: readonly TaskRoutingInfo[],
   offset: number,
 ): ServiceVirtualIp {
-  const tasks = all.filter(({ networks }) => networks.length > 0);
+  const tasks = all.filter(({ host }) => isIPv4(host) && !host.startsWith("127."));
   const rules = ports.flatMap(({ protocol, port }) => {
     // Skip SCTP. Its kernel module may be missing, and one failing rule would prevent all rules
     // from being applied.
@@ -193,10 +199,14 @@ export function buildServiceRules(
     const network = networks.get(networkId);
     if (network === undefined) continue;
     const gateway = stripPrefixLength(network.gateways[0] ?? "");
+    if (address === HOST_RESOLVER_ADDRESS) {
+      jumps.push(`-d ${address}/32 -p udp -m udp --dport 53 -j DNAT --to-destination ${gateway}`);
+      self.add(`${TO_HOST} -j SNAT --to-source ${EXIT_ADDRESS}`);
+    }
     jumps.push(`-d ${address}/32 -j ${getServiceChainName(address)}`);
     nat.set(getServiceChainName(address), rules);
     for (const task of tasks)
-      if (task.nodeId === nodeId)
+      if (task.nodeId === nodeId || task.nodeId === "")
         self.add(`-s ${task.address}/32 -d ${task.address}/32 -j SNAT --to-source ${gateway}`);
     const zone = selectConntrackZone(
       known.get(`${address}/32`) ?? 0,

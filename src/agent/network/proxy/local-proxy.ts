@@ -36,9 +36,11 @@ export class LocalProxy implements TrafficProxy {
   async apply(state: ProxyState): Promise<void> {
     // A change can arrive during shutdown. A port opened then would keep the process alive.
     if (!this.#isAccepting) return;
+    const isReleasing = state.ingress.openPorts.length < this.#state.ingress.openPorts.length;
     this.#state = state;
-    // The published ports go first, because one of them may be giving way to the ingress proxy.
-    await this.#ports.update(state.ports);
+    // The side that gives up a port goes first, so that the other can open it at once.
+    if (isReleasing) await this.#ingress?.update(state.ingress);
+    if (this.#isAccepting) await this.#ports.update(this.#state.ports);
     const findService = (id: string) => this.#state.services.get(id);
     if (this.#state.ingress.openPorts.length > 0)
       this.#loading ??= this.#options.loadIngress?.({ ...this.#options, findService });

@@ -47,6 +47,8 @@ export class PublishedPortPlanner {
   readonly #keys = new Map<string, ReadonlySet<string>>();
   /** The endpoints that request ports, by ID. */
   readonly #endpoints = new Map<string, ServiceRoutingInfo>();
+  /** The endpoints that the leader has given ports, by port key. */
+  readonly #holders = new Map<string, ServiceRoutingInfo>();
 
   constructor(options: PublishedPortPlannerOptions) {
     this.#options = options;
@@ -75,8 +77,10 @@ export class PublishedPortPlanner {
     return errors;
   }
 
-  /** Returns the name of the service, as opposed to an endpoint, that publishes a TCP port. */
+  /** Returns the name of the service or endpoint that keeps a TCP port from the ingress proxy. */
   findPublisher(port: number): string | undefined {
+    const holder = this.#holders.get(`${port}/tcp`);
+    if (holder !== undefined) return holder.name;
     return [...this.#assignments.values()].find(
       ({ config, isEndpoint }) => !isEndpoint && getPortName(config) === `${port}/tcp`,
     )?.published.serviceName;
@@ -118,18 +122,25 @@ export class PublishedPortPlanner {
   }
 
   /**
-   * Assigns the ports that endpoints request, except for ports that a service or the ingress proxy
-   * uses. If several endpoints request the same port, the oldest endpoint gets it.
+   * Assigns the ports that endpoints request, except for those of services. A port goes to its
+   * holder, or else to the ingress proxy, or else to the oldest endpoint.
    */
   #updateEndpoints(nodeId: string, reserved: readonly number[]): void {
     const taken = new Set(reserved.map((port) => `${port}/tcp`));
-    const isFree = (key: string): boolean =>
-      !taken.has(key) && this.#assignments.get(key)?.isEndpoint !== false;
+    this.#holders.clear();
+    for (const service of this.#endpoints.values())
+      for (const { Port, PrecedesRoutes } of service.endpoint?.heldPorts ?? [])
+        if (PrecedesRoutes || !taken.has(Port)) this.#holders.set(Port, service);
+    const isFree = (key: string, endpoint: ServiceRoutingInfo): boolean =>
+      (this.#holders.has(key) ? this.#holders.get(key) === endpoint : !taken.has(key)) &&
+      this.#assignments.get(key)?.isEndpoint !== false;
     const oldestFirst = [...this.#endpoints.values()].sort(
       (a, b) => (a.endpoint?.createIndex ?? 0) - (b.endpoint?.createIndex ?? 0),
     );
     for (const endpoint of oldestFirst) {
-      const ports = listRequestedPorts(endpoint).filter((port) => isFree(getListenerKey(port)));
+      const ports = listRequestedPorts(endpoint).filter((port) =>
+        isFree(getListenerKey(port), endpoint),
+      );
       for (const port of ports) taken.add(getListenerKey(port));
       this.#updateService(endpoint, ports, nodeId);
     }

@@ -9,8 +9,10 @@ import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
+  ENDPOINT_DOMAIN,
   ENDPOINT_NETWORK,
   getTaskView,
+  HOST_RESOLVER_ADDRESS,
   type NetworkRow,
   POD_NETWORK_PREFIX,
 } from "../../../model/workload/index.ts";
@@ -136,6 +138,9 @@ export class DockerNetworkManager {
       if (network.spec.Ingress) continue;
       if (network.spec.Labels[PREDEFINED] !== undefined) {
         mode = network.spec.Name;
+        const isPod = task.spec.Namespace !== undefined && this.#shared?.nameServers !== undefined;
+        if (isPod && task.spec.ContainerSpec?.DNSConfig?.Search?.includes(ENDPOINT_DOMAIN))
+          resolvers.push(HOST_RESOLVER_ADDRESS);
         continue;
       }
       const common = await this.#ensure(network);

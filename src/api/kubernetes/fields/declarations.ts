@@ -8,6 +8,7 @@ type FieldLists = Readonly<Record<string, string>>;
 /** Kinds that are only data, or whose every field is applied. */
 export const APPLIED_KINDS: ReadonlySet<string> = new Set(
   `ClusterRole ClusterRoleBinding ConfigMap ControllerRevision CustomResourceDefinition Event Lease
+  Endpoints EndpointSlice LimitRange ResourceQuota
   MutatingWebhookConfiguration Role RoleBinding Secret ValidatingAdmissionPolicy
   ValidatingAdmissionPolicyBinding ValidatingWebhookConfiguration`.split(/\s+/),
 );
@@ -18,11 +19,7 @@ export const INERT_KINDS: Readonly<Record<string, string>> = {
   CSINode: "CSI drivers are not called",
   CSIStorageCapacity: "CSI drivers are not called",
   RuntimeClass: "a pod that names it is refused",
-  Endpoints: "services route only to the pods that they select",
-  EndpointSlice: "services route only to the pods that they select",
-  LimitRange: "limits are neither set nor checked",
   PriorityClass: "pods are not preempted",
-  ResourceQuota: "the quota is not enforced",
 };
 
 const AFFINITY_TERMS =
@@ -42,7 +39,9 @@ export const APPLIED_FIELDS: FieldLists = {
     dnsPolicy enableServiceLinks hostAliases hostIPC hostNetwork hostPID hostUsers hostname
     imagePullSecrets initContainers nodeName nodeSelector restartPolicy securityContext
     serviceAccount serviceAccountName shareProcessNamespace subdomain terminationGracePeriodSeconds
-    topologySpreadConstraints volumes`,
+    topologySpreadConstraints volumes readinessGates schedulingGates`,
+  PodReadinessGate: "conditionType",
+  PodSchedulingGate: "name",
   PodDNSConfig: "nameservers options searches",
   PodDNSConfigOption: "name value",
   HostAlias: "hostnames ip",

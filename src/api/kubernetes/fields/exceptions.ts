@@ -53,9 +53,6 @@ export const FIELD_CHECKS: Readonly<Record<string, FieldCheck>> = {
   ),
   // Unlike other empty structs, an empty selector has a meaning: all namespaces.
   "PodAffinityTerm.namespaceSelector": () => NO_EFFECT,
-  "PodSpec.dnsPolicy": inertIf(
-    (policy, { parent }) => policy === "ClusterFirstWithHostNet" && parent["hostNetwork"] === true,
-  ),
   "ResourceRequirements.limits": checkResources(true),
   "ResourceRequirements.requests": checkResources(false),
   "ServiceSpec.externalTrafficPolicy": (policy) =>

@@ -1,4 +1,4 @@
-import type { ContainerStatus, Pod } from "../../../model/kubernetes/index.ts";
+import { type ContainerStatus, listUnmetGates, type Pod } from "../../../model/kubernetes/index.ts";
 import {
   AGE_COLUMN,
   createFieldCell,
@@ -19,7 +19,10 @@ export const POD_COLUMNS: readonly TableColumn<Pod>[] = [
   defineWideColumn("IP", createFieldCell("status.podIP", EMPTY_CELL_TEXT)),
   defineWideColumn("Node", createFieldCell("spec.nodeName", EMPTY_CELL_TEXT)),
   defineWideColumn("Nominated Node", createFieldCell("status.nominatedNodeName", EMPTY_CELL_TEXT)),
-  defineWideColumn("Readiness Gates", () => EMPTY_CELL_TEXT),
+  defineWideColumn("Readiness Gates", (pod) => {
+    const total = pod.spec.readinessGates?.length;
+    return total ? `${total - listUnmetGates(pod).length}/${total}` : EMPTY_CELL_TEXT;
+  }),
 ];
 
 function listSidecarNames({ spec }: Pod): readonly string[] {
@@ -46,6 +49,7 @@ function describeStatus(pod: Pod): string {
   const { phase = "Pending", reason, containerStatuses = [] } = pod.status ?? {};
   const hasEnded = phase === "Succeeded" || phase === "Failed";
   if (pod.metadata.deletionTimestamp !== undefined && !hasEnded) return "Terminating";
+  if (pod.spec.schedulingGates && phase === "Pending") return "SchedulingGated";
   const problem = containerStatuses.map(describeInactivity).find((text) => text !== undefined);
   const isPartlyRunning =
     problem === "Completed" && containerStatuses.some(({ state }) => state?.running !== undefined);

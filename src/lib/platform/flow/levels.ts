@@ -72,7 +72,7 @@ const LEVELS = {
   },
   commits: {
     description:
-      "On the leader, one queue each for Swarm and Compose changes, Kubernetes objects above 64 KiB, and transactions that make their own room in a full store",
+      "On the leader, one queue each for Swarm and Compose changes, Kubernetes objects above 64 KiB, writes that use a ResourceQuota, and transactions that make their own room in a full store",
     unit: "requests",
     capacity: 1,
     maxWaiting: MAX_WAITING_REQUESTS,

@@ -89,6 +89,12 @@ const DEFAULTERS: ReadonlyMap<string, Defaulter> = new Map(
     HorizontalPodAutoscalerSpec: withDefaults({ minReplicas: 1, metrics: [DEFAULT_HPA_METRIC] }),
     HorizontalPodAutoscalerBehavior: defaultScalingBehavior,
 
+    LimitRangeItem: (item) => {
+      if (item["type"] !== "Container") return item;
+      const merge = (...keys: string[]) => Object.assign({}, ...keys.map((key) => item[key]));
+      const defaultRequest = merge("min", "max", "default", "defaultRequest");
+      return { ...item, default: merge("max", "default"), defaultRequest };
+    },
     ServiceSpec: defaultServiceSpec,
     ServicePort: (port) => ({ targetPort: port["port"], ...port }),
     EndpointPort: withTcp,

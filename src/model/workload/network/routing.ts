@@ -10,6 +10,8 @@ export const POD_NETWORK_PREFIX = "kvorum-pods.";
 /** The subnet for the virtual IPs of endpoints. It is never allocated from the address pools. */
 export const ENDPOINT_SUBNET = "10.96.0.0/16";
 export const ENDPOINT_DOMAIN = "cluster.local";
+/** The virtual IP of the Kubernetes API, at which pods on the host's network also reach DNS. */
+export const HOST_RESOLVER_ADDRESS = "10.96.0.1";
 /** The port on which each node's relay to the Kubernetes API listens in the overlay namespace. */
 export const API_RELAY_PORT = 6_443;
 
@@ -41,6 +43,23 @@ export interface ServiceEndpointSpec extends Annotations {
   readonly Sticky?: boolean;
   /** Replaces the tasks with the servers of the Kubernetes API, each as `ip:port`. */
   readonly ApiServers?: readonly string[];
+  /** Further backends that a user has listed by address. */
+  readonly Backends?: readonly ListedBackend[];
+  readonly HeldPorts?: readonly HeldPort[];
+}
+
+export interface ListedBackend {
+  readonly Address: string;
+  readonly Hostname: string;
+  /** The backend's port for each of the endpoint's `Ports`, or 0 if it does not serve that one. */
+  readonly Ports: readonly number[];
+}
+
+/** A published port, such as `80/tcp`, that an endpoint keeps when another one asks for it. */
+export interface HeldPort {
+  readonly Port: string;
+  /** Whether the endpoint had the port before HTTP routes could need it, and so keeps it too. */
+  readonly PrecedesRoutes: boolean;
 }
 
 export interface EndpointPort {

@@ -2,7 +2,7 @@ import type { TaskNetwork } from "../rows.ts";
 import type { Labels, PortConfig, TaskSpec } from "../spec.ts";
 import type { PasswordFile } from "./password-file.ts";
 import type { RouteOptions } from "./route-options.ts";
-import type { EndpointPort, RouteRule } from "./routing.ts";
+import type { EndpointPort, HeldPort, RouteRule } from "./routing.ts";
 
 /** Routing information for a service: the tasks behind its published ports and DNS names. */
 export interface ServiceRoutingInfo {
@@ -37,10 +37,7 @@ export interface ServiceRoutingInfo {
  * endpoint's port and `PublishedPort` is the port that the task listens on.
  */
 export interface EndpointRoutingInfo {
-  /**
-   * If several endpoints publish the same port, the endpoint with the lowest `createIndex` gets the
-   * port.
-   */
+  /** A port that no endpoint holds goes to the one with the lowest `createIndex`. */
   readonly createIndex: number;
   /**
    * The ID of the network that the virtual IP belongs to, or empty if that network does not exist.
@@ -56,6 +53,7 @@ export interface EndpointRoutingInfo {
   }[];
   readonly isLocalOnly: boolean;
   readonly isSticky: boolean;
+  readonly heldPorts?: readonly HeldPort[];
   /** See `ServiceEndpointSpec.ApiServers`. Older agents ignore it and refuse the connections. */
   readonly apiServers?: readonly string[];
   /** Published ports that only some clients may use. Older agents ignore them and open nothing. */

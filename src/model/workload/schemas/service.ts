@@ -129,7 +129,8 @@ const taskSpec = record<TaskSpec>({
     record({ Service: nonEmptyStringSchema, Aliases: list(nonEmptyStringSchema) }),
   ),
   IsGateway: optionalBooleanSchema,
-  // Only the Kubernetes controllers set this field.
+  // Only the Kubernetes controllers set these fields.
+  Gates: () => undefined,
   AdmittedTemplate: () => undefined,
 });
 

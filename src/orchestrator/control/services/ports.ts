@@ -2,6 +2,7 @@ import { MAX_PORT } from "../../../model/index.ts";
 import type { PortConfig, ServiceRow, ServiceSpec } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { listHostPortClaims, listHostPortConflicts } from "../../plan/index.ts";
+import { findPortClaim } from "../../routing/port-holders.ts";
 import { createInvalidSpecError } from "../errors.ts";
 
 const portKey = ({ PublishedPort, Protocol }: PortConfig): string => `${PublishedPort}/${Protocol}`;
@@ -24,6 +25,10 @@ export function checkPorts(view: WorkloadStateView, spec: ServiceSpec, serviceId
     if ((port.PublishedPort ?? 0) !== 0)
       for (const key of listHostPortClaims(port)) requested.set(key, port);
   if (requested.size === 0) return;
+  const own = view.services.get(serviceId)?.endpoint.ports.map(portKey) ?? [];
+  for (const key of spec.Owner?.FrontEnd === "kubernetes" ? [] : requested.keys())
+    if (!own.includes(key) && findPortClaim(view, key) !== undefined)
+      throw createInvalidSpecError(`port '${key}' is already in use by a Kubernetes load balancer`);
   const holders = [...new Set(requested.values())].flatMap(({ PublishedPort = 0 }) =>
     view.servicesOfPort(PublishedPort),
   );

@@ -1,6 +1,10 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { quote } from "../../../model/index.ts";
-import type { Ingress, IngressBackend } from "../../../model/kubernetes/index.ts";
+import type {
+  Ingress,
+  IngressBackend,
+  LoadBalancerStatus,
+} from "../../../model/kubernetes/index.ts";
 import {
   closeRoute,
   type Labels,
@@ -24,7 +28,7 @@ import { admitIngressClass, hasAddresses } from "./ingress-classes.ts";
 import { claimHosts } from "./ingress-hosts.ts";
 import { getRedirectOption, inspectBackend, readIngressOptions } from "./ingress-options.ts";
 import { translatePath } from "./ingress-paths.ts";
-import { INHERITED_CLASS_LABEL } from "./known-classes.ts";
+import { describeTakenPort, INHERITED_CLASS_LABEL, listIngressPorts } from "./known-classes.ts";
 import { getEndpointName } from "./services.ts";
 
 /**
@@ -58,8 +62,21 @@ export function reconcileIngress(pass: ReconcileContext): void {
   const isDisplaced = wanted.Rules.length > 0 && shadowed === spec.Rules.length;
   pass.put({
     ...ingress,
-    status: isDisplaced ? { loadBalancer: {} } : pass.getLoadBalancerStatus(),
+    status: isDisplaced ? { loadBalancer: {} } : reportTakenPorts(pass, ingress),
   });
+}
+
+/** Records an event for each port that a service holds, and returns the nodes that have one left. */
+function reportTakenPorts(pass: ReconcileContext, ingress: Ingress): LoadBalancerStatus {
+  pass.subscribe(TOPICS.ingressPorts);
+  const takenOn = listIngressPorts(ingress).map((port) => {
+    const nodeIds = [...(pass.index.ports?.listPortErrors(`${port}/http`).keys() ?? [])];
+    if (nodeIds.length > 0) recordWarning(pass, ingress, "PortInUse", describeTakenPort(port));
+    return new Set(nodeIds.map((id) => pass.getNode(id)?.status.address));
+  });
+  const all = pass.getLoadBalancerStatus().loadBalancer?.ingress ?? [];
+  const open = all.filter(({ ip }) => takenOn.some((addresses) => !addresses.has(ip)));
+  return { loadBalancer: { ingress: open } };
 }
 
 /** Records an event for each rule that another route overrides, and returns their number. */

@@ -2,6 +2,8 @@ import { type Explanation, explain, getResource } from "../../../model/index.ts"
 import type { Ingress } from "../../../model/kubernetes/index.ts";
 import type { RouteRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { findPortClaim } from "../../routing/port-holders.ts";
+import { INGRESS_PORTS } from "../limits.ts";
 import { qualifyName } from "../objects.ts";
 import { validateDnsSubdomain } from "../registry/validation/names.ts";
 
@@ -22,16 +24,19 @@ export function findIngressRoute(
   return view.routes.get(view.idOf("routes", name) ?? "");
 }
 
-/** Returns a warning if Kvorum will not serve an Ingress because of its class. */
+/** Returns a warning if Kvorum will not serve an Ingress because of its class or ports. */
 export function listClassWarnings(view: WorkloadStateView, ingress: Ingress): readonly string[] {
   const name = ingress.spec.ingressClassName || ingress.metadata.annotations?.[CLASS_ANNOTATION];
-  if (!name) return [];
+  const taken = listIngressPorts(ingress)
+    .filter((port) => findPortClaim(view, `${port}/tcp`)?.PrecedesRoutes)
+    .map(describeTakenPort);
+  if (!name) return taken;
   const found = getResource(view.resources, "IngressClass", undefined, name)?.object;
   if (found === undefined)
-    return BUILT_IN_CLASSES.includes(name) ? [] : [describeUnknownClass(name).Text];
+    return BUILT_IN_CLASSES.includes(name) ? taken : [describeUnknownClass(name).Text];
   const controller = found.spec?.controller;
   const inheritedUid = findIngressRoute(view, ingress)?.spec.Labels[INHERITED_CLASS_LABEL];
-  if (controller === INGRESS_CONTROLLER || inheritedUid === found.metadata.uid) return [];
+  if (controller === INGRESS_CONTROLLER || inheritedUid === found.metadata.uid) return taken;
   return [
     `Kvorum's proxy does not serve this Ingress, because the IngressClass ${name} belongs to the controller ${controller}`,
   ];
@@ -52,4 +57,12 @@ export function explainUnknownClass(
 
 export function describeUnknownClass(name: string): Explanation {
   return explain("class-unknown", { name, controller: INGRESS_CONTROLLER });
+}
+
+export function listIngressPorts({ spec }: Ingress): readonly number[] {
+  return spec.tls === undefined ? INGRESS_PORTS.slice(0, 1) : INGRESS_PORTS;
+}
+
+export function describeTakenPort(port: number): string {
+  return `Kvorum's proxy does not serve this Ingress on port ${port}, because another service holds that port. Use the IngressClass of that service, or free the port`;
 }

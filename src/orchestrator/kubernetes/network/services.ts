@@ -8,10 +8,12 @@ import {
 } from "../../../model/kubernetes/index.ts";
 import {
   type EndpointPort,
+  type HeldPort,
   SERVICE_OPTION_LABELS,
   type ServiceEndpointSpec,
 } from "../../../model/workload/index.ts";
 import { listNodesWithoutRouteOptions } from "../../routing/legacy-routes.ts";
+import { findHeldPort } from "../../routing/port-holders.ts";
 import { recordWarning } from "../events.ts";
 import { INGRESS_PORTS, MAX_LOAD_BALANCER_ADDRESSES } from "../limits.ts";
 import { isTerminating, toObjectOwner } from "../objects.ts";
@@ -21,7 +23,7 @@ import type { Steps } from "../steps.ts";
 import { INDEXES, ROW_INDEXES, TOPICS } from "../topics.ts";
 import { toProtocol } from "../translate/container.ts";
 import { API_SERVICE_ID, syncApiService } from "./api-service.ts";
-import { syncEndpointObjects } from "./endpoint-slices.ts";
+import { listUserBackends, mirrorEndpoints, syncEndpointObjects } from "./endpoint-slices.ts";
 
 /** Translates a Service to an endpoint, and reports its addresses. */
 export function* reconcileService(pass: ReconcileContext): Steps {
@@ -29,18 +31,22 @@ export function* reconcileService(pass: ReconcileContext): Steps {
   const service = pass.get("Service", pass.name);
   if (service !== undefined && servers !== undefined)
     return pass.syncRow("endpoints", { ...translateService(pass, service), ApiServers: servers });
-  pass.syncRow("endpoints", service && translateService(pass, service));
-  if (service === undefined) return;
-  yield* syncEndpointObjects(pass, service);
+  yield* mirrorEndpoints(pass, service);
+  if (service === undefined) return pass.syncRow("endpoints", undefined);
   const { allow, closed } = readServiceAccess(service);
+  const isBalancer = service.spec.type === "LoadBalancer" && closed === undefined;
+  const HeldPorts = isBalancer ? yield* claimPorts(pass, service) : [];
+  const Backends = yield* listUserBackends(pass, service);
+  pass.syncRow("endpoints", {
+    ...translateService(pass, service),
+    ...(HeldPorts.length > 0 && { HeldPorts }),
+    ...(Backends.length > 0 && { Backends }),
+  });
+  yield* syncEndpointObjects(pass, service);
   if (closed !== undefined)
     recordWarning(pass, service, "PortClosed", `The ports stay closed because of ${closed}`);
   const outdated = allow === undefined ? [] : reportOutdatedNodes(pass, service);
-  if (service.spec.type !== "LoadBalancer" || closed !== undefined) {
-    pass.put({ ...service, status: { loadBalancer: {} } });
-    return;
-  }
-  yield* reportPortConflicts(pass, service);
+  if (!isBalancer) return pass.put({ ...service, status: { loadBalancer: {} } });
   const serving = (yield* listServingAddresses(pass, service)).filter(
     (ip) => !outdated.includes(ip),
   );
@@ -149,48 +155,53 @@ function reportClosedPorts(
   return { loadBalancer: ingress.length > 0 ? { ingress } : {} };
 }
 
-function* reportPortConflicts(pass: ReconcileContext, service: Service): Steps {
-  for (const port of service.spec.ports ?? []) {
-    const holder = yield* findPortHolder(pass, service, port);
+/** Keeps the ports that a load balancer holds, claims the free ones, and reports the others. */
+function* claimPorts(pass: ReconcileContext, service: Service): Steps<readonly HeldPort[]> {
+  const held = new Map(
+    pass.listOwned("endpoints")[0]?.spec.HeldPorts?.map((one) => [one.Port, one]),
+  );
+  const claims: HeldPort[] = [];
+  for (const { port, protocol } of service.spec.ports ?? []) {
+    const Port = `${port}/${toProtocol(protocol)}`;
+    let holder = held.has(Port) ? undefined : yield* findRival(pass, port, toProtocol(protocol));
+    pass.subscribe(TOPICS.ingressProxy);
+    // A node can serve routes on any port, so the order is recorded for all of them.
+    const hasRoutes = protocol === "TCP" && pass.index.proxyUsage[port === 443 ? "https" : "http"];
+    const PrecedesRoutes = held.get(Port)?.PrecedesRoutes === true || !hasRoutes;
+    if (holder === undefined) claims.push({ Port, PrecedesRoutes });
+    if (!PrecedesRoutes && INGRESS_PORTS.includes(port)) holder ??= "the ingress proxy";
+    const message = `Port ${port} is used by ${holder}; use the node port instead`;
+    if (holder !== undefined) recordWarning(pass, service, "PortInUse", message);
     yield;
-    if (holder === undefined) continue;
-    const message = `Port ${port.port} is used by ${holder}; use the node port instead`;
-    recordWarning(pass, service, "PortInUse", message);
   }
+  return claims;
 }
 
-/**
- * Returns a description of the service or component that already uses a load balancer's port on the
- * nodes, or `undefined` if the load balancer can use the port.
- */
-function* findPortHolder(
+/** Describes the other service that holds a port or is next in line for it, if there is one. */
+function* findRival(
   pass: ReconcileContext,
-  service: Service,
-  { port, protocol }: ServicePort,
+  port: number,
+  protocol: string,
 ): Steps<string | undefined> {
-  if (protocol === "TCP" && INGRESS_PORTS.includes(port)) {
-    pass.subscribe(TOPICS.ingressProxy);
-    if (pass.view.routes.size > 0) return "the ingress proxy";
-  }
-  const publishers = ROW_INDEXES.servicesByPort(toProtocol(protocol), port);
+  const publishers = ROW_INDEXES.servicesByPort(protocol, port);
   pass.subscribe(publishers);
   const [publisherId] = [...pass.index.members.get(publishers)].sort();
   if (publisherId !== undefined) return `service ${pass.view.services.get(publisherId)?.spec.Name}`;
-  const balancers = INDEXES.loadBalancersByPort(toProtocol(protocol), port);
+  const nodePortUser = pass.view.idOf("resources", String(port)) ?? pass.id;
+  pass.subscribe(nodePortUser);
+  if (nodePortUser !== pass.id) return "a node port";
+  const balancers = INDEXES.loadBalancersByPort(protocol, port);
   pass.subscribe(TOPICS.spec(balancers));
-  const oldest = yield* pass.index.summarize(balancers, () => findOldestUid(pass, balancers));
-  return oldest === undefined || oldest === service.metadata.uid
-    ? undefined
-    : "another load balancer";
-}
-
-function* findOldestUid({ view, index }: ReconcileContext, key: string): Steps<string | undefined> {
-  let oldest: ResourceRow | undefined;
-  for (const id of [...index.members.get(key)].sort()) {
-    const row = view.resources.get(id);
-    if (row !== undefined && (oldest === undefined || row.createIndex < oldest.createIndex))
-      oldest = row;
-    yield;
-  }
-  return oldest?.object.metadata.uid;
+  const firstId = yield* pass.index.summarize(balancers, function* () {
+    let oldest: ResourceRow | undefined;
+    for (const id of [...pass.index.members.get(balancers)].sort()) {
+      yield;
+      const row = pass.view.resources.get(id);
+      if (row?.object.kind !== "Service" || readServiceAccess(row.object).closed) continue;
+      if (findHeldPort(pass.view, row, `${port}/${protocol}`)) return id;
+      if (row.createIndex < (oldest?.createIndex ?? Infinity)) oldest = row;
+    }
+    return oldest?.id;
+  });
+  return firstId === pass.id ? undefined : "another load balancer";
 }

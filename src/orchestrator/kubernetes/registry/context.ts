@@ -1,9 +1,16 @@
-import type { ResourceTarget, ResourceWriteResult } from "../../../model/index.ts";
+import { type Clock, FairQueue, TimeSlicer } from "../../../lib/platform/index.ts";
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
+import {
+  listResources,
+  type ResourceTarget,
+  type ResourceWriteResult,
+} from "../../../model/index.ts";
 import type { AnyKubeObject } from "../../../model/kubernetes/index.ts";
 import { createConflictError, StatusError } from "../../../model/kubernetes/schema/index.ts";
 import type { WorkloadChange } from "../../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { planCharges } from "../quotas/resource-quotas.ts";
 import type { WebhookContext } from "../webhooks/client.ts";
 import { labelClientChange } from "../write-labels.ts";
 import { MAX_WRITE_ATTEMPTS } from "./limits.ts";
@@ -21,6 +28,8 @@ export interface WritePlan {
   readonly changes: readonly WorkloadChange[];
 }
 
+const getChargeQueue = memoizeByObject((clock: Clock) => new FairQueue("commits", clock));
+
 /**
  * Plans and commits a write. If the commit conflicts with a concurrent write, plans the write
  * again.
@@ -30,19 +39,26 @@ export async function planAndCommitWrite(
   { target, dryRun }: { readonly target: ResourceTarget; readonly dryRun: boolean },
   plan: (view: WorkloadStateView) => WritePlan,
 ): Promise<ResourceWriteResult> {
-  return reportFailure(async () => {
+  const { clock } = context.platform;
+  const commit = async (isQueued: boolean): Promise<ResourceWriteResult> => {
     for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
       const view = context.view();
       const { kind, object, seen, changes } = plan(view);
+      const hasQuota = listResources(view.resources, "ResourceQuota", target.namespace).length > 0;
+      const charges = hasQuota ? await new TimeSlicer(clock).drive(planCharges(view, object)) : [];
       if (dryRun || changes.length === 0) return { kind, object, index: seen };
-      const { index, conflicts } = await context.write(changes, {
+      // Charges take turns, because concurrent ones would keep conflicting on the quota's row.
+      if (charges.length > 0 && !isQueued)
+        return getChargeQueue(clock).run({ caller: target.namespace }, () => commit(true));
+      const { index, conflicts } = await context.write([...changes, ...charges], {
         atomic: true,
         label: (change) => labelClientChange(view, change),
       });
       if (conflicts.length === 0) return { kind, object, index };
     }
     throw createConflictError(target);
-  });
+  };
+  return reportFailure(() => commit(false));
 }
 
 /** Runs a request, and returns a `StatusError` as a result, which can be sent over RPC. */

@@ -22,6 +22,7 @@ import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withForeignDefaultClass } from "../network/ingress-classes.ts";
 import { withDefaultTolerations, withMetadata } from "../objects.ts";
+import { listLimits, withDefaultResources } from "../quotas/limit-ranges.ts";
 import { markExternalClass } from "../storage/external-provisioners.ts";
 import type { RegistryContext } from "./context.ts";
 
@@ -78,9 +79,12 @@ export function prepareCreate(
       return withJobSelector(object);
     case "PersistentVolumeClaim":
       return withDefaultClass(object, view);
-    case "Pod":
+    case "Pod": {
       // The object has not been validated yet, so it may lack its spec.
-      return object.spec ? { ...object, spec: withDefaultTolerations(object.spec) } : object;
+      if (!object.spec) return object;
+      const spec = withDefaultResources(object.spec, listLimits(view, object.metadata.namespace));
+      return { ...object, spec: withDefaultTolerations(spec) };
+    }
     case "StorageClass":
       return markExternalClass(object);
     default:
@@ -137,10 +141,10 @@ export function bumpGenerationIfSpecChanged(
   return { ...object, metadata: { ...object.metadata, generation } };
 }
 
-/** Marks a NetworkPolicy as enforced, unless a server that would ignore it could become leader. */
+/** Marks a policy, quota or limit as enforced, once all servers know the mark. */
 export function markPolicyEnforced(context: RegistryContext, object: AnyKubeObject): AnyKubeObject {
-  if (object.kind !== "NetworkPolicy" || context.logVersion() < ISOLATION_LOG_VERSION)
-    return object;
+  const isPolicy = ["LimitRange", "NetworkPolicy", "ResourceQuota"].includes(object.kind);
+  if (!isPolicy || context.logVersion() < ISOLATION_LOG_VERSION) return object;
   const annotations = { ...object.metadata.annotations, [POLICY_ENFORCED_ANNOTATION]: "true" };
   return { ...object, metadata: { ...object.metadata, annotations } };
 }

@@ -22,6 +22,7 @@ import {
 } from "../../../server/service-accounts/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "../../plan/index.ts";
+import { allowsAnyAddress, markAnyAddress } from "../network/address-trust.ts";
 import { withAnnotation, withMetadata } from "../objects.ts";
 import { hasOperatorPolicy, LABEL_PREFIX, relaxesPolicy } from "../pod-security/policy.ts";
 import { findBoundPolicy, findParameterKind } from "../webhooks/matching.ts";
@@ -93,6 +94,17 @@ function findParameterDenial(
   const read = { verb: "get", group, resource: plural, subresource: "", namespace, name };
   if (findGrantingBinding(listBoundRules(resources, user, namespace), read)) return undefined;
   return `the parameters require the verb get on resource "${plural}" in API group "${group}"`;
+}
+
+/** Records whether the writer of endpoint addresses has host access, because nodes dial them. */
+export function withAddressTrust(
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+  { allowsHost }: ObjectWritePrivileges,
+): AnyKubeObject {
+  if (object.kind !== "Endpoints" && object.kind !== "EndpointSlice") return object;
+  const isUnchanged = before && deepEqual({ ...object, metadata: before.metadata }, before);
+  return markAnyAddress(object, allowsHost || (!!isUnchanged && allowsAnyAddress(before)));
 }
 
 function findNewHostAccess(

@@ -36,6 +36,7 @@ import {
 } from "../../../model/kubernetes/schema/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withDefinitionStatus } from "../definitions.ts";
+import { findLimitViolation, listLimits } from "../quotas/limit-ranges.ts";
 import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
@@ -51,7 +52,7 @@ import {
   prepareUpdate,
   withStatusMetadata,
 } from "./prepare.ts";
-import { findMissingPrivilege, withNameSuffixMark } from "./privileges.ts";
+import { findMissingPrivilege, withAddressTrust, withNameSuffixMark } from "./privileges.ts";
 import { validateObject } from "./validation/index.ts";
 
 export type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
@@ -102,11 +103,15 @@ export function planWrite(
       : prepared;
   const errors = validateObject(allocated, before);
   if (errors.length > 0) throw createInvalidObjectError(target, errors);
+  const [oldSize, size] = [before, input].map((of) => getNestedField(of, "spec.resources"));
+  const limits = before && deepEqual(oldSize, size) ? [] : listLimits(view, target.namespace);
   const denial =
     findMissingPrivilege(view, allocated, before, privileges) ??
+    findLimitViolation(allocated, limits) ??
     findPodSecurityDenial(view, allocated, before);
   if (denial !== undefined) throw createForbiddenError(target, denial);
-  const named = withNameSuffixMark(allocated, before, privileges);
+  const trusted = withAddressTrust(allocated, before, privileges);
+  const named = withNameSuffixMark(trusted, before, privileges);
   const marked = markPolicyEnforced(context, withOptInMark(view, named, before, privileges));
   const object = bumpGenerationIfSpecChanged(
     withPodSecurityMark(context, marked, before, privileges),

@@ -38,17 +38,8 @@ export function toProtocol(protocol: Protocol): ContainerPort["Protocol"] {
 }
 
 export function translateContainer(pod: PodContext, container: Container): ContainerSpec {
-  const {
-    command,
-    args,
-    workingDir,
-    ports,
-    volumeMounts,
-    lifecycle,
-    startupProbe,
-    readinessProbe,
-    livenessProbe,
-  } = container;
+  const { command, args, workingDir, ports, volumeMounts, lifecycle } = container;
+  const { startupProbe, readinessProbe, livenessProbe } = container;
   return {
     Name: container.name,
     Image: container.image,

@@ -27,21 +27,22 @@ export function sumRequests(spec: PodSpec): Resources {
 }
 
 /**
- * Returns the most that a pod requests at one time. Each init container runs together with the
+ * Returns the most that a pod uses at one time. Each init container runs together with the
  * sidecars that precede it, and the other containers together with all sidecars.
  */
-function getPeak(
+export function getPeak(
   { containers, initContainers = [] }: PodSpec,
-  getAmount: (requests: ResourceList) => number,
+  getAmount: (requests: ResourceList, limits?: ResourceList) => number,
 ): number {
+  const measure = (each: Container): number => getAmount(getRequests(each), each.resources?.limits);
   let running = 0;
   let peak = 0;
   for (const container of initContainers) {
-    const amount = getAmount(getRequests(container));
+    const amount = measure(container);
     peak = Math.max(peak, running + amount);
     if (container.restartPolicy === "Always") running += amount;
   }
-  for (const container of containers) running += getAmount(getRequests(container));
+  for (const container of containers) running += measure(container);
   return Math.max(peak, running);
 }
 

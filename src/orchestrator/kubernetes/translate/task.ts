@@ -13,6 +13,7 @@ import {
   type TaskSpec,
 } from "../../../model/workload/index.ts";
 import { ensurePodNetwork } from "../cluster.ts";
+import { listPodGates } from "../pod-tasks.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
 import { REVISION_LABEL } from "../workloads/template-revision.ts";
@@ -83,6 +84,7 @@ export function* translatePod(
     instance.Suffix === "id"
       ? instance.Prefix.slice(0, MAX_GENERATED_PREFIX_LENGTH)
       : instance.Prefix;
+  const Gates = listPodGates({ spec });
   const task: TaskSpec = {
     ContainerSpec: { ...main, Labels: { [REVISION_LABEL]: revision } },
     InitContainers: initContainers.map((container, at) => ({
@@ -101,6 +103,7 @@ export function* translatePod(
     Networks: isProcess ? [] : [{ Target: networkId }],
     ForceUpdate: 0,
     Runtime: "container",
+    ...(Gates.length > 0 && { Gates }),
     ...(spec.activeDeadlineSeconds && {
       ActiveDeadline: secondsToNanos(spec.activeDeadlineSeconds),
     }),
@@ -120,8 +123,15 @@ export function* translatePod(
   };
 }
 
-function findNetwork(pass: ReconcileContext, { hostNetwork }: PodSpec): string | undefined {
-  return hostNetwork === true ? pass.view.idOf("networks", "host") : ensurePodNetwork(pass);
+function findNetwork(pass: ReconcileContext, spec: PodSpec): string | undefined {
+  if (spec.hostNetwork !== true) return ensurePodNetwork(pass);
+  // A node reaches the cluster's DNS through the pod network.
+  if (usesClusterDns(spec)) ensurePodNetwork(pass);
+  return pass.view.idOf("networks", "host");
+}
+
+function usesClusterDns({ dnsPolicy, hostNetwork }: PodSpec): boolean {
+  return dnsPolicy === "ClusterFirstWithHostNet" || (dnsPolicy === "ClusterFirst" && !hostNetwork);
 }
 
 /** Returns the options that all containers of a pod have in common. */
@@ -150,7 +160,7 @@ function buildSharedOptions(
 
 function translateDns({ namespace, spec }: PodContext): NonNullable<ContainerSpec["DNSConfig"]> {
   const { nameservers = [], searches = [], options = [] } = spec.dnsConfig ?? {};
-  const usesCluster = spec.hostNetwork !== true && spec.dnsPolicy.startsWith("ClusterFirst");
+  const usesCluster = usesClusterDns(spec);
   const domains = usesCluster
     ? [`${namespace}.svc.${CLUSTER_DOMAIN}`, `svc.${CLUSTER_DOMAIN}`, CLUSTER_DOMAIN]
     : [];
@@ -168,17 +178,13 @@ function translateDns({ namespace, spec }: PodContext): NonNullable<ContainerSpe
 function listHostPorts(spec: PodSpec): readonly PortConfig[] {
   if (spec.hostNetwork === true) return [];
   const ports = listContainers(spec).flatMap((container) => container.ports ?? []);
-  return ports.flatMap(({ hostPort, hostIP, containerPort, protocol }): readonly PortConfig[] =>
-    hostPort
-      ? [
-          {
-            Protocol: toProtocol(protocol),
-            TargetPort: containerPort,
-            PublishedPort: hostPort,
-            PublishMode: "host",
-            ...(hostIP && { HostIp: hostIP }),
-          },
-        ]
-      : [],
-  );
+  return ports
+    .filter(({ hostPort }) => hostPort)
+    .map(({ hostPort = 0, hostIP, containerPort, protocol }) => ({
+      Protocol: toProtocol(protocol),
+      TargetPort: containerPort,
+      PublishedPort: hostPort,
+      PublishMode: "host",
+      ...(hostIP && { HostIp: hostIP }),
+    }));
 }

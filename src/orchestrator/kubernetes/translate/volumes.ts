@@ -16,6 +16,8 @@ import type {
 } from "../../../model/workload/index.ts";
 import { qualifyName } from "../objects.ts";
 import { type PodContext, resolveFileFieldRef, resolveResourceFieldRef } from "./downward-api.ts";
+import { getPeak } from "./requests.ts";
+import { toResources } from "./units.ts";
 
 const PROPAGATIONS: Readonly<Record<string, string>> = {
   HostToContainer: "rslave",
@@ -36,6 +38,7 @@ export function toSecretOrConfigRef(
 
 /** Translates a pod's volumes, except host paths, which become bind mounts. */
 export function translateVolumes(pod: PodContext): readonly TaskVolume[] {
+  const memory = getPeak(pod.spec, (_, limits) => toResources(limits).MemoryBytes || Infinity);
   return (pod.spec.volumes ?? []).flatMap((volume): readonly TaskVolume[] => {
     const { name, emptyDir, hostPath, nfs, persistentVolumeClaim: claim } = volume;
     if (hostPath !== undefined) return [];
@@ -43,8 +46,8 @@ export function translateVolumes(pod: PodContext): readonly TaskVolume[] {
     if (claim !== undefined)
       return [{ Name: name, Persistent: { Name: qualifyName(pod.namespace, claim.claimName) } }];
     if (emptyDir === undefined) return [{ Name: name, Files: listFiles(pod, volume) }];
-    const size = parseQuantity(emptyDir.sizeLimit ?? "");
-    const inMemory = { InMemory: true, ...(size !== undefined && { SizeBytes: Math.ceil(size) }) };
+    const size = Math.min(parseQuantity(emptyDir.sizeLimit ?? "") || Infinity, memory);
+    const inMemory = { InMemory: true, ...(size < Infinity && { SizeBytes: Math.ceil(size) }) };
     return [{ Name: name, Scratch: emptyDir.medium === "Memory" ? inMemory : {} }];
   });
 }

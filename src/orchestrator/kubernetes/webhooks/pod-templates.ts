@@ -4,6 +4,7 @@ import {
   type AnyKubeObject,
   findHostAccessSetting,
   type KubeObject,
+  type LimitRangeItem,
   listContainers,
   type Pod,
   type PodSpec,
@@ -19,6 +20,7 @@ import { getInstanceName, type TaskRow } from "../../../model/workload/index.ts"
 import { toControllerReference, withMetadata } from "../objects.ts";
 import type { PodSecurityPolicy } from "../pod-security/policy.ts";
 import { describeViolations } from "../pod-security/standards.ts";
+import { findLimitViolation, withDefaultResources } from "../quotas/limit-ranges.ts";
 import { Admission } from "./admission.ts";
 import type { WebhookContext } from "./client.ts";
 import { CONTROLLER_USER, type Review, type ReviewQueue } from "./review-queue.ts";
@@ -29,6 +31,7 @@ export interface TemplateRequest {
   readonly template: PodTemplateSpec;
   readonly generateName: string;
   readonly policy: PodSecurityPolicy | undefined;
+  readonly limits: readonly LimitRangeItem[];
   /** Changes with the template, the policy or a webhook, which makes an earlier result useless. */
   readonly key: string;
   /** The new task to review. Absent for the review of the revision itself. */
@@ -51,7 +54,7 @@ export function reviewTemplate(
   now: number,
 ): Review<MutatedTemplate> {
   const admission = createAdmission(queue.context, request);
-  if (!admission.hasWebhooks) return reviewWithoutWebhooks(request);
+  if (!admission.hasWebhooks && request.limits.length === 0) return reviewWithoutWebhooks(request);
   return queue.review(id, request.key, now, () => admitPod(admission, request));
 }
 
@@ -127,7 +130,8 @@ async function admitPod(admission: Admission, request: TemplateRequest): Promise
     },
     spec: { serviceAccountName: "default", ...template.spec },
   });
-  const mutated = decodePod(await admission.mutate(pod));
+  const patched = decodePod(await admission.mutate(pod));
+  const mutated = { ...patched, spec: withDefaultResources(patched.spec, request.limits) };
   const isChanged = !deepEqual(mutated, pod);
   if (isChanged) await checkMutation(pod, mutated);
   const { name: _name, ...metadata } = mutated.metadata;
@@ -136,6 +140,8 @@ async function admitPod(admission: Admission, request: TemplateRequest): Promise
   const isKnown = request.task !== undefined && runsTemplate(request.task, result);
   const error = isKnown ? undefined : findPolicyError(mutated.spec, request);
   if (error !== undefined) throw error;
+  const violation = findLimitViolation(mutated, request.limits);
+  if (violation) throw createForbiddenError({ kind: "Pod", name: generateName }, violation);
   const name = (request.task && getInstanceName(request.task)) ?? `${generateName}sample`;
   await admission.validate(withMetadata(mutated, { name }));
   return result;

@@ -7,6 +7,7 @@ import { clearQuotaRefusal, recordEvent, reportQuotaRefusal } from "../events.ts
 import { isNamespaceTerminating } from "../garbage.ts";
 import { MAX_CRON_LOOKBACK_MS } from "../limits.ts";
 import { toControllerReference } from "../objects.ts";
+import { admitCreation } from "../quotas/resource-quotas.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import { withJobSelector } from "../registry/prepare.ts";
 import type { Steps } from "../steps.ts";
@@ -54,7 +55,7 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
     if (hasStarted)
       active = active.filter((job) => !(replaced.includes(job) && deleteIfAdmitted(pass, job)));
     else if (replaced.every((job) => admitDeletion(pass, job)))
-      createJob(pass, cronJob, { name, dueAt });
+      yield* createJob(pass, cronJob, { name, dueAt });
   }
   if (hasStarted || spec.suspend) clearQuotaRefusal(pass, cronJob);
   // Record the run only once its Job is stored, or a run that the quota refuses would be lost.
@@ -134,11 +135,11 @@ function findDueTime(
   return getNext(low);
 }
 
-function createJob(
+function* createJob(
   pass: ReconcileContext,
   cronJob: CronJob,
   { name, dueAt }: { readonly name: string; readonly dueAt: number },
-): void {
+): Steps {
   const { metadata, spec } = cronJob.spec.jobTemplate;
   const header = pass.getOrCreate("Job", name, {
     ...(metadata?.labels && { labels: metadata.labels }),
@@ -151,6 +152,6 @@ function createJob(
     getSchemaForKind(header.apiVersion, "Job"),
   );
   const job = withJobSelector(defaulted as Job);
-  pass.put(job);
+  if (yield* admitCreation(pass, cronJob, job)) pass.put(job);
   reportQuotaRefusal(pass, cronJob);
 }

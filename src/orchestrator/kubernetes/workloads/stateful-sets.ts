@@ -5,6 +5,7 @@ import { isNamespaceTerminating } from "../garbage.ts";
 import { isTerminating, omitZeroCounters, toControllerReference } from "../objects.ts";
 import { findPodTask } from "../pod-tasks.ts";
 import { countPods, filterByRevision, syncPods } from "../pods.ts";
+import { admitCreation } from "../quotas/resource-quotas.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
 import { findStatefulSet } from "../storage/claim-retention.ts";
@@ -141,9 +142,10 @@ export function* createPodClaims(pass: ReconcileContext): Steps {
       labels: { ...metadata.labels, ...selector.matchLabels },
       ...(whenDeleted === "Delete" && { ownerReferences: [toControllerReference(set)] }),
     });
-    pass.put({
+    const claim = {
       ...header,
       spec: { ...spec, ...(storageClassName !== undefined && { storageClassName }) },
-    });
+    };
+    if (yield* admitCreation(pass, set, claim)) pass.put(claim);
   }
 }

@@ -11,6 +11,7 @@ import {
   getDriverCapability,
   getTaskView,
   hasComposeStorage,
+  listTaskGates,
   type NodeRow,
   type TaskRow,
   type VolumeNodeRef,
@@ -65,8 +66,9 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
   for (const [, tasks] of draft.openSlots()) {
     for (const task of tasks) {
       if (!needsScheduling(task) || awaitsAdmission(task)) continue;
-      if (awaitsDependency(draft, task)) {
-        markPending(draft, task, {}, draft.unmetDependency);
+      const prerequisite = findUnmetPrerequisite(draft, task);
+      if (prerequisite !== undefined) {
+        markPending(draft, task, {}, prerequisite);
         continue;
       }
       // Webhooks can give the pods of one revision different specs.
@@ -115,8 +117,10 @@ function* placeOneByOne(
   }
 }
 
-function awaitsDependency(draft: ServiceDraft, task: TaskRow): boolean {
-  return draft.unmetDependency !== undefined && draft.isCurrent(task);
+function findUnmetPrerequisite(draft: ServiceDraft, task: TaskRow): Explanation | undefined {
+  const gate = listTaskGates(task).find((each) => each !== "readiness");
+  if (gate !== undefined) return explain(`task-gate-${gate}`);
+  return draft.unmetDependency && draft.isCurrent(task) ? draft.unmetDependency : undefined;
 }
 
 /**
@@ -125,7 +129,7 @@ function awaitsDependency(draft: ServiceDraft, task: TaskRow): boolean {
  */
 export function isPendingTaskBlocked(draft: ServiceDraft, task: TaskRow): boolean {
   return (
-    awaitsDependency(draft, task) ||
+    findUnmetPrerequisite(draft, task) !== undefined ||
     task.spec.NetworkOwner !== undefined ||
     locateData(draft, task).kind === "blocked" ||
     getDeviceSearchDeadline(draft, task, getSharedRequirements(draft, task)) !== undefined

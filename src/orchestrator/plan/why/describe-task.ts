@@ -52,9 +52,10 @@ function describeStopping(task: TaskRow, row: NodeRow | undefined, node: string)
   });
 }
 
-function describeProgress({ status, desiredState, notBefore }: TaskRow, node: string): Explanation {
+function describeProgress(task: TaskRow, node: string): Explanation {
+  const { status, desiredState, notBefore } = task;
   if (status.state === "running")
-    return explain(isTaskServing({ status }) ? "task-running" : "task-unready", { node });
+    return explain(isTaskServing(task) ? "task-running" : "task-unready", { node });
   if (status.state === "ready" && desiredState === "ready")
     return explain(notBefore === undefined ? "task-awaits-previous" : "task-awaits-delay", {
       node,

@@ -72,6 +72,29 @@ describe("Kubernetes API", () => {
     assert.equal(commits.peak, 1);
   });
 
+  it("applies default resources, and admits only as many concurrent pods as a quota allows", async () => {
+    const base = "/api/v1/namespaces/limited";
+    const metadata = { name: "limited" };
+    await api.create("/api/v1/namespaces", { metadata });
+    await api.create(`${base}/resourcequotas`, { metadata, spec: { hard: { cpu: "1200m" } } });
+    const createPod = (name: string, resources = {}): Promise<Reply> =>
+      api.send("POST", `${base}/pods`, {
+        metadata: { name },
+        spec: { containers: [{ name: "main", image: "web:1", resources }] },
+      });
+    assert.match(String((await createPod("a")).at("message")), /must specify cpu for: main/);
+    const limits = [{ type: "Container", max: { cpu: "100m" } }];
+    await api.create(`${base}/limitranges`, { metadata, spec: { limits } });
+    const large = await createPod("a", { limits: { cpu: "1" } });
+    assert.match(String(large.at("message")), /maximum cpu usage per Container is 100m/);
+    const replies = await Promise.all(Array.from({ length: 14 }, (_, at) => createPod(`p${at}`)));
+    assert.deepEqual(replies.map(({ status }) => status).sort(), [
+      ...Array(12).fill(201),
+      403,
+      403,
+    ]);
+  });
+
   it("commits large custom objects one at a time", async () => {
     const openAPIV3Schema = { type: "object", properties: { text: { type: "string" } } };
     const names = { plural: "notes", singular: "note", kind: "Note", listKind: "NoteList" };
@@ -170,20 +193,21 @@ describe("Kubernetes API", () => {
   });
 
   it("warns about kinds and fields that have no effect, and about unknown fields", async () => {
-    const quota = await api.create(`${CORE}/resourcequotas`, { metadata: { name: "q" }, spek: {} });
-    assert.match(quota.warnings, /unknown field \\"spek\\".*not enforced/);
+    const path = "/apis/scheduling.k8s.io/v1/priorityclasses";
+    const inert = await api.create(path, { metadata: { name: "q" }, value: 1, spek: {} });
+    assert.match(inert.warnings, /unknown field \\"spek\\".*not preempted/);
     const spec = buildPodSpec({}, { priorityClassName: "high" });
     const deployment = await api.create(`${APPS}/deployments`, buildDeployment("warned", spec));
     assert.match(deployment.warnings, /spec\.template\.spec\.priorityClassName/);
   });
 
-  it("warns about a probe's host, and about cluster DNS on the host network", async () => {
+  it("warns about a probe's host, but not about cluster DNS on the host network", async () => {
     const spec = buildPodSpec(
       { livenessProbe: { tcpSocket: { host: "127.0.0.1", port: 80 } } },
       { hostNetwork: true, dnsPolicy: "ClusterFirstWithHostNet" },
     );
     const pod = await api.create(`${CORE}/pods`, { metadata: { name: "on-host" }, spec });
-    assert.match(pod.warnings, /livenessProbe\.tcpSocket\.host.*spec\.dnsPolicy/);
+    assert.match(pod.warnings, /livenessProbe\.tcpSocket\.host(?!.*dnsPolicy)/);
   });
 
   it("includes the details field that kubectl debug needs in a 404 for an unknown subresource", async () => {

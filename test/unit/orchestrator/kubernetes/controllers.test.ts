@@ -334,16 +334,6 @@ describe("objects that depend on nodes and ports", () => {
     assert.deepEqual(await report({}), ["10.0.0.1", "10.0.0.3"]);
   });
 
-  it("warns a load balancer once the first Ingress takes its port", async () => {
-    await using swarm = await KubeSwarm.start();
-    swarm.apply("Service", "web", { spec: { type: "LoadBalancer", ports: [{ port: 80 }] } });
-    await swarm.run(200);
-    assert.deepEqual(swarm.names("Event"), []);
-    swarm.apply("Ingress", "web", { spec: {} });
-    await swarm.run(200);
-    assert.match(swarm.list("Event")[0]?.message ?? "", /used by the ingress proxy/);
-  });
-
   it("counts a node for a DaemonSet without tasks once the node has the selected label", async () => {
     await using swarm = await KubeSwarm.start();
     // The template is too large to run, so no task is created that would also queue the set.

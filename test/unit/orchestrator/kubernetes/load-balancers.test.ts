@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { PublishedPortPlanner } from "../../../../src/agent/network/proxy/published-ports.ts";
 import { listWarnings } from "../../../../src/api/kubernetes/warnings.ts";
 import { readServiceAccess, type Service } from "../../../../src/model/kubernetes/index.ts";
-import { readIngressAnnotations } from "../../../../src/model/workload/index.ts";
+import { readIngressAnnotations, type ServiceSpec } from "../../../../src/model/workload/index.ts";
+import { checkPorts } from "../../../../src/orchestrator/control/services/ports.ts";
+import { listClassWarnings } from "../../../../src/orchestrator/kubernetes/network/known-classes.ts";
 import { VersionedRoutingTable } from "../../../../src/orchestrator/routing/routing-table.ts";
 import { buildWorkload, KubeSwarm } from "./support.ts";
 
@@ -114,4 +117,52 @@ it("a load balancer with the Local policy lists only the nodes of its ready pods
   swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 0 }));
   await swarm.run(5000);
   assert.equal(listAddresses(swarm), undefined);
+});
+
+describe("the holder of a port", () => {
+  const INGRESS = { spec: { defaultBackend: { service: { name: "web", port: { number: 80 } } } } };
+
+  async function balance(swarm: KubeSwarm, name: string, ...numbers: number[]): Promise<void> {
+    const ports = numbers.map((port) => ({ name: `p${port}`, port }));
+    swarm.apply("Service", name, { spec: { type: "LoadBalancer", ports } });
+    await swarm.run(300);
+  }
+
+  /** Returns the ports that a new node opens for Services while routes ask for 80 and 443. */
+  function listOpenPorts({ view, context }: KubeSwarm): readonly string[] {
+    const table = new VersionedRoutingTable();
+    table.applyView(view);
+    const planner = new PublishedPortPlanner({ logger: context.logger, hosts: [] });
+    planner.update(table.since(0, { partial: true, extended: true }), "n1", [80, 443]);
+    return [...planner.listPorts().values()].map((one) => `${one.serviceName}:${one.port}`);
+  }
+
+  it("keeps it from an Ingress, an older load balancer and a Swarm service", async () => {
+    await using swarm = await KubeSwarm.start();
+    await balance(swarm, "older", 81);
+    await balance(swarm, "web", 80);
+    swarm.apply("Ingress", "late", INGRESS);
+    await balance(swarm, "older", 80);
+    assert.deepEqual(listOpenPorts(swarm), ["web.default:80"]);
+    assert.deepEqual(
+      swarm.list("Event").map(({ involvedObject }) => involvedObject?.name),
+      ["older"],
+    );
+    const ingress = swarm.get("Ingress", "late") ?? assert.fail();
+    assert.match(listClassWarnings(swarm.view, ingress).join(), /on port 80/);
+    const spec: object = { EndpointSpec: { Ports: [{ Protocol: "tcp", PublishedPort: 80 }] } };
+    assert.throws(() => checkPorts(swarm.view, spec as ServiceSpec, ""), /load balancer/);
+  });
+
+  it("is the proxy for as long as earlier routes need it", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Ingress", "early", INGRESS);
+    await swarm.run(300);
+    await balance(swarm, "web", 80, 443);
+    assert.deepEqual(listOpenPorts(swarm), ["web.default:443"]);
+    assert.match(JSON.stringify(swarm.list("Event")), /80 is used by the ingress proxy/);
+    swarm.delete("Ingress", "early");
+    await swarm.run(300);
+    assert.deepEqual(listOpenPorts(swarm), ["web.default:80", "web.default:443"]);
+  });
 });

@@ -22,7 +22,8 @@ export const OUTWARD_FIELDS = {
     Container.image ContainerPort.hostIP ContainerPort.hostPort Capabilities.add
     SecurityContext.privileged AppArmorProfile.type SeccompProfile.type PodSecurityContext.sysctls
     PodSpec.hostIPC PodSpec.hostNetwork PodSpec.hostPID Volume.hostPath Volume.nfs
-    VolumeMount.mountPropagation ServicePort.port ObjectMeta.annotations ObjectMeta.labels`,
+    VolumeMount.mountPropagation ServicePort.port ObjectMeta.annotations ObjectMeta.labels
+    Endpoints.subsets EndpointSlice.endpoints EndpointSlice.ports`,
   capped: "Role.rules RoleBinding.roleRef RoleBinding.subjects",
   owned: `
     ObjectMeta.name ServicePort.nodePort ServiceSpec.clusterIP ServiceSpec.clusterIPs
@@ -48,8 +49,7 @@ export const OUTWARD_FIELDS = {
     HTTPGetAction.host TCPSocketAction.host PodSpec.priority PodSpec.priorityClassName
     PodSpec.preemptionPolicy PodSpec.resourceClaims PodSpec.hostnameOverride Container.volumeDevices
     PodAffinityTerm.namespaces PodAffinityTerm.namespaceSelector PersistentVolumeClaimSpec.dataSource
-    PersistentVolumeClaimSpec.dataSourceRef Endpoints.subsets EndpointSlice.endpoints
-    EndpointSlice.ports`,
+    PersistentVolumeClaimSpec.dataSourceRef`,
 };
 
 /** The kinds that a namespace's token can write. */

@@ -49,6 +49,7 @@ const MUTABLE_POD_FIELDS = [
   "activeDeadlineSeconds",
   "tolerations",
   "terminationGracePeriodSeconds",
+  "schedulingGates",
 ];
 const REQUIRED_TERMS = "requiredDuringSchedulingIgnoredDuringExecution";
 const PREFERRED_TERMS = "preferredDuringSchedulingIgnoredDuringExecution";
@@ -59,6 +60,9 @@ export function validatePod(pod: Pod, before: Pod | undefined, check: FieldError
   // even if its spec would fail validation.
   if (before !== undefined && deepEqual(pod.spec, before.spec)) return;
   validatePodSpec(pod.spec, check.at("spec"));
+  const gates = new Set((before ?? pod).spec.schedulingGates?.map(({ name }) => name));
+  if (pod.spec.schedulingGates?.some(({ name }) => !gates.has(name)))
+    check.at("spec.schedulingGates").forbidden("only deletion is allowed");
   if (before !== undefined && !deepEqual(getImmutablePart(pod.spec), getImmutablePart(before.spec)))
     check
       .at("spec")

@@ -1,0 +1,207 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { VersionedRoutingTable } from "../../../../src/orchestrator/routing/routing-table.ts";
+import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
+
+const ENFORCED = { annotations: { "kvorum.io/enforced": "true" } };
+const GATED = buildTemplate("web:1", { readinessGates: [{ conditionType: "Attached" }] });
+
+async function start(): Promise<KubeSwarm> {
+  const swarm = await KubeSwarm.start();
+  swarm.raiseVersion();
+  return swarm;
+}
+
+async function deploy(swarm: KubeSwarm, spec: object, name = "web"): Promise<void> {
+  swarm.apply("Deployment", name, buildWorkload("web:1", spec));
+  await swarm.run(2_000);
+}
+
+const listRunning = ({ nodes }: KubeSwarm) => [...nodes.values()].flatMap(({ running }) => running);
+const countReady = (swarm: KubeSwarm) => swarm.get("Deployment", "web")?.status?.readyReplicas ?? 0;
+const readEvents = (swarm: KubeSwarm) =>
+  swarm
+    .list("Event")
+    .map(({ message }) => message)
+    .join("\n");
+const getPod = (swarm: KubeSwarm) => swarm.list("Pod")[0] ?? assert.fail("no pod");
+
+function listBackends({ view }: KubeSwarm): readonly string[] {
+  const table = new VersionedRoutingTable();
+  table.applyView(view);
+  const { services } = table.since(0, { partial: true, extended: true });
+  const tasks = services.find(({ name }) => name === "web.default")?.tasks ?? [];
+  return tasks.map(({ host, ports }) => `${host}:${ports[0]?.PublishedPort}`);
+}
+
+describe("a pod's gates [slow]", () => {
+  it("keep it unscheduled until they are removed", async () => {
+    await using swarm = await start();
+    await deploy(swarm, { template: buildTemplate("web:1", { schedulingGates: [{ name: "a" }] }) });
+    const { metadata, spec, status } = getPod(swarm);
+    assert.deepEqual(
+      [listRunning(swarm), status?.conditions?.[0]?.reason],
+      [[], "SchedulingGated"],
+    );
+    swarm.apply("Pod", metadata.name, { spec: { ...spec, schedulingGates: [] } });
+    await swarm.run(1_000);
+    assert.equal(countReady(swarm), 1);
+    assert.doesNotMatch(
+      swarm
+        .list("Event")
+        .map(({ reason }) => reason)
+        .join(),
+      /FailedScheduling/,
+    );
+  });
+
+  it("keep it out of its Service while their condition is not true", async () => {
+    await using swarm = await start();
+    swarm.apply("Service", "web", { spec: { selector: { app: "web" }, ports: [{ port: 80 }] } });
+    await deploy(swarm, { template: GATED });
+    const reasons = getPod(swarm).status?.conditions?.flatMap(({ reason }) => reason ?? []);
+    assert.deepEqual([reasons, listBackends(swarm)], [["ReadinessGatesNotReady"], []]);
+    for (const [status, count] of [
+      ["True", 1],
+      ["False", 0],
+    ]) {
+      const conditions = [{ type: "Attached", status }];
+      swarm.apply("Pod", getPod(swarm).metadata.name, { status: { conditions } });
+      await swarm.run(500);
+      assert.deepEqual([countReady(swarm), listBackends(swarm).length], [count, count]);
+    }
+  });
+
+  it("hold a rollout until the new pod has passed them", async () => {
+    await using swarm = await start();
+    await deploy(swarm, {});
+    await deploy(swarm, { template: GATED });
+    assert.equal(listRunning(swarm).length, 2);
+    const name = swarm.list("Pod").find(({ spec }) => spec.readinessGates)?.metadata.name ?? "";
+    swarm.apply("Pod", name, { status: { conditions: [{ type: "Attached", status: "True" }] } });
+    await swarm.run(2_000);
+    assert.deepEqual(swarm.names("Pod"), [name]);
+  });
+
+  it("have no effect on a revision that an earlier release has translated", async () => {
+    await using swarm = await start();
+    await deploy(swarm, { template: GATED, replicas: 0 });
+    for (const [, row] of swarm.view.services.entries()) {
+      const { Gates: _gates, ...TaskTemplate } = row.spec.TaskTemplate;
+      const put = omitStoreMetadata({ ...row, spec: { ...row.spec, TaskTemplate } });
+      swarm.write([{ table: "services", seen: undefined, put }]);
+    }
+    await deploy(swarm, { template: GATED });
+    assert.equal(countReady(swarm), 1);
+  });
+});
+
+describe("the restrictions of a namespace [slow]", () => {
+  it("share a quota among workloads, and admit more pods when it grows", async () => {
+    await using swarm = await start();
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "3" } } }, ENFORCED);
+    swarm.apply("Deployment", "other", buildWorkload("web:2", { replicas: 2 }));
+    await deploy(swarm, { replicas: 4 });
+    assert.deepEqual([listRunning(swarm).length, swarm.names("Pod").length], [3, 3]);
+    const failure = swarm.get("Deployment", "web")?.status?.conditions?.at(-1);
+    assert.match(failure?.message ?? "", /exceeded quota: q, requested: pods=1, used: pods=3/);
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "9" } } });
+    await swarm.run(2_000);
+    assert.equal(listRunning(swarm).length, 6);
+    assert.deepEqual(swarm.get("ResourceQuota", "q")?.status?.used, { pods: "6" });
+  });
+
+  it("let a Deployment and a StatefulSet roll within a full quota", async () => {
+    await using swarm = await start();
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "4" } } }, ENFORCED);
+    for (const kind of ["Deployment", "StatefulSet"] as const) {
+      for (const image of ["web:1", "web:2"]) {
+        swarm.apply(kind, "web", buildWorkload(image, { replicas: 4 }));
+        await swarm.run(8_000);
+      }
+      const images = swarm.list("Pod").map(({ spec }) => spec.containers[0]?.image);
+      assert.deepEqual(images, Array(4).fill("web:2"), kind);
+      swarm.delete(kind, "web");
+    }
+  });
+
+  it("count the claims of a StatefulSet", async () => {
+    await using swarm = await start();
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { "requests.storage": "3Gi" } } }, ENFORCED);
+    const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "2Gi" } } };
+    const volumeClaimTemplates = [{ metadata: { name: "data" }, spec }];
+    swarm.apply(
+      "StatefulSet",
+      "web",
+      buildWorkload("web:1", { replicas: 2, volumeClaimTemplates }),
+    );
+    await swarm.run(3_000);
+    assert.deepEqual(swarm.names("PersistentVolumeClaim"), ["data-web-0"]);
+    assert.match(readEvents(swarm), /used: requests.storage=2Gi/);
+  });
+
+  it("give defaults to new pods, and replace none", async () => {
+    await using swarm = await start();
+    await deploy(swarm, {});
+    const limits = [{ type: "Container", max: { memory: "1Mi" } }];
+    swarm.apply("LimitRange", "l", { spec: { limits } }, ENFORCED);
+    for (const replicas of [2, 3]) await deploy(swarm, { replicas });
+    const tasks = [...swarm.view.tasks.entries()].map(([, task]) => task);
+    const sizes = tasks.map(({ spec }) => spec.ContainerSpec?.Limits?.MemoryBytes ?? 0);
+    assert.deepEqual([sizes.sort(), countReady(swarm)], [[0, 2 ** 20, 2 ** 20], 3]);
+    const containers = [{ name: "main", image: "web:2", resources: { limits: { memory: "2Mi" } } }];
+    await deploy(swarm, { replicas: 3, template: buildTemplate("", { containers }) });
+    assert.match(readEvents(swarm), /maximum memory usage per Container is 1Mi, but limit is 2Mi/);
+  });
+
+  it("only warn if an earlier release has stored them", async () => {
+    await using swarm = await start();
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "0" } } });
+    swarm.apply("LimitRange", "l", { spec: { limits: [{ type: "Pod", max: { cpu: "1" } }] } });
+    await deploy(swarm, {});
+    assert.equal(countReady(swarm), 1);
+    assert.equal(readEvents(swarm).match(/no effect until its next write/g)?.length, 2);
+  });
+});
+
+it("routes to listed pods, and to other addresses only with host access [slow]", async () => {
+  await using swarm = await start();
+  swarm.apply("Service", "web", { spec: { ports: [{ port: 80 }] } });
+  await deploy(swarm, {});
+  const own = getPod(swarm).status?.podIP;
+  const addresses = [own, "192.0.2.1", "127.0.0.1", "x -j ACCEPT"].map((ip) => ({ ip }));
+  const subsets = [{ addresses, notReadyAddresses: [{ ip: "192.0.2.2" }], ports: [{ port: 81 }] }];
+  const annotations = { "kvorum.io/any-address": "true" };
+  swarm.apply("Endpoints", "web", { subsets }, { annotations, generation: undefined });
+  await swarm.run(500);
+  assert.deepEqual(listBackends(swarm), [`${own}:81`]);
+  assert.match(readEvents(swarm), /192.0.2.1 gets no traffic/);
+  swarm.apply("Endpoints", "web", {});
+  await swarm.run(500);
+  assert.deepEqual(listBackends(swarm), [`${own}:81`, "192.0.2.1:81"]);
+  swarm.delete("Endpoints", "web");
+  await swarm.run(500);
+  assert.deepEqual([listBackends(swarm), swarm.names("EndpointSlice")], [[], []]);
+});
+
+it("completes the foreground deletion of objects that own each other", async () => {
+  await using swarm = await start();
+  for (const [name, owner] of [
+    ["a", "b"],
+    ["b", "c"],
+    ["c", "a"],
+  ] as const) {
+    const reference = {
+      apiVersion: "v1",
+      kind: "Secret",
+      name: owner,
+      uid: owner,
+      blockOwnerDeletion: true,
+    };
+    swarm.apply("Secret", name, {}, { uid: name, ownerReferences: [reference] });
+  }
+  swarm.delete("Secret", "a", ["foregroundDeletion"]);
+  await swarm.run(500);
+  assert.deepEqual(swarm.names("Secret"), []);
+});

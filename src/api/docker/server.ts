@@ -10,6 +10,7 @@ import {
   formatAddress,
   listenOnUnixSocket,
   type Platform,
+  selectUpgrades,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { EventLog } from "./events/log.ts";
@@ -29,7 +30,7 @@ import {
 import { LocalDockerEngine } from "./node-engine.ts";
 import { isHandledByAgent, serveEngineRequest } from "./serve.ts";
 import { parseEngineRequestTarget } from "./target.ts";
-import { rejectUpgrade, serializeRequestHead, tunnelToEngine } from "./tunnel.ts";
+import { rejectUpgrade, tunnelToEngine } from "./tunnel.ts";
 
 export interface EngineApiOptions {
   /** Where the API is served: `unix:///PATH` or `tcp://HOST:PORT`. */
@@ -76,8 +77,11 @@ export async function startEngineApiServer({
   port.onEvent((event) => events.add(event));
   const writes = new ApiWriteQueue(platform.clock);
   const context: EngineApiContext = { engine, port, platform, logger, events, writes };
+  // Clients such as `curl --http2` offer an upgrade with every request.
+  const isForEngine = ({ method = "GET", url = "/" }: IncomingMessage): boolean =>
+    engine !== undefined && !isHandledByAgent(method, parseEngineRequestTarget(url).path);
   const server = createServer(
-    SETTINGS,
+    { ...SETTINGS, IncomingMessage: selectUpgrades(isForEngine) },
     (request, response) => void serveEngineRequest(context, request, response),
   );
   const sockets = new Set<Socket>();
@@ -87,12 +91,7 @@ export async function startEngineApiServer({
     socket.once("close", () => sockets.delete(socket));
   });
   server.on("upgrade", (request: IncomingMessage, socket: Duplex, first: Buffer) => {
-    if (
-      engine !== undefined &&
-      !isHandledByAgent(request.method ?? "GET", parseEngineRequestTarget(request.url ?? "/").path)
-    )
-      void handleUpgrade(context, engine, request, { socket, first });
-    else serveWithoutUpgrade(server, request, { socket, first });
+    if (engine !== undefined) void handleUpgrade(context, engine, request, { socket, first });
   });
   server.on("clientError", (error, socket) => {
     logger.debug("Failed to parse request", { error: getErrorMessage(error) });
@@ -135,22 +134,6 @@ async function handleUpgrade(
   } catch (error) {
     rejectUpgrade(client.socket, error);
   }
-}
-
-/**
- * Serves a request while ignoring its upgrade offer. Clients such as `curl --http2` offer one with
- * every request.
- */
-function serveWithoutUpgrade(
-  server: Server,
-  request: IncomingMessage,
-  { socket, first }: { readonly socket: Duplex; readonly first: Buffer },
-): void {
-  const head = serializeRequestHead(request, (name, value) =>
-    /^(upgrade|http2-settings|connection)$/i.test(name) ? undefined : value,
-  );
-  socket.unshift(Buffer.concat([Buffer.from(head, "latin1"), first]));
-  server.emit("connection", socket);
 }
 
 interface CloseOptions {

@@ -26,9 +26,11 @@ export function tunnelToEngine(
   let reached = false;
   upstream.once("connect", () => {
     reached = true;
-    upstream.write(serializeRequestHead(request, rewriteTunnelHeader), "latin1");
-    upstream.write(first);
-    socket.pipe(upstream);
+    upstream.write(serializeRequestHead(request), "latin1");
+    forwardParsedBody(request, upstream, () => {
+      upstream.write(first);
+      socket.pipe(upstream);
+    });
     upstream.pipe(socket);
   });
   upstream.on("error", (error) => {
@@ -52,17 +54,28 @@ export function tunnelToEngine(
 }
 
 /**
- * Serializes a request head, mapping each header value through `change`. Headers mapped to
- * `undefined` are omitted.
+ * Copies the request body that Node has parsed, and then calls `onEnd`. Before version 26, Node
+ * parses none, and leaves the body on the socket.
  */
-export function serializeRequestHead(
-  { method, url, rawHeaders }: IncomingMessage,
-  change: (name: string, value: string) => string | undefined,
-): string {
+function forwardParsedBody(request: IncomingMessage, upstream: Duplex, onEnd: () => void): void {
+  const isChunked = request.headers["transfer-encoding"] !== undefined;
+  upstream.on("drain", () => request.resume());
+  request.on("data", (chunk: Buffer) => {
+    if (isChunked) upstream.write(`${chunk.length.toString(16)}\r\n`);
+    if (!upstream.write(chunk)) request.pause();
+    if (isChunked) upstream.write("\r\n");
+  });
+  request.once("end", () => {
+    if (isChunked && request.readableDidRead) upstream.write("0\r\n\r\n");
+    onEnd();
+  });
+}
+
+function serializeRequestHead({ method, url, rawHeaders }: IncomingMessage): string {
   let head = `${method} ${url} HTTP/1.1\r\n`;
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at] ?? "";
-    const value = change(name, rawHeaders[at + 1] ?? "");
+    const value = rewriteTunnelHeader(name, rawHeaders[at + 1] ?? "");
     if (value !== undefined) head += `${name}: ${value}\r\n`;
   }
   return `${head}\r\n`;

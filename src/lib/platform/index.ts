@@ -46,6 +46,7 @@ export {
   getChunkedSocket,
   isChunked,
   isKeptAlive,
+  selectUpgrades,
   setKeptAlive,
 } from "./internals/http.ts";
 export { detachConnectionHandler, replaceSecureContext } from "./internals/server.ts";

@@ -1,11 +1,18 @@
 import { X509Certificate } from "node:crypto";
-import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
+import { Socket } from "node:net";
+import {
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+  TLSSocket,
+} from "node:tls";
 import { type CertificateKeyPair, createSelfSigned } from "../../../lib/pki/index.ts";
 import type { Logger } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { IngressCertificate, IngressProxyConfig } from "../../../model/workload/index.ts";
 import { listHostPatterns } from "./route-matcher.ts";
 
+export const ALPN_PROTOCOLS = ["h2", "http/1.1"];
 const SELF_SIGNED_NAME = "Kvorum default certificate";
 /** The ciphers for TLS 1.2, with those for ECDSA keys first. */
 const CIPHERS = [
@@ -127,6 +134,10 @@ function getKeyType({ leaf }: LoadedCertificate): string | undefined {
 
 function loadCertificate({ certificate, key }: CertificateKeyPair): LoadedCertificate {
   const context = createSecureContext({ cert: certificate, key });
+  // After a HelloRetryRequest, OpenSSL negotiates ALPN with the context that SNI selected. Node
+  // enables ALPN on a context only when it creates a server socket from it.
+  const options = { isServer: true, secureContext: context, ALPNProtocols: ALPN_PROTOCOLS };
+  new TLSSocket(new Socket(), options).destroy();
   return { certificate, key, context, leaf: new X509Certificate(certificate) };
 }
 

@@ -1,4 +1,4 @@
-import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import type { IncomingHttpHeaders } from "node:http";
 import type { Client } from "./client.ts";
 import type { HttpExchange } from "./exchange.ts";
 
@@ -96,13 +96,6 @@ export function buildResponseHeaders(
   // that follows it and is not ASCII.
   if (contentLength !== undefined) headers.push("Content-Length", String(contentLength));
   return headers;
-}
-
-/** Returns a client's request line and headers without the Upgrade header, in Latin-1. */
-export function buildHeadWithoutUpgrade(request: IncomingMessage): string {
-  const { method, url, httpVersion, rawHeaders } = request;
-  const copied = copyHeaders(rawHeaders, "", new Set(["upgrade"]));
-  return `${method} ${url} HTTP/${httpVersion}\r\n${formatHeaders(copied)}\r\n`;
 }
 
 export function formatHeaders(headers: readonly string[]): string {

@@ -26,18 +26,18 @@ export class Http2Acceptor {
   readonly #onRequest: (exchange: HttpExchange) => void;
   readonly #sessions = new Set<ServerHttp2Session>();
   /** Hands a connection to the server's HTTP/1 parser. */
-  readonly serveHttp1: (socket: Socket) => void;
+  readonly #serveHttp1: (socket: Socket) => void;
 
   /** `server` must not have any connection listeners yet, other than its own. */
   constructor(server: Server, clock: Clock, onRequest: (exchange: HttpExchange) => void) {
     this.#clock = clock;
     this.#onRequest = onRequest;
     const event = server instanceof TlsServer ? "secureConnection" : "connection";
-    this.serveHttp1 = detachConnectionHandler(server, event);
+    this.#serveHttp1 = detachConnectionHandler(server, event);
     server.on(event, (socket: TLSSocket) => {
       if (event === "connection") this.#detectProtocol(socket);
       else if (socket.alpnProtocol === "h2") this.#serveHttp2(socket);
-      else this.serveHttp1(socket);
+      else this.#serveHttp1(socket);
     });
   }
 
@@ -59,7 +59,7 @@ export class Http2Acceptor {
       socket.pause().unshift(received);
       if (received.toString("latin1", 0, PREFACE_START.length) === PREFACE_START)
         return this.#serveHttp2(socket);
-      this.serveHttp1(socket);
+      this.#serveHttp1(socket);
       socket.resume();
     };
     socket.on("data", onData).on("end", close).on("error", close).on("close", stopTimeout);

@@ -17,7 +17,7 @@ import {
 } from "../proxy/index.ts";
 import { logAccess } from "./access-log.ts";
 import { addDefaultRedirects, findChallengeResponse } from "./acme.ts";
-import { CertificateStore } from "./certificates.ts";
+import { ALPN_PROTOCOLS, CertificateStore } from "./certificates.ts";
 import { type Client, identifyClient } from "./client.ts";
 import { type HttpExchange, sendStatusResponse, sendTextResponse } from "./exchange.ts";
 import { HttpRequestForwarder } from "./forwarder.ts";
@@ -80,7 +80,7 @@ export class HttpIngressProxy implements IngressProxy {
     this.#certificates = new CertificateStore(options.logger);
     this.#tlsServer = createTlsServer({
       ...INGRESS_HTTP_SERVER_OPTIONS,
-      ALPNProtocols: ["h2", "http/1.1"],
+      ALPNProtocols: ALPN_PROTOCOLS,
       SNICallback: (name, done) => done(null, this.#certificates.find(name)),
     });
     const onRequest = (exchange: HttpExchange): void => {

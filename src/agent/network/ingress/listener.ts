@@ -5,12 +5,13 @@ import {
   createUpgradeResponse,
   enableTcpKeepAlive,
   type Logger,
+  selectUpgrades,
   setKeptAlive,
 } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { ListenFunction } from "../proxy/index.ts";
 import type { HttpExchange } from "./exchange.ts";
-import { buildHeadWithoutUpgrade, hasBody } from "./headers.ts";
+import { hasBody } from "./headers.ts";
 import { Http1Exchange } from "./http1-exchange.ts";
 import { Http2Acceptor } from "./http2-acceptor.ts";
 import {
@@ -28,6 +29,11 @@ export const INGRESS_HTTP_SERVER_OPTIONS = {
   headersTimeout: HEADERS_TIMEOUT_MS,
   requestTimeout: 0,
   maxHeaderSize: MAX_HEADER_BYTES,
+  // Versions of Node differ in how they deliver the body of an upgrade request, and a tunnel for
+  // HTTP/2 would carry requests past all restrictions.
+  IncomingMessage: selectUpgrades(
+    ({ headers }) => !hasBody(headers) && !/\bh2c?\b/i.test(headers.upgrade ?? ""),
+  ),
 } as const;
 
 export interface IngressListenerOptions {
@@ -140,14 +146,6 @@ export class IngressListener implements Disposable {
   #handleUpgrade(request: IncomingMessage, rest: Buffer): void {
     const { socket } = request;
     socket.unshift(rest);
-    if (hasBody(request.headers) || /\bh2c?\b/i.test(request.headers.upgrade ?? "")) {
-      // Node.js does not parse the body of an upgrade request, and a tunnel for HTTP/2 would carry
-      // requests past all restrictions. Decline the upgrade (RFC 9110 §7.8) and have the server
-      // parse the request again as an ordinary one.
-      socket.unshift(buildHeadWithoutUpgrade(request), "latin1");
-      this.#acceptor.serveHttp1(socket);
-      return;
-    }
     socket.on("error", () => undefined); // handled by the close event
     const response = createUpgradeResponse(request);
     if (response === undefined) socket.destroy();

@@ -1,4 +1,4 @@
-import { type IncomingMessage, type Server, ServerResponse } from "node:http";
+import { IncomingMessage, type Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Writable } from "node:stream";
 
@@ -41,6 +41,27 @@ export function editResponseHead(
   if (!("_header" in response) || typeof response._header !== "string") return false;
   response._header = edit(response._header);
   return true;
+}
+
+/**
+ * Returns a class for a server's `IncomingMessage` option. The server emits `upgrade` only for the
+ * offers that `accepts` selects, and serves the others as ordinary requests (RFC 9110 §7.8).
+ */
+export function selectUpgrades(
+  accepts: (request: IncomingMessage) => boolean,
+): typeof IncomingMessage {
+  return class extends IncomingMessage {
+    // A real field would not exist yet when the base constructor calls the setter.
+    declare offersUpgrade: boolean;
+
+    get upgrade(): boolean {
+      return this.offersUpgrade && (this.method === "CONNECT" || accepts(this));
+    }
+
+    set upgrade(isOffered: boolean) {
+      this.offersUpgrade = isOffered;
+    }
+  };
 }
 
 /**

@@ -138,27 +138,33 @@ describe("engine API", () => {
     await until("the engine's stream has ended", () => gone);
   });
 
-  it("tunnels a hijacked connection to the engine and supports half-close", async () => {
-    await using api = await Door.open(
-      () => undefined,
-      (_, socket, first) => {
-        socket.write("HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n");
-        // Responds only after the client half-closes, as `docker run -i` requires.
-        let received = String(first);
-        socket.on("data", (chunk) => {
-          received += String(chunk);
-        });
-        socket.on("end", () => socket.end(received.toUpperCase()));
-      },
-    );
-    const socket = api.raw();
-    socket.write(
-      "POST /exec/1/start HTTP/1.1\r\nHost: docker\r\nConnection: Upgrade\r\nUpgrade: tcp\r\nContent-Length: 2\r\n\r\n{}",
-    );
-    assert.match(String((await once(socket, "data"))[0]), /^HTTP\/1.1 101 UPGRADED/);
-    socket.end("typed");
-    assert.equal(await text(socket), "{}TYPED");
-  });
+  for (const [framing, early, late] of [
+    ["Content-Length: 2", "{}", ""],
+    ["Content-Length: 3", "{", " }"],
+    ["Transfer-Encoding: chunked", "2\r\n{}\r\n", "0\r\n\r\n"],
+  ])
+    it(`tunnels a hijacked connection with ${framing} and supports half-close`, async () => {
+      await using api = await Door.open(
+        () => undefined,
+        async (request, socket, first) => {
+          socket.write("HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n");
+          // Node 26 parses the body, and earlier versions leave it on the socket.
+          let received = (await text(request)) + String(first);
+          socket.on("data", (chunk) => {
+            received += String(chunk);
+          });
+          // Responds only after the client half-closes, as `docker run -i` requires.
+          socket.on("end", () => socket.end(received.toUpperCase()));
+        },
+      );
+      const socket = api.raw();
+      socket.write(
+        `POST /exec/1/start HTTP/1.1\r\nHost: docker\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n${framing}\r\n\r\n${early}`,
+      );
+      assert.match(String((await once(socket, "data"))[0]), /^HTTP\/1.1 101 UPGRADED/);
+      socket.end(`${late}typed`);
+      assert.match(await text(socket), /^({ ?}|2\r\n{}\r\n0\r\n\r\n)TYPED$/);
+    });
 
   it("ignores an h2c upgrade offer on a regular request", async () => {
     await using api = await Door.open(() => undefined);

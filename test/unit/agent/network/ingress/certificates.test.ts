@@ -89,4 +89,16 @@ describe("certificates of the ingress proxy", () => {
     assert.match(await ask("rsa.test", "t2"), /^503/);
     assert.match(await ask("ec.test", "t1"), /^503/);
   });
+
+  it("negotiates HTTP/2 after a HelloRetryRequest", async () => {
+    await node.set([], { routes, certificates: [await build("ec.test", "ec")] });
+    // The client sends a key only for its first group, which OpenSSL 3.5 does not accept.
+    const ecdhCurve = "ffdhe6144:P-256";
+    const options = { host, port: HTTPS_PORT, servername: "ec.test", ALPNProtocols: ["h2"] };
+    const socket = connect({ ...options, ecdhCurve, rejectUnauthorized: false });
+    await once(socket, "secureConnect");
+    const { alpnProtocol } = socket;
+    socket.destroy();
+    assert.equal(alpnProtocol, "h2");
+  });
 });

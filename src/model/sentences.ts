@@ -87,6 +87,8 @@ export const COMPOSED_SENTENCES = {
     "Another service uses port {port}. Choose another port, or the type NodePort",
   "account-missing":
     "Its pods have no token, because the ServiceAccount {name} does not exist. Create it",
+  "start-failing": "The node keeps failing to start the task: {text}",
+  "stop-failing": "The node keeps failing to stop the task: {text}",
   "stop-overdue":
     "The task has not stopped within its grace period. Check its processes and mounts on {node}",
   "port-closed": "port {port} is closed on {node}: {text}",

@@ -50,6 +50,7 @@ import {
   EXIT_CONFIRMATION_TIMEOUT_MS,
   RETRY_MAX_MS,
   RETRY_MIN_MS,
+  STEP_FAILURE_THRESHOLD_MS,
 } from "./limits.ts";
 import {
   type DriverStep,
@@ -104,6 +105,7 @@ export class TaskController {
   #isInherited: boolean;
   #lostReason: string | undefined;
   readonly #backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+  #failingSince: number | undefined;
   #progress: TaskProgress | undefined;
   #exitTimer: Disposable | undefined;
 
@@ -243,6 +245,7 @@ export class TaskController {
   #interrupt(): void {
     this.#step?.abort(INTERRUPTED);
     this.#step = undefined;
+    this.#failingSince = undefined;
   }
 
   async #runStep(work: DriverStep): Promise<void> {
@@ -251,11 +254,14 @@ export class TaskController {
     try {
       await this.#executeStep(work, signal);
       this.#backoff.reset();
+      this.#failingSince = undefined;
     } catch (error) {
       if (signal.aborted) return; // The step was superseded, or the agent is stopping.
       // A task that failed to stop is still running, so retry instead of reporting it as ended.
-      if (work === "stop" || isTransient(error)) await this.#backOff(error, signal);
-      else if (
+      if (work === "stop" || isTransient(error)) {
+        if (work !== "await-end") this.#reportLastingFailure(work, error);
+        await this.#backOff(error, signal);
+      } else if (
         error instanceof TaskError &&
         (work === "prepare" ? error.isWaitingForData : error instanceof NodeFullError)
       ) {
@@ -402,6 +408,21 @@ export class TaskController {
       error: explainError(error),
       ...(isImageError(error) && { cause: "image-pull-failed" }),
     });
+  }
+
+  /** Puts the error of a step that keeps failing into the task's status, once. */
+  #reportLastingFailure(step: DriverStep, error: unknown): void {
+    const { clock, driver, logger } = this.#options;
+    // An engine's outage is a problem of the node, not of each task.
+    if (this.#failingSince === undefined || driver.lostReason !== undefined)
+      this.#failingSince = clock.now();
+    if (clock.now() - this.#failingSince < STEP_FAILURE_THRESHOLD_MS) return;
+    const code = step === "stop" ? "stop-failing" : "start-failing";
+    if (readError(this.#status)?.Code === code) return;
+    const text = getErrorMessage(error);
+    logger.warn("A task step keeps failing", { task: this.#work.task.id, step, error: text });
+    const { state, cause } = this.#status;
+    this.#transition(state, { error: explain(code, { text }), cause });
   }
 
   async #backOff(error: unknown, signal: AbortSignal): Promise<void> {

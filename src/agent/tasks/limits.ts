@@ -42,6 +42,8 @@ export const ENGINE_STARTUP_WAIT_MS = 3_000;
  * dockerd restart takes less time.
  */
 export const ENGINE_OUTAGE_THRESHOLD_MS = 20_000;
+/** How long a step may fail before it is reported. An engine's outage is recognized earlier. */
+export const STEP_FAILURE_THRESHOLD_MS = ENGINE_OUTAGE_THRESHOLD_MS + 10_000;
 /** Exit code of a killed process: 128 plus SIGKILL. */
 export const KILLED_EXIT_CODE = 137;
 /**

@@ -66,6 +66,7 @@ import {
   isServer,
   type ServiceState,
 } from "./service-state.ts";
+import { findStopFailure } from "./stop-failures.ts";
 
 interface ServiceAssessment {
   readonly state: ServiceState;
@@ -274,7 +275,7 @@ function findLostReplicas(state: ServiceState): ClusterProblem | undefined {
   });
 }
 
-/** Finds tasks that have not stopped long after their grace period, although their node is up. */
+/** Finds tasks that their node fails to stop, or that outlast their grace period by far. */
 function findStuckStop(state: ServiceState): ClusterProblem | undefined {
   const { view, tasks, now } = state;
   const stuck = tasks.filter((task) => {
@@ -282,13 +283,15 @@ function findStuckStop(state: ServiceState): ClusterProblem | undefined {
     const node = view.nodes.get(task.nodeId);
     if (node === undefined || getNodeCondition(node) === "restarting") return false;
     if (getTaskCondition(task, isTaskNodeUnreachable(task, node)) !== "stopping") return false;
+    if (findStopFailure(task) !== undefined) return true;
     const periodsMs = listContainers(task.spec).map((each) => (each.StopGracePeriod ?? 0) / 1e6);
     const graceMs = task.stopGraceMs ?? Math.max(0, ...periodsMs);
     return now - task.updatedAt >= graceMs + MAX_STOP_DELAY_MS;
   });
   const [task] = stuck;
   if (task === undefined) return undefined;
-  const Reason = explain("stop-overdue", { node: getNodeName(view.nodes.get(task.nodeId)) });
+  const node = getNodeName(view.nodes.get(task.nodeId));
+  const Reason = findStopFailure(task) ?? explain("stop-overdue", { node });
   return buildServiceProblem(state, "stop-stuck", {
     task,
     Count: stuck.length,

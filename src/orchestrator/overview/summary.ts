@@ -36,6 +36,7 @@ import {
 import { ObjectProblems } from "./object-problems.ts";
 import { listRouteProblems } from "./routes.ts";
 import { assessService } from "./service.ts";
+import { listStuckRemovals } from "./stop-failures.ts";
 import { listStuckObjects } from "./stuck-objects.ts";
 
 export interface DetailedSummary extends WorkloadSummary {
@@ -73,6 +74,7 @@ export function* summarizeWorkloads(
     }
     yield;
   }
+  problems.push(...(yield* listStuckRemovals(view)));
   const nodes: OverviewNode[] = [];
   for (const [id, row] of view.nodes.entries()) {
     // A node that has left is not a failure. Its row stays until a user removes it.

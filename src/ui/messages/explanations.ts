@@ -150,6 +150,14 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "У подов нет токена, потому что ServiceAccount {name} не существует. Создайте его",
     zh: "ServiceAccount {name} 不存在，因此 Pod 没有令牌。请创建它",
   },
+  "start-failing": {
+    ru: "Узлу не удаётся запустить задачу: {text}",
+    zh: "节点无法启动任务：{text}",
+  },
+  "stop-failing": {
+    ru: "Узлу не удаётся остановить задачу: {text}",
+    zh: "节点无法停止任务：{text}",
+  },
   "stop-overdue": {
     ru: "Задача не остановилась за отведённое время. Проверьте её процессы и точки монтирования на {node}",
     zh: "任务未在宽限期内停止。请在 {node} 上检查其进程和挂载",

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { runAllSteps } from "../../../src/lib/util/steps.ts";
-import { type ClusterProblem, describeProblem, getProblemId } from "../../../src/model/index.ts";
+import {
+  type ClusterProblem,
+  describeProblem,
+  encodeError,
+  explain as explainCode,
+  getProblemId,
+} from "../../../src/model/index.ts";
 import {
   type ContainerStatus,
   explainPause,
@@ -78,6 +84,21 @@ function buildJob(image: string, spec: object = {}): object {
 }
 
 describe("the workload summary", () => {
+  it("reports why a node fails to stop a task, also after its service is removed", async () => {
+    await using swarm = createSwarm(1, { stopMs: 60_000 });
+    swarm.addService("web", replicas(1));
+    await swarm.run(1_500);
+    const error = explainCode("stop-failing", { text: "device is busy" });
+    await report(swarm, "web", encodeError(error));
+    swarm.setService("web", replicas(0));
+    await swarm.run(500);
+    assert.equal(findProblem(swarm, "stop-stuck").Message, error.Text);
+    swarm.removeService("web");
+    await swarm.run(500);
+    assert.deepEqual(listCodes(swarm), ["web stop-stuck warning"]);
+    assert.equal(findProblem(swarm, "stop-stuck").Message, error.Text);
+  });
+
   it("lists each node's capacity, reservations and tasks, and reports no problems while tasks start", async () => {
     await using swarm = createSwarm(2);
     const Reservations = { NanoCPUs: 1e9, MemoryBytes: 100 };

@@ -3,8 +3,9 @@ import { describe, it } from "node:test";
 import { TaskController } from "../../../../src/agent/tasks/controller.ts";
 import { TaskError } from "../../../../src/agent/tasks/errors.ts";
 import type { TaskDriver, TaskRuntimeInfo } from "../../../../src/agent/tasks/interfaces.ts";
-import { realClock } from "../../../../src/lib/platform/index.ts";
+import { STEP_FAILURE_THRESHOLD_MS } from "../../../../src/agent/tasks/limits.ts";
 import type { TaskStatus } from "../../../../src/model/workload/index.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { until } from "../../../support/until.ts";
 import { task } from "./servers.ts";
 
@@ -19,9 +20,10 @@ const FACTS: TaskRuntimeInfo = {
 const assigned = { secrets: [], configs: [], networks: [] };
 
 describe("a task that cannot be stopped", () => {
-  it("stays running until the stop succeeds", async () => {
+  it("stays running until the stop succeeds, and reports a lasting error once", async () => {
     const states: TaskStatus["state"][] = [];
-    let tries = 0;
+    const errors: string[] = [];
+    const clock = new ManualClock();
     const driver: Partial<TaskDriver> = {
       prepare: async () => undefined,
       start: async () => FACTS,
@@ -30,8 +32,8 @@ describe("a task that cannot be stopped", () => {
           signal.addEventListener("abort", () => reject(new Error("given up")), { once: true }),
         ),
       stop: async () => {
-        tries++;
-        if (tries < 3) throw new TaskError("cannot stop container: permission denied");
+        if (clock.now() < 2 * STEP_FAILURE_THRESHOLD_MS)
+          throw new TaskError("cannot stop container: permission denied");
         return { ...FACTS, exitCode: 143 };
       },
     };
@@ -42,11 +44,15 @@ describe("a task that cannot be stopped", () => {
       retire: async () => undefined,
     };
     const one = task({ Image: "a" });
-    const onStatus = ({ state }: TaskStatus): void => void states.push(state);
+    const onStatus = ({ state, error }: TaskStatus): void => {
+      states.push(state);
+      if (error !== "")
+        errors.push(`${clock.now() >= STEP_FAILURE_THRESHOLD_MS ? "" : "early: "}${error}`);
+    };
     const controller = new TaskController(
       { task: one, assigned },
       {
-        clock: realClock,
+        clock,
         logger: log,
         driver: driver as TaskDriver,
         registrations,
@@ -57,8 +63,19 @@ describe("a task that cannot be stopped", () => {
     const running = controller.run();
     await until("the task is running", () => states.includes("running"));
     controller.update({ task: { ...one, desiredState: "shutdown" }, assigned });
-    await until("the task has stopped", () => controller.status.state === "shutdown");
-    assert.deepEqual([tries, states.slice(-2)], [3, ["running", "shutdown"]]);
+    await until(
+      "the task has stopped",
+      () => {
+        clock.advanceTo(clock.now() + 10_000);
+        return controller.status.state === "shutdown";
+      },
+      30_000,
+      1,
+    );
+    assert.deepEqual(states.slice(-2), ["running", "shutdown"]);
+    assert.deepEqual(errors, [
+      "The node keeps failing to stop the task: cannot stop container: permission denied",
+    ]);
     controller.detach();
     await running;
   });

@@ -33,8 +33,6 @@ export interface NodeDescriberOptions {
    * `monitor` reports them.
    */
   missingCapabilities(): Promise<MissingCapabilities>;
-  /** Returns the node's TLS info, or `undefined` if it has no certificate yet. */
-  tls(): NodeDescription["TLSInfo"];
   /** Returns why the node has no room for new tasks, if it has none. */
   diskPressure(): string | undefined;
   /** Called with the first description and on every change. */
@@ -107,7 +105,7 @@ export class NodeDescriber {
   }
 
   async #describe(): Promise<NodeDescription> {
-    const { monitor, machine, processes, missingCapabilities, tls } = this.#options;
+    const { monitor, machine, processes, missingCapabilities } = this.#options;
     const [info, outage] = [monitor?.info, monitor?.outage];
     const base =
       info === undefined
@@ -115,12 +113,11 @@ export class NodeDescriber {
         : describeFromEngine(info);
     const missing = {
       ...(await missingCapabilities()),
-      ...(info?.isPodman && { overlay: { reason: NO_PLUGINS } }),
+      ...(info?.unsupported.overlay && { overlay: { reason: info.unsupported.overlay } }),
       ...(outage && {
         containers: { reason: outage.reason.Text, reasonCode: encodeReason(outage.reason) },
       }),
     };
-    const tlsInfo = tls();
     const pressure = this.#options.diskPressure();
     return {
       ...base,
@@ -131,7 +128,6 @@ export class NodeDescriber {
         Plugins: [...(base.Engine.Plugins ?? []), ...(processes ? [PROCESS_RUNTIME] : [])],
       },
       ...(this.#kubeletPort && { KubeletPort: this.#kubeletPort }),
-      ...(tlsInfo && { TLSInfo: tlsInfo }),
       ...(Object.keys(missing).length > 0 && { MissingCapabilities: missing }),
       ...(pressure !== undefined && { DiskPressure: pressure }),
       ...(outage && { EngineOutage: outage.isLost ? "lost" : "recent" }),
@@ -143,7 +139,6 @@ export const PROCESSES_OFF =
   "Process tasks are disabled; start the agent with -enable-process-tasks, or set enable_process_tasks";
 export const NO_ENGINE =
   "The agent is configured without a container engine; set engine to the address of one";
-const NO_PLUGINS = "Podman does not support network plugins; use Docker Engine";
 
 /** The plugin entry that tells `node inspect` users that this node can run process tasks. */
 const PROCESS_RUNTIME = { Type: "Runtime", Name: "process" } as const;

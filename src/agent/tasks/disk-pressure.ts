@@ -28,8 +28,8 @@ export interface DiskPressureMonitorOptions {
   readonly directory: string;
   /** Resolves once the first attempt to reach the engine has ended. */
   readonly ready: Promise<void> | undefined;
-  /** Returns the engine's data directory, if it is known and on this machine. */
-  getEngineDirectory(): string | undefined;
+  /** Returns the engine's data directories, if they are known and on this machine. */
+  listEngineDirectories(): Promise<readonly string[]>;
   /** Removes unused images for as long as `isNeeded` resolves with true. */
   removeImages(isNeeded: () => Promise<boolean>): Promise<void>;
   onChange(): void;
@@ -67,11 +67,11 @@ export class DiskPressureMonitor {
   }
 
   async #measure(): Promise<void> {
-    const { files, directory, getEngineDirectory, logger, onChange } = this.#options;
+    const { files, directory, listEngineDirectories, logger, onChange } = this.#options;
     const reserves = this.#pressure === undefined ? 1 : PRESSURE_END_RESERVES;
     let pressure: string | undefined;
-    for (const path of [getEngineDirectory(), directory]) {
-      const space = path === undefined ? undefined : await files.space(path);
+    for (const path of [...(await listEngineDirectories()), directory]) {
+      const space = await files.space(path);
       if (space === undefined || space.freeBytes >= reserves * getReserveBytes(space)) continue;
       const mebibytes = Math.ceil((PRESSURE_END_RESERVES * getReserveBytes(space)) / 2 ** 20);
       pressure ??= `the file system of ${path} is nearly full, and needs ${mebibytes} MiB free`;
@@ -85,9 +85,11 @@ export class DiskPressureMonitor {
   }
 
   async #isEngineDiskFilling(): Promise<boolean> {
-    const path = this.#options.getEngineDirectory();
-    const space = path === undefined ? undefined : await this.#options.files.space(path);
-    return space !== undefined && space.freeBytes < IMAGE_REMOVAL_RESERVES * getReserveBytes(space);
+    for (const path of await this.#options.listEngineDirectories()) {
+      const space = await this.#options.files.space(path);
+      if (space && space.freeBytes < IMAGE_REMOVAL_RESERVES * getReserveBytes(space)) return true;
+    }
+    return false;
   }
 
   async #removeImages(signal: AbortSignal): Promise<void> {

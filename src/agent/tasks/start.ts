@@ -31,10 +31,11 @@ import { findContainerSpec, selectContainerAttempt } from "./container-attempts.
 import { NO_ENGINE, NodeDescriber, PROCESSES_OFF } from "./description.ts";
 import { DiskPressureMonitor } from "./disk-pressure.ts";
 import { DockerTaskDriver, type DockerTaskDriverOptions } from "./docker/driver.ts";
-import { EngineMonitor } from "./docker/monitor.ts";
+import { EngineMonitor, type EngineMonitorOptions } from "./docker/monitor.ts";
 import { getDockerContainerName } from "./docker/names.ts";
 import { OrphanedContainerCleaner } from "./docker/orphan-cleaner.ts";
 import { PulledImageStore } from "./docker/pulled-images.ts";
+import { createStorageLocator } from "./docker/storage-locator.ts";
 import { VolumeInventoryReporter } from "./docker/volume-inventory.ts";
 import { VolumeKeeper } from "./docker/volume-keeper.ts";
 import { TaskError } from "./errors.ts";
@@ -87,11 +88,6 @@ export interface TaskRunnerOptions {
   readonly port: TaskDispatcherClient;
   readonly registrations: TaskRegistrar;
   /**
-   * Returns the TLS info for the node description, or `undefined` if the node has no certificate
-   * yet.
-   */
-  readonly tls?: () => NodeDescription["TLSInfo"];
-  /**
    * The Docker Engine address in `DOCKER_HOST` format, or `undefined` if this node has no engine.
    */
   readonly engine: string | undefined;
@@ -113,6 +109,7 @@ export interface TaskRunnerOptions {
   readonly beforeStart?: DockerTaskDriverOptions["beforeStart"];
   /** Omits a volume from the node's inventory. */
   readonly isVolumeHidden?: ((localName: string) => boolean) | undefined;
+  readonly onEngineTraits?: EngineMonitorOptions["onTraits"];
   readonly networkHooks?: Pick<TaskManagerOptions, "onPorts" | "admit">;
   /** Defaults to the probe for this machine. */
   readonly hostProbe?: HostProbe | undefined;
@@ -174,7 +171,6 @@ export interface TaskRunner {
  */
 export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskRunner {
   const { platform, logger, nodeId, port, registrations, deliveries } = options;
-  const { tls = () => undefined } = options;
   const { clock } = platform;
   // Disable the listener limit, because every task that waits for a retry listens to this signal.
   setMaxListeners(0, scope.signal);
@@ -229,7 +225,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     logger,
     directory: options.directory,
     ready: monitor?.probed,
-    getEngineDirectory: () => monitor?.localDirectory,
+    listEngineDirectories: createStorageLocator(monitor, platform.files),
     removeImages: async (isNeeded) =>
       void (await Promise.all([deliveries?.removeUnused(), pulledImages?.removeUnused(isNeeded)])),
     onChange: () => description.refresh(),
@@ -240,7 +236,6 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     machine: platform.machine,
     monitor,
     processes: processes !== undefined,
-    tls,
     diskPressure: () => disks.pressure,
     missingCapabilities: async () => ({
       ...(await options.missingCapabilities?.()),
@@ -415,6 +410,7 @@ function connectEngine(
     nodeId,
     isVolumeHidden: isHidden,
     protectsIdleVolumes,
+    onEngineTraits: onTraits,
   }: TaskRunnerOptions,
 ): Pick<DockerTaskDriverOptions, "engine" | "monitor" | "orphanCleaner"> & {
   readonly inventory: VolumeInventoryReporter;
@@ -431,7 +427,7 @@ function connectEngine(
   return {
     keeper,
     engine,
-    monitor: new EngineMonitor(scope, { engine, clock, logger }),
+    monitor: new EngineMonitor(scope, { engine, clock, logger, onTraits }),
     orphanCleaner: new OrphanedContainerCleaner({ engine, logger, nodeId, owner, platform }),
     inventory: new VolumeInventoryReporter(scope, {
       engine,

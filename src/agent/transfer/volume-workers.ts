@@ -1,6 +1,10 @@
 import { addAbortSignal, type Duplex } from "node:stream";
 import { type ArchiveLink, dialLink } from "../../lib/archive/index.ts";
-import { type DockerClient, DockerFrameReader } from "../../lib/docker-client/index.ts";
+import {
+  type DockerClient,
+  DockerFrameReader,
+  readEngineTraits,
+} from "../../lib/docker-client/index.ts";
 import type { RandomSource } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import {
@@ -127,11 +131,14 @@ export class VolumeWorkerLauncher {
     onProgress: (progress: WorkerProgress) => void = () => undefined,
   ): Promise<readonly string[]> {
     const { engine, random, node } = this.#options;
+    const { idOffset, unsupported } = await readEngineTraits(engine, { signal });
+    const listens = job.kind === "send" || job.kind === "stage";
+    if (listens && unsupported.hostNetwork !== undefined)
+      throw new WorkerJobError(`${node.name}: cannot copy a volume: ${unsupported.hostNetwork}`);
     const image = await this.prepare();
     // The engine would create a missing volume.
     if (!isDirectory(volume) && (await this.getLabels(volume)) === undefined)
       throw new KvorumError("not-found", `the engine has no volume named ${volume}`);
-    const idOffset = getIdOffset(await engine.object({ method: "GET", path: "/info", signal }));
     const body = buildContainer(image, volume, job.kind === "send");
     const id = await this.#createContainer(body);
     this.#running.add(id);
@@ -325,11 +332,4 @@ function buildContainer(image: WorkerImage, volume: string, isReadOnly: boolean)
       LogConfig: { Type: "none" },
     },
   };
-}
-
-/** With userns-remap, the engine's data directory is named after the IDs of the containers' root. */
-function getIdOffset({ SecurityOptions, DockerRootDir }: JsonObject): WorkerRequest["idOffset"] {
-  const isRemapped = isJsonArray(SecurityOptions) && SecurityOptions.includes("name=userns");
-  const [, uid = 0, gid = 0] = (isRemapped && /\/(\d+)\.(\d+)$/.exec(String(DockerRootDir))) || [];
-  return { uid: Number(uid), gid: Number(gid) };
 }

@@ -21,6 +21,8 @@ export interface DockerRequest {
   readonly method: string;
   /** The path with its query string, without the API version prefix. */
   readonly path: string;
+  /** Sends a buffered request with the engine's newest API version, not the negotiated one. */
+  readonly usesNewestApi?: boolean;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: EngineRequest["body"];
   /**
@@ -63,6 +65,7 @@ export class DockerClient implements Disposable {
    * this client's version.
    */
   #minimumVersion: string | undefined;
+  #maximumVersion = API_VERSION;
   #isPodman = false;
   #suspension: KvorumError | undefined;
   /** One cancel function for each request that is waiting for a response. */
@@ -135,7 +138,8 @@ export class DockerClient implements Disposable {
 
   /** Sends a request and returns the response, whatever its status. */
   async call(call: DockerRequest): Promise<DockerResponse> {
-    return this.#sendBuffered(call, `/v${await this.version()}`);
+    const version = await this.version();
+    return this.#sendBuffered(call, `/v${call.usesNewestApi ? this.#maximumVersion : version}`);
   }
 
   /** Sends a request and throws `DockerApiError` if the status is 400 or higher. */
@@ -207,6 +211,7 @@ export class DockerClient implements Disposable {
   async #negotiate(headers: IncomingHttpHeaders, timeoutMs: number): Promise<string> {
     this.#isPodman = headers["libpod-api-version"] !== undefined;
     const maximum = String(headers["api-version"] ?? API_VERSION);
+    this.#maximumVersion = maximum;
     if (!isOlder(API_VERSION, maximum)) return maximum;
     if (this.#minimumVersion === undefined) {
       const { body } = await this.#sendBuffered({ method: "GET", path: "/version", timeoutMs }, "");

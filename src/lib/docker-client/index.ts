@@ -20,3 +20,4 @@ export {
 } from "./frames.ts";
 export { GATEWAY_NETWORK, getBridgeDevice, inspectOrEmpty } from "./inspect.ts";
 export { type PullRequest, pullImage } from "./pull.ts";
+export { type EngineTraits, readEngineTraits } from "./traits.ts";

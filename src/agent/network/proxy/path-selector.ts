@@ -31,6 +31,7 @@ export class ForwardingPathSelector implements AsyncDisposable {
   #routes: readonly KernelRoute[] | undefined;
   /** The error message from the last failed attempt to set up iptables forwarding. */
   #unavailable: string | undefined;
+  #obstacle: string | undefined;
   #leftoversRemoved = false;
 
   constructor(options: ForwardingPathSelectorOptions) {
@@ -54,7 +55,7 @@ export class ForwardingPathSelector implements AsyncDisposable {
    * service's labels override the choice.
    */
   async getDefaultPath(): Promise<"agent" | "kernel"> {
-    if (this.#options.path !== "kernel") return "agent";
+    if (this.#options.path !== "kernel" || this.#obstacle !== undefined) return "agent";
     if (this.#kernel === undefined) await this.#reconciler.request();
     return this.#kernel === undefined ? "agent" : "kernel";
   }
@@ -69,6 +70,13 @@ export class ForwardingPathSelector implements AsyncDisposable {
     return this.#reconciler.request();
   }
 
+  /** Makes the agent proxy all ports for the given reason, until it is cleared. */
+  setObstacle(reason: string | undefined): void {
+    if (reason === this.#obstacle) return;
+    this.#obstacle = reason;
+    void this.#reconciler.request();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#reconciler[Symbol.asyncDispose]();
     if (this.#kernel === undefined) return;
@@ -78,6 +86,11 @@ export class ForwardingPathSelector implements AsyncDisposable {
   }
 
   async #reconcile(pass: ReconcilePassOptions): Promise<boolean> {
+    if (this.#obstacle !== undefined && this.#kernel !== undefined) {
+      this.#kernel[Symbol.dispose]();
+      this.#kernel = undefined;
+      this.#leftoversRemoved = false;
+    }
     const isNeeded = this.#options.path === "kernel" || (this.#routes?.length ?? 0) > 0;
     // Retry on periodic passes, because IP forwarding may be enabled later, for example when Docker
     // starts.
@@ -98,6 +111,7 @@ export class ForwardingPathSelector implements AsyncDisposable {
     const { path, logger } = this.#options;
     const ports = path === "kernel" ? "all" : "local";
     try {
+      if (this.#obstacle !== undefined) throw new KvorumError("unavailable", this.#obstacle);
       const kernel = await KernelForwarder.open({
         ...this.#options,
         needsConntrack: path === "auto",

@@ -144,6 +144,11 @@ export class TrafficRouter implements AsyncDisposable {
     );
   }
 
+  /** Sets the reason why the engine rules out kernel forwarding, or clears it. */
+  setKernelObstacle(reason: string | undefined): void {
+    this.#pathSelector?.setObstacle(reason);
+  }
+
   /** Returns this node's default forwarding path. A service's labels can override it. */
   async path(): Promise<"agent" | "kernel"> {
     return this.#pathSelector?.getDefaultPath() ?? "agent";

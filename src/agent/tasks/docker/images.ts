@@ -6,7 +6,11 @@ import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { asJsonObject } from "../../../lib/util/json.ts";
 import { explain } from "../../../model/index.ts";
-import type { ContainerSpec, TaskRow } from "../../../model/workload/index.ts";
+import {
+  type ContainerSpec,
+  normalizeArchitecture,
+  type TaskRow,
+} from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import { REGISTRY_BACKOFF_MS, REGISTRY_TIMEOUT_MS } from "../limits.ts";
 import { type LocalImage, type PulledImageStore, parseLocalImage } from "./pulled-images.ts";
@@ -168,10 +172,9 @@ function isFor(inspected: Buffer, platform: string): boolean {
   const image = parseJson(inspected.toString("utf8"));
   const { Os, Architecture, Variant } = asJsonObject(image);
   const [os, architecture = Architecture, variant] = platform.toLowerCase().split("/");
-  const aliases: Readonly<Record<string, string>> = { x86_64: "amd64", aarch64: "arm64" };
   return (
     os === Os &&
-    (aliases[String(architecture)] ?? architecture) === Architecture &&
+    normalizeArchitecture(String(architecture)) === Architecture &&
     (variant === undefined || Variant === undefined || variant === Variant)
   );
 }

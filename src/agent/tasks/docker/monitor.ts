@@ -1,4 +1,9 @@
-import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
+import {
+  DockerApiError,
+  type DockerClient,
+  type EngineTraits,
+  readEngineTraits,
+} from "../../../lib/docker-client/index.ts";
 import {
   type Clock,
   getDelayUntilNextPeriodMs,
@@ -9,12 +14,7 @@ import {
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import {
-  isJsonArray,
-  isJsonObject,
-  type JsonObject,
-  type JsonValue,
-} from "../../../lib/util/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { type Explanation, explain, joinExplanations, quote } from "../../../model/index.ts";
 import {
@@ -34,13 +34,13 @@ export interface EngineMonitorOptions {
   readonly engine: DockerClient;
   readonly clock: Clock;
   readonly logger: Pick<Logger, "info" | "warn">;
+  /** Called each time the engine has described itself. */
+  readonly onTraits?: ((traits: EngineTraits) => void) | undefined;
 }
 
-/** The responses to `GET /info` and `GET /plugins`. */
-export interface EngineInfo {
-  readonly info: JsonObject;
+export interface EngineInfo extends EngineTraits {
+  /** The response to `GET /plugins`. */
   readonly plugins: readonly JsonObject[];
-  readonly isPodman: boolean;
 }
 
 export interface EngineOutage {
@@ -111,11 +111,7 @@ export class EngineMonitor {
 
   /** The host IDs of a container's root. They are not 0 if the engine has `userns-remap`. */
   get idOffset(): IdOffset {
-    const { SecurityOptions: options, DockerRootDir: directory } = this.#info?.info ?? {};
-    const isRemapped = isJsonArray(options) && options.includes("name=userns");
-    // The engine reveals the IDs only as the name of its data directory.
-    const [, uid = 0, gid = 0] = (isRemapped && /\/(\d+)\.(\d+)$/.exec(String(directory))) || [];
-    return { uid: Number(uid), gid: Number(gid) };
+    return this.#info?.idOffset ?? { uid: 0, gid: 0 };
   }
 
   get outage(): EngineOutage | undefined {
@@ -158,8 +154,8 @@ export class EngineMonitor {
 
   async #readInfo(): Promise<void> {
     const request = { method: "GET", timeoutMs: ENGINE_OUTAGE_THRESHOLD_MS };
-    const [info, plugins] = await Promise.all([
-      this.#client.object({ ...request, path: "/info" }),
+    const [traits, plugins] = await Promise.all([
+      readEngineTraits(this.#client, request),
       // Some engines and socket proxies run containers but do not serve the list of plugins.
       this.#client
         .list({ ...request, path: "/plugins" })
@@ -168,7 +164,8 @@ export class EngineMonitor {
           throw error;
         }),
     ]);
-    this.#info = { info, plugins: plugins.filter(isJsonObject), isPodman: this.#client.isPodman };
+    this.#info = { ...traits, plugins: plugins.filter(isJsonObject) };
+    this.#options.onTraits?.(traits);
     this.#infoExpiresAt = this.#options.clock.now() + NODE_DESCRIPTION_REFRESH_MS;
   }
 

@@ -22,6 +22,7 @@ import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
 import { ATTACHABLE_NETWORK_CHECK_INTERVAL_MS, ATTACHABLE_NETWORK_RETRY_MS } from "../limits.ts";
 import { getPodNetworkKey } from "../pod-networks.ts";
 import { isConfined, readInterfaces } from "./confinement.ts";
+import type { EngineMonitor } from "./monitor.ts";
 import { chooseNameServers } from "./name-servers.ts";
 import { buildNetworkDriverSettings } from "./network-settings.ts";
 
@@ -33,6 +34,7 @@ const LABEL_RESOLVERS = "io.kvorum.network.resolvers";
 const PREDEFINED = "com.docker.swarm.predefined";
 
 export interface DockerNetworkManagerOptions {
+  readonly monitor?: EngineMonitor;
   readonly engine: DockerClient;
   readonly sharedNetworks: OverlayNetworkProvider | undefined;
   readonly logger: Logger;
@@ -71,6 +73,7 @@ interface LocalIdentity {
  */
 export class DockerNetworkManager {
   readonly #engine: DockerClient;
+  readonly #monitor: EngineMonitor | undefined;
   readonly #sharedNetworks: OverlayNetworkProvider | undefined;
   readonly #logger: Logger;
   /** Docker network names, by `LocalIdentity.key`. */
@@ -93,9 +96,10 @@ export class DockerNetworkManager {
 
   constructor(
     scope: Scope,
-    { engine, sharedNetworks, logger, clock }: DockerNetworkManagerOptions,
+    { engine, monitor, sharedNetworks, logger, clock }: DockerNetworkManagerOptions,
   ) {
     this.#engine = engine;
+    this.#monitor = monitor;
     this.#sharedNetworks = sharedNetworks;
     this.#logger = logger;
     sharedNetworks?.onAttachable((networks) => {
@@ -109,9 +113,9 @@ export class DockerNetworkManager {
       );
   }
 
-  /** Podman has no network plugins, so it uses local bridges like a node without overlays. */
+  /** An engine that cannot join overlays uses local bridges, like a node without overlays. */
   get #shared(): OverlayNetworkProvider | undefined {
-    return this.#engine.isPodman ? undefined : this.#sharedNetworks;
+    return this.#monitor?.info?.unsupported.overlay ? undefined : this.#sharedNetworks;
   }
 
   /**

@@ -63,6 +63,12 @@ export async function removeContainer(
   { keepsVolumes = false } = {},
 ): Promise<void> {
   const path = `/containers/${container}?force=1&v=${keepsVolumes ? 0 : 1}`;
-  const call = { method: "DELETE", path };
-  await wrapDockerErrors(() => engine.request(call), { ignoredStatuses: [404, 409] });
+  const remove = (): Promise<unknown> =>
+    engine.request({ method: "DELETE", path }).catch((error: unknown) => {
+      if (!engine.isPodman || !isDockerErrorWithStatus(error, 500)) throw error;
+      // Podman keeps a container while others refer to its network. Without `force`, this request
+      // removes those too only if they have exited, and it keeps their volumes.
+      return engine.request({ method: "DELETE", path: `/libpod/containers/${container}?depend=1` });
+    });
+  await wrapDockerErrors(remove, { ignoredStatuses: [404, 409] });
 }

@@ -1,5 +1,6 @@
 import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
+import { normalizeArchitecture } from "../../../model/workload/index.ts";
 
 interface Architecture {
   /** ELF's `e_machine`. */
@@ -8,9 +9,8 @@ interface Architecture {
   readonly code: readonly string[];
 }
 
-/** Keyed by the architecture name from `GET /info`. */
 const ARCHITECTURES: Readonly<Record<string, Architecture>> = {
-  x86_64: {
+  amd64: {
     machine: 62,
     code: [
       "b822000000", // mov eax, 34 (pause)
@@ -18,7 +18,7 @@ const ARCHITECTURES: Readonly<Record<string, Architecture>> = {
       "ebf7", // jmp to the start
     ],
   },
-  aarch64: {
+  arm64: {
     machine: 183,
     code: [
       "000080d2", // mov x0, 0
@@ -42,7 +42,7 @@ const PROGRAM_HEADER_BYTES = 56;
  * Returns `undefined` for an unsupported architecture.
  */
 export async function buildPauseImage(architecture: string): Promise<Buffer | undefined> {
-  const known = ARCHITECTURES[architecture];
+  const known = ARCHITECTURES[normalizeArchitecture(architecture)];
   if (known === undefined) return undefined;
   const archive = pack();
   archive.entry({ name: "pause", mode: 0o555 }, buildExecutable(known));

@@ -102,6 +102,7 @@ export class DockerSandboxDriver implements SandboxDriver {
     }
     const name = getSandboxName(work.task);
     await removeLeftovers();
+    if (engine.isPodman) await this.#end(name);
     await removeContainer(engine, name);
     const taskVolumes = await volumes.create(work);
     await this.#create(work, { taskVolumes, attachments: await networks.attach(work), signal });
@@ -117,8 +118,7 @@ export class DockerSandboxDriver implements SandboxDriver {
   }
 
   async stop({ task }: TaskAssignment): Promise<void> {
-    if (needsSandboxContainer(task))
-      await removeContainer(this.#options.engine, getSandboxName(task));
+    if (needsSandboxContainer(task)) await this.#end(getSandboxName(task));
     await this.#options.files.remove(task.id);
   }
 
@@ -130,6 +130,14 @@ export class DockerSandboxDriver implements SandboxDriver {
   async holdVolumes(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
     if (work.run === undefined && (await this.#options.mounts.listEmulated(spec)).length > 0)
       await this.#create(work, { taskVolumes: [], attachments: NO_NETWORK, signal });
+  }
+
+  /** Ends a sandbox. Podman could remove it only with the containers that hold the task's logs. */
+  async #end(name: string): Promise<void> {
+    const { engine } = this.#options;
+    if (!engine.isPodman) return removeContainer(engine, name);
+    const stop = { method: "POST", path: `/containers/${name}/stop?t=0` };
+    await wrapDockerErrors(() => engine.request(stop), { ignoredStatuses: [404] });
   }
 
   #buildPlaceholder(work: TaskAssignment): TaskSandbox {

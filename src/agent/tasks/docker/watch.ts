@@ -115,18 +115,14 @@ export class ContainerWatcher {
 
   /**
    * Lists this node's containers with the given labels, including sandboxes, in the engine's
-   * format.
+   * format. The newest comes first.
    */
   async all(...labels: readonly string[]): Promise<readonly JsonObject[]> {
-    const filters = encodeURIComponent(
-      JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#options.nodeId}`, ...labels] }),
-    );
-    return (
-      await this.#options.engine.list({
-        method: "GET",
-        path: `/containers/json?all=1&filters=${filters}`,
-      })
-    ).filter(isJsonObject);
+    const { engine, nodeId } = this.#options;
+    const filters = JSON.stringify({ label: [`${LABEL_NODE_ID}=${nodeId}`, ...labels] });
+    const path = `/containers/json?all=1&filters=${encodeURIComponent(filters)}`;
+    const containers = await engine.list({ method: "GET", path });
+    return (engine.isPodman ? containers.toReversed() : containers).filter(isJsonObject);
   }
 }
 

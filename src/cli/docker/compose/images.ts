@@ -12,7 +12,7 @@ import { isProcessImage, parseDeliveredImage } from "../../../model/workload/ind
 import type { DockerCommandContext } from "../command.ts";
 import { findRegistryAuth } from "../registry-auth.ts";
 import { buildImage } from "./build.ts";
-import { LocalDockerClient } from "./local-engine.ts";
+import { LocalDockerClient, type LocalImage } from "./local-engine.ts";
 import { printWarnings } from "./project.ts";
 
 const CONCURRENT_LOOKUPS = 8;
@@ -191,12 +191,27 @@ class ImageResolver {
       await buildImage(this.#engine, this.#workload.project, translated, { isQuiet });
       local = await this.#engine.findImage(image);
     }
-    // Prefer a local image that has no digest, because it was built here and has not been pushed.
-    const prefersLocal = local?.digests.length === 0 && service.pull_policy !== "always";
-    if (isInRegistry && !prefersLocal && (!isForced || local?.digests.includes(digest)))
-      return this.#withAuth(`${image}@${digest}`);
+    const mayUseRegistry = isInRegistry && (!isForced || local?.digests.includes(digest));
+    if (mayUseRegistry) {
+      if (
+        !local ||
+        service.pull_policy === "always" ||
+        (await this.#isPushed(image, local, digest))
+      )
+        return this.#withAuth(`${image}@${digest}`);
+      if (deployed.includes("@"))
+        this.#warn(translated.at, `deploying this machine's ${image}, which the registry lacks`);
+    }
     if (local === undefined) return this.#withAuth(image);
     return { reference: image, localId: local.id, isJustBuilt };
+  }
+
+  /** Reports whether a local image was pushed or pulled, rather than only built here. */
+  async #isPushed(image: string, { digests }: LocalImage, newest: string): Promise<boolean> {
+    if (digests.includes(newest)) return true;
+    if (!(await this.#engine.hasContainerdStore())) return digests.length > 0;
+    // This store gives every image exactly one digest, so only the registry can tell.
+    return typeof (await this.#findDigest(`${image}@${digests[0]}`)) === "string";
   }
 
   async #canDeliver(translated: TranslatedService): Promise<boolean> {

@@ -8,6 +8,7 @@ import {
   type PullRequest,
   parseDockerHost,
   pullImage,
+  readEngineTraits,
 } from "../../../lib/docker-client/index.ts";
 import { parseJsonTime, realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
@@ -40,7 +41,7 @@ export interface LocalImage {
   readonly platform: Platform;
   /** The Unix time in milliseconds when the image was last built or tagged, or 0 if unknown. */
   readonly updatedAt: number;
-  /** The digests under which the image was pushed or pulled. */
+  /** The digests of pushes and pulls. The containerd store also lists one for a local build. */
   readonly digests: readonly string[];
 }
 
@@ -93,14 +94,17 @@ export class LocalDockerClient implements Disposable {
     };
   }
 
+  async hasContainerdStore(): Promise<boolean> {
+    return (await readEngineTraits(await this.#connect())).imageStore === "containerd";
+  }
+
   /**
    * Returns the SHA-256 of an image's configuration, in hex. It is the image's ID in the classic
    * store. The containerd store reveals it only in an export.
    */
   async readConfigDigest({ id }: LocalImage): Promise<string> {
     const engine = await this.#connect();
-    const { DriverStatus } = await engine.object({ method: "GET", path: "/info" });
-    if (!String(DriverStatus).includes("io.containerd.snapshotter")) return id.replace(/^.*:/, "");
+    if (!(await this.hasContainerdStore())) return id.replace(/^.*:/, "");
     const path = `/images/${id}/get`;
     return readConfigDigest(
       await engine.stream({ method: "GET", path, timeoutMs: EXPORT_TIMEOUT_MS }),

@@ -177,7 +177,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       },
       admit: fence && ((addresses) => fence.admit(addresses)),
     },
-    tls: () => undefined,
+    onEngineTraits: ({ unsupported }) => traffic.setKernelObstacle(unsupported.kernelForwarding),
     engine: engineAddress,
     deliveries,
     beforeStart: recovery.beforeStart,

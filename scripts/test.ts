@@ -1,13 +1,20 @@
 // Runs the tests. See test/README.md.
 //
 //   npm test         [-- [--name PATTERN] [--slowest N] [WORD …]]
-//   npm run test:e2e [-- [--name PATTERN] [--slowest N] [--minutes N] [WORD …]]
+//   npm run test:e2e [-- [--name PATTERN] [--slowest N] [--minutes N] [--smoke] [WORD …]]
 import { appendFileSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { writeBundles } from "./test/bundle.ts";
-import { findTestFiles, isDeferrable, isE2eFile, type Job, planJobs } from "./test/jobs.ts";
+import {
+  findTestFiles,
+  isDeferrable,
+  isE2eFile,
+  type Job,
+  planJobs,
+  SMOKE_TESTS,
+} from "./test/jobs.ts";
 import { type JobResult, type RunOptions, runJob, type TestResult } from "./test/run-job.ts";
 
 const ROOT = dirname(import.meta.dirname);
@@ -15,6 +22,7 @@ const ROOT = dirname(import.meta.dirname);
 const { values: options, positionals: words } = parseArgs({
   options: {
     e2e: { type: "boolean" },
+    smoke: { type: "boolean" },
     name: { type: "string" },
     jobs: { type: "string" },
     minutes: { type: "string" },
@@ -30,7 +38,10 @@ const concurrency = Number(options.jobs ?? Math.min(availableParallelism() + ext
 
 // The e2e suite loads the unit test files too, for their slow tests.
 const files = findTestFiles(ROOT).filter(
-  (file) => (suite === "e2e" || !isE2eFile(file)) && words.every((word) => file.includes(word)),
+  (file) =>
+    (suite === "e2e" || !isE2eFile(file)) &&
+    words.every((word) => file.includes(word)) &&
+    (!options.smoke || SMOKE_TESTS.some((prefix) => file.startsWith(prefix))),
 );
 if (files.length === 0 || !(concurrency >= 1)) {
   const problem = `No ${suite} test file has all of these in its path: ${words.join(" ")}`;

@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 75
     container:
       # The peers come from Debian's archive, and the end-to-end tests create namespaces.
-      image: node:20-bookworm
+      image: node:24-bookworm
       options: --privileged --init --cgroupns=host
       # Docker cannot keep its overlay storage on the container's own overlay file system.
       volumes: [/tmp]
@@ -26,12 +26,15 @@ jobs:
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
 
-  node-24:
+  other-versions:
+    strategy:
+      matrix:
+        node: ["20.19", "26"]
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: ${{ matrix.node }}
       - run: npm test

@@ -12,6 +12,7 @@ import {
   putShare,
   putText,
   ROOT,
+  RUNTIME,
   UNITS,
 } from "./tree.ts";
 
@@ -131,7 +132,7 @@ function maintainer(): string {
 
 /** Returns the minimum glibc version that this Node binary requires. */
 function neededLibc(): string {
-  const found = readFileSync(process.execPath, "latin1").matchAll(/\0GLIBC_2\.(\d+)(?=\0)/g);
+  const found = readFileSync(RUNTIME, "latin1").matchAll(/\0GLIBC_2\.(\d+)(?=\0)/g);
   return `2.${Math.max(...[...found].map(([, minor]) => Number(minor)))}`;
 }
 

@@ -19,14 +19,17 @@ import {
 
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 export const UNITS = ["kvorum.service", "kvorum-tasks.service"];
+/** The Node executable that a release contains. */
+export const RUNTIME = process.env["KVORUM_RELEASE_NODE"] || process.execPath;
 const FILE = 0o644;
 const PROGRAM = 0o755;
 
 /**
- * Installs a relocatable copy of the program: the npm package, its dependencies and the running
- * Node.
+ * Installs a relocatable copy of the program: the npm package, its dependencies and Node.
  */
 export function putProgram(directory: string): void {
+  if (execFileSync(RUNTIME, ["-p", "process.config.variables.node_shared"]).includes("true"))
+    throw new Error(`${RUNTIME} needs libnode.so; set KVORUM_RELEASE_NODE to an official Node`);
   const listed = execFileSync("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"], {
     cwd: ROOT,
     encoding: "utf8",
@@ -40,7 +43,7 @@ export function putProgram(directory: string): void {
     chmodSync(join(directory, "node_modules", path), FILE);
   for (const name of listFilesRecursively(join(ROOT, "packaging/libexec")))
     put(join(directory, "libexec", name), join(ROOT, "packaging/libexec", name));
-  put(join(directory, "runtime/node"), process.execPath);
+  put(join(directory, "runtime/node"), RUNTIME);
   put(join(directory, "runtime/LICENSE"), nodeLicence());
 }
 
@@ -86,7 +89,7 @@ export function releaseTime(): number {
 }
 
 function nodeLicence(): string {
-  const beside = resolve(dirname(process.execPath), "..");
+  const beside = resolve(dirname(RUNTIME), "..");
   const found = [
     "LICENSE",
     "share/doc/node/LICENSE",

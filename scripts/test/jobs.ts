@@ -38,6 +38,14 @@ const DEFERRABLE_JOBS = /^test\/(e2e\/(docker|ui)\/|conformance\/(swarm|kubernet
 /** The jobs among them that test the store or an upgrade. */
 const ESSENTIAL_JOBS = /cluster-store|upgrade/;
 
+/** The short selection for other versions of Node and Docker: the store, HTTP, TLS and containers. */
+export const SMOKE_TESTS = [
+  "test/e2e/cluster/store-tour.test.ts",
+  "test/e2e/docker/ingress.test.ts",
+  "test/e2e/docker/tasks.test.ts",
+  "test/unit/agent/network/ingress/",
+];
+
 /** Reports whether a run with a time limit starts this job last, and only if time remains. */
 export function isDeferrable({ name }: Job): boolean {
   return DEFERRABLE_JOBS.test(name) && !ESSENTIAL_JOBS.test(name);

@@ -1,9 +1,10 @@
 import { execFile, execFileSync } from "node:child_process";
-import { chmodSync, chownSync, copyFileSync, cpSync, mkdirSync } from "node:fs";
+import { chmodSync, chownSync, cpSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { ROOT } from "../architecture/files.ts";
 import { freeLoopback } from "./addresses.ts";
+import { copyNode } from "./node-runtime.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "./processes.ts";
 import { until } from "./until.ts";
 
@@ -43,8 +44,7 @@ export class OrdinaryUser implements AsyncDisposable {
     for (const name of ["bin", "dist", "package.json"])
       cpSync(join(ROOT, name), join(home, name), { recursive: true });
     execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), home]);
-    mkdirSync(join(home, "runtime"));
-    copyFileSync(process.execPath, join(home, "runtime/node"));
+    copyNode(join(home, "runtime"));
     if (isRoot) chownSync(home, NOBODY, NOBODY);
     chmodSync(home, 0o755);
     this.address = `${await freeLoopback()}.1`;
@@ -54,6 +54,8 @@ export class OrdinaryUser implements AsyncDisposable {
       TMPDIR: home,
       XDG_RUNTIME_DIR: "",
       PATH: path,
+      // The default file may be in Node's installation, which this user cannot read.
+      OPENSSL_CONF: "/dev/null",
       KVORUM_HTTP_ADDR: `${this.address}:8500`,
     };
     const agentArgs = [

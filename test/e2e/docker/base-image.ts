@@ -1,6 +1,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { copyNode } from "../../support/node-runtime.ts";
 
 /** Packages that the Dockerfile installs, plus the packages that its commands and Node need. */
 const PACKAGES = ["apt", "mawk", "passwd", "ca-certificates", "curl", "jq", "tini", "libstdc++6"];
@@ -22,8 +23,7 @@ export function missingForBaseImage(): string | undefined {
 export function buildBaseImageArchive(directory: string): string {
   const root = join(directory, "root");
   installDebianRoot(root, PACKAGES);
-  mkdirSync(join(root, "usr/local/bin"), { recursive: true });
-  copyFileSync(process.execPath, join(root, "usr/local/bin/node"));
+  copyNode(join(root, "usr/local/bin"));
   const archive = join(directory, "base.tar");
   execFileSync("tar", ["-C", root, "-cf", archive, "."]);
   return archive;

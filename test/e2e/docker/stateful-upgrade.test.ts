@@ -30,7 +30,7 @@ const DATABASE = `
   echo start >> /data/lifecycle
   trap 'sleep 2; echo stop >> /data/lifecycle; exit' TERM
   busybox mkdir -p /tmp/cgi-bin
-  printf '#!/bin/sh\\necho "$QUERY_STRING" >> /data/keys && echo && cat /run/secrets/password' > /tmp/cgi-bin/put
+  printf '#!/bin/sh\\necho "$QUERY_STRING" >> /data/keys && echo "\\r" && cat /run/secrets/password' > /tmp/cgi-bin/put
   busybox chmod +x /tmp/cgi-bin/put
   busybox httpd -h /tmp
   sleep 1000 & wait`;

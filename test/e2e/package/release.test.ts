@@ -14,6 +14,7 @@ import { promisify } from "node:util";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
+import { findStandaloneNode } from "../../support/node-runtime.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { installDebianRoot } from "../docker/base-image.ts";
@@ -39,7 +40,7 @@ describe("a release", () => {
       run(
         process.execPath,
         ["--import", "tsx", "scripts/release.ts", "--fast", join(directory, name)],
-        { cwd: ROOT },
+        { cwd: ROOT, env: { ...process.env, KVORUM_RELEASE_NODE: findStandaloneNode() } },
       );
     await Promise.all([release("one"), release("two")]);
   });

@@ -1,0 +1,26 @@
+// Some builds of Node, such as conda-forge's, load libraries from their own installation.
+import { execFileSync } from "node:child_process";
+import { copyFileSync, existsSync, mkdirSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+
+/** Lists the libraries that a Node executable finds relative to itself. */
+function listOwnLibraries(node: string): readonly string[] {
+  const paths = execFileSync("ldd", [node], { encoding: "utf8" }).match(/\/\S+(?= \()/g) ?? [];
+  return paths.filter((path) => path.includes("/../lib/"));
+}
+
+/** Copies the running Node into `directory`, and its own libraries into `lib` beside it. */
+export function copyNode(directory: string): void {
+  const libraries = join(dirname(directory), "lib");
+  for (const path of [directory, libraries]) mkdirSync(path, { recursive: true });
+  copyFileSync(process.execPath, join(directory, "node"));
+  for (const path of listOwnLibraries(process.execPath))
+    copyFileSync(path, join(libraries, basename(path)));
+}
+
+/** Returns a Node that is a single file, as a release needs. Falls back to the running one. */
+export function findStandaloneNode(): string {
+  const onPath = (process.env["PATH"] ?? "").split(":").map((path) => join(path, "node"));
+  const installed = [process.execPath, ...onPath].filter((node) => existsSync(node));
+  return installed.find((node) => listOwnLibraries(node).length === 0) ?? process.execPath;
+}

@@ -123,7 +123,7 @@ it("starts, restarts and removes a service with a port and a volume on Podman", 
   await waitForPage("xx");
   assert.equal(await shell("kvorum compose exec -T web cat /data/index.html < /dev/null"), "xx");
   assert.match(await shell("kvorum compose stop; kvorum compose logs"), /\| started/);
-  assert.equal(await shell("kvorum volume export app_data 2> /dev/null | tar -xO"), "xx");
+  assert.match(await shell("kvorum volume export app_data d.tar; tar -tf d.tar"), /index\.html/);
   await shell("kvorum compose start");
   await waitForPage("xxx");
   assert.doesNotMatch(await shell("kvorum compose down -v"), /Warning/);

@@ -50,7 +50,9 @@ describe("the container image", { timeout: 400_000 }, () => {
     assert(host !== undefined);
     daemon = new Daemon({ ...host, name: "h1", directory: join(directory, "h1") });
     await daemon.start();
-    await daemon.docker("import", buildBaseImageArchive(join(directory, "base")), "node:24-slim");
+    const archive = buildBaseImageArchive(join(directory, "base"));
+    // This Node may look for OpenSSL's configuration in a directory that only root can read.
+    await daemon.docker("import", "-c", "ENV OPENSSL_CONF=/dev/null", archive, "node:24-slim");
     await daemon.docker("build", "-q", "-t", "kvorum:check", createBuildContext(directory));
   });
   after(async () => {

@@ -37,7 +37,6 @@ export async function reportDescription(
       ...(!processes && { processes: { reason: PROCESSES_OFF } }),
       ...(engineError !== undefined && { containers: { reason: engineError } }),
     }),
-    tls: () => undefined,
     diskPressure: () => undefined,
     onChange: () => undefined,
   });

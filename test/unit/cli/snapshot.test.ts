@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { kvorum } from "./support.ts";
+import { kvorum, ScriptedAgent } from "./support.ts";
 
 const SNAPSHOT = fileURLToPath(
   new URL("../../fixtures/consul-snapshots/keys-and-sessions.snap", import.meta.url),
@@ -12,6 +13,7 @@ describe("snapshot inspect and decode", () => {
     const { out } = await kvorum(["snapshot", "inspect", SNAPSHOT]);
     assert.match(out, /^Session +2 /m);
     assert.match(out, /^Skipped 1 FederationState /m);
+    assert.match(out, /needs a quota of 16.0 MiB and 336.0 MiB of memory/);
   });
 
   it("sums keys by prefix in JSON", async () => {
@@ -29,5 +31,27 @@ describe("snapshot inspect and decode", () => {
       .map((line) => JSON.parse(line));
     assert.deepEqual(records[0], { Type: "SnapshotHeader", Data: { LastIndex: 22 } });
     assert.equal(records.find(({ Data }) => Data.Key === "bytes").Data.Value, "AAH+/w==");
+  });
+});
+
+describe("migrate check", () => {
+  it("reports skipped records, failed agents and other datacenters", async () => {
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/snapshot", answer: readFileSync(SNAPSHOT) },
+      { request: "GET /v1/agent/members", answer: '[{"Name":"c1","Status":4}]' },
+      { request: "GET /v1/catalog/datacenters", answer: '["dc1","dc2"]' },
+    ]);
+    const { code, out } = await kvorum(["migrate", "check", `-http-addr=${agent.address}`]);
+    assert.equal(code, 2);
+    assert.match(out, /Skipped 1 Federation.*Problem: Agent "c1".*Problem: .*dc1, dc2/s);
+  });
+
+  it("names the cause if the token may not read the snapshot", async () => {
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/snapshot", status: 403, answer: "Permission denied" },
+    ]);
+    const { code, err } = await kvorum(["migrate", "check", `-http-addr=${agent.address}`]);
+    assert.equal(code, 1);
+    assert.match(err, /403 .*Permission denied/);
   });
 });

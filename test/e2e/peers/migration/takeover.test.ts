@@ -100,7 +100,7 @@ async function moveWithDowntime(site: Site): Promise<void> {
   await kvorum.kill();
   host.startKvorum(config);
   await host.waitUntilServing();
-  await host.output(PROGRAM, "snapshot save -format=consul back.snap");
+  assert.match(await host.output(PROGRAM, "snapshot save -format=consul back.snap"), /^Saved/);
   await host.kvorum?.kill();
   assert.equal(hashDirectory(), hash);
 

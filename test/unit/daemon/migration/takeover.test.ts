@@ -1,0 +1,119 @@
+import assert from "node:assert/strict";
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { describe, it, type TestContext } from "node:test";
+import { RegistrationFileStore } from "../../../../src/agent/discovery/index.ts";
+import { DataEncryption } from "../../../../src/cluster/storage/index.ts";
+import { importConsulDirectory } from "../../../../src/daemon/migration/takeover/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
+import { kvorum } from "../../cli/support.ts";
+
+const NODE_ID = "11111111-2222-3333-4444-555555555555";
+const [FIRST, SECOND] = ["a".repeat(64), "b".repeat(32)];
+
+/** Creates a Consul directory with the service `web`, and an encrypted directory for Kvorum. */
+async function createHost(t: TestContext) {
+  const root = createTempDirectory("takeover");
+  const scope = new Scope();
+  scope.defer(() => removeDirectory(root));
+  t.after(() => scope[Symbol.asyncDispose]());
+  const [directory, consulDirectory] = [join(root, "kvorum"), join(root, "consul")];
+  const keyFile = join(root, "key");
+  writeFileSync(keyFile, Buffer.alloc(32, 1).toString("base64"), { mode: 0o600 });
+  const real = createRealPlatform(scope, { log: { level: "error", write: () => {} } });
+  const encryption = await DataEncryption.open({ platform: real, directory, keyFile });
+  const { files } = encryption;
+  const store = new RegistrationFileStore({ directory, files, logger: real.log.logger });
+  const write = (name: string, content: object | string): void => {
+    const path = join(consulDirectory, name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, typeof content === "string" ? content : JSON.stringify(content));
+  };
+  write("node-id", NODE_ID);
+  write(`services/${FIRST}`, { Token: "secret", Service: { ID: "web", Service: "web" } });
+  const paths = [`-data-dir=${directory}`, `-consul-data-dir=${consulDirectory}`];
+  return {
+    directory,
+    consulDirectory,
+    store,
+    files,
+    keyFile,
+    write,
+    /** Imports as a starting agent does, and returns the IDs of its services. */
+    async start(): Promise<readonly string[]> {
+      const platform = { ...real, files };
+      await importConsulDirectory({ platform, directory, consulDirectory, encryption });
+      return (await store.services()).map(({ definition }) => definition.id);
+    },
+    export: (flags = [`-data-key-file=${keyFile}`]) =>
+      kvorum(["migrate", "export", ...paths, ...flags]),
+  };
+}
+
+describe("taking over Consul's data directory", () => {
+  it("imports again only after Consul has changed its registrations", async (t) => {
+    const host = await createHost(t);
+    assert.deepEqual(await host.start(), ["web"]);
+    await host.store.deleteService("web");
+    host.write("serf/local.snapshot", "clock: 9\n");
+    assert.deepEqual(await host.start(), []);
+    for (const ID of ["db", "cache"]) {
+      host.write(`services/${FIRST}`, { Service: { ID, Service: ID } });
+      assert.deepEqual(await host.start(), [ID]);
+    }
+    rmSync(host.consulDirectory, { recursive: true });
+    assert.deepEqual(await host.start(), ["cache"]);
+  });
+
+  it("accepts unset fields of a newer Consul and empty files, but no unsupported check", async (t) => {
+    const host = await createHost(t);
+    const Check = { CheckID: "ping", Name: "ping", ServiceID: "web" };
+    const ChkType = { H2PING: "a:1", H2PingUseTLS: false, Interval: 1e9, Future: "" };
+    host.write(`checks/${FIRST}`, { Check, ChkType });
+    host.write(`checks/${SECOND}`, "");
+    await host.start();
+    const check = (await host.store.services())[0]?.checks[0];
+    assert.deepEqual([check?.intervalMs, check?.h2pingUseTls], [1000, false]);
+    host.write(`checks/${SECOND}`, { Check, ChkType: { OSService: "spooler" } });
+    await assert.rejects(host.start(), /checks\/b+.*OSService/);
+  });
+
+  it("refuses a missing directory and that of another node", async (t) => {
+    const host = await createHost(t);
+    rmSync(host.consulDirectory, { recursive: true });
+    await assert.rejects(host.start(), /not the data directory of a Consul agent/);
+    host.write("node-id", NODE_ID);
+    await host.start();
+    host.write("node-id", NODE_ID.replace("1", "9"));
+    await assert.rejects(host.start(), /different nodes/);
+    assert.match((await host.export()).err, /different nodes/);
+  });
+
+  it("exports only with -force while Kvorum is the active store", async (t) => {
+    const host = await createHost(t);
+    await host.start();
+    const record = JSON.stringify({ version: 2, store: "kvorum", holdMs: 0 });
+    await host.files.replace(join(host.directory, "migration-record.json"), Buffer.from(record));
+    assert.match((await host.export()).err, /Kvorum is the active store/);
+    assert.equal((await host.export(["-force", `-data-key-file=${host.keyFile}`])).code, 0);
+  });
+
+  it("encrypts the imported tokens, and exports only once for each run", async (t) => {
+    const host = await createHost(t);
+    const readServices = (root: string): string =>
+      readdirSync(join(root, "services"))
+        .map((name) => readFileSync(join(root, "services", name), "latin1"))
+        .join("");
+    assert.match((await host.export()).err, /imported nothing/);
+    await host.start();
+    assert.doesNotMatch(readServices(host.directory), /secret/);
+    assert.match((await host.export([])).err, /encrypted/);
+    assert.match((await host.export()).out, /^Exported/);
+    assert.equal(JSON.parse(readServices(host.consulDirectory)).Token, "secret");
+    host.write(`services/${SECOND}`, { Service: { ID: "db", Service: "db" } });
+    assert.match((await host.export()).out, /^Nothing to export/);
+    assert.deepEqual((await host.start()).toSorted(), ["db", "web"]);
+  });
+});

@@ -19,6 +19,7 @@ export const WRITE = {
   canBlock: false,
   allowsStale: false,
   needsData: false,
+  isRaftStatus: false,
   catchUp: "never",
   deniesUnknownToken: false,
   orchestrator: "none",
@@ -46,6 +47,7 @@ export const LOCAL_WRITE = {
   deniesUnknownToken: true,
 } as const;
 export const LOCAL_READ = { ...LOCAL_WRITE, ...READ_ONLY } as const;
+export const RAFT_STATUS = { ...LOCAL_READ, isRaftStatus: true } as const;
 
 // Servers limit the rate of only Consul's API. Other methods keep the cluster running or repair it.
 export const STORE_WRITE = { ...WRITE, rateLimits: "all" } as const;

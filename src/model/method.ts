@@ -63,6 +63,8 @@ export interface MethodProperties {
   readonly allowsStale: boolean;
   /** Whether a server with an empty log declines, because clients would infer a deletion. */
   readonly needsData: boolean;
+  /** Whether it only forms or describes the cluster, and so works before the first restore. */
+  readonly isRaftStatus: boolean;
   /** When an `asked` server first applies the leader's log, for current state or ACL tokens. */
   readonly catchUp: "always" | "with-acls" | "never";
   /** Whether a server without a leader denies an unknown token, instead of asking for a retry. */

@@ -61,6 +61,7 @@ import {
   LOCAL_READ,
   LOCAL_WRITE,
   NODE_CALL,
+  RAFT_STATUS,
   READ,
   RELAY,
   REPORT,
@@ -797,13 +798,13 @@ export const RPC_METHODS = {
   /**
    * Returns the `ip:port` of the leader's RPC listener, or an empty string if no leader is known.
    */
-  "Status.Leader": defineMethod(LOCAL_READ, { datacenter: stringSchema }, returns<string>()),
+  "Status.Leader": defineMethod(RAFT_STATUS, { datacenter: stringSchema }, returns<string>()),
   /**
    * Returns the log version that all servers support. Older servers reject with code `not-found`.
    */
   "Status.LogVersion": defineMethod(WRITE, {}, returns<number>()),
   "Status.Peers": defineMethod(
-    LOCAL_READ,
+    RAFT_STATUS,
     { datacenter: stringSchema },
     returns<readonly string[]>(),
   ),
@@ -812,7 +813,7 @@ export const RPC_METHODS = {
    * a cluster.
    */
   "Status.Server": defineMethod(
-    { ...LOCAL_READ, timeoutMs: STATUS_TIMEOUT_MS },
+    { ...RAFT_STATUS, timeoutMs: STATUS_TIMEOUT_MS },
     {},
     returns<ServerStats>(),
   ),
@@ -822,7 +823,7 @@ export const RPC_METHODS = {
    * it declines.
    */
   "Status.Pledge": defineMethod(
-    { ...LOCAL_WRITE, timeoutMs: STATUS_TIMEOUT_MS },
+    { ...LOCAL_WRITE, isRaftStatus: true, timeoutMs: STATUS_TIMEOUT_MS },
     { founder: stringSchema, servers: list(stringSchema) },
     returns<string>(),
   ),

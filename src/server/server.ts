@@ -297,8 +297,7 @@ class Dispatcher {
         markActivity("rpc", method);
         const rejection = this.#admit?.(method);
         if (rejection !== undefined) return Promise.reject(rejection);
-        // The servers need the status methods to form a cluster.
-        if (isAwaitingSnapshot(this.#leaderDeps.context) && !method.startsWith("Status."))
+        if (isAwaitingSnapshot(this.#leaderDeps.context) && !RPC_METHODS[method].isRaftStatus)
           return Promise.reject(createAwaitingSnapshotError());
         const request = normalizeUuids(method, raw);
         const preparation = access.settings.enabled

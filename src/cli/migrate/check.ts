@@ -10,7 +10,7 @@ import { failCommand, formatTooManyArgsError, withApiClient } from "../command-h
 import { describeRequirements, visitSnapshotRecords } from "../consul/snapshot-records.ts";
 import { escapeControlCharacters } from "../escape.ts";
 
-/** A cutover measures, loads and verifies the store. Each pass takes about as long as this check. */
+/** A cutover measures, loads and verifies the store. Each takes about as long as this check. */
 const PASSES_PER_CUTOVER = 3;
 /** The time to hold and release the agents. */
 const COORDINATION_MS = 1000;
@@ -40,7 +40,7 @@ export const migrateCheckCommand: Command = {
     }),
 };
 
-/** Converts a snapshot as a restore would, and estimates the pause from the time that this takes. */
+/** Converts a snapshot as a restore would, and estimates the pause from the time taken. */
 async function checkStore(client: Client): Promise<{ report: string[]; problems: string[] }> {
   const startedAt = realClock.now();
   let keys = 0;

@@ -44,7 +44,8 @@ export function* exportStoreTables(tables: StateTables, target: ExportTarget): G
   yield* exportCatalog(tables, target);
   for (const [, session] of tables.sessions.rows.entries()) {
     if (session.isLease) omit("session lease(s), so these sessions expire by their TTL");
-    yield records.add("Session", parseFields(writeSession(session)));
+    const ttl = session.ttl || (session.isLease ? `${session.lockDelayNs}ns` : "");
+    yield records.add("Session", parseFields(writeSession({ ...session, ttl })));
   }
   for (const [, query] of tables.queries.rows.entries())
     yield records.add("PreparedQuery", parseFields(writePreparedQuery(query)));

@@ -59,8 +59,8 @@ function encodeBytes(bytes: ByteString): string {
 /** Encodes a count in the low bits of `shortTag` if it fits, or else in 32 bits after `longTag`. */
 function encodeHeader(shortTag: number, longTag: number, count: number): string {
   if (count < 16) return String.fromCharCode(shortTag + count);
-  const bytes = [24, 16, 8, 0].map((shift) => (count >>> shift) & 0xff);
-  return String.fromCharCode(longTag, ...bytes);
+  const high = count >>> 16;
+  return String.fromCharCode(longTag, high >> 8, high & 0xff, (count >> 8) & 0xff, count & 0xff);
 }
 
 function encodeNumber(value: number | bigint): string {

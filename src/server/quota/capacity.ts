@@ -49,7 +49,7 @@ export function getStoreCapacity(
   };
 }
 
-/** Returns the quota at which a store of this size raises no alarm, and the memory for that quota. */
+/** Returns the quota at which a store of this size raises no alarm, and the memory for it. */
 export function getStoreRequirements(sizeBytes: number): { quota: number; memory: number } {
   const quota = Math.max(MIN_DEFAULT_QUOTA_BYTES, Math.ceil(sizeBytes / NEARLY_FULL_RATIO));
   return { quota, memory: MEMORY_OVERHEAD_BYTES + quota * MEMORY_BYTES_PER_STATE_BYTE };

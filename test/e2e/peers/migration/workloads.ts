@@ -63,7 +63,8 @@ export class Workloads implements AsyncDisposable {
       await host.put("agent/token/default", { Token: dnsToken });
       await this.register(host, `api-${host.name}`);
       const NodeChecks = ["serfHealth", `service:api-${host.name}`];
-      const { ID } = await until("a session", () => host.put("session/create", { NodeChecks }));
+      const create = () => host.put("session/create", { NodeChecks });
+      const { ID } = await until("a session", create);
       await host.put(`kv/held/${host.name}?acquire=${ID}`);
       this.#sessions.set(host, ID);
     }

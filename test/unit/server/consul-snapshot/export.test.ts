@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { asLogIndex, asTerm } from "../../../../src/lib/util/ids.ts";
 import { buildConfigEntry } from "../../../../src/model/index.ts";
-import { ConsulStateConverter, exportConsulSnapshot } from "../../../../src/server/consul-snapshot/index.ts";
+import {
+  ConsulStateConverter,
+  exportConsulSnapshot,
+} from "../../../../src/server/consul-snapshot/index.ts";
 import { streamArchiveState, writeArchive } from "../../../../src/server/snapshot-archive/index.ts";
 import { StateStore } from "../../../../src/server/state/index.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
@@ -12,7 +15,12 @@ import { key, StoreHarness } from "../state/harness.ts";
 async function copyThroughConsulFormat(store: StateStore) {
   const state = Buffer.concat([...store.snapshot().chunks()]);
   const index = asLogIndex(store.lastIndex);
-  const meta = { index, term: asTerm(1), configuration: { servers: [] }, configurationIndex: index };
+  const meta = {
+    index,
+    term: asTerm(1),
+    configuration: { servers: [] },
+    configurationIndex: index,
+  };
   const archive = writeArchive({ meta, id: "1", sizeBytes: state.length, chunks: [state] });
   const { chunks, warnings } = await exportConsulSnapshot(archive);
   const converted: Uint8Array[] = [];
@@ -36,7 +44,7 @@ describe("exporting a snapshot for Consul", () => {
       for (let step = 0; step < 200; step++) {
         const name = `ключ/${random(40)}`;
         if (random(4) === 0) harness.remove(name);
-        else if (random(4) === 0) harness.lock(name);
+        else if (random(3) === 0) harness.lock(name);
         else harness.set(name, "é".repeat(random(40)), 2n ** BigInt(random(65)) - 1n);
       }
       const source = harness.store.tables;

@@ -22,7 +22,12 @@ describe("starting servers from a snapshot", () => {
       until("a read succeeds", async () => backend.call("KV.Get", request), undefined, 1),
     );
     await cluster.nodes[0]?.raft.bootstrap(
-      cluster.nodes.map(({ id, name, rpcAddress }) => ({ id, name, address: rpcAddress, suffrage: "voter" })),
+      cluster.nodes.map(({ id, name, rpcAddress }) => ({
+        id,
+        name,
+        address: rpcAddress,
+        suffrage: "voter",
+      })),
     );
     for (const { value } of await Promise.all(reads)) assert.equal(value?.value, "again");
   });

@@ -53,8 +53,8 @@ export function* exportStoreTables(tables: StateTables, target: ExportTarget): G
     records.add("Autopilot", convertDurationsToNs(parseFields(writeAutopilotConfig(config))));
   for (const [, entry] of tables.objects.rows.configEntries.entries())
     if (entry.kind !== INTERNAL_CONFIG_KIND) yield exportConfigEntry(entry, target);
+  // Consul cannot store an empty key. The table's index covers that deletion.
   for (const deletions of [tables.prefixIndexes, tables.tombstones])
-    // Consul cannot store an empty key. The table's index covers that deletion.
     for (const [key, ModifyIndex] of deletions.rows.entries())
       if (key !== "")
         yield records.add("Tombstone", { Key: new RawBytes(key as ByteString), ModifyIndex });

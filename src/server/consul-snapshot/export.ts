@@ -78,8 +78,10 @@ async function exportState(
   const { index } = loader.finish(reader.pendingBytes);
   for (const steps of [exportAclTables(tables, target), exportStoreTables(tables, target)])
     for (const _ of steps) if (++rows % ROWS_PER_PAUSE === 0) await pause?.();
-  const exported = new Set<string>(OBJECT_INDEXES.values());
+  const unlisted = new Set<string>(OBJECT_INDEXES.values());
+  // Every leader creates these defaults. They matter only once there are nodes for workloads.
+  if (tables.objects.rows.nodes.size === 0) unlisted.add("clusters").add("networks");
   for (const [table, { size }] of Object.entries(tables.objects.rows))
-    if (!exported.has(table)) omit(`object(s) that only Kvorum has: ${table}`, size);
+    if (!unlisted.has(table)) omit(`object(s) that only Kvorum has: ${table}`, size);
   return [byteStringToBytes(encodeValues({ LastIndex: index }).bytes), ...target.records.flush()];
 }

@@ -100,7 +100,8 @@ async function moveWithDowntime(site: Site): Promise<void> {
   await kvorum.kill();
   host.startKvorum(config);
   await host.waitUntilServing();
-  assert.match(await host.output(PROGRAM, "snapshot save -format=consul back.snap"), /^Saved/);
+  const saved = await host.output(PROGRAM, "snapshot save -format=consul back.snap");
+  assert.doesNotMatch(saved, /only Kvorum has/);
   await host.kvorum?.kill();
   assert.equal(hashDirectory(), hash);
 

@@ -70,21 +70,15 @@ function onlyCommands(commands) {
   };
 }
 
-/** Replaces the file whose path matches `filter`, which also leaves out what only it imports. */
-function replaceFile(filter, contents) {
-  return {
-    name: "replace-file",
-    setup: (builder) => builder.onLoad({ filter }, () => ({ contents })),
-  };
-}
-
 /** An agent runs from its own bundle. The bundle of all commands needs only its flags and help. */
-const withoutAgent = replaceFile(
-  /\/src\/daemon\/lifecycle\/start\.ts$/,
-  'export function startAgentProcess() { throw new Error("This bundle cannot run an agent"); }',
-);
-/** `acme-client` exports a deprecated interface to the large `node-forge`, but never calls it. */
-const withoutForge = replaceFile(/\/acme-client\/src\/crypto\/forge\.js$/, "");
+const withoutAgent = {
+  name: "without-agent",
+  setup(builder) {
+    builder.onLoad({ filter: /\/src\/daemon\/lifecycle\/start\.ts$/ }, () => ({
+      contents: 'export function startAgentProcess() { throw new Error("No agent is bundled"); }',
+    }));
+  },
+};
 
 const options = {
   absWorkingDir: root,
@@ -126,7 +120,7 @@ const esmBanner = {
   js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
 };
 const [agent, cli, quick, library, worker, passwordWorker, ...helpers] = await Promise.all([
-  buildAgentBundle({ ...options, plugins: [onlyCommands(["agent"]), withoutForge] }),
+  buildAgentBundle({ ...options, plugins: [onlyCommands(["agent"])] }),
   build({
     ...cliOptions,
     entryPoints: { cli: "src/cli/main.ts" },
@@ -144,7 +138,6 @@ const [agent, cli, quick, library, worker, passwordWorker, ...helpers] = await P
     format: "esm",
     splitting: true,
     banner: esmBanner,
-    plugins: [withoutForge],
     minifySyntax: true,
     minifyWhitespace: true,
     lineLimit: 120,

@@ -87,7 +87,7 @@ describe("the npm package installed in an empty directory", () => {
         join(directory, "node_modules/kvorum/dist/licenses.txt"),
         "utf8",
       );
-      for (const name of ["koa", "acme-client", "bcryptjs", "@xterm/xterm", "@codemirror/view"])
+      for (const name of ["koa", "nodemailer", "bcryptjs", "@xterm/xterm", "@codemirror/view"])
         assert.match(licenses, new RegExp(`^${name} [\\d.]+ \\(`, "m"));
       const alerts = join(directory, "node_modules/kvorum/packaging/prometheus/alerts.yml");
       assert.match(readFileSync(alerts, "utf8"), /alert: KvorumNoLeader/);

@@ -71,6 +71,7 @@ export interface JsonSchema {
   readonly type?: string;
   readonly format?: string;
   readonly pattern?: string;
+  readonly enum?: readonly unknown[];
   readonly nullable?: boolean;
   readonly default?: unknown;
   readonly required?: readonly string[];

@@ -35,12 +35,16 @@ export function listNamespacedKinds(resources: TreeView<ResourceRow>): readonly 
 
 /** Returns a short digest of a JSON value that does not depend on the order of its keys. */
 export function hashValue(value: unknown): string {
-  const canonical = JSON.stringify(value, (_key, field: unknown) =>
+  return createHash("sha256").update(toCanonicalJson(value)).digest("hex").slice(0, HASH_LENGTH);
+}
+
+/** Encodes a value with sorted keys, so that equal values have the same text. */
+export function toCanonicalJson(value: unknown): string {
+  return JSON.stringify(value, (_key, field: unknown) =>
     typeof field === "object" && field !== null && !Array.isArray(field)
       ? Object.fromEntries(Object.entries(field).sort(([a], [b]) => (a < b ? -1 : 1)))
       : field,
   );
-  return createHash("sha256").update(canonical).digest("hex").slice(0, HASH_LENGTH);
 }
 
 /**

@@ -1,5 +1,6 @@
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import type { TreeView } from "../../../lib/util/collections/cow-tree.ts";
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import {
   getResource,
   getResourceId,
@@ -16,10 +17,8 @@ import {
   splitApiVersion,
 } from "../../../model/kubernetes/index.ts";
 import {
-  createBadRequestError,
   getCustomType,
   getNestedField,
-  toObjectOrEmpty,
   withNestedField,
 } from "../../../model/kubernetes/schema/index.ts";
 import type { KubernetesApiOptions } from "../interfaces.ts";
@@ -32,8 +31,6 @@ export interface CustomResource extends ServedResource {
 
 const MAX_DEFINITION_WAIT_MS = 2_000;
 const DEFINITION_POLL_MS = 10;
-
-const served = new WeakMap<CustomResourceDefinition, readonly CustomResource[]>();
 
 /** Returns every served version of every definition. */
 export function listCustomResources(rows: TreeView<ResourceRow>): readonly CustomResource[] {
@@ -73,17 +70,11 @@ export function listDeprecationWarnings({ custom, view }: ServedResource): reado
   return [custom.version.deprecationWarning ?? `${view.apiVersion} ${view.kind} is deprecated`];
 }
 
-function listServedVersions(definition: CustomResourceDefinition): readonly CustomResource[] {
+const listServedVersions = memoizeByObject((definition: CustomResourceDefinition) => {
   const names = getServedNames(definition);
-  if (names === undefined) return [];
-  const resources =
-    served.get(definition) ??
-    definition.spec.versions
-      .filter((version) => version.served)
-      .map((version) => describeVersion({ definition, names, version }));
-  served.set(definition, resources);
-  return resources;
-}
+  const versions = definition.spec.versions.filter(({ served }) => served);
+  return names ? versions.map((version) => describeVersion({ definition, names, version })) : [];
+});
 
 function describeVersion(custom: CustomVersion): CustomResource {
   const { definition, names, version } = custom;
@@ -125,10 +116,7 @@ function createScaleView(paths: ScalePaths): ResourceView {
           paths.labelSelectorPath && getNestedField(stored, paths.labelSelectorPath.slice(1)),
       },
     }),
-    store(scale, live) {
-      const replicas = Number(getNestedField(scale, "spec.replicas") ?? 0);
-      if (replicas < 0) throw createBadRequestError("spec.replicas must not be negative");
-      return withNestedField(toObjectOrEmpty(live), replicasPath, replicas);
-    },
+    store: (scale, live) =>
+      withNestedField({ ...live }, replicasPath, getNestedField(scale, "spec.replicas") ?? 0),
   };
 }

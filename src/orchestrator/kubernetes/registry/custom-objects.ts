@@ -66,6 +66,10 @@ export async function writeCustomObject(
       : prepareObject(context, version, input, before);
   const check = new FieldErrorCollector();
   validateMetadata(object, before, check.at("metadata"));
+  const { specReplicasPath, statusReplicasPath } = version.subresources?.scale ?? {};
+  for (const path of [specReplicasPath, statusReplicasPath].flatMap((each) => each?.slice(1) ?? []))
+    if (getNestedField(object, path) !== getNestedField(before, path))
+      check.at(path).between(Number(getNestedField(object, path)), 0, 2 ** 31 - 1);
   const { ValueValidator } = await import("./schemas/values.ts");
   const schema = getVersionSchema(version);
   const validator = new ValueValidator(schema);

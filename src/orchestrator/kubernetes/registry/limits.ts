@@ -17,6 +17,7 @@ export const MAX_WRITE_ATTEMPTS = 16;
  */
 export const MAX_EXPRESSION_COST = 150_000;
 export const MAX_OBJECT_RULE_COST = 20 * MAX_EXPRESSION_COST;
+export const CHARACTERS_PER_COST = 16;
 export const MAX_EXPRESSION_LENGTH = 8_192;
 /** Maximum product of a regular expression's size and the length of the text that it searches. */
 export const MAX_MATCH_STEPS = 300_000;

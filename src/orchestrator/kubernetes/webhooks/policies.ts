@@ -1,13 +1,18 @@
-import { getResource, listResources, type ResourceTarget } from "../../../model/index.ts";
-import { getResourceInfo, matchesSelector } from "../../../model/kubernetes/index.ts";
+import {
+  findDefinition,
+  getResource,
+  listResources,
+  type ResourceTarget,
+} from "../../../model/index.ts";
+import { getResourceInfo, isCustomKind, matchesSelector } from "../../../model/kubernetes/index.ts";
 import {
   createForbiddenError,
   StatusError,
   type UnstructuredObject,
 } from "../../../model/kubernetes/schema/index.ts";
-import { ObjectCodec } from "../registry/review-codec.ts";
 import { toMessage } from "../registry/schemas/cel.ts";
 import type { WebhookContext } from "./client.ts";
+import { convertObjects } from "./conversion.ts";
 import { RequestEvaluator } from "./expressions.ts";
 import { findParameterKind, type MatchedPolicy } from "./matching.ts";
 
@@ -102,13 +107,13 @@ async function listParameters(review: PolicyReview): Promise<readonly unknown[] 
     name === undefined
       ? listResources(resources, kind, namespace)
       : [getResource(resources, kind, namespace, name) ?? []].flat();
-  const parameters: unknown[] = [];
-  for (const { object } of rows) {
-    if (!matchesSelector(selector ?? {}, object.metadata.labels)) continue;
-    const target = { kind, namespace, name: object.metadata.name };
-    const codec = new ObjectCodec(context, target, paramKind.apiVersion);
-    parameters.push(await codec.show(object, paramKind.apiVersion));
-  }
+  const stored = rows
+    .map(({ object }) => object)
+    .filter(({ metadata }) => matchesSelector(selector ?? {}, metadata.labels));
+  const definition = isCustomKind(kind) && findDefinition(resources, kind);
+  const { apiVersion } = paramKind;
+  const shown = definition ? await convertObjects(context, definition, stored, apiVersion) : stored;
+  const parameters = shown.map((object) => ({ ...object, kind: paramKind.kind }));
   if (parameters.length > 0 || paramRef.parameterNotFoundAction === "Allow") return parameters;
   return "no params found for policy binding with `Deny` parameterNotFoundAction";
 }

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { JsonSchema } from "../../../../src/model/kubernetes/index.ts";
 import { getCustomType } from "../../../../src/model/kubernetes/schema/index.ts";
 import {
@@ -7,9 +9,11 @@ import {
   evaluateCel,
   toCelValue,
 } from "../../../../src/orchestrator/kubernetes/registry/schemas/cel.ts";
+import { checkExtension } from "../../../../src/orchestrator/kubernetes/registry/schemas/extensions.ts";
 import { StructureValidator } from "../../../../src/orchestrator/kubernetes/registry/schemas/structure.ts";
 import { ValueValidator } from "../../../../src/orchestrator/kubernetes/registry/schemas/values.ts";
 import { FieldErrorCollector } from "../../../../src/orchestrator/kubernetes/registry/validation/checker.ts";
+import { INVALID_SCHEMAS, VALUE_CASES } from "../../../support/kubernetes-validation.ts";
 
 /** Returns the errors and warnings for a value. */
 function validate(schema: object, value: unknown, before?: unknown): string {
@@ -77,7 +81,7 @@ describe("the schema of a custom resource", () => {
       [{ type: "integer", minimum: 0, exclusiveMinimum: true }, 1, 0, /greater than 0/],
       [{ type: "string", format: "cidr" }, "10.0.0.0/8", "10.0.0.0/33", /of type cidr/],
       [{ type: "string", pattern: "(?i)^a+$" }, "aA", "b", /should match/],
-      [{ type: "string", enum: ["a"], nullable: true }, null, "b", /Unsupported value/],
+      [{ type: "string", enum: ["a"], nullable: true }, "a", null, /Unsupported value/],
       [
         { type: "object", required: ["constructor"] },
         { constructor: 1 },
@@ -92,6 +96,28 @@ describe("the schema of a custom resource", () => {
       assert.equal(validate(schema, good), "");
       assert.match(validate(schema, bad), error);
       assert.equal(validate(schema, bad, bad), "", "an unchanged value passes");
+    }
+  });
+
+  it("accepts and refuses the values that Kubernetes does, and skips no rule for a value", () => {
+    for (const [schema, good, bad] of VALUE_CASES) {
+      assert.equal(validate(schema, good), "", JSON.stringify(schema));
+      assert.match(validate(schema, bad), /^x\S*: \w+ value/, JSON.stringify(schema));
+    }
+  });
+
+  it("refuses a rule that can never run, unless the stored definition has it", async () => {
+    await using scope = new Scope();
+    const { clock } = createRealPlatform(scope, {
+      log: { level: "error", write: () => undefined },
+    });
+    for (const a of INVALID_SCHEMAS) {
+      const versions = [{ schema: { openAPIV3Schema: { type: "object", properties: { a } } } }];
+      const object = Object({ kind: "CustomResourceDefinition", metadata: {}, spec: { versions } });
+      const warnings: string[] = [];
+      await assert.rejects(checkExtension(clock, object, undefined, []), /validations: Forbidden/);
+      await checkExtension(clock, object, object, warnings);
+      assert.match(warnings.join(), /validations: Forbidden/);
     }
   });
 

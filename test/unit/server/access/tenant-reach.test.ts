@@ -160,6 +160,17 @@ describe("a namespace's token", { timeout: 120_000 }, () => {
     assert.equal(await tryDeletion(), "");
   });
 
+  it("cannot exempt its namespace from the binding of an admission policy", async () => {
+    const namespaceSelector = { matchExpressions: [{ key: "unbound", operator: "DoesNotExist" }] };
+    const spec = {
+      policyName: "a",
+      validationActions: ["Deny"],
+      matchResources: { namespaceSelector },
+    };
+    assert.equal(await write(ROOT, "ValidatingAdmissionPolicyBinding", "/a", { spec }), "");
+    assert.match(await setLabels(tenant, { unbound: "yes" }), /would exempt .*PolicyBinding "a"/);
+  });
+
   it("can undo its own opt-in to a webhook, but not an operator's", async () => {
     const labels = { checked: "yes" };
     await configureWebhook({ matchLabels: labels });

@@ -1,11 +1,15 @@
 import type { Environment } from "@marcbachmann/cel-js";
-import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import { parseQuantity } from "../../../../model/kubernetes/index.ts";
 import { MAX_EXPRESSION_COST, MAX_MATCH_STEPS } from "../limits.ts";
 import { isCidr, isIpAddress, isRequestUri } from "./formats.ts";
 import { compilePattern } from "./patterns.ts";
 
 type Ordered = number | bigint | string;
+
+const TIME = "google.protobuf.Timestamp";
+const DURATION = "google.protobuf.Duration";
+/** Unlike the formats, CEL refuses an IPv4 address with leading zeros or in IPv6 notation. */
+const AMBIGUOUS_ADDRESS = /(^|\.)0\d+(\.|\/|$)|^::ffff:.*\./i;
 
 class Quantity {
   readonly amount: number;
@@ -18,32 +22,31 @@ class Quantity {
 }
 
 class Url {
+  readonly text: string;
   readonly parsed: URL | undefined;
 
   constructor(text: string) {
     if (!isRequestUri(text)) throw new RangeError(`"${text}" is not a URL`);
+    this.text = text;
     this.parsed = text.startsWith("/") ? undefined : new URL(text);
   }
 }
 
 /**
- * Adds the commonly used functions of Kubernetes' CEL libraries. `charge` records the cost of a
+ * Returns the commonly used functions of Kubernetes' CEL libraries. `charge` records the cost of a
  * call that is not proportional to its operands, and throws at the limit.
  */
-export function registerKubernetesLibrary(cel: Environment, charge: (cost: number) => void): void {
+export function defineKubernetesLibrary(cel: Environment, charge: (cost: number) => void) {
   const search = (text: string, source: string) => {
     const compiled = compilePattern(source);
     if (typeof compiled === "string") throw new RangeError(compiled);
     charge((compiled.steps * (text.length + 1) * MAX_EXPRESSION_COST) / MAX_MATCH_STEPS);
     return compiled.pattern;
   };
-  const findMembers = (list: readonly unknown[], wanted: readonly unknown[]): boolean[] => {
-    charge(list.length * wanted.length);
-    return wanted.map((item) => list.some((each) => deepEqual(each, item)));
-  };
-  const contains = (list: readonly unknown[], wanted: readonly unknown[]): boolean =>
-    !findMembers(list, wanted).includes(false);
-  const functions = {
+  cel.registerType("Quantity", Quantity).registerType("Url", Url);
+  cel.registerOperator("Quantity == Quantity", (a, b) => a.amount === b.amount);
+  cel.registerOperator("Url == Url", (a, b) => a.text === b.text);
+  return {
     "_matches(string, string): bool": (text: string, source: string) =>
       search(text, source).test(text),
     "string.find(string): string": (text: string, source: string) =>
@@ -53,18 +56,25 @@ export function registerKubernetesLibrary(cel: Environment, charge: (cost: numbe
       return text.replaceAll(old, () => replacement);
     },
     "string.charAt(int): string": (text: string, at: bigint) => [...text][Number(at)] ?? "",
-    "_sets_contains(list, list): bool": contains,
-    "_sets_equivalent(list, list): bool": (a: unknown[], b: unknown[]) =>
-      contains(a, b) && contains(b, a),
-    "_sets_intersects(list, list): bool": (a: unknown[], b: unknown[]) =>
-      findMembers(a, b).includes(true),
+    // The library's conversion accepts an empty string, and JavaScript's prefixes such as `0b`.
+    "_decimal(A): A": (value: unknown) => {
+      if (typeof value !== "string" || /^[+-]?\d+$/.test(value)) return value;
+      throw new RangeError(`"${value}" is not an integer`);
+    },
+    "int(uint): int": (value: { valueOf(): bigint }) => value.valueOf(),
+    [`int(${TIME}): int`]: (time: unknown) => BigInt(Math.floor(Number(time) / 1000)),
+    [`string(${TIME}): string`]: (time: { toISOString(): string }) =>
+      time.toISOString().replace(/\.?0*Z/, "Z"),
+    [`string(${DURATION}): string`]: (duration: unknown) => `${Number(duration) / 1000}s`,
+    [`timestamp(${TIME}): ${TIME}`]: (time: unknown) => time,
+    [`duration(${DURATION}): ${DURATION}`]: (duration: unknown) => duration,
     "list.isSorted(): bool": (list: Ordered[]) =>
       list.every((item, at) => (list[at - 1] ?? item) <= item),
     "list.min(): dyn": (list: Ordered[]) => list.reduce((a, b) => (b < a ? b : a)),
     "list.max(): dyn": (list: Ordered[]) => list.reduce((a, b) => (b > a ? b : a)),
     "list.sum(): dyn": (list: bigint[]) => (list.length === 0 ? 0n : list.reduce((a, b) => a + b)),
-    "isIP(string): bool": isIpAddress,
-    "isCIDR(string): bool": isCidr,
+    "isIP(string): bool": (text: string) => isIpAddress(text) && !AMBIGUOUS_ADDRESS.test(text),
+    "isCIDR(string): bool": (text: string) => isCidr(text) && !AMBIGUOUS_ADDRESS.test(text),
     "isURL(string): bool": isRequestUri,
     "url(string): Url": (text: string) => new Url(text),
     "Url.getScheme(): string": ({ parsed }: Url) => parsed?.protocol.slice(0, -1) ?? "",
@@ -77,7 +87,4 @@ export function registerKubernetesLibrary(cel: Environment, charge: (cost: numbe
     "Quantity.compareTo(Quantity): int": (a: Quantity, b: Quantity) =>
       BigInt(Math.sign(a.amount - b.amount)),
   };
-  cel.registerType("Quantity", Quantity).registerType("Url", Url);
-  for (const [signature, handler] of Object.entries(functions))
-    cel.registerFunction(signature, handler, { async: false });
 }

@@ -2,8 +2,8 @@ import type { ASTNode } from "@marcbachmann/cel-js";
 
 /** The macros that evaluate their arguments once for each item of their receiver. */
 const LOOPS: ReadonlySet<string> = new Set(["all", "exists", "exists_one", "filter", "map"]);
-/** The operators whose cost depends on the size of their operands. */
-const DEEP_OPERATORS: ReadonlySet<string> = new Set(["==", "!=", "in", "+"]);
+/** The calls that replace operators. */
+const OPERATOR_CALLS = { "==": "_equals", "!=": "!_equals", in: "_in" };
 /** Calls whose cost does not depend on their operands, and receivers that are not values. */
 const CHEAP_CALLS: ReadonlySet<string> = new Set([
   "size",
@@ -28,8 +28,8 @@ const RESERVED_WORD =
 
 /**
  * Prints a parsed CEL expression with calls that measure its cost, because the library has no cost
- * limit. Also replaces what the library does differently from Kubernetes: `matches`, `has` and
- * escaped field names. `cel.ts` defines the functions that start with an underscore.
+ * limit. Also replaces what the library does differently from Kubernetes: `matches`, `has`, some
+ * operators and escaped field names. `cel.ts` registers the functions that start with an underscore.
  */
 export class MeteredSource {
   /** The variables that the expression reads. */
@@ -68,11 +68,14 @@ export class MeteredSource {
       case "!_":
       case "-_":
         return `(${node.op.charAt(0)}${this.print(node.args)})`;
-      default: {
-        const isDeep = DEEP_OPERATORS.has(node.op);
-        const operands = node.args.map((each) => (isDeep ? this.#weigh(each) : this.print(each)));
-        return `(${operands.join(` ${node.op} `)})`;
-      }
+      case "+":
+        return this.#printCall("_add", node.args);
+      case "==":
+      case "!=":
+      case "in":
+        return `(${OPERATOR_CALLS[node.op]}(${node.args.map((each) => this.print(each)).join()}))`;
+      default:
+        return `(${node.args.map((each) => this.print(each)).join(` ${node.op} `)})`;
     }
   }
 
@@ -83,6 +86,7 @@ export class MeteredSource {
     const printed = args.map((each) =>
       CHEAP_CALLS.has(name) ? this.print(each) : this.#weigh(each),
     );
+    if (name === "int" || name === "uint") return `${name}(_decimal(${printed.join()}))`;
     return `${name === "matches" ? "_matches" : name}(${printed.join(", ")})`;
   }
 

@@ -1,12 +1,14 @@
-import { Environment, EvaluationError, Optional, ParseError } from "@marcbachmann/cel-js";
+import { Environment, Optional, ParseError } from "@marcbachmann/cel-js";
 import { crashOnBug } from "../../../../lib/util/assert.ts";
+import { formatDurationMs } from "../../../../lib/util/duration.ts";
 import { getErrorMessage } from "../../../../lib/util/errors.ts";
 import type { JsonSchema } from "../../../../model/kubernetes/index.ts";
 import { getFieldSchema } from "../../../../model/kubernetes/schema/index.ts";
-import { MAX_EXPRESSION_COST, MAX_EXPRESSION_LENGTH } from "../limits.ts";
-import { registerKubernetesLibrary } from "./cel-library.ts";
+import { CHARACTERS_PER_COST, MAX_EXPRESSION_COST, MAX_EXPRESSION_LENGTH } from "../limits.ts";
+import { defineKubernetesLibrary } from "./cel-library.ts";
+import { defineOperators, unorderedLists } from "./cel-operators.ts";
 import { MeteredSource } from "./cel-source.ts";
-import { STRING_FORMATS } from "./formats.ts";
+import { parseLooseDurationMs, STRING_FORMATS } from "./formats.ts";
 import { CostLimitError, cacheCompiled } from "./patterns.ts";
 
 interface CelProgram {
@@ -15,7 +17,7 @@ interface CelProgram {
   readonly evaluate: (variables: object) => unknown;
 }
 
-/** The outcome of an expression. It is `unsupported` if the library lacks a function for it. */
+/** The outcome of an expression. Only one that does not compile is `unsupported`. */
 export type CelResult = { readonly cost: number } & (
   | { readonly kind: "value"; readonly value: unknown }
   | { readonly kind: "error" | "unsupported"; readonly message: string }
@@ -26,7 +28,6 @@ const VARIABLES = "self oldSelf object oldObject request namespaceObject params 
 const STEP_COST = 12;
 /** An iteration that fails costs this much more, because it creates an exception. */
 const FAILED_STEP_COST = 250;
-const CHARACTERS_PER_COST = 16;
 /** A loop continues after an error, so the same exception may be thrown very often. */
 const COST_LIMIT_ERROR = new CostLimitError("the expression exceeds its cost limit");
 
@@ -42,6 +43,8 @@ function createEnvironment(): Environment {
   });
   for (const name of VARIABLES.split(" ")) created.registerVariable(name, "dyn");
   const functions = {
+    ...defineOperators(created, charge),
+    ...defineKubernetesLibrary(created, charge),
     "_weigh(A): A": (value: unknown) => {
       chargeForSize(value);
       return value;
@@ -65,7 +68,6 @@ function createEnvironment(): Environment {
   };
   for (const [signature, handler] of Object.entries(functions))
     created.registerFunction(signature, handler, { async: false });
-  registerKubernetesLibrary(created, charge);
   return created;
 }
 
@@ -106,8 +108,7 @@ export function evaluateCel({ evaluate }: CelProgram, variables: object): CelRes
     return { kind: "value", value, cost };
   } catch (error) {
     crashOnBug(error);
-    const isGap = error instanceof EvaluationError && error.code.endsWith("_overload");
-    return { kind: isGap ? "unsupported" : "error", message: summarize(error), cost };
+    return { kind: "error", message: summarize(error), cost };
   }
 }
 
@@ -144,12 +145,14 @@ export function toCelValue(
       ? value.map((item) => toCelValue(item, schema.items, converted))
       : new Map(
           Object.entries(value)
-            .filter(([, field]) => field !== undefined)
+            // A declared field that is null counts as absent.
+            .filter(([, field]) => field !== undefined && (field !== null || !schema.properties))
             .map(([key, field]) => [
               key,
               toCelValue(field, getFieldSchema(schema, key), converted),
             ]),
         ));
+  if ((schema["x-kubernetes-list-type"] ?? "atomic") !== "atomic") unorderedLists.add(result);
   converted.set(value, result);
   return result;
 }
@@ -159,7 +162,9 @@ function toCelString(text: string, format = ""): unknown {
   if (!["date", "date-time", "duration"].includes(format) || !STRING_FORMATS[format]?.(text))
     return text;
   const program = compileCel(format === "duration" ? "duration(self)" : "timestamp(self)");
-  const self = format === "date" ? `${text}T00:00:00Z` : text;
+  // The library reads at most 30 characters, and keeps only the milliseconds.
+  const time = format === "date" ? `${text}T00:00:00Z` : text.replace(/(\.\d{3})\d+/, "$1");
+  const self = format === "duration" ? formatDurationMs(parseLooseDurationMs(text) ?? 0) : time;
   const result = typeof program === "string" ? undefined : evaluateCel(program, { self });
   return result?.kind === "value" ? result.value : text;
 }

@@ -42,6 +42,7 @@ export class ConstraintChecker {
     messages: false,
     ownProperties: true,
     logger: false,
+    multipleOfPrecision: 9,
     formats: STRING_FORMATS,
     code: { optimize: false, regExp: Object.assign(createMatcher, { code: "re2" }) },
   });

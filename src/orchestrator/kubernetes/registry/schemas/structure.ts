@@ -48,6 +48,7 @@ const KEYWORDS: ReadonlyMap<string, KeywordTest> = new Map(
 );
 const FORBIDDEN_KEYWORDS =
   "$ref $schema additionalItems definitions dependencies id patternProperties".split(" ");
+const RULES = "x-kubernetes-validations";
 const TYPES = ["array", "boolean", "integer", "number", "object", "string"];
 
 /** Checks that the schema of a definition is structural, so that other code can rely on it. */
@@ -55,6 +56,8 @@ export class StructureValidator {
   /** Names the unknown keywords, and the rules that will not be enforced. */
   readonly warnings: string[] = [];
   #defaults: { readonly schema: JsonSchema; readonly check: FieldErrorCollector }[] = [];
+  /** The rules that read `oldSelf`, in the order of their visit. */
+  readonly #transitionRules: FieldErrorCollector[] = [];
 
   /** Returns the schema without its unknown and null keywords. */
   *validate(input: unknown, check: FieldErrorCollector): Steps<JsonSchema> {
@@ -78,6 +81,7 @@ export class StructureValidator {
   *#visit(input: unknown, check: FieldErrorCollector, path: string | undefined): Steps<JsonSchema> {
     yield;
     if (check.errors.length >= MAX_SCHEMA_ERRORS) return {};
+    const earlierRules = this.#transitionRules.length;
     const keywords: Record<string, unknown> = {};
     for (const [key, value] of Object.entries(toObjectOrEmpty(input))) {
       if (value === null || (value === "" && key !== "default")) continue;
@@ -89,14 +93,21 @@ export class StructureValidator {
     }
     checkKeywords(keywords, check);
     const schema: JsonSchema = keywords;
+    const [rules = [], rulesCheck] = [schema[RULES], check.at(RULES)];
+    if (path === undefined && rules.length > 0)
+      rulesCheck.forbidden("must be empty to be structural");
     if (path === undefined) return schema;
+    if (schema.type === "array" && schema["x-kubernetes-list-type"] !== "map")
+      for (const nested of this.#transitionRules.splice(earlierRules))
+        nested.forbidden("oldSelf cannot be used in the items of a list that is not a map list");
     checkStructure(schema, check);
     if (schema.default !== undefined) this.#defaults.push({ schema, check: check.at("default") });
-    for (const { rule } of schema["x-kubernetes-validations"] ?? []) {
+    for (const { rule } of rules) {
       yield;
       const program = compileCel(rule);
       if (typeof program === "string")
         this.warnings.push(describeUnsupportedRule(path, rule, program));
+      else if (program.variables.has("oldSelf")) this.#transitionRules.push(rulesCheck);
     }
     return schema;
   }

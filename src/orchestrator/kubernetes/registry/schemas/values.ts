@@ -1,6 +1,7 @@
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { asString } from "../../../../lib/util/json.ts";
 import { getOwnEntry } from "../../../../lib/util/objects.ts";
-import type { JsonSchema, ValidationRule } from "../../../../model/kubernetes/index.ts";
+import type { JsonSchema, ObjectMeta, ValidationRule } from "../../../../model/kubernetes/index.ts";
 import {
   getFieldSchema,
   isUnstructuredObject,
@@ -8,9 +9,12 @@ import {
   toObjectOrEmpty,
   type UnstructuredObject,
 } from "../../../../model/kubernetes/schema/index.ts";
+import { toCanonicalJson } from "../../objects.ts";
 import type { Steps } from "../../steps.ts";
 import { MAX_OBJECT_RULE_COST, MAX_SCHEMA_ERRORS } from "../limits.ts";
 import { FieldErrorCollector } from "../validation/checker.ts";
+import { validateTemplateMeta } from "../validation/common.ts";
+import { validatePathSegment } from "../validation/names.ts";
 import {
   type CelResult,
   compileCel,
@@ -73,9 +77,11 @@ export class ValueValidator {
 
   *#visit(node: SchemaNode, isParentUnchanged: boolean): Steps {
     const { value, before, schema, check } = node;
-    if ((value === null && schema.nullable) || check.errors.length >= MAX_SCHEMA_ERRORS) return;
+    if (check.errors.length >= MAX_SCHEMA_ERRORS) return;
     yield;
     const isUnchanged = isParentUnchanged || deepEqual(value, before);
+    if (value === null && schema.nullable)
+      return isUnchanged || !schema.enum ? undefined : check.oneOf(value, schema.enum);
     const expected = findTypeMismatch(value, schema);
     if (expected !== undefined) {
       const actual = getJsonType(value);
@@ -90,8 +96,8 @@ export class ValueValidator {
 
   *#visitFields(object: UnstructuredObject, node: SchemaNode, isUnchanged: boolean): Steps {
     const { schema, check } = node;
-    const typeFields = schema["x-kubernetes-embedded-resource"] ? ["apiVersion", "kind"] : [];
-    for (const key of isUnchanged ? [] : [...(schema.required ?? []), ...typeFields])
+    if (schema["x-kubernetes-embedded-resource"] && !isUnchanged) validateEmbedded(object, check);
+    for (const key of isUnchanged ? [] : (schema.required ?? []))
       if (getOwnEntry(object, key) === undefined) check.at(key).required();
     for (const [key, value] of Object.entries(object)) {
       const child = getFieldSchema(schema, key);
@@ -106,7 +112,7 @@ export class ValueValidator {
     if (schema === undefined) return;
     const isSet = node.schema["x-kubernetes-list-type"] === "set";
     const identify = (item: unknown): string =>
-      JSON.stringify(
+      toCanonicalJson(
         keys ? Object.fromEntries(keys.map((key) => [key, toObjectOrEmpty(item)[key]])) : item,
       );
     // Only the items of a keyed list have a counterpart in the stored object.
@@ -160,6 +166,13 @@ export class ValueValidator {
   }
 }
 
+function validateEmbedded(object: UnstructuredObject, check: FieldErrorCollector): void {
+  for (const key of ["apiVersion", "kind"]) check.at(key).requiredText(asString(object[key]));
+  const metadata: Partial<ObjectMeta> = toObjectOrEmpty(object["metadata"]);
+  check.at("metadata.name").matches(metadata.name, validatePathSegment);
+  validateTemplateMeta(metadata, check.at("metadata"));
+}
+
 /** Returns the type that the schema demands, if the value does not have it. */
 function findTypeMismatch(value: unknown, schema: JsonSchema): string | undefined {
   const expected = schema["x-kubernetes-int-or-string"] ? "integer,string" : schema.type;
@@ -171,5 +184,5 @@ function findTypeMismatch(value: unknown, schema: JsonSchema): string | undefine
 function getJsonType(value: unknown): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return "array";
-  return Number.isInteger(value) ? "integer" : typeof value;
+  return Number.isInteger(value) && Math.abs(Number(value)) <= 2 ** 63 ? "integer" : typeof value;
 }

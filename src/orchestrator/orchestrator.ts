@@ -99,10 +99,8 @@ export function createOrchestrator(
   const reports = new StatusReportBatcher(context);
   const logs = new TaskLogBroker(context.platform.clock);
   const relay = new StreamRelay(context.platform);
-  const kubernetes = {
-    ...context,
-    openStream: (request: StreamRequest) => openLocalStream(context, relay, request),
-  };
+  const openStream = (request: StreamRequest) => openLocalStream(context, relay, request);
+  const kubernetes = { ...context, openStream };
   const transfers = new VolumeTransferManager(context);
   const spareCopies = new SpareCopyPlanner(context.platform.clock);
   const deliveries = new DeliveryBroker(context.platform.clock, spareCopies);

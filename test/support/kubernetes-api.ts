@@ -3,6 +3,8 @@ import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
+import { connect, type TLSSocket } from "node:tls";
+import { WebSocket } from "ws";
 import { KubernetesApiServer } from "../../src/api/kubernetes/index.ts";
 import type { RunningServer } from "../../src/daemon/roles/index.ts";
 import { createCa, issueCertificate } from "../../src/lib/pki/index.ts";
@@ -16,6 +18,7 @@ export const APPS = "/apis/apps/v1/namespaces/default";
 
 export interface Reply {
   readonly status: number;
+  readonly headers: IncomingMessage["headers"];
   readonly warnings: string;
   readonly body: unknown;
   /** Returns the value at a dotted path of the body. */
@@ -65,14 +68,18 @@ export class TestApi implements AsyncDisposable {
   }
 
   /** With `aclToken`, the API accepts ACL tokens instead of the administrator's. */
-  static async start(node: RunningServer, aclToken?: string): Promise<TestApi> {
+  static async start(
+    node: RunningServer,
+    aclToken?: string,
+    backend = node.backend,
+  ): Promise<TestApi> {
     const api = new TestApi();
     api.token = aclToken ?? ADMIN_TOKEN;
     const { clock, random, log } = createRealPlatform(api.#scope, {
       log: { level: "error", write: (line) => process.stderr.write(line) },
     });
     const server = new KubernetesApiServer({
-      backend: node.backend,
+      backend,
       clock,
       random,
       logger: log.logger,
@@ -99,6 +106,7 @@ export class TestApi implements AsyncDisposable {
     const parsed: unknown = JSON.parse(await text(response));
     return {
       status: response.statusCode ?? 0,
+      headers: response.headers,
       warnings: response.headers.warning ?? "",
       body: parsed,
       at: (field) => getNestedField(parsed, field),
@@ -133,6 +141,19 @@ export class TestApi implements AsyncDisposable {
     const reader = createInterface({ input: response }).on("error", () => undefined);
     const lines = reader[Symbol.asyncIterator]();
     return async () => JSON.parse((await lines.next()).value);
+  }
+
+  openConnection(): TLSSocket {
+    return connect({ host: this.#host, port: this.#port, ca: this.#agent.options.ca });
+  }
+
+  openWebSocket(
+    path: string,
+    protocols: string[],
+    headers: object = { authorization: `Bearer ${this.token}` },
+  ): WebSocket {
+    const options = { agent: this.#agent, headers: { ...headers } };
+    return new WebSocket(`wss://${this.#host}:${this.#port}${path}`, protocols, options);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

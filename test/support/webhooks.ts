@@ -54,6 +54,7 @@ export function allowWithPatch(...operations: readonly object[]): object {
 
 /** An HTTPS server on a loopback port, with one path for each handler. */
 export class WebhookServer implements Disposable {
+  statusCode = 200;
   readonly #handlers: ReviewHandler[] = [];
   readonly #server: Server;
   readonly #caBundle: string;
@@ -67,6 +68,7 @@ export class WebhookServer implements Disposable {
       void json(request).then((review) => {
         const at = (path: string) => getNestedField(review, `request.${path}`);
         const response = this.#handlers[Number(request.url?.slice(1))]?.(at);
+        reply.statusCode = this.statusCode;
         const type = { apiVersion: getNestedField(review, "apiVersion"), kind: "AdmissionReview" };
         if (response)
           reply.end(JSON.stringify({ ...type, response: { uid: at("uid"), ...response } }));

@@ -63,13 +63,12 @@ const TOKEN_REQUEST: Review = {
   handle: requestToken,
 };
 
-/** The discovery entries of the reviews, by API version. */
-export const REVIEW_RESOURCES: ReadonlyMap<string, readonly object[]> = new Map(
-  [AUTHENTICATION, AUTHORIZATION].map((version) => [
-    version,
-    REVIEWS.filter(({ apiVersion }) => apiVersion === version).map(describeReview),
-  ]),
-);
+/** The API version and the discovery entry of each review. */
+export const REVIEW_RESOURCES = REVIEWS.map(({ apiVersion, kind, namespaced = false }) => {
+  const singularName = kind.toLowerCase();
+  const entry = { name: `${singularName}s`, singularName, namespaced, kind, verbs: ["create"] };
+  return [apiVersion, [entry]] as const;
+});
 
 /**
  * Serves a review, a token request or the OpenID Connect documents. Returns `undefined` for any
@@ -108,17 +107,6 @@ function findReview(path: string, attributes: ResourceAttributes): Review | unde
     ({ apiVersion, kind }) =>
       path.startsWith(`/apis/${apiVersion}/`) && resource === `${kind.toLowerCase()}s`,
   );
-}
-
-function describeReview({ kind, namespaced }: Review): object {
-  const singularName = kind.toLowerCase();
-  return {
-    name: `${singularName}s`,
-    singularName,
-    namespaced: !!namespaced,
-    kind,
-    verbs: ["create"],
-  };
 }
 
 /** Returns a document with which other programs can verify tokens without a review. */

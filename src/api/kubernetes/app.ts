@@ -19,7 +19,6 @@ import { isMetricsPath, readMetrics } from "./metrics.ts";
 import { isNodeProxyPath, proxyToNode } from "./node-proxy.ts";
 import { findOpenApiDocument } from "./openapi.ts";
 import { isPodProxyPath, proxyToPod } from "./pod-proxy.ts";
-import { authorizePodStream, getPodStreamServer } from "./pod-streams.ts";
 import { listRbacWarnings } from "./rbac-warnings.ts";
 import { getObject, listObjects } from "./read.ts";
 import { type ApiRequest, parseBoolQueryParam } from "./request.ts";
@@ -27,6 +26,8 @@ import { POD_STREAM_SUBRESOURCES } from "./resources.ts";
 import { checkWritable, createMethodNotAllowedError, parseRoute } from "./route.ts";
 import { ServerMetrics } from "./server-metrics.ts";
 import { toFailureStatus } from "./status.ts";
+import { servePodStream } from "./streams/pod-streams.ts";
+import { UpgradeResponse } from "./streams/websocket.ts";
 import { WatchServer } from "./watch.ts";
 import { createObject, patchObject, replaceObject } from "./write.ts";
 
@@ -113,10 +114,14 @@ async function handle(
   const { method, path } = http;
   if (method === "GET" && HEALTH_PATH.test(path)) return "ok";
   const query = new URLSearchParams(http.querystring);
-  const admitted = await admitRequest(options, { message: http.req, path, query }, http.res);
+  const admitted = await admitRequest(options, http, query);
   const { client } = admitted;
   client.onWarning = (message) => warnings.push(message);
   markActivity("route", path);
+  // Only the streams of pods and watches can be upgraded. Node does not parse such a request's body.
+  const isUpgrade = http.res instanceof UpgradeResponse;
+  if (isUpgrade && parseRoute(path, options.getLocalRows()).subresource === "token")
+    throw createMethodNotAllowedError();
   const review = await serveAccessApi(http, options, admitted);
   if (review !== undefined) return review;
   if (path === "/metrics") return metrics.serve(http, client, watches.openWatches);
@@ -133,23 +138,20 @@ async function handle(
   checkWritable(route, method);
   warnings.push(...listDeprecationWarnings(route.resource));
   convertCustomObjects(client, route, options.clock);
-  if (POD_STREAM_SUBRESOURCES.some((name) => name === route.subresource)) {
-    const stream = await authorizePodStream(client, route, { message: http.req, query });
-    http.respond = false;
-    http.status = 200;
-    return getPodStreamServer(options).serve(stream, http.res);
-  }
   const { clock, random, getLocalRows } = options;
   const request = { ...route, http, query, client, warnings, audit, clock, random, getLocalRows };
+  const stream = POD_STREAM_SUBRESOURCES.find((name) => name === route.subresource);
+  if (stream !== undefined) return servePodStream(options, request, stream);
   if (method === "GET" && parseBoolQueryParam(query, "watch")) return watches.serve(request);
   const pathKind = route.subresource ?? (route.target.name === "" ? "collection" : "object");
   const handler = HANDLERS.get(`${pathKind} ${method}`);
-  if (handler === undefined) throw createMethodNotAllowedError();
+  if (handler === undefined || isUpgrade) throw createMethodNotAllowedError();
   try {
     const result = await (method === "GET"
       ? handler(request)
       : queueWrite(writes, request, handler));
-    if (method !== "GET") warnings.push(...listRbacWarnings(options.authority, result));
+    if (method !== "GET" && route.target.kind === "ClusterRoleBinding")
+      warnings.push(...listRbacWarnings(options.authority, result));
     return result;
   } catch (error) {
     throw await explainNotFound(client, route.target, error);

@@ -1,4 +1,5 @@
-import type { IncomingMessage } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Context } from "koa";
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { ANONYMOUS_SECRET } from "../../model/index.ts";
@@ -18,34 +19,25 @@ export interface AdmittedRequest {
   readonly client: ResourceClient;
 }
 
-/** The response or the upgraded connection of a request. */
-interface Exchange {
-  readonly destroyed: boolean;
-  destroy(): void;
-  once(event: "close", listener: () => void): void;
-}
-
 interface Credentials {
   readonly bearer: string;
   readonly impersonation: Impersonation | undefined;
 }
 
+/** A browser cannot set the headers of a WebSocket, so it sends its token as a subprotocol. */
+export const BEARER_PROTOCOL = /base64url\.bearer\.authorization\.k8s\.io\.([\w-]+)/;
 /** Every token may read this, and it matches no object. The response has the leader's index. */
 const PROBE_TARGET = { kind: "IngressClass", namespace: "", name: "-" } as const;
 
 /**
  * Authenticates a request and returns a client with the caller's permissions. Rejects with 401 if
- * the token is missing or invalid, and with 403 if RBAC denies the request. Destroys the exchange
+ * the token is missing or invalid, and with 403 if RBAC denies the request. Destroys the response
  * if either happens later. The leader checks ACL tokens on each RPC instead.
  */
 export async function admitRequest(
   options: KubernetesApiOptions,
-  {
-    message,
-    path,
-    query,
-  }: { readonly message: IncomingMessage; readonly path: string; readonly query: URLSearchParams },
-  exchange: Exchange,
+  { req: message, res: response, path }: Context,
+  query: URLSearchParams,
 ): Promise<AdmittedRequest> {
   const { authority, backend, getAdminToken } = options;
   const bearer = getBearerToken(message);
@@ -68,12 +60,15 @@ export async function admitRequest(
   if (caller instanceof StatusError) throw caller;
   if (caller.acl !== undefined)
     return { caller, attributes, client: new ResourceClient(backend, aclToken) };
-  destroyWhenDenied(options, exchange, () => decide() instanceof StatusError);
+  destroyWhenDenied(options, response, () => decide() instanceof StatusError);
   const client = new ResourceClient(backend, authority.delegate(caller.user, attributes));
   return { caller, attributes, client };
 }
 
 export function getBearerToken(message: IncomingMessage): string | undefined {
+  const encoded = BEARER_PROTOCOL.exec(message.headers["sec-websocket-protocol"] ?? "")?.[1];
+  if (encoded && !message.headers.authorization)
+    return Buffer.from(encoded, "base64url").toString();
   return /^Bearer +(\S+)$/i.exec(message.headers.authorization ?? "")?.[1];
 }
 
@@ -128,16 +123,16 @@ function findCaller(
 
 function destroyWhenDenied(
   { clock }: KubernetesApiOptions,
-  exchange: Exchange,
+  response: ServerResponse,
   isDenied: () => boolean,
 ): void {
-  if (exchange.destroyed) return;
+  if (response.destroyed) return;
   const check = (): void => {
-    if (isDenied()) exchange.destroy();
+    if (isDenied()) response.destroy();
     else timer = clock.after(ACCESS_RECHECK_MS, check);
   };
   let timer = clock.after(ACCESS_RECHECK_MS, check);
-  exchange.once("close", () => timer[Symbol.dispose]());
+  response.once("close", () => timer[Symbol.dispose]());
 }
 
 /** Asks the leader whether an ACL token exists, and throws 401 if it does not. */

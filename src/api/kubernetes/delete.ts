@@ -73,7 +73,9 @@ export async function deleteCollection(request: ApiRequest): Promise<undefined> 
   const options = await readDeletion(request);
   const selection = parseObjectSelector(request, query);
   const { pages, index } = await client.list(selection, clock);
-  const names = await collectPages(mapPages(pages, (page) => page.map(getName)));
+  const names = await collectPages(
+    mapPages(pages, (page) => page.map(({ metadata }) => metadata.name)),
+  );
   const deleted: VersionedObject[] = [];
   const slices = new TimeSlicer(clock);
   for (const name of names.flat()) {
@@ -97,10 +99,6 @@ async function convertDeleted(
 ): Promise<VersionedObject> {
   const [converted = object] = await client.convert([object]);
   return { ...converted };
-}
-
-function getName({ metadata }: VersionedObject): string {
-  return metadata.name;
 }
 
 export async function evictPod(request: ApiRequest): Promise<object> {

@@ -7,18 +7,14 @@ import {
   KUBERNETES_VERSION,
   splitApiVersion,
 } from "../../model/kubernetes/index.ts";
-import { toArrayOrEmpty, toObjectOrEmpty } from "../../model/kubernetes/schema/index.ts";
 import { REVIEW_RESOURCES } from "./access-review.ts";
 import { findAggregatedDocument } from "./aggregated-discovery.ts";
-import { type CustomResource, listCustomResources } from "./custom/resources.ts";
+import { listCustomResources } from "./custom/resources.ts";
+import type { ServedResource, Subresource } from "./interfaces.ts";
 import { METRICS_API_VERSION, METRICS_RESOURCES } from "./metrics.ts";
-import {
-  API_VERSIONS,
-  getApiPath,
-  SERVED_RESOURCES,
-  type ServedResource,
-  type Subresource,
-} from "./resources.ts";
+import { getApiPath, SERVED_RESOURCES } from "./resources.ts";
+
+type VersionEntries = readonly [groupVersion: string, resources: readonly object[]];
 
 const SHORT_NAMES: Partial<Record<Kind, string>> = {
   ConfigMap: "cm",
@@ -74,40 +70,33 @@ const SUBRESOURCES: Readonly<Record<Subresource, object>> = {
   portforward: { verbs: ["create", "get"], kind: "PodPortForwardOptions" },
 };
 
-const DISCOVERY_PATH = /^\/(?:api|apis(?:\/[^/]+){0,2})$/;
-const DOCUMENTS: ReadonlyMap<string, object | string> = buildDocuments();
+const DISCOVERY_PATH = /^\/(?:api(?:\/v1)?|apis(?:\/[^/]+){0,2})$/;
 
-/** Returns the response for a discovery, version or health path. */
+/** Returns the response for a discovery or version path. */
 export function findDiscoveryDocument(
   http: Context,
   rows: TreeView<ResourceRow>,
-): object | string | undefined {
+): object | undefined {
   const path = http.path.replace(/\/$/, "");
-  if (!DISCOVERY_PATH.test(path)) return DOCUMENTS.get(path);
-  const documents = new Map([...DOCUMENTS, ...buildCustomDocuments(listCustomResources(rows))]);
+  if (path === "/version") return describeVersion();
+  if (!DISCOVERY_PATH.test(path)) return undefined;
+  const custom = listCustomResources(rows).toSorted((a, b) =>
+    compareApiVersions(a.view.apiVersion, b.view.apiVersion),
+  );
+  const documents = buildDocuments([
+    ...SERVED_RESOURCES.map(describeResource),
+    ...REVIEW_RESOURCES,
+    [METRICS_API_VERSION, METRICS_RESOURCES],
+    ...custom.map(describeResource),
+  ]);
   return findAggregatedDocument(http, path, documents) ?? documents.get(path);
 }
 
-/** Builds the documents of the groups that definitions add, and the list of all groups. */
-function buildCustomDocuments(resources: readonly CustomResource[]): Map<string, object> {
-  const lists = new Map<string, object[]>();
-  for (const resource of resources) {
-    const { apiVersion } = resource.view;
-    lists.set(apiVersion, [...(lists.get(apiVersion) ?? []), ...describeResource(resource)]);
-  }
-  const apiVersions = [...lists.keys()].sort(compareApiVersions);
-  const names = new Set(apiVersions.map((apiVersion) => splitApiVersion(apiVersion).group));
-  const groups = [...names].map((name) => describeGroup(name, apiVersions));
-  const builtIn = toObjectOrEmpty(DOCUMENTS.get("/apis"));
-  const documents = new Map<string, object>();
-  documents.set("/apis", { ...builtIn, groups: [...toArrayOrEmpty(builtIn["groups"]), ...groups] });
-  for (const group of groups)
-    documents.set(`/apis/${group.name}`, { kind: "APIGroup", apiVersion: "v1", ...group });
-  for (const [groupVersion, list] of lists) {
-    const header = { kind: "APIResourceList", apiVersion: "v1", groupVersion };
-    documents.set(getApiPath(groupVersion), { ...header, resources: list });
-  }
-  return documents;
+function describeVersion(): object {
+  const [major, minor] = KUBERNETES_VERSION.slice(1).split(".");
+  // Generated clients require the fields that describe a Go build.
+  const build = { gitCommit: "", gitTreeState: "", buildDate: "", goVersion: "", compiler: "" };
+  return { major, minor, gitVersion: KUBERNETES_VERSION, ...build, platform: "" };
 }
 
 /**
@@ -122,48 +111,31 @@ function compareApiVersions(a: string, b: string): number {
     const rank = [undefined, "beta", "alpha"].indexOf(stage);
     return `${group} ${rank}${9_999_999 - Number(major)}${9_999_999 - Number(minor ?? 0)}`;
   };
-  return toSortKey(a) < toSortKey(b) ? -1 : 1;
+  return Number(toSortKey(a) > toSortKey(b)) - Number(toSortKey(a) < toSortKey(b));
 }
 
-function buildDocuments(): Map<string, object | string> {
-  const apiVersions = [...API_VERSIONS, ...REVIEW_RESOURCES.keys(), METRICS_API_VERSION];
-  const names = new Set(apiVersions.map((apiVersion) => splitApiVersion(apiVersion).group));
-  const groups = [...names].filter(Boolean).map((name) => describeGroup(name, apiVersions));
-  const [major, minor] = KUBERNETES_VERSION.slice(1).split(".");
-  return new Map<string, object | string>([
-    ["/version", { major, minor, gitVersion: KUBERNETES_VERSION }],
-    ["/api", { kind: "APIVersions", versions: ["v1"], serverAddressByClientCIDRs: [] }],
-    ["/apis", { kind: "APIGroupList", apiVersion: "v1", groups }],
-    ...groups.map(
-      (group) => [`/apis/${group.name}`, { kind: "APIGroup", apiVersion: "v1", ...group }] as const,
-    ),
-    ...apiVersions.map(
-      (apiVersion) => [getApiPath(apiVersion), listResources(apiVersion)] as const,
-    ),
-  ]);
+/** Returns the documents by path. The first version of each group is its preferred one. */
+function buildDocuments(entries: readonly VersionEntries[]): ReadonlyMap<string, object> {
+  const lists = new Map<string, readonly object[]>();
+  for (const [version, list] of entries)
+    lists.set(version, [...(lists.get(version) ?? []), ...list]);
+  const documents = new Map<string, object>();
+  const groups = new Map<string, { name: string; versions: object[]; preferredVersion: unknown }>();
+  for (const [groupVersion, resources] of lists) {
+    const list = { kind: "APIResourceList", apiVersion: "v1", groupVersion, resources };
+    documents.set(getApiPath(groupVersion), list);
+    const { group: name, version } = splitApiVersion(groupVersion);
+    if (name === "") continue;
+    const versions = [...(groups.get(name)?.versions ?? []), { groupVersion, version }];
+    groups.set(name, { name, versions, preferredVersion: versions[0] });
+    documents.set(`/apis/${name}`, { kind: "APIGroup", apiVersion: "v1", ...groups.get(name) });
+  }
+  return documents
+    .set("/api", { kind: "APIVersions", versions: ["v1"], serverAddressByClientCIDRs: [] })
+    .set("/apis", { kind: "APIGroupList", apiVersion: "v1", groups: [...groups.values()] });
 }
 
-function describeGroup(
-  name: string,
-  apiVersions: readonly string[],
-): { name: string; versions: readonly object[]; preferredVersion: object | undefined } {
-  const versions = apiVersions
-    .filter((apiVersion) => splitApiVersion(apiVersion).group === name)
-    .map((groupVersion) => ({ groupVersion, version: splitApiVersion(groupVersion).version }));
-  return { name, versions, preferredVersion: versions[0] };
-}
-
-function listResources(groupVersion: string): object {
-  const served = SERVED_RESOURCES.filter(({ view }) => view.apiVersion === groupVersion);
-  const computed = new Map<string, readonly object[]>([
-    ...REVIEW_RESOURCES,
-    [METRICS_API_VERSION, METRICS_RESOURCES],
-  ]);
-  const resources = computed.get(groupVersion) ?? served.flatMap(describeResource);
-  return { kind: "APIResourceList", apiVersion: "v1", groupVersion, resources };
-}
-
-function describeResource(resource: ServedResource): readonly object[] {
+function describeResource(resource: ServedResource): VersionEntries {
   const { kind, view, subresources, custom, isReadOnly } = resource;
   const { plural, namespaced } = getResourceInfo(kind);
   const shortName = SHORT_NAMES[kind];
@@ -186,5 +158,5 @@ function describeResource(resource: ServedResource): readonly object[] {
     kind: view.kind,
     ...SUBRESOURCES[name],
   }));
-  return [main, ...children];
+  return [view.apiVersion, [main, ...children]];
 }

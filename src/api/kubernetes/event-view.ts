@@ -1,5 +1,9 @@
 import { getOwnEntry } from "../../lib/util/objects.ts";
-import { getSchemaForKind, type UnstructuredObject } from "../../model/kubernetes/schema/index.ts";
+import {
+  getNestedField,
+  getSchemaForKind,
+  type UnstructuredObject,
+} from "../../model/kubernetes/schema/index.ts";
 import type { ResourceView } from "./views.ts";
 
 const API_VERSION = "events.k8s.io/v1";
@@ -22,7 +26,12 @@ export const EVENT_VIEW: ResourceView = {
   apiVersion: API_VERSION,
   kind: "Event",
   type: getSchemaForKind(API_VERSION, "Event"),
-  present: (stored) => ({ eventTime: null, ...rename(stored, NEW_NAMES), apiVersion: API_VERSION }),
+  present(stored) {
+    // This version requires a time in microseconds, which most core events lack.
+    const time = stored["firstTimestamp"] ?? getNestedField(stored, "metadata.creationTimestamp");
+    const eventTime = String(time).replace("Z", ".000000Z");
+    return { eventTime, ...rename(stored, NEW_NAMES), apiVersion: API_VERSION };
+  },
   store: (shown) => ({ ...rename(shown, CORE_NAMES), apiVersion: "v1" }),
 };
 

@@ -3,5 +3,4 @@ export { ResourceClient } from "./client.ts";
 export { editObject, selectEditableFields } from "./edit.ts";
 export type * from "./interfaces.ts";
 export { KubernetesApiServer } from "./server.ts";
-export { TaskBackedPodStreamServer } from "./streams/pod-streams.ts";
 export { listObjectFacts } from "./tables/table.ts";

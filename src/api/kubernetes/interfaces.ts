@@ -1,10 +1,17 @@
-import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Duplex } from "node:stream";
+import type { IncomingMessage } from "node:http";
 import type { Clock, Logger, Platform, RandomSource } from "../../lib/platform/index.ts";
 import type { TreeView } from "../../lib/util/collections/cow-tree.ts";
 import type { ResourceRow, RpcBackend } from "../../model/index.ts";
-import type { Pod } from "../../model/kubernetes/index.ts";
+import type {
+  CustomResourceDefinition,
+  DefinitionNames,
+  DefinitionVersion,
+  Kind,
+  Pod,
+} from "../../model/kubernetes/index.ts";
+import type { StructType } from "../../model/kubernetes/schema/index.ts";
 import type { KubernetesAuthority } from "../../server/index.ts";
+import type { ResourceView } from "./views.ts";
 
 export interface KubernetesApiOptions {
   readonly backend: RpcBackend;
@@ -23,9 +30,29 @@ export interface KubernetesApiOptions {
    */
   readonly getLocalRows: () => TreeView<ResourceRow>;
   readonly authority: KubernetesAuthority;
-  /** If absent, the streaming subresources of pods respond with 501. */
-  readonly podStreams?: PodStreamServer;
 }
+
+/** A kind in one API version. */
+export interface ServedResource {
+  readonly kind: Kind;
+  readonly view: ResourceView;
+  /** The version and schema of the objects that `view` converts from and to. */
+  readonly stored: { readonly apiVersion: string; readonly type: StructType };
+  readonly subresources: readonly Subresource[];
+  readonly isReadOnly?: boolean;
+  /** Only a custom resource has these fields. */
+  readonly custom?: CustomVersion;
+  readonly scaleView?: ResourceView;
+}
+
+/** The part of a definition that describes one served version. */
+export interface CustomVersion {
+  readonly definition: CustomResourceDefinition;
+  readonly names: DefinitionNames;
+  readonly version: DefinitionVersion;
+}
+
+export type Subresource = "status" | "scale" | "eviction" | "token" | "finalize" | PodStreamName;
 
 export type PodStreamName = "log" | "exec" | "attach" | "portforward";
 
@@ -37,18 +64,5 @@ export interface PodStreamRequest {
   readonly name: PodStreamName;
   readonly pod: Pod;
   readonly query: URLSearchParams;
-  /** The ACL token for further RPCs. */
-  readonly token: string;
   readonly message: IncomingMessage;
-}
-
-/**
- * Serves pod streams, such as logs and exec. A handler may reject with `StatusError` only before it
- * starts its response.
- */
-export interface PodStreamServer {
-  /** Handles a plain request, and resolves when the response has ended. */
-  serve(request: PodStreamRequest, response: ServerResponse): Promise<void>;
-  /** Takes over a connection that requests a protocol upgrade. */
-  upgrade(request: PodStreamRequest, socket: Duplex, head: Buffer): Promise<void>;
 }

@@ -16,12 +16,8 @@ import {
   SCHEMA_REF_PREFIX,
 } from "../../model/kubernetes/schema/index.ts";
 import { listCustomResources } from "./custom/resources.ts";
-import {
-  type CustomVersion,
-  getApiPath,
-  SERVED_RESOURCES,
-  type ServedResource,
-} from "./resources.ts";
+import type { CustomVersion, ServedResource } from "./interfaces.ts";
+import { getApiPath, SERVED_RESOURCES } from "./resources.ts";
 import { listPatchTypes } from "./write.ts";
 
 const V3 = "/openapi/v3";
@@ -72,11 +68,8 @@ function* encodeDocument(resources: readonly ServedResource[]): Generator<void, 
   const parts = [Buffer.from(`${header.slice(0, -1)},"components":{"schemas":{`)];
   for (const [name, schema] of schemas) {
     yield;
-    parts.push(
-      Buffer.from(
-        `${parts.length > 1 ? "," : ""}${JSON.stringify(name)}:${JSON.stringify(schema)}`,
-      ),
-    );
+    const entry = `${JSON.stringify(name)}:${JSON.stringify(schema)}`;
+    parts.push(Buffer.from(parts.length > 1 ? `,${entry}` : entry));
   }
   return Buffer.concat([...parts, Buffer.from("}}}")]);
 }

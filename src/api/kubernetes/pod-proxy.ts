@@ -18,8 +18,8 @@ import { createBadRequestError, StatusError } from "../../model/kubernetes/schem
 import { openTaskStream } from "../../model/workload/index.ts";
 import type { ResourceClient } from "./client.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
-import { requirePodAccess } from "./pod-streams.ts";
 import { createPathNotFoundError, decodeSegment } from "./route.ts";
+import { requirePodAccess } from "./streams/pod-streams.ts";
 import { getTaskRefForPod } from "./streams/requests.ts";
 
 const PROXY_PATH = /^\/api\/v1\/namespaces\/([\w-]+)\/(pods|services)\/([^/]+)\/proxy(\/.*)?$/;

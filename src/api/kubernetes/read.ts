@@ -3,12 +3,7 @@ import { readListPart } from "./list-pages.ts";
 import { type ListFormat, sendList } from "./list-response.ts";
 import { type ApiRequest, parseEnumParam } from "./request.ts";
 import { parseObjectSelector } from "./selection.ts";
-import {
-  buildTable,
-  buildTableRow,
-  listColumnDefinitions,
-  type TableOptions,
-} from "./tables/table.ts";
+import { buildTableRow, listColumnDefinitions, type TableOptions } from "./tables/table.ts";
 
 export async function getObject(request: ApiRequest): Promise<object> {
   return formatObjectResponse(request, await request.client.get(request.target));
@@ -27,9 +22,8 @@ export function formatObjectResponse(request: ApiRequest, object: VersionedObjec
   const format = getFormat(request);
   if (format === undefined) return request.view.present(object);
   if (format !== "Table") return toPartialMetadata(object);
-  const metadata = { resourceVersion: object.metadata.resourceVersion };
-  const table = buildTable(request.resource, [object], getTableOptions(request));
-  return { kind: format, apiVersion: "meta.k8s.io/v1", metadata, ...table };
+  const { envelope, toItem } = getListFormat(request, object.metadata.resourceVersion);
+  return { ...envelope, rows: [toItem(object)] };
 }
 
 /** Returns the representation of a list that the client accepts. */

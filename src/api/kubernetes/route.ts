@@ -3,7 +3,8 @@ import type { ResourceRow, ResourceTarget } from "../../model/index.ts";
 import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import { findCustomResource } from "./custom/resources.ts";
-import { SERVED_RESOURCES, type ServedResource, type Subresource } from "./resources.ts";
+import type { ServedResource, Subresource } from "./interfaces.ts";
+import { SERVED_RESOURCES } from "./resources.ts";
 import { FINALIZE_VIEW, type ResourceView, SCALE_VIEW } from "./views.ts";
 
 const UNSERVED_POD_SUBRESOURCES = new Map([

@@ -9,7 +9,7 @@ import {
   type SelectorRequirement,
 } from "../../model/kubernetes/index.ts";
 import { createBadRequestError, getNestedField } from "../../model/kubernetes/schema/index.ts";
-import type { ServedResource } from "./resources.ts";
+import type { ServedResource } from "./interfaces.ts";
 import type { ResourceRoute } from "./route.ts";
 
 /** The objects that a list or watch request selects. */

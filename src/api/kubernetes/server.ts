@@ -1,12 +1,9 @@
 import { once } from "node:events";
-import { type IncomingMessage, STATUS_CODES } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
 import { paceHttpsHandshakes, setKeptAlive, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { createApp } from "./app.ts";
-import { RequestAudit } from "./audit.ts";
-import { admitRequest } from "./authenticate.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 import {
   HANDSHAKE_TIMEOUT_MS,
@@ -16,9 +13,7 @@ import {
   SHUTDOWN_GRACE_PERIOD_MS,
   SHUTDOWN_POLL_MS,
 } from "./limits.ts";
-import { authorizePodStream, getPodStreamServer } from "./pod-streams.ts";
-import { parseRoute } from "./route.ts";
-import { toFailureStatus } from "./status.ts";
+import { UpgradeResponse } from "./streams/websocket.ts";
 
 /** The HTTPS listener of the Kubernetes API. */
 export class KubernetesApiServer implements AsyncDisposable {
@@ -36,13 +31,21 @@ export class KubernetesApiServer implements AsyncDisposable {
       keepAliveTimeout: IDLE_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
     };
-    this.#server = createServer(settings, createApp(options).callback());
+    const handle = createApp(options).callback();
+    this.#server = createServer(settings, handle);
     paceHttpsHandshakes(this.#server, options.clock, HANDSHAKE_TIMEOUT_MS);
     this.#server.maxConnections = MAX_CONNECTIONS;
-    this.#server.on(
-      "upgrade",
-      (message, socket, head) => void this.#upgrade(message, socket, head),
-    );
+    this.#server.on("upgrade", (message, socket, head) => {
+      socket.on("error", () => socket.destroy()).unshift(head);
+      const response = new UpgradeResponse(message).setHeader("Connection", "close");
+      try {
+        response.once("finish", () => socket.destroy()).assignSocket(message.socket);
+        void handle(message, response);
+      } catch {
+        // The connection still belongs to the response to an earlier, pipelined request.
+        socket.destroy();
+      }
+    });
     this.#server.on("request", ({ method }, response) => {
       if (!this.#server.listening) setKeptAlive(response, false);
       if (method === "GET") return;
@@ -84,31 +87,6 @@ export class KubernetesApiServer implements AsyncDisposable {
       await sleepUnlessAborted(clock, SHUTDOWN_POLL_MS);
     this.disconnectClients();
     await closed;
-  }
-
-  async #upgrade(message: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
-    socket.on("error", () => socket.destroy());
-    const [path = "", search] = (message.url ?? "").split(/\?(.*)/s);
-    const audit = new RequestAudit(this.#options, message, path);
-    try {
-      const query = new URLSearchParams(search);
-      const { client } = await admitRequest(this.#options, { message, path, query }, socket);
-      const stream = await authorizePodStream(client, parseRoute(path), { message, query });
-      // Record the stream before it starts, because it may last for days.
-      audit.finish(101);
-      await getPodStreamServer(this.#options).upgrade(stream, socket, head);
-    } catch (error) {
-      const status = toFailureStatus(error, this.#options.logger);
-      audit.finish(status.code);
-      const body = JSON.stringify(status);
-      const lines = [
-        `HTTP/1.1 ${status.code} ${STATUS_CODES[status.code]}`,
-        "Content-Type: application/json",
-        `Content-Length: ${Buffer.byteLength(body)}`,
-        "Connection: close",
-      ];
-      socket.end(`${lines.join("\r\n")}\r\n\r\n${body}`, () => socket.destroy());
-    }
   }
 }
 

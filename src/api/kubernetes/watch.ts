@@ -1,8 +1,10 @@
+import type { Writable } from "node:stream";
 import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type { ResourceChange } from "../../model/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
+import { BEARER_PROTOCOL } from "./authenticate.ts";
 import { type ObjectList, type VersionedObject, withResourceVersion } from "./client.ts";
 import { listForInformer } from "./informer-lists.ts";
 import {
@@ -16,6 +18,12 @@ import { formatBookmark, formatObjectResponse } from "./read.ts";
 import { type ApiRequest, parseBoolQueryParam, parseUintQueryParam } from "./request.ts";
 import { type ObjectSelector, parseObjectSelector } from "./selection.ts";
 import { isTransient, toFailureStatus } from "./status.ts";
+import {
+  acceptWebSocket,
+  createMessageWriter,
+  listOfferedProtocols,
+  UpgradeResponse,
+} from "./streams/websocket.ts";
 import { WatchWriter } from "./watch-writer.ts";
 
 interface ObjectEvent {
@@ -38,7 +46,7 @@ interface WatchStart {
   readonly repeated: readonly ResourceChange[];
 }
 
-/** Serves watches as streams of JSON lines. */
+/** Serves watches as streams of JSON lines, or with one WebSocket message per event. */
 export class WatchServer {
   readonly #logger: Logger;
   readonly #writer = new WatchWriter();
@@ -69,18 +77,17 @@ export class WatchServer {
 
   async #stream(request: ApiRequest): Promise<void> {
     const { http, query, clock } = request;
-    const { res } = http;
     const end = new AbortController();
     const { signal } = end;
-    res.once("close", () => end.abort());
+    http.res.once("close", () => end.abort());
     const timeoutMs =
       (parseUintQueryParam(query, "timeoutSeconds") ?? 0) * 1000 || MAX_WATCH_DURATION_MS;
     using _timer = clock.after(Math.min(timeoutMs, MAX_WATCH_DURATION_MS), () => end.abort());
     const selection = parseObjectSelector(request, query);
     const start = await findStart(request, selection, signal);
     using _objects = start.objects;
+    const res = startResponse(request);
     http.respond = false;
-    res.writeHead(200, { "Content-Type": "application/json" }).flushHeaders();
     try {
       for await (const events of generateEvents(request, selection, start, signal)) {
         // Writes to a closed response never block, so the remaining pages would all be encoded.
@@ -98,6 +105,17 @@ export class WatchServer {
     if (res.writableNeedDrain) res.destroy();
     else res.end();
   }
+}
+
+function startResponse({ http, clock }: ApiRequest): Writable {
+  http.status = 200;
+  if (http.res instanceof UpgradeResponse) {
+    const protocol = listOfferedProtocols(http.req).find((name) => !BEARER_PROTOCOL.test(name));
+    const webSocket = acceptWebSocket(http.req, protocol ?? "", clock);
+    return createMessageWriter(webSocket, (lines) => lines.toString().match(/[^\n]*\n/g) ?? []);
+  }
+  http.res.setHeader("Content-Type", "application/json").flushHeaders();
+  return http.res;
 }
 
 async function findStart(

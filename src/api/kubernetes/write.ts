@@ -19,12 +19,12 @@ import { checkDepthAndListLimits, getMediaType, readObjectBody, readPatchBody } 
 import type { VersionedObject } from "./client.ts";
 import { waitForLocalDefinition } from "./custom/resources.ts";
 import { listNameConflictWarnings } from "./foreign-services.ts";
+import type { ServedResource } from "./interfaces.ts";
 import { MAX_FIELD_MANAGER_LENGTH, MAX_PATCH_ATTEMPTS, MAX_WARNINGS } from "./limits.ts";
 import { applyConfiguration } from "./merge/apply.ts";
 import { type FieldManager, recordManagedFieldsUpdate } from "./merge/managed-fields.ts";
 import { applyStrategicPatch } from "./merge/strategic.ts";
 import { type ApiRequest, isDryRun, parseBoolQueryParam, parseEnumParam } from "./request.ts";
-import type { ServedResource } from "./resources.ts";
 import { createMethodNotAllowedError } from "./route.ts";
 import { listWarnings } from "./warnings.ts";
 

@@ -152,9 +152,7 @@ export class KubernetesListener implements AsyncDisposable {
   }
 
   async #createServer(): Promise<KubernetesApiServer> {
-    const { KubernetesApiServer, TaskBackedPodStreamServer: TaskPodStreams } = await import(
-      "../../api/kubernetes/index.ts"
-    );
+    const { KubernetesApiServer } = await import("../../api/kubernetes/index.ts");
     const { backend, callers } = this.#agent;
     const { clock, random } = this.#platform;
     return new KubernetesApiServer({
@@ -164,7 +162,6 @@ export class KubernetesListener implements AsyncDisposable {
       logger: this.#logger,
       audit: this.#platform.audit,
       getLocalRows: () => this.#agent.state.resources.rows,
-      podStreams: new TaskPodStreams({ backend, clock, logger: this.#logger }),
       authority: await this.#agent.loadKubernetesAuthority(),
       getAdminToken: () => (callers.aclsDenyByDefault ? undefined : this.#adminToken),
     });

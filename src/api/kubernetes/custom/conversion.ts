@@ -2,7 +2,7 @@ import { type Clock, inputQueue, TimeSlicer } from "../../../lib/platform/index.
 import type { AnyKubeObject } from "../../../model/kubernetes/index.ts";
 import { convertWithoutWebhook } from "../../../model/kubernetes/schema/index.ts";
 import type { ResourceClient } from "../client.ts";
-import type { CustomVersion } from "../resources.ts";
+import type { CustomVersion } from "../interfaces.ts";
 import type { ResourceRoute } from "../route.ts";
 
 /** A change has the old and the new state of an object. */

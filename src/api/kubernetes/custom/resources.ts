@@ -21,8 +21,7 @@ import {
   getNestedField,
   withNestedField,
 } from "../../../model/kubernetes/schema/index.ts";
-import type { KubernetesApiOptions } from "../interfaces.ts";
-import type { CustomVersion, ServedResource } from "../resources.ts";
+import type { CustomVersion, KubernetesApiOptions, ServedResource } from "../interfaces.ts";
 import { type ResourceView, SCALE_VIEW } from "../views.ts";
 
 export interface CustomResource extends ServedResource {
@@ -76,7 +75,7 @@ const listServedVersions = memoizeByObject((definition: CustomResourceDefinition
   return names ? versions.map((version) => describeVersion({ definition, names, version })) : [];
 });
 
-function describeVersion(custom: CustomVersion): CustomResource {
+export function describeVersion(custom: CustomVersion): CustomResource {
   const { definition, names, version } = custom;
   const apiVersion = `${definition.spec.group}/${version.name}`;
   const view: ResourceView = {

@@ -1,18 +1,18 @@
-import { createWebSocketStream, type WebSocket } from "ws";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { nonNegativeIntSchema, record } from "../../../lib/util/schema.ts";
+import type { UnstructuredObject } from "../../../model/kubernetes/schema/index.ts";
 import type { StreamFrame, TaskStream } from "../../../model/workload/index.ts";
 import type { RemoteCommandRequest } from "./requests.ts";
-import { writeToClient } from "./websocket.ts";
+import type { ChannelSocket } from "./websocket.ts";
 
-/** Protocol version 5 adds a message for closing a single channel. */
-export const REMOTE_COMMAND_PROTOCOLS = ["v5.channel.k8s.io", "v4.channel.k8s.io"];
+/** Version 3 adds resizing, 4 the exit status, and 5 a message for closing a single channel. */
+const VERSIONS = ["v5.", "v4.", "v4.base64.", "v3.", "v2.", "base64.", ""];
+export const CHANNEL_PROTOCOLS = VERSIONS.map((prefix) => `${prefix}channel.k8s.io`);
 
 /** Channel IDs. The first byte of each message identifies its channel. */
 const CHANNEL = { stdin: 0, stdout: 1, stderr: 2, status: 3, resize: 4, close: 255 } as const;
-const NORMAL_CLOSURE = 1000;
 
 const sizeSchema = record<{ Width: number; Height: number }>({
   Width: nonNegativeIntSchema,
@@ -21,37 +21,34 @@ const sizeSchema = record<{ Width: number; Height: number }>({
 
 /** Serves exec or attach. Failures are reported on the status channel, where kubectl shows them. */
 export async function serveRemoteCommand(
-  webSocket: WebSocket,
+  client: ChannelSocket,
   command: RemoteCommandRequest,
   opening: Promise<TaskStream>,
 ): Promise<void> {
-  const client = createWebSocketStream(webSocket, {
-    readableObjectMode: true,
-    readableHighWaterMark: 1,
-  }).on("error", () => undefined);
-  const write = (channel: number, data: Uint8Array): Promise<void> =>
-    writeToClient(client, Buffer.concat([Buffer.of(channel), data]));
   // Read the client's messages even if the stream fails to open, so that the WebSocket closing
   // handshake can complete.
   const opened = opening.catch(() => undefined);
   const close = async (): Promise<void> => (await opened)?.close();
-  webSocket.once("close", () => void close());
-  runInBackground(forwardInput(client, opened), () => webSocket.terminate());
-  const result = await relayCommandOutput(opening, async (type, data) => {
-    if (command[type]) await write(CHANNEL[type], data);
+  client.output.once("close", () => void close());
+  runInBackground(forwardInput(client, opened), () => client.output.destroy());
+  // An empty message tells the client that the connection is ready.
+  const first = (["stdout", "stderr"] as const).find((type) => command[type]) ?? "status";
+  await client.write(CHANNEL[first], Buffer.alloc(0));
+  const result = await relayCommandOutput(opening, command, async (type, data) => {
+    if (command[type]) await client.write(CHANNEL[type], data);
   });
-  client.write(Buffer.concat([Buffer.of(CHANNEL.status), result]), () =>
-    webSocket.close(NORMAL_CLOSURE),
-  );
+  if (result.length > 0) await client.write(CHANNEL.status, result);
+  client.output.end();
   await close();
 }
 
-/** Passes a command's output to `write`, and returns its outcome as an encoded `Status`. */
+/** Passes a command's output to `write`, and returns its outcome as a `Status`, or as text. */
 export async function relayCommandOutput(
   opening: Promise<TaskStream>,
+  { version }: RemoteCommandRequest,
   write: (type: "stdout" | "stderr", data: Uint8Array) => Promise<void>,
 ): Promise<Buffer> {
-  let status: object;
+  let status: UnstructuredObject;
   try {
     const code = await (await opening).readOutput(async (frame) => {
       if (frame.kind === "data") await write("stdout", frame.data);
@@ -62,6 +59,7 @@ export async function relayCommandOutput(
     crashOnBug(error);
     status = { status: "Failure", reason: "InternalError", message: getErrorMessage(error) };
   }
+  if (version < 4) return Buffer.from(String(status["message"] ?? ""));
   return Buffer.from(JSON.stringify({ metadata: {}, ...status }));
 }
 
@@ -71,18 +69,14 @@ export function decodeResize(data: Buffer): StreamFrame {
 }
 
 async function forwardInput(
-  messages: AsyncIterable<Buffer | string>,
+  client: ChannelSocket,
   opened: Promise<TaskStream | undefined>,
 ): Promise<void> {
-  for await (const message of messages) {
-    const frames = decodeMessage(typeof message === "string" ? Buffer.from(message) : message);
-    await (await opened)?.send(frames);
-  }
+  for await (const message of client.read()) await (await opened)?.send(decodeMessage(...message));
 }
 
-function decodeMessage(message: Buffer): readonly StreamFrame[] {
-  const data = message.subarray(1);
-  switch (message[0]) {
+function decodeMessage(channel: number, data: Buffer): readonly StreamFrame[] {
+  switch (channel) {
     case CHANNEL.stdin:
       return [{ kind: "data", data }];
     case CHANNEL.close:
@@ -94,7 +88,7 @@ function decodeMessage(message: Buffer): readonly StreamFrame[] {
   }
 }
 
-function buildExitStatus(code: number): object {
+function buildExitStatus(code: number): UnstructuredObject {
   if (code === 0) return { status: "Success" };
   return {
     status: "Failure",

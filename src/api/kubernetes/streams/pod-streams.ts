@@ -1,17 +1,25 @@
-import type { ServerResponse } from "node:http";
-import type { Duplex } from "node:stream";
+import type { IncomingMessage } from "node:http";
+import type { Duplex, Writable } from "node:stream";
 import { createWebSocketStream } from "ws";
+import type { Clock } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
+import { findHostAccessSetting, type Pod } from "../../../model/kubernetes/index.ts";
+import {
+  createBadRequestError,
+  createForbiddenError,
+} from "../../../model/kubernetes/schema/index.ts";
 import {
   openTaskStream,
   type StreamRequest,
   type TaskStream,
 } from "../../../model/workload/index.ts";
-import type { KubernetesApiOptions, PodStreamRequest, PodStreamServer } from "../interfaces.ts";
-import { CHANNEL_FORWARD_PROTOCOLS, forwardPortChannels } from "./channel-forward.ts";
-import { REMOTE_COMMAND_PROTOCOLS, serveRemoteCommand } from "./command.ts";
+import type { ResourceClient } from "../client.ts";
+import type { KubernetesApiOptions, PodStreamName, PodStreamRequest } from "../interfaces.ts";
+import type { ApiRequest } from "../request.ts";
+import { createMethodNotAllowedError } from "../route.ts";
+import { forwardPortChannels } from "./channel-forward.ts";
+import { CHANNEL_PROTOCOLS, serveRemoteCommand } from "./command.ts";
 import { PORT_FORWARD_PROTOCOL, PortForwarder } from "./port-forward.ts";
 import {
   getTaskRefForPod,
@@ -19,115 +27,132 @@ import {
   parseLogRequest,
   parseRemoteCommandRequest,
 } from "./requests.ts";
-import { SPDY_COMMAND_PROTOCOL, SpdyCommand } from "./spdy-command.ts";
+import { SpdyCommand } from "./spdy-command.ts";
 import {
   acceptWebSocket,
-  type HttpUpgradeRequest,
-  listOfferedProtocols,
+  ChannelSocket,
+  chooseProtocol,
+  createMessageWriter,
+  UpgradeResponse,
   writeToClient,
 } from "./websocket.ts";
 
 const SPDY = "SPDY/3.1";
+/** kubectl tunnels SPDY through a WebSocket, whereas Go programs often use SPDY directly. */
+const TUNNEL_PROTOCOL = `${SPDY}+${PORT_FORWARD_PROTOCOL}`;
 
-type Options = Pick<KubernetesApiOptions, "backend" | "clock" | "logger">;
+interface StreamSession extends PodStreamRequest {
+  readonly clock: Clock;
+  readonly open: (request: StreamRequest) => Promise<TaskStream>;
+}
 
-/** Serves pod logs, exec, attach and port forwarding by opening a stream to the pod's task. */
-export class TaskBackedPodStreamServer implements PodStreamServer {
-  readonly #options: Options;
+/**
+ * Starts to serve a pod's logs, exec, attach or port forwarding from a stream to its task. Logs
+ * require read access, and the others what `requirePodAccess` checks.
+ */
+export async function servePodStream(
+  { backend, clock, logger }: KubernetesApiOptions,
+  { http, client, target, query }: ApiRequest,
+  name: PodStreamName,
+): Promise<void> {
+  const pod = await client.get(target);
+  if (pod.kind !== "Pod") throw createMethodNotAllowedError();
+  if (name !== "log") await requirePodAccess(client, pod, name);
+  const isUpgrade = http.res instanceof UpgradeResponse;
+  const open = (request: StreamRequest) =>
+    openTaskStream(backend, request, client.token).catch(explainUnusableTask);
+  const session = { name, pod, query, message: http.req, clock, open };
+  let running: Promise<void>;
+  if (name === "log") {
+    const { request, limitBytes } = parseLogRequest(session, clock.wall());
+    const stream = await open(request);
+    if (http.res.destroyed) return stream.close();
+    http.res.once("close", () => void stream.close());
+    if (!isUpgrade) http.res.writeHead(200, { "Content-Type": "text/plain" }).flushHeaders();
+    running = copyLogs(stream, isUpgrade ? acceptLogSocket(session) : http.res, limitBytes);
+  } else if (!isUpgrade) throw createBadRequestError("Upgrade request required");
+  else running = name === "portforward" ? forwardPorts(session) : runCommand(session);
+  http.respond = false;
+  if (isUpgrade) http.status = 101;
+  runInBackground(running, (error) =>
+    logger.debug("A pod's stream ended early", { error: getErrorMessage(error) }),
+  );
+}
 
-  constructor(options: Options) {
-    this.#options = options;
-  }
+/** Throws 403 unless the caller may send input to a pod. */
+export async function requirePodAccess(
+  client: ResourceClient,
+  { metadata: { namespace = "", name }, spec }: Pod,
+  subresource: string,
+): Promise<void> {
+  const target = { kind: "Pod", namespace, name } as const;
+  const access = findHostAccessSetting(spec) === undefined ? "write" : "host";
+  if (!(await client.isAllowed(target, access)))
+    throw createForbiddenError(target, `${subresource} requires ${access} access`);
+}
 
-  async serve(podRequest: PodStreamRequest, response: ServerResponse): Promise<void> {
-    if (podRequest.name !== "log") throw createBadRequestError("Upgrade request required");
-    const { request, limitBytes } = parseLogRequest(podRequest, this.#options.clock.wall());
-    const stream = await this.#open(request, podRequest);
-    if (response.destroyed) return stream.close();
-    response.once("close", () => void stream.close());
-    response.writeHead(200, { "Content-Type": "text/plain" }).flushHeaders();
-    let remaining = limitBytes;
-    try {
-      await stream.readOutput(async (frame) => {
-        if (!("data" in frame)) return;
-        await writeToClient(response, frame.data.subarray(0, Math.max(0, remaining)));
-        remaining -= frame.data.length;
-        if (remaining <= 0) await stream.close();
-      });
-    } catch (error) {
-      // Destroy the connection, so that the client can tell that the logs are incomplete.
-      if (remaining > 0) response.destroy();
-      this.#logFailure(error);
-    }
-    response.end();
-  }
+/** Reports a missing task or an unavailable node as 400, because the pod itself exists. */
+function explainUnusableTask(error: unknown): never {
+  const isUnusable = error instanceof KvorumError && ["not-found", "conflict"].includes(error.code);
+  throw isUnusable ? createBadRequestError(error.message) : error;
+}
 
-  async upgrade(podRequest: PodStreamRequest, socket: Duplex, head: Buffer): Promise<void> {
-    const upgrade = { message: podRequest.message, socket, head };
-    if (podRequest.name === "log")
-      throw createBadRequestError("logs are served without a protocol upgrade");
-    if (podRequest.name === "portforward") return this.#forwardPorts(podRequest, upgrade);
-    const command = parseRemoteCommandRequest(podRequest);
-    const open = (): Promise<TaskStream> => this.#open(command.request, podRequest);
-    if (acceptPlainSpdy(upgrade, SPDY_COMMAND_PROTOCOL)) {
-      const session = new SpdyCommand(socket, command, open);
-      return runInBackground(session.run(), (error) => this.#logFailure(error));
-    }
-    const webSocket = acceptWebSocket(upgrade, REMOTE_COMMAND_PROTOCOLS, this.#options.clock);
-    if (webSocket !== undefined) await serveRemoteCommand(webSocket, command, open());
-  }
+function acceptLogSocket({ message, clock }: StreamSession): Writable {
+  const protocol = chooseProtocol(message, ["binary.k8s.io", "base64.binary.k8s.io"]);
+  const encode = (data: Buffer) => [protocol.startsWith("base64") ? data.toString("base64") : data];
+  return createMessageWriter(acceptWebSocket(message, protocol, clock), encode);
+}
 
-  #forwardPorts(podRequest: PodStreamRequest, upgrade: HttpUpgradeRequest): void {
-    const task = getTaskRefForPod(podRequest.pod);
-    const connect = (port: number): Promise<TaskStream> =>
-      this.#open({ ...task, action: { kind: "connect", port } }, podRequest);
-    const logFailure = (error: unknown): void => this.#logFailure(error);
-    if (listOfferedProtocols(upgrade).some((name) => CHANNEL_FORWARD_PROTOCOLS.includes(name))) {
-      const ports = parseForwardedPorts(podRequest.query);
-      const webSocket = acceptWebSocket(upgrade, CHANNEL_FORWARD_PROTOCOLS, this.#options.clock);
-      if (webSocket !== undefined)
-        runInBackground(forwardPortChannels(webSocket, ports, connect), logFailure);
-      return;
-    }
-    const client = this.#acceptSpdy(upgrade);
-    if (client !== undefined) runInBackground(new PortForwarder(client, connect).run(), logFailure);
-  }
-
-  /** kubectl tunnels SPDY through a WebSocket, whereas Go programs often use SPDY directly. */
-  #acceptSpdy(upgrade: HttpUpgradeRequest): Duplex | undefined {
-    if (acceptPlainSpdy(upgrade, PORT_FORWARD_PROTOCOL)) return upgrade.socket;
-    const protocols = [`${SPDY}+${PORT_FORWARD_PROTOCOL}`];
-    const webSocket = acceptWebSocket(upgrade, protocols, this.#options.clock);
-    if (webSocket === undefined) return undefined;
-    const client = createWebSocketStream(webSocket).on("error", () => undefined);
-    webSocket.once("close", () => client.destroy());
-    return client;
-  }
-
-  async #open(request: StreamRequest, { token }: PodStreamRequest): Promise<TaskStream> {
-    try {
-      return await openTaskStream(this.#options.backend, request, token);
-    } catch (error) {
-      // Report a missing task or an unavailable node as 400. The pod itself exists, and neither
-      // case is an internal error.
-      const isUnusable =
-        error instanceof KvorumError && (error.code === "not-found" || error.code === "conflict");
-      throw isUnusable ? createBadRequestError(error.message) : error;
-    }
-  }
-
-  #logFailure(error: unknown): void {
-    this.#options.logger.debug("A pod's stream ended early", { error: getErrorMessage(error) });
+async function copyLogs(stream: TaskStream, client: Writable, limitBytes: number): Promise<void> {
+  let remaining = limitBytes;
+  try {
+    await stream.readOutput(async (frame) => {
+      if (!("data" in frame)) return;
+      await writeToClient(client, frame.data.subarray(0, Math.max(0, remaining)));
+      remaining -= frame.data.length;
+      if (remaining <= 0) await stream.close();
+    });
+  } catch (error) {
+    // Destroy the connection, so that the client can tell that the logs are incomplete.
+    if (remaining > 0) client.destroy();
+    throw error;
+  } finally {
+    client.end();
   }
 }
 
-/** Completes an upgrade to SPDY. Returns false if the client has asked for another protocol. */
-function acceptPlainSpdy({ message, socket, head }: HttpUpgradeRequest, protocol: string): boolean {
-  if (message.headers.upgrade?.toUpperCase() !== SPDY) return false;
-  socket.write(
+/** Throws at once if the request is invalid, and otherwise resolves when the command has ended. */
+function runCommand(session: StreamSession): Promise<void> {
+  const { message, clock, open } = session;
+  const protocol = chooseProtocol(message, CHANNEL_PROTOCOLS);
+  const command = parseRemoteCommandRequest(session, protocol);
+  const spdy = acceptPlainSpdy(message, protocol);
+  if (spdy) return new SpdyCommand(spdy, command, () => open(command.request)).run();
+  const client = new ChannelSocket(acceptWebSocket(message, protocol, clock), protocol);
+  return serveRemoteCommand(client, command, open(command.request));
+}
+
+/** Throws at once if the request is invalid, and otherwise resolves when the client has left. */
+function forwardPorts({ pod, query, message, clock, open }: StreamSession): Promise<void> {
+  const task = getTaskRefForPod(pod);
+  const connect = (port: number) => open({ ...task, action: { kind: "connect", port } });
+  const spdy = acceptPlainSpdy(message, PORT_FORWARD_PROTOCOL);
+  if (spdy) return new PortForwarder(spdy, connect).run();
+  const protocol = chooseProtocol(message, [TUNNEL_PROTOCOL, ...CHANNEL_PROTOCOLS]);
+  const ports = protocol === TUNNEL_PROTOCOL ? undefined : parseForwardedPorts(query);
+  const webSocket = acceptWebSocket(message, protocol, clock);
+  if (ports) return forwardPortChannels(new ChannelSocket(webSocket, protocol), ports, connect);
+  const tunnel = createWebSocketStream(webSocket).on("error", () => undefined);
+  webSocket.once("close", () => tunnel.destroy());
+  return new PortForwarder(tunnel, connect).run();
+}
+
+/** Completes an upgrade to SPDY. Returns `undefined` if the client wants another protocol. */
+function acceptPlainSpdy(message: IncomingMessage, protocol: string): Duplex | undefined {
+  if (message.headers.upgrade?.toUpperCase() !== SPDY) return undefined;
+  message.socket.write(
     `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${SPDY}\r\n` +
       `X-Stream-Protocol-Version: ${protocol}\r\n\r\n`,
   );
-  socket.unshift(head);
-  return true;
+  return message.socket;
 }

@@ -3,7 +3,7 @@ import { listContainers, type Pod, TASK_ID_ANNOTATION } from "../../../model/kub
 import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
 import type { StreamRequest, TaskLogOptions } from "../../../model/workload/index.ts";
 import type { PodStreamRequest } from "../interfaces.ts";
-import { parseBoolQueryParam } from "../request.ts";
+import { parseBoolQueryParam, parseUintQueryParam } from "../request.ts";
 
 /** Each forwarded port takes two of the 256 channels of a WebSocket. */
 const MAX_CHANNEL_PORTS = 128;
@@ -20,6 +20,8 @@ export interface RemoteCommandRequest {
   readonly stdout: boolean;
   readonly stderr: boolean;
   readonly tty: boolean;
+  /** The version of the stream protocol. */
+  readonly version: number;
 }
 
 /**
@@ -55,11 +57,10 @@ export function parseLogRequest({ pod, query }: PodStreamRequest, now: number): 
   return { request: { ...getTaskRefForPod(pod), container, action }, limitBytes };
 }
 
-export function parseRemoteCommandRequest({
-  name,
-  pod,
-  query,
-}: PodStreamRequest): RemoteCommandRequest {
+export function parseRemoteCommandRequest(
+  { name, pod, query }: PodStreamRequest,
+  protocol = "",
+): RemoteCommandRequest {
   const container = selectContainer(pod, query);
   const stdin = parseBoolQueryParam(query, "stdin");
   const stdout = parseBoolQueryParam(query, "stdout");
@@ -74,7 +75,15 @@ export function parseRemoteCommandRequest({
     name === "exec"
       ? ({ kind: "exec", command, stdin, tty } as const)
       : ({ kind: "attach", stdin } as const);
-  return { request: { ...getTaskRefForPod(pod), container, action }, stdin, stdout, stderr, tty };
+  const request = { ...getTaskRefForPod(pod), container, action };
+  return {
+    request,
+    stdin,
+    stdout,
+    stderr,
+    tty,
+    version: Number(/^v(\d)/.exec(protocol)?.[1] ?? 1),
+  };
 }
 
 /** Returns the ports of a port-forward request that does not use SPDY. */
@@ -128,11 +137,7 @@ function readSince(query: URLSearchParams, now: number): number {
 }
 
 function readInteger(query: URLSearchParams, name: string, minimum: number): number | undefined {
-  const value = query.get(name) ?? "";
-  if (value === "") return undefined;
-  if (!/^\d{1,15}$/.test(value) || Number(value) < minimum)
-    throw createBadRequestError(
-      `${name}: Invalid value: "${value}": must be an integer of at least ${minimum}`,
-    );
-  return Number(value);
+  const value = parseUintQueryParam(query, name);
+  if (value === undefined || value >= minimum) return value;
+  throw createBadRequestError(`${name}: Invalid value: ${value}: must be at least ${minimum}`);
 }

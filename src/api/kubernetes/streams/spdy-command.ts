@@ -6,13 +6,12 @@ import type { RemoteCommandRequest } from "./requests.ts";
 import { encodeSpdyData, SpdyCodec, type SpdyFrame } from "./spdy.ts";
 import { writeToClient } from "./websocket.ts";
 
-export const SPDY_COMMAND_PROTOCOL = "v4.channel.k8s.io";
-
 const EMPTY = Buffer.alloc(0);
 
 /** Serves exec or attach over SPDY, which Go operators and kubectl before 1.30 use. */
 export class SpdyCommand {
   readonly #client: Duplex;
+  readonly #command: RemoteCommandRequest;
   readonly #open: () => Promise<TaskStream>;
   /** The types of the streams that the client has yet to open. The command waits for them. */
   readonly #missing: Set<string>;
@@ -21,9 +20,11 @@ export class SpdyCommand {
   #task: Promise<TaskStream | undefined> | undefined;
 
   constructor(client: Duplex, command: RemoteCommandRequest, open: () => Promise<TaskStream>) {
-    const { stdin, stdout, stderr, tty } = command;
-    const wanted = { error: true, stdin, stdout, stderr: stderr && !tty, resize: tty };
+    const { stdin, stdout, stderr, tty, version } = command;
+    const resize = tty && version >= 3;
+    const wanted = { error: true, stdin, stdout, stderr: stderr && !tty, resize };
     this.#client = client;
+    this.#command = command;
     this.#open = open;
     this.#missing = new Set(Object.entries(wanted).flatMap(([type, isOn]) => (isOn ? type : [])));
   }
@@ -66,7 +67,7 @@ export class SpdyCommand {
   async #execute(): Promise<void> {
     const opening = this.#open();
     this.#task = opening.catch(() => undefined);
-    const status = await relayCommandOutput(opening, (type, data) => this.#write(type, data));
+    const status = await relayCommandOutput(opening, this.#command, this.#write.bind(this));
     await this.#write("error", status);
     for (const id of this.#ids.values())
       await writeToClient(this.#client, encodeSpdyData(id, EMPTY, { isLast: true }));

@@ -33,7 +33,9 @@ export function createFieldCell(
 ): TableColumn<unknown>["cell"] {
   return (object) => {
     const value = getNestedField(object, path) ?? fallback;
-    return typeof value === "number" || typeof value === "boolean" ? value : String(value);
+    return typeof value === "number" || typeof value === "boolean"
+      ? value
+      : String(value || fallback);
   };
 }
 

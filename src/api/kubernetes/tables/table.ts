@@ -1,6 +1,6 @@
 import type { AnyKubeObject, CustomResourceDefinition } from "../../../model/kubernetes/index.ts";
 import { getCustomColumns } from "../custom/columns.ts";
-import type { ServedResource } from "../resources.ts";
+import type { ServedResource } from "../interfaces.ts";
 import { CLUSTER_COLUMNS } from "./cluster.ts";
 import { createFieldCell, defineColumn, NAME_COLUMN, type TableColumn } from "./columns.ts";
 import { NETWORKING_COLUMNS } from "./networking.ts";
@@ -17,16 +17,6 @@ export interface TableOptions<T> {
   readonly now: number;
   /** Returns the value for a row's `object` field. */
   readonly embed: (object: T) => object | null;
-}
-
-/** Builds the table that `kubectl get` prints. */
-export function buildTable<T extends AnyKubeObject>(
-  resource: ServedResource,
-  objects: readonly T[],
-  options: TableOptions<T>,
-): object {
-  const rows = objects.map((object) => buildTableRow(resource, object, options));
-  return { columnDefinitions: listColumnDefinitions(resource), rows };
 }
 
 export function listColumnDefinitions(resource: ServedResource): readonly object[] {

@@ -139,6 +139,14 @@ describe("admission", () => {
     assertRefused(finalized, 400, /denied the request: Namespace/);
   });
 
+  it("accepts a webhook's reply with the status 201", async () => {
+    using server = await WebhookServer.start();
+    server.statusCode = 201;
+    const allow = server.serve(() => ({ allowed: true }));
+    await api.create(VALIDATING, { metadata, webhooks: [buildWebhook(allow, ["configmaps"])] });
+    assert.equal((await tryConfigMap()).status, 201);
+  });
+
   it("shows the options of a deletion", async () => {
     await api.create(`${CORE}/secrets`, { metadata });
     await bind("secrets", "!has(request.options.propagationPolicy)");

@@ -5,6 +5,7 @@ import { it } from "node:test";
 import { WebSocket, WebSocketServer } from "ws";
 import { forwardPortChannels } from "../../../../src/api/kubernetes/streams/channel-forward.ts";
 import { parseForwardedPorts } from "../../../../src/api/kubernetes/streams/requests.ts";
+import { ChannelSocket } from "../../../../src/api/kubernetes/streams/websocket.ts";
 import { BadRequestError } from "../../../../src/lib/util/errors.ts";
 import type { StreamFrame, TaskStream } from "../../../../src/model/workload/index.ts";
 
@@ -25,7 +26,10 @@ it("forwards each port over a data and an error channel that begin with its numb
   const ports = parseForwardedPorts(new URLSearchParams("ports=80,258"));
   const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
   t.after(() => server.close());
-  server.on("connection", (socket) => void forwardPortChannels(socket, ports, connect));
+  server.on(
+    "connection",
+    (socket) => void forwardPortChannels(new ChannelSocket(socket, ""), ports, connect),
+  );
   await once(server, "listening");
   const client = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}`);
   const channels = ["", "", "", ""];

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { decodeProtobuf } from "../../../../src/api/kubernetes/protobuf.ts";
 import { SERVED_RESOURCES } from "../../../../src/api/kubernetes/resources.ts";
 import { parseLabelSelector } from "../../../../src/api/kubernetes/selection.ts";
-import { buildTable } from "../../../../src/api/kubernetes/tables/table.ts";
+import { buildTableRow } from "../../../../src/api/kubernetes/tables/table.ts";
 import {
   type AnyKubeObject,
   formatSelector,
@@ -114,7 +114,7 @@ describe("Kubernetes decoders", () => {
           assert.deepEqual(normalizeObject(object, type), object);
           if (validateObject(object, undefined).length > 0) return;
           assert.deepEqual(validateObject(object, object), []);
-          buildTable(resource, [object], { now: 0, embed: () => null });
+          buildTableRow(resource, object, { now: 0, embed: () => null });
         }, `seed ${seed}, ${kind}`);
       }
     }

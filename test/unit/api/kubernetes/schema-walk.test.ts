@@ -27,6 +27,7 @@ import {
   type ValueType,
 } from "../../../../src/model/kubernetes/schema/index.ts";
 import { validateObject } from "../../../../src/orchestrator/kubernetes/registry/validation/index.ts";
+import { OBJECT_CASES } from "../../../support/kubernetes-validation.ts";
 
 interface Field {
   readonly kind: BuiltInKind;
@@ -121,6 +122,16 @@ describe("the fields of the served kinds", () => {
         errors.some((error) => error.field.startsWith(path)),
         field.path,
       );
+    }
+  });
+
+  it("fail validation where Kubernetes refuses them, unless they are stored already", () => {
+    for (const [kind, good, bad] of OBJECT_CASES) {
+      const invalid = buildObject(kind, bad);
+      assert.deepEqual(validateObject(buildObject(kind, good), undefined), []);
+      assert.notDeepEqual(validateObject(invalid, undefined), [], JSON.stringify(bad));
+      assert.notDeepEqual(validateObject(invalid, buildObject(kind, good)), []);
+      assert.deepEqual(validateObject(invalid, invalid), []);
     }
   });
 

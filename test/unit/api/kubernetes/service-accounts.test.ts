@@ -6,6 +6,7 @@ import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import { checkToken } from "../../../../src/server/service-accounts/index.ts";
 import { buildPodSpec, type Reply, TestApi } from "../../../support/kubernetes-api.ts";
 import { until } from "../../../support/until.ts";
 import {
@@ -182,6 +183,8 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
       [`GET ${maps}/b`]: 403,
       [`GET ${maps}`]: 403,
       [`GET ${maps}?fieldSelector=metadata.name=a`]: 200,
+      [`GET ${maps}?fieldSelector=metadata.namespace=rules,metadata.name=a`]: 200,
+      [`GET ${maps}?fieldSelector=metadata.name!=b%5C,metadata.name=a`]: 403,
       [`GET ${maps}/a?watch=true`]: 403,
       [`GET ${core("default")}/configmaps/a`]: 403,
       [`GET ${pod}`]: 403,
@@ -199,22 +202,88 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
     assert.equal((await apply()).status, 200);
   });
 
-  it("warns about rules and subjects that have no effect", async () => {
-    const create = async (plural: string, body: object) =>
-      (
-        await cluster.api.create(`${RBAC}/${plural}?dryRun=All`, {
-          metadata: { name: "w" },
-          ...body,
-        })
-      ).warnings;
-    assert.equal(await create("clusterroles", { rules: [allow("get", "pods")] }), "");
-    const rules = [{ verbs: ["get"], resources: ["pods"] }];
-    assert.match(await create("clusterroles", { rules }), /rules\[0\] grants nothing/);
-    const binding = {
-      ...buildBinding("", "view"),
-      subjects: [{ kind: "ServiceAccount", name: "a" }],
+  it("reviews the administrator's token, but only for the API's own audience", async () => {
+    const review = async (audiences?: string[]) => {
+      const spec = { token: cluster.api.token, audiences };
+      return (await cluster.api.create(TOKEN_REVIEWS, { spec })).at("status.user.username");
     };
-    assert.match(await create("clusterrolebindings", binding), /namespace is missing/);
+    assert.deepEqual([await review(), await review(["vault"])], ["kvorum:admin", undefined]);
+  });
+
+  it("revokes a token a minute after the deletion of an object that a finalizer holds", async () => {
+    await cluster.createAccount("held");
+    await cluster.api.create(`${core("held")}/secrets`, { metadata: { name: "app" } });
+    const { key } = await cluster.node.loadKubernetesAuthority();
+    assert.ok(key);
+    const specs = {
+      secrets: { boundObjectRef: { kind: "Secret", name: "app" } },
+      serviceaccounts: {},
+    };
+    for (const [plural, spec] of Object.entries(specs)) {
+      const [token, path] = [
+        await cluster.requestToken("held", spec),
+        `${core("held")}/${plural}/app`,
+      ];
+      await cluster.api.patch(path, { metadata: { finalizers: ["example.com/hold"] } });
+      const deleted = await cluster.api.send("DELETE", path);
+      const at = Date.parse(String(deleted.at("metadata.deletionTimestamp")));
+      const view = cluster.node.state.workloads.view();
+      assert.equal(typeof checkToken({ key, view, now: at + 59_000 }, token), "object");
+      assert.match(String(checkToken({ key, view, now: at + 61_000 }, token)), /invalidated/);
+    }
+  });
+
+  it("shows a webhook the account's UID, and applies its patch to a token request", async (t) => {
+    const token = await cluster.createAccount("asks");
+    await cluster.grant("asks", allow("create", "serviceaccounts/token"));
+    using hooks = await WebhookServer.start();
+    const hook = hooks.serve((at) =>
+      allowWithPatch({ op: "add", path: "/spec/audiences", value: [at("userInfo.uid")] }),
+    );
+    const path = `${ADMISSION}/mutatingwebhookconfigurations`;
+    const webhooks = [buildWebhook(hook, ["serviceaccounts/token"])];
+    await cluster.api.create(path, { metadata: { name: "asks" }, webhooks });
+    t.after(() => cluster.api.send("DELETE", `${path}/asks`));
+    const account = `${core("asks")}/serviceaccounts/app`;
+    const reply = await cluster.send(token, "POST", `${account}/token`, {});
+    assert.deepEqual(reply.at("spec.audiences"), [
+      (await cluster.api.send("GET", account)).at("metadata.uid"),
+    ]);
+  });
+
+  it("lets an account use only parameters that it can read in an admission policy", async () => {
+    const token = await cluster.createAccount("params");
+    const apiGroups = ["admissionregistration.k8s.io"];
+    await cluster.grant("params", allow("create", "*", { apiGroups }), allow("get", "configmaps"));
+    await cluster.bind("params", "params");
+    const rule = {
+      operations: ["CREATE"],
+      apiGroups: [""],
+      apiVersions: ["v1"],
+      resources: ["pods"],
+    };
+    const fields = {
+      matchConstraints: { resourceRules: [rule] },
+      validations: [{ expression: "true" }],
+    };
+    const path = `${ADMISSION}/validatingadmissionpolicies?dryRun=All`;
+    for (const [kind, status] of Object.entries({ ConfigMap: 201, Secret: 403 })) {
+      const spec = { ...fields, paramKind: { apiVersion: "v1", kind } };
+      const reply = await cluster.send(token, "POST", path, { metadata: { name: "p" }, spec });
+      assert.equal(reply.status, status);
+    }
+  });
+
+  it("does not let an account create a role that it may escalate only by name", async () => {
+    const token = await cluster.createAccount("named");
+    const apiGroups = ["rbac.authorization.k8s.io"];
+    const escalate = allow("escalate", "roles", { apiGroups, resourceNames: ["r"] });
+    await cluster.grant("named", allow("create update", "roles", { apiGroups }), escalate);
+    const path = `${RBAC}/namespaces/named/roles`;
+    const role = { metadata: { name: "r" }, rules: [allow("get", "secrets")] };
+    assert.equal((await cluster.send(token, "POST", path, role)).status, 403);
+    await cluster.api.create(path, { ...role, rules: [] });
+    assert.equal((await cluster.send(token, "PUT", `${path}/r`, role)).status, 200);
   });
 
   it("aggregates a labeled role into view, edit and admin, until it is deleted", async () => {

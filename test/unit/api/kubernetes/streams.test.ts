@@ -48,7 +48,7 @@ const POD: Pod = {
 
 function buildRequest(name: PodStreamRequest["name"], search: string): PodStreamRequest {
   const message = new IncomingMessage(new Socket());
-  return { name, pod: POD, query: new URLSearchParams(search), token: "", message };
+  return { name, pod: POD, query: new URLSearchParams(search), message };
 }
 
 describe("pod stream requests", () => {

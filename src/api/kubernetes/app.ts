@@ -27,7 +27,7 @@ import { checkWritable, createMethodNotAllowedError, parseRoute } from "./route.
 import { ServerMetrics } from "./server-metrics.ts";
 import { toFailureStatus } from "./status.ts";
 import { servePodStream } from "./streams/pod-streams.ts";
-import { UpgradeResponse } from "./streams/websocket.ts";
+import { upgradeRequests } from "./streams/websocket.ts";
 import { WatchServer } from "./watch.ts";
 import { createObject, patchObject, replaceObject } from "./write.ts";
 
@@ -118,8 +118,9 @@ async function handle(
   const { client } = admitted;
   client.onWarning = (message) => warnings.push(message);
   markActivity("route", path);
-  // Only the streams of pods and watches can be upgraded. Node does not parse such a request's body.
-  const isUpgrade = http.res instanceof UpgradeResponse;
+  // Only the streams of pods and watches can be upgraded, because Node may not parse the body.
+  // `parseRoute` refuses every other path that is served before the handlers, except for tokens.
+  const isUpgrade = upgradeRequests.has(http.req);
   if (isUpgrade && parseRoute(path, options.getLocalRows()).subresource === "token")
     throw createMethodNotAllowedError();
   const review = await serveAccessApi(http, options, admitted);

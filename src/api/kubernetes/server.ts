@@ -2,7 +2,12 @@ import { once } from "node:events";
 import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
-import { paceHttpsHandshakes, setKeptAlive, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  createUpgradeResponse,
+  paceHttpsHandshakes,
+  setKeptAlive,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { createApp } from "./app.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 import {
@@ -13,7 +18,7 @@ import {
   SHUTDOWN_GRACE_PERIOD_MS,
   SHUTDOWN_POLL_MS,
 } from "./limits.ts";
-import { UpgradeResponse } from "./streams/websocket.ts";
+import { upgradeRequests } from "./streams/websocket.ts";
 
 /** The HTTPS listener of the Kubernetes API. */
 export class KubernetesApiServer implements AsyncDisposable {
@@ -37,14 +42,10 @@ export class KubernetesApiServer implements AsyncDisposable {
     this.#server.maxConnections = MAX_CONNECTIONS;
     this.#server.on("upgrade", (message, socket, head) => {
       socket.on("error", () => socket.destroy()).unshift(head);
-      const response = new UpgradeResponse(message).setHeader("Connection", "close");
-      try {
-        response.once("finish", () => socket.destroy()).assignSocket(message.socket);
-        void handle(message, response);
-      } catch {
-        // The connection still belongs to the response to an earlier, pipelined request.
-        socket.destroy();
-      }
+      upgradeRequests.add(message);
+      const response = createUpgradeResponse(message);
+      if (response === undefined) socket.destroy();
+      else void handle(message, response);
     });
     this.#server.on("request", ({ method }, response) => {
       if (!this.#server.listening) setKeptAlive(response, false);

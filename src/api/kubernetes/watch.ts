@@ -22,7 +22,7 @@ import {
   acceptWebSocket,
   createMessageWriter,
   listOfferedProtocols,
-  UpgradeResponse,
+  upgradeRequests,
 } from "./streams/websocket.ts";
 import { WatchWriter } from "./watch-writer.ts";
 
@@ -109,7 +109,7 @@ export class WatchServer {
 
 function startResponse({ http, clock }: ApiRequest): Writable {
   http.status = 200;
-  if (http.res instanceof UpgradeResponse) {
+  if (upgradeRequests.has(http.req)) {
     const protocol = listOfferedProtocols(http.req).find((name) => !BEARER_PROTOCOL.test(name));
     const webSocket = acceptWebSocket(http.req, protocol ?? "", clock);
     return createMessageWriter(webSocket, (lines) => lines.toString().match(/[^\n]*\n/g) ?? []);

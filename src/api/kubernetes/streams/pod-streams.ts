@@ -33,7 +33,7 @@ import {
   ChannelSocket,
   chooseProtocol,
   createMessageWriter,
-  UpgradeResponse,
+  upgradeRequests,
   writeToClient,
 } from "./websocket.ts";
 
@@ -58,7 +58,7 @@ export async function servePodStream(
   const pod = await client.get(target);
   if (pod.kind !== "Pod") throw createMethodNotAllowedError();
   if (name !== "log") await requirePodAccess(client, pod, name);
-  const isUpgrade = http.res instanceof UpgradeResponse;
+  const isUpgrade = upgradeRequests.has(http.req);
   const open = (request: StreamRequest) =>
     openTaskStream(backend, request, client.token).catch(explainUnusableTask);
   const session = { name, pod, query, message: http.req, clock, open };

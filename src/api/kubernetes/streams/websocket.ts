@@ -1,4 +1,4 @@
-import { type IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingMessage } from "node:http";
 import { type Duplex, Writable } from "node:stream";
 import { createWebSocketStream, type WebSocket, WebSocketServer } from "ws";
 import type { Clock } from "../../../lib/platform/index.ts";
@@ -20,8 +20,8 @@ const PROTOCOL_HEADER = "sec-websocket-protocol";
 const DIGIT_ZERO = 0x30;
 const NORMAL_CLOSURE = 1000;
 
-/** The response to a request for a protocol upgrade. It is sent only if the request fails. */
-export class UpgradeResponse extends ServerResponse {}
+/** The requests whose connections Node has handed over for a protocol upgrade. */
+export const upgradeRequests = new WeakSet<IncomingMessage>();
 
 /** Completes a WebSocket handshake with a subprotocol, which may be empty. Throws 400 if it fails. */
 export function acceptWebSocket(

@@ -41,10 +41,14 @@ export function reconcileNode(pass: ReconcileContext): void {
     if (object !== undefined) pass.remove(object);
     return;
   }
-  const isCurrent =
-    getOwnEntry(object?.metadata.annotations, SPEC_HASH_ANNOTATION) === hashSpec(row);
-  const spec = object !== undefined && isCurrent ? readNodeSpec(row, object) : row.spec;
-  if (deepEqual(spec, row.spec)) pass.put(buildNode(pass, row, pass.name));
+  const hashes = getOwnEntry(object?.metadata.annotations, SPEC_HASH_ANNOTATION)?.split(",") ?? [];
+  const spec = object && hashes.includes(hashSpec(row)) ? readNodeSpec(row, object) : row.spec;
+  const wanted = hashSpec({ ...row, spec });
+  if (!object || deepEqual(spec, row.spec)) pass.put(buildNode(pass, row, pass.name));
+  // Record the new digest first. Otherwise the copy would look like an edit of the spec, and would
+  // overwrite a client's next edit of the object.
+  else if (!hashes.includes(wanted))
+    pass.put(withAnnotation(object, SPEC_HASH_ANNOTATION, `${hashSpec(row)},${wanted}`));
   else
     pass.write({ table: "nodes", seen: row.modifyIndex, put: { ...omitStoreMetadata(row), spec } });
 }

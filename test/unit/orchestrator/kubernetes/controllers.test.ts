@@ -279,6 +279,21 @@ describe("standalone pods and nodes", () => {
     assert.deepEqual([swarm.names("Pod"), swarm.view.tasks.size], [[], 0]);
   });
 
+  it("keeps an edit of a node that arrives while the previous one is being copied", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.overrides = {
+      write(changes, options) {
+        if (changes.some(({ table }) => table === "nodes")) swarm.apply("Node", "n1", { spec: {} });
+        return swarm.context.write(changes, options);
+      },
+    };
+    swarm.restartControllers();
+    swarm.apply("Node", "n1", { spec: { unschedulable: true } });
+    await swarm.run(1000);
+    assert.equal(swarm.view.nodes.get("n1")?.spec.Availability, "active");
+    assert.equal(swarm.get("Node", "n1")?.spec?.unschedulable, undefined);
+  });
+
   it("synchronizes a node's labels and availability in both directions", async () => {
     await using swarm = await KubeSwarm.start();
     const labels = { ...swarm.get("Node", "n1")?.metadata.labels, disk: "ssd" };

@@ -42,9 +42,9 @@ export async function proxyToPod(
   const [, scheme, name, portName = ""] = DESTINATION.exec(decodeSegment(destination)) ?? [];
   if (name === undefined) throw createBadRequestError("expected [SCHEME:]NAME[:PORT] in the path");
   const target = { kind: plural === "pods" ? "Pod" : "Service", namespace, name } as const;
-  const { pod, port } = await chooseBackend(client, target, portName, options);
+  const { pod, port, kind = "connect" } = await chooseBackend(client, target, portName, options);
   await requirePodAccess(client, pod, "proxy");
-  const streamRequest = { ...getTaskRefForPod(pod), action: { kind: "connect", port } } as const;
+  const streamRequest = { ...getTaskRefForPod(pod), action: { kind, port } } as const;
   let socket: Duplex | undefined;
   try {
     socket = createFrameSocket(await openTaskStream(options.backend, streamRequest, client.token));
@@ -64,12 +64,13 @@ async function chooseBackend(
   target: ResourceTarget,
   portName: string,
   { getLocalRows, random }: KubernetesApiOptions,
-): Promise<PodPort> {
+): Promise<PodPort & { readonly kind?: "dial" }> {
   const object = await client.get(target);
   if (object.kind === "Pod") {
-    // A stream also reaches the loopback interface, whose ports the proxy must not expose.
     const port = findDeclaredPort(object, portName);
     if (port !== undefined) return { pod: object, port };
+    // The proxy must not expose the undeclared ports of the pod's loopback interface.
+    if (/^\d*$/.test(portName)) return { pod: object, port: Number(portName || 80), kind: "dial" };
     throw createBadRequestError(`pod "${target.name}" does not declare the port "${portName}"`);
   }
   if (object.kind !== "Service") throw createPathNotFoundError();

@@ -236,9 +236,10 @@ function reportUnknownFields(
     "Warn",
     "Strict",
   ]);
-  const messages = paths
-    .slice(0, MAX_WARNINGS)
-    .map((path) => `unknown field ${JSON.stringify(path)}`);
+  const messages = paths.slice(0, MAX_WARNINGS).map((path) => {
+    const text = `unknown field ${JSON.stringify(path)}`;
+    return isApply ? `${text} (.${path}: field not declared in schema)` : text;
+  });
   if (messages.length > 0 && (choice === "Strict" || isApply))
     throw createBadRequestError(
       `the request cannot be handled as a ${view.kind}: strict decoding error: ${messages.join(", ")}`,

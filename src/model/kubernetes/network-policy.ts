@@ -39,9 +39,8 @@ export function isPolicyEnforced({ metadata }: KubeObject): boolean {
 }
 
 /** Returns the parameters of the sentence `policy-inactive`. */
-export function describeInactivePolicy({
-  metadata: { name, namespace },
-}: NetworkPolicy): Record<"name" | "command", string> {
-  const command = `kubectl annotate -n ${namespace} networkpolicy ${name} ${POLICY_ENFORCED_ANNOTATION}=true`;
+export function describeInactivePolicy(object: KubeObject): Record<"name" | "command", string> {
+  const { name, namespace } = object.metadata;
+  const command = `kubectl annotate -n ${namespace} ${object.kind.toLowerCase()} ${name} ${POLICY_ENFORCED_ANNOTATION}=true`;
   return { name: `${namespace}/${name}`, command };
 }

@@ -86,7 +86,7 @@ export function isReadOnlyAction({ kind }: StreamAction): boolean {
 }
 
 export function isEngineAction(action: StreamAction): action is EngineAction {
-  return !["exec", "attach", "connect", "logs"].includes(action.kind);
+  return !["exec", "attach", "connect", "dial", "logs"].includes(action.kind);
 }
 
 export type StreamAction =
@@ -95,6 +95,8 @@ export type StreamAction =
   | { readonly kind: "attach"; readonly stdin: boolean }
   /** Connects to a TCP port of the task. */
   | { readonly kind: "connect"; readonly port: number }
+  /** Connects like `connect`, but to the container's own address instead of its loopback one. */
+  | { readonly kind: "dial"; readonly port: number }
   | { readonly kind: "logs"; readonly options: TaskLogOptions; readonly timestamps: boolean };
 
 export interface StreamRequest {
@@ -218,6 +220,7 @@ export const streamRequestSchema = record<StreamRequest>({
     }),
     attach: record<Action<"attach">>({ kind: oneOf("attach"), stdin: booleanSchema }),
     connect: record<Action<"connect">>({ kind: oneOf("connect"), port: nonNegativeIntSchema }),
+    dial: record<Action<"dial">>({ kind: oneOf("dial"), port: nonNegativeIntSchema }),
     logs: record<Action<"logs">>({
       kind: oneOf("logs"),
       timestamps: booleanSchema,

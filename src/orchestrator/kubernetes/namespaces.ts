@@ -15,6 +15,17 @@ const REPORT_INTERVAL_MS = 2000;
 /** Maximum number of objects of each kind that a report reads, and of items in one message. */
 const MAX_REPORTED_ITEMS = 20;
 const MAX_REFUSAL_LENGTH = 500;
+/** The conditions of a terminating namespace: what each lists, its type, reason and summary. */
+const CONDITIONS = [
+  ["refusals", "NamespaceDeletionContentFailure", "ContentDeletionFailed", "Failed to delete"],
+  ["kinds", "NamespaceContentRemaining", "SomeResourcesRemain", "Some resources are remaining"],
+  [
+    "finalizers",
+    "NamespaceFinalizersRemaining",
+    "SomeFinalizersRemain",
+    "Some content has finalizers remaining",
+  ],
+] as const;
 
 /**
  * Creates a namespace's default ServiceAccount and CA bundle, and removes a terminating namespace
@@ -34,27 +45,11 @@ export function reconcileNamespace(pass: ReconcileContext): void {
 function reportRemainingContent(pass: ReconcileContext, namespace: Namespace): void {
   pass.scheduleAt(pass.now + REPORT_INTERVAL_MS);
   if (pass.now < parseTime(namespace.metadata.deletionTimestamp ?? "") + REPORT_INTERVAL_MS) return;
-  const { kinds, finalizers, refusals } = sampleContent(pass);
-  const current = [
-    ...buildCondition(
-      "NamespaceDeletionContentFailure",
-      "ContentDeletionFailed",
-      "Failed to delete",
-      refusals,
-    ),
-    ...buildCondition(
-      "NamespaceContentRemaining",
-      "SomeResourcesRemain",
-      "Some resources are remaining",
-      kinds,
-    ),
-    ...buildCondition(
-      "NamespaceFinalizersRemaining",
-      "SomeFinalizersRemain",
-      "Some content has finalizers remaining",
-      finalizers,
-    ),
-  ];
+  const content = sampleContent(pass);
+  const current = CONDITIONS.flatMap(([subject, type, reason, summary]): Condition[] => {
+    const message = `${summary}: ${[...content[subject]].slice(0, MAX_REPORTED_ITEMS).join(", ")}`;
+    return content[subject].size === 0 ? [] : [{ type, status: "True", reason, message }];
+  });
   const conditions = setConditionTransitionTimes(current, namespace.status?.conditions, pass.now);
   pass.put({
     ...namespace,
@@ -84,17 +79,6 @@ function sampleContent({
     }
   }
   return { kinds, finalizers, refusals };
-}
-
-/** Returns a condition that lists `items`, or none if there are no items. */
-function buildCondition(
-  type: string,
-  reason: string,
-  summary: string,
-  items: ReadonlySet<string>,
-): readonly Condition[] {
-  const message = `${summary}: ${[...items].slice(0, MAX_REPORTED_ITEMS).join(", ")}`;
-  return items.size === 0 ? [] : [{ type, status: "True", reason, message }];
 }
 
 function isEmpty({ view: { resources }, namespace }: ReconcileContext): boolean {

@@ -9,14 +9,11 @@ const ROUTINE_WAITS = ["ContainerCreating", "PodInitializing"];
 
 /** Records an event for each notable difference between two versions of a pod. */
 export function recordPodEvents(pass: ReconcileContext, before: Pod, after: Pod): void {
-  const previous = listStatuses(before);
+  const previous = new Map(listStatuses(before).map((status) => [status.name, status]));
   const reports = [
     describeScheduling(before, after),
     ...listStatuses(after).flatMap((status) =>
-      describeContainer(
-        previous.find(({ name }) => name === status.name),
-        status,
-      ),
+      describeContainer(previous.get(status.name), status),
     ),
   ];
   for (const report of reports) if (report !== undefined) recordEvent(pass, after, report);
@@ -43,11 +40,8 @@ function describeScheduling(before: Pod, after: Pod): EventReport | undefined {
   if (is.status === "False")
     return { type: "Warning", reason: "FailedScheduling", message: is.message ?? "" };
   const { namespace, name } = after.metadata;
-  return {
-    type: "Normal",
-    reason: "Scheduled",
-    message: `Assigned ${namespace}/${name} to ${after.spec.nodeName}`,
-  };
+  const message = `Assigned ${namespace}/${name} to ${after.spec.nodeName}`;
+  return { type: "Normal", reason: "Scheduled", message };
 }
 
 function describeContainer(
@@ -59,11 +53,8 @@ function describeContainer(
   const exit = lastState?.terminated;
   if (exit !== undefined && exit.finishedAt !== before?.lastState?.terminated?.finishedAt) {
     const message = `Container ${name} exited with status ${exit.exitCode}: ${exit.message?.trim() || exit.reason}`;
-    reports.push({
-      type: "Warning",
-      reason: exit.reason === "OOMKilled" ? "OOMKilled" : "Exited",
-      message,
-    });
+    const reason = exit.reason === "OOMKilled" ? "OOMKilled" : "Exited";
+    reports.push({ type: "Warning", reason, message });
   }
   if (
     state?.running !== undefined &&

@@ -3,17 +3,16 @@ import { reconcileDisruptionBudget } from "./budgets.ts";
 import { CLUSTER_ID, reconcileCluster } from "./cluster.ts";
 import { reconcileConfigMap, reconcileSecret } from "./data.ts";
 import { reconcileDefinition } from "./definitions.ts";
-import { expireEvents } from "./events.ts";
+import { expireEvents, reportUnenforced } from "./events.ts";
 import { collectGarbage } from "./garbage.ts";
 import { reconcileNamespace } from "./namespaces.ts";
 import { reconcileIngress } from "./network/ingresses.ts";
-import { reconcileNetworkPolicy } from "./network/network-policies.ts";
 import { reconcileService } from "./network/services.ts";
 import { reconcileNode } from "./nodes.ts";
 import { isTerminating } from "./objects.ts";
 import { isDeploymentRevision, removeUnusedServices } from "./orphans.ts";
 import { reconcilePod } from "./pods.ts";
-import { reconcileRestriction } from "./quotas/resource-quotas.ts";
+import { reconcileQuota } from "./quotas/resource-quotas.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { reconcileClusterRole } from "./roles.ts";
 import type { Steps } from "./steps.ts";
@@ -48,13 +47,14 @@ export function* reconcileObject(pass: ReconcileContext): Steps {
       return pass.name === "" ? expireEvents(pass) : undefined;
     case "Ingress":
       return reconcileIngress(pass);
-    case "LimitRange":
-    case "ResourceQuota":
-      return yield* reconcileRestriction(pass);
     case "Namespace":
       return reconcileNamespace(pass);
+    case "LimitRange":
     case "NetworkPolicy":
-      return reconcileNetworkPolicy(pass);
+      return reportUnenforced(pass);
+    case "ResourceQuota":
+      reportUnenforced(pass);
+      return yield* reconcileQuota(pass);
     case "Node":
       return reconcileNode(pass);
     case "PersistentVolume":

@@ -47,7 +47,7 @@ function validateRequest(request: StreamRequest): void {
     throw new KvorumError("too-large", `The command exceeds ${MAX_STREAM_REQUEST_LENGTH} bytes`);
   if ("command" in action && action.command.length === 0)
     throw new BadRequestError("No command specified");
-  if (action.kind === "connect" && (action.port < 1 || action.port > MAX_PORT))
+  if ("port" in action && (action.port < 1 || action.port > MAX_PORT))
     throw new BadRequestError(`Invalid port ${action.port}: must be between 1 and ${MAX_PORT}`);
 }
 

@@ -143,7 +143,7 @@ export class DockerNetworkManager {
       if (network.spec.Labels[PREDEFINED] !== undefined) {
         mode = network.spec.Name;
         const isPod = task.spec.Namespace !== undefined && this.#shared?.nameServers !== undefined;
-        if (isPod && task.spec.ContainerSpec?.DNSConfig?.Search?.includes(ENDPOINT_DOMAIN))
+        if (isPod && getTaskView(task.spec).main.DNSConfig?.Search?.includes(ENDPOINT_DOMAIN))
           resolvers.push(HOST_RESOLVER_ADDRESS);
         continue;
       }

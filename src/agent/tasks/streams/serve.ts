@@ -15,6 +15,7 @@ import { asJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type {
   ExecAction,
   LogLine,
+  StreamAction,
   StreamFrame,
   StreamRequest,
   TaskLogOptions,
@@ -34,6 +35,7 @@ const NEWLINE = Buffer.from("\n");
 const NEW_OUTPUT = { stdout: true, stderr: true, tail: 0, sinceMs: 0, untilMs: 0, follow: true };
 
 const CONNECT_TIMEOUT_MS = 10_000;
+const NO_ADDRESS = "The task has no address of its own, so it must declare the port";
 const SHARED_NETWORK_PREFIX = "container:";
 
 /** Provides the container and the logs of the task that a stream request targets. */
@@ -84,7 +86,8 @@ async function startSession(
         : readLogs(NEW_OUTPUT, false);
     }
     case "connect":
-      return connectToTaskPort(source.findTarget(), action.port, signal);
+    case "dial":
+      return connectToTaskPort(source.findTarget(), action, signal);
     default:
       return startEngineAction(action, source, signal);
   }
@@ -150,12 +153,13 @@ function sendLogs(batches: AsyncIterable<readonly LogLine[]>, timestamps: boolea
 /** Connects to a task's TCP port. Each direction can be closed separately. */
 async function connectToTaskPort(
   target: StreamTarget,
-  port: number,
+  { kind, port }: Extract<StreamAction, { readonly port: number }>,
   signal: AbortSignal,
 ): Promise<StreamSession> {
+  if (kind === "dial" && target.kind !== "container") throw new BadRequestError(NO_ADDRESS);
   const socket =
     target.kind === "container"
-      ? await dialContainer(target, port, signal)
+      ? await dialContainer(target, port, kind === "connect", signal)
       : await dialLoopback(
           { port: target.ports.find((one) => one.TargetPort === port)?.PublishedPort ?? port },
           signal,
@@ -182,19 +186,24 @@ async function connectToTaskPort(
 async function dialContainer(
   { engine, dockerName }: ContainerStreamTarget,
   port: number,
+  usesLoopback: boolean,
   signal: AbortSignal,
 ): Promise<Socket> {
   const container = await inspectNetworkOwner(engine, dockerName, signal);
-  if (getNetworkMode(container) === "host") return dialLoopback({ port }, signal);
+  if (usesLoopback && getNetworkMode(container) === "host") return dialLoopback({ port }, signal);
   const { SandboxKey, Networks } = asJsonObject(container["NetworkSettings"]);
+  const host = Object.values(asJsonObject(Networks))
+    .map((network) => String(asJsonObject(network)["IPAddress"] ?? ""))
+    .find((address) => address !== "");
+  const inside = { port, namespace: String(SandboxKey) };
+  const options = { timeoutMs: CONNECT_TIMEOUT_MS, signal };
   try {
-    return await dialLoopback({ port, namespace: String(SandboxKey) }, signal);
+    if (usesLoopback) return await dialLoopback(inside, signal);
+    if (host === undefined) throw new BadRequestError(NO_ADDRESS);
+    return await dialInNamespace({ ...inside, host }, options);
   } catch (error) {
-    const host = Object.values(asJsonObject(Networks))
-      .map((network) => asJsonObject(network)["IPAddress"])
-      .find((address) => address !== "");
-    if (isRefused(error) || typeof host !== "string") throw error;
-    return dialInNamespace({ host, port }, { timeoutMs: CONNECT_TIMEOUT_MS, signal });
+    if (isRefused(error) || host === undefined) throw error;
+    return dialInNamespace({ host, port }, options);
   }
 }
 

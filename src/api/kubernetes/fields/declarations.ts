@@ -194,8 +194,6 @@ export const HARMLESS_FIELDS: FieldLists = {
 /** Fields that validation refuses with any value. */
 export const REFUSED_FIELDS: FieldLists = {
   PodSpec: "ephemeralContainers runtimeClassName",
-  PodSecurityContext: "seLinuxOptions",
-  SecurityContext: "seLinuxOptions",
   EnvVarSource: "fileKeyRef",
   IngressBackend: "resource",
   Volume: `awsElasticBlockStore azureDisk azureFile cephfs cinder csi ephemeral fc flexVolume flocker

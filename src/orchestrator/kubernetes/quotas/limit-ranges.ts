@@ -34,7 +34,7 @@ export function withDefaultResources(spec: PodSpec, items: readonly LimitRangeIt
     return { ...container, resources: { ...container.resources, ...Object.fromEntries(filled) } };
   };
   const initContainers = spec.initContainers?.map(fill);
-  const containers = spec.containers?.map(fill);
+  const containers = spec.containers.map(fill);
   return { ...spec, containers, ...(initContainers && { initContainers }) };
 }
 

@@ -16,7 +16,7 @@ import {
 import { createForbiddenError } from "../../../model/kubernetes/schema/index.ts";
 import type { WorkloadChange } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { recordCreationFailure, recordWarning } from "../events.ts";
+import { recordCreationFailure } from "../events.ts";
 import { listNamespacedKinds } from "../objects.ts";
 import { getQosClass, isPodFinished } from "../pod-status.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
@@ -31,14 +31,10 @@ type Usage = ReadonlyMap<string, number>;
 const ONE = 1000;
 const CLASS_SUFFIX = ".storageclass.storage.k8s.io/";
 
-/** Updates a ResourceQuota's status, and reports a quota or LimitRange that is not enforced. */
-export function* reconcileRestriction(pass: ReconcileContext): Steps {
-  const object = pass.batch.get(pass.id);
-  if (object?.kind === "ResourceQuota")
-    pass.put(yield* recountQuota(pass.view, object, (kind) => pass.listAll(kind)));
-  if (object === undefined || isPolicyEnforced(object)) return;
-  const message = `An earlier release stored this ${object.kind}, so it has no effect until its next write. To enforce it, annotate it with kvorum.io/enforced=true`;
-  recordWarning(pass, object, "NotEnforced", message);
+/** Updates the status of a ResourceQuota. */
+export function* reconcileQuota(pass: ReconcileContext): Steps {
+  const quota = pass.get("ResourceQuota", pass.name);
+  if (quota) pass.put(yield* recountQuota(pass.view, quota, (kind) => pass.listAll(kind)));
 }
 
 /** Charges an object that a controller is about to create. A refusal becomes an event of `owner`. */

@@ -22,6 +22,7 @@ import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withForeignDefaultClass } from "../network/ingress-classes.ts";
 import { withDefaultTolerations, withMetadata } from "../objects.ts";
+import { getQosClass } from "../pod-status.ts";
 import { listLimits, withDefaultResources } from "../quotas/limit-ranges.ts";
 import { markExternalClass } from "../storage/external-provisioners.ts";
 import type { RegistryContext } from "./context.ts";
@@ -81,9 +82,10 @@ export function prepareCreate(
       return withDefaultClass(object, view);
     case "Pod": {
       // The object has not been validated yet, so it may lack its spec.
-      if (!object.spec) return object;
+      if (!object.spec?.containers) return object;
       const spec = withDefaultResources(object.spec, listLimits(view, object.metadata.namespace));
-      return { ...object, spec: withDefaultTolerations(spec) };
+      const status = { ...object.status, qosClass: getQosClass(spec) };
+      return { ...object, spec: withDefaultTolerations(spec), status };
     }
     case "StorageClass":
       return markExternalClass(object);

@@ -201,6 +201,13 @@ describe("Kubernetes API", () => {
     assert.match(deployment.warnings, /spec\.template\.spec\.priorityClassName/);
   });
 
+  it("accepts the lowest SELinux level with a warning, and sets a new pod's QoS class", async () => {
+    const spec = buildPodSpec({}, { securityContext: { seLinuxOptions: { level: "s0" } } });
+    const pod = await api.create(`${CORE}/pods`, { metadata: { name: "labeled" }, spec });
+    assert.match(pod.warnings, /seLinuxOptions.*no effect/);
+    assert.equal(pod.at("status.qosClass"), "BestEffort");
+  });
+
   it("warns about a probe's host, but not about cluster DNS on the host network", async () => {
     const spec = buildPodSpec(
       { livenessProbe: { tcpSocket: { host: "127.0.0.1", port: 80 } } },

@@ -7,6 +7,7 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import { getResource } from "../../../../src/model/index.ts";
 import { KIND_NAMES, type Kind, RESOURCE_KINDS } from "../../../../src/model/kubernetes/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import { allowsAnyAddress } from "../../../../src/orchestrator/kubernetes/network/address-trust.ts";
 import { buildDeployment, buildPodSpec } from "../../../support/kubernetes-api.ts";
 import { until } from "../../../support/until.ts";
 import { buildWebhook } from "../../../support/webhooks.ts";
@@ -110,6 +111,20 @@ describe("a namespace's token", { timeout: 120_000 }, () => {
     assert.equal(await write(tenant, "Service", "shop/a", free), "");
     assert.equal(await write(ROOT, "Service", "shop/a", balancer(53)), "");
     assert.equal(await write(tenant, "Service", "shop/a", balancer(53, { targetPort: 5353 })), "");
+  });
+
+  it("cannot route a Service to any address, or change the addresses of an operator", async () => {
+    const isTrusted = async (token: string, ip: string): Promise<boolean> => {
+      const metadata = { generation: 1, annotations: { "kvorum.io/any-address": "true" } };
+      const subsets = [{ addresses: [{ ip }] }];
+      assert.equal(await write(token, "Endpoints", "shop/db", { metadata, subsets }), "");
+      const row = getResource(node.state.workloads.view().resources, "Endpoints", "shop", "db");
+      return allowsAnyAddress(row?.object ?? assert.fail());
+    };
+    assert.equal(await isTrusted(tenant, "192.0.2.1"), false);
+    assert.equal(await isTrusted(ROOT, "192.0.2.1"), true);
+    assert.equal(await isTrusted(tenant, "192.0.2.1"), true);
+    assert.equal(await isTrusted(tenant, "192.0.2.2"), false);
   });
 
   it("cannot assign itself route hosts, or a label that another namespace's policy selects", async () => {

@@ -1,5 +1,7 @@
 // Validation rejects any security setting that Kvorum cannot enforce, so that no such setting is
 // silently ignored.
+
+import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import type {
   CommonSecurityContext,
   PodSpec,
@@ -65,8 +67,8 @@ function validateCommonSecurity(context: CommonSecurityContext, check: FieldErro
   check.at("runAsGroup").between(context.runAsGroup, 0, MAX_ID);
   for (const name of ["seccompProfile", "appArmorProfile"] as const)
     if (context[name]?.type === "Localhost") check.at(`${name}.type`).forbidden(UNENFORCEABLE);
-  // Accept an empty `seLinuxOptions`, because many Helm charts send one.
-  if (Object.keys(context.seLinuxOptions ?? {}).length > 0)
+  // The lowest level without categories asks for less than the engine's default label gives.
+  if (!deepEqual({ level: "s0", ...context.seLinuxOptions }, { level: "s0" }))
     check.at("seLinuxOptions").forbidden(UNENFORCEABLE);
   if (getNestedField(context, "windowsOptions.hostProcess") === true)
     check.at("windowsOptions.hostProcess").forbidden(UNENFORCEABLE);

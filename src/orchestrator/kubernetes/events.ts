@@ -125,7 +125,8 @@ export function recordWarning(
 export function reportUnenforced(pass: ReconcileContext): void {
   const object = pass.batch.get(pass.id);
   if (object === undefined || isPolicyEnforced(object)) return;
-  const message = `This ${object.kind} was stored before the upgrade, and has no effect until its next write. To enforce it, run: ${describeInactivePolicy(object).command}`;
+  const { name, command } = describeInactivePolicy(object);
+  const message = `${object.kind} ${name} was stored before the upgrade, and has no effect until its next write. To enforce it, run: ${command}`;
   recordWarning(pass, object, "NotEnforced", message);
 }
 

@@ -58,8 +58,8 @@ export class RouteBackendChecker {
     if (backend === undefined) return explain("route-backend-missing", params);
     const endpoint = this.#view.endpoints.get(backend.id)?.spec;
     if (endpoint === undefined || endpoint.ApiServers !== undefined) return undefined;
-    const { Ports, Selector } = endpoint;
-    if (Selector === undefined) return explain("route-backend-empty", params);
+    const { Ports, Selector, Backends } = endpoint;
+    if (!Selector && !Backends) return explain("route-backend-empty", params);
     const port = Ports.find(({ Port, Protocol }) => Port === backend.port && Protocol === "tcp");
     if (port === undefined) return explain("route-backend-missing", params);
     return this.#findPodFault(endpoint, port, params);
@@ -80,10 +80,11 @@ export class RouteBackendChecker {
 
   /** Returns a fault if no workload matches a port, or if policies block all of its pods. */
   #findPodFault(
-    { Selector, Namespace }: ServiceEndpointSpec,
+    { Selector, Namespace, Backends }: ServiceEndpointSpec,
     port: EndpointPort,
     params: { readonly name: string; readonly address: string },
   ): Explanation | undefined {
+    if (Backends !== undefined) return undefined;
     if (Selector === undefined) return explain("route-backend-empty", params);
     let hasWorkload = false;
     let policy: string | undefined;

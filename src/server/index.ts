@@ -16,17 +16,7 @@ export type {
   SuspectedMember,
 } from "./interfaces.ts";
 export { DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
-export type {
-  ChunkStreamOpener,
-  OrchestratorCall,
-  OrchestratorContext,
-  OrchestratorFactory,
-  OrchestratorHandler,
-  OrchestratorMethod,
-  OrchestratorService,
-  VolumeBackupSummary,
-  WorkloadSummary,
-} from "./orchestrator-service.ts";
+export type * from "./orchestrator-service.ts";
 export { listRefusalProblems } from "./overview/leader-problems.ts";
 export { getStoreRequirements } from "./quota/capacity.ts";
 export { ReadFloor } from "./reads/read-floor.ts";

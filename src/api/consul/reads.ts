@@ -122,6 +122,17 @@ export function rejectNamespaceParam(call: HttpApiRequest): void {
     );
 }
 
+/** Calls a method with the request's datacenter and token. */
+export function callBackend<M extends MethodName>(
+  call: HttpApiRequest,
+  context: RouteContext,
+  method: M,
+  fields: Omit<MethodRequest<M>, "options">,
+): MaybeAsync<MethodResponse<M>> {
+  const options = parseWriteOptions(call, context);
+  return context.backend.call(method, { ...fields, options } as MethodRequest<M>);
+}
+
 /** Sends a read to the backend. A blocking query is canceled if the client disconnects. */
 export async function readFromBackend<M extends MethodName>(
   call: HttpApiRequest,

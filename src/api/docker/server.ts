@@ -12,7 +12,7 @@ import {
   type Platform,
   selectUpgrades,
 } from "../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { EventLog } from "./events/log.ts";
 import {
   authorizeEngineCaller,
@@ -94,7 +94,7 @@ export async function startEngineApiServer({
     if (engine !== undefined) void handleUpgrade(context, engine, request, { socket, first });
   });
   server.on("clientError", (error, socket) => {
-    logger.debug("Failed to parse request", { error: getErrorMessage(error) });
+    logger.debug("Failed to parse request", { error });
     if (socket.writable)
       socket.end(
         "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n400 Bad Request",
@@ -121,7 +121,7 @@ async function handleUpgrade(
   client: { readonly socket: Duplex; readonly first: Buffer },
 ): Promise<void> {
   client.socket.on("error", (error) =>
-    context.logger.debug("Engine API client disconnected", { error: getErrorMessage(error) }),
+    context.logger.debug("Engine API client disconnected", { error }),
   );
   try {
     await authorizeEngineCaller(context, request);
@@ -171,9 +171,7 @@ async function listenOnAddress(server: Server, address: string): Promise<string>
     return address;
   } catch (error) {
     if (error instanceof KvorumError) throw error;
-    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("unavailable", `Cannot listen on ${address}`, error);
   }
 }
 

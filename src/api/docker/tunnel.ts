@@ -2,7 +2,7 @@ import { type IncomingMessage, STATUS_CODES } from "node:http";
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import type { EngineAddress } from "../../lib/docker-client/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { wrapError } from "../../lib/util/errors.ts";
 import { toEngineErrorResponse } from "./errors.ts";
 import { TOKEN_HEADER } from "./host-access.ts";
 import { toEngineConnectOptions } from "./proxy.ts";
@@ -38,11 +38,7 @@ export function tunnelToEngine(
     else
       rejectUpgrade(
         socket,
-        new KvorumError(
-          "unavailable",
-          `Cannot reach the container engine of this node: ${getErrorMessage(error)}`,
-          { cause: error },
-        ),
+        wrapError("unavailable", "Cannot reach the container engine of this node", error),
       );
   });
   socket.on("error", () => upstream.destroy());

@@ -1,27 +1,6 @@
 export { JsonDecodeError } from "../../lib/util/encoding/go-json.ts";
-export {
-  type AclEncodeContext,
-  writeAuthMethod,
-  writeBindingRule,
-  writeBootstrapToken,
-  writeLegacyToken,
-  writePolicy,
-  writeRole,
-  writeToken,
-} from "./acl.ts";
-export {
-  decodeAgentToken,
-  decodeAuthMethod,
-  decodeAuthorizations,
-  decodeBindingRule,
-  decodeBootstrapSecret,
-  decodeLegacyToken,
-  decodeLoginRequest,
-  decodePolicy,
-  decodeRole,
-  decodeTemplateVariable,
-  decodeToken,
-} from "./acl-body.ts";
+export * from "./acl.ts";
+export * from "./acl-body.ts";
 export {
   writeInstancesWithChecks,
   writeInstanceWithChecks,
@@ -43,40 +22,15 @@ export {
   writeDatacenterCoordinates,
   writeNodeCoordinate,
 } from "./coordinate.ts";
-export {
-  decodeCheckDefinition,
-  decodeCheckUpdate,
-  decodeServiceDefinition,
-  encodeCheckDefinition,
-  encodeServiceDefinition,
-} from "./definition.ts";
-export {
-  ServiceSummaries,
-  writeNodeDetails,
-  writeQueryExecutionFrame,
-  writeQueryExplanation,
-  writeQueryInstance,
-} from "./discovery.ts";
+export * from "./definition.ts";
+export * from "./discovery.ts";
 export { convertDurationsToNs } from "./durations.ts";
 export { UnknownFieldError } from "./go-struct.ts";
 export { writeKeyringResponses } from "./gossip.ts";
 export { writeKvEntry, writeKvKeyList, writeSingleKvEntryList } from "./kv.ts";
 export { KvListCache } from "./kv-lists.ts";
-export {
-  type LocalServiceHealth,
-  writeAgentChecks,
-  writeAgentService,
-  writeAgentServices,
-  writeLocalServiceHealth,
-  writeLocalServiceHealthList,
-} from "./local.ts";
-export {
-  decodeAutopilotConfig,
-  decodeKeyringKey,
-  writeAutopilotConfig,
-  writeOperatorHealth,
-  writeRaftConfiguration,
-} from "./operator.ts";
+export * from "./local.ts";
+export * from "./operator.ts";
 export { decodePreparedQuery, writePreparedQuery } from "./query.ts";
 export { decodeDeregistration, decodeRegistration } from "./registration.ts";
 export { decodeSessionBody, type SessionBody, writeSession, writeSessions } from "./session.ts";

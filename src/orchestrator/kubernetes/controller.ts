@@ -6,7 +6,7 @@ import {
 } from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
-import { getErrorMessage, isQuotaError } from "../../lib/util/errors.ts";
+import { isQuotaError } from "../../lib/util/errors.ts";
 import { WORKLOAD_TABLES } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -229,7 +229,7 @@ export class KubernetesController {
     this.#quietUntil = now + MAX_RETRY_DELAY_MS;
     this.#context.logger.warn("Failed to reconcile Kubernetes objects; retrying", {
       object: id,
-      error: getErrorMessage(error),
+      error,
     });
   }
 

@@ -8,7 +8,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
 import { toAsyncIterable, toPageStream } from "../../lib/util/page-stream.ts";
 import { getCaller, type StreamingRpcMethods } from "../../model/index.ts";
@@ -312,9 +312,7 @@ export async function abortAbandonedRestore(context: ServerContext): Promise<voi
     await propose(context, "restore", { step: "abort", id });
   } catch (error) {
     crashOnBug(error);
-    context.logger.warn("Failed to abort the incomplete restore", {
-      error: getErrorMessage(error),
-    });
+    context.logger.warn("Failed to abort the incomplete restore", { error });
   }
 }
 

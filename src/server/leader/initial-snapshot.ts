@@ -1,6 +1,6 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { CallCancellation } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
@@ -39,7 +39,7 @@ export async function loadInitialSnapshot(
   while (!signal.aborted && isAwaitingSnapshot(context)) {
     await restoreFile(path, cancel).catch((error: unknown) => {
       crashOnBug(error);
-      logger.error("Failed to load migration.snapshot", { path, error: getErrorMessage(error) });
+      logger.error("Failed to load migration.snapshot", { path, error });
       return sleepUnlessAborted(platform.clock, RETRY_MS, signal);
     });
   }

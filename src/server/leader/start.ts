@@ -5,7 +5,6 @@ import {
   WallClockMonitor,
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { getServiceOptions } from "../../model/workload/index.ts";
 import { propose, type ServerContext } from "../context.ts";
@@ -180,9 +179,7 @@ function startRemovalTombstoneGc(context: ServerContext, term: Scope): void {
     },
     pauseMs: () => CATALOG_TOMBSTONE_GC_INTERVAL_MS,
     failed: (error) =>
-      context.logger.warn("Failed to delete expired catalog removal records", {
-        error: getErrorMessage(error),
-      }),
+      context.logger.warn("Failed to delete expired catalog removal records", { error }),
   });
   term.use(loop).next(0);
 }

@@ -47,11 +47,8 @@ export const agentHealthRoutes: readonly Route[] = [
       const found = local.service(call.name);
       if (found === undefined) {
         const reason = `ServiceId ${call.name} not found`;
-        return jsonHealthResponse({
-          status: 404,
-          reason,
-          body: isText(call) ? quoteJson(reason) : writeLocalServiceHealth(undefined),
-        });
+        const body = isText(call) ? quoteJson(reason) : writeLocalServiceHealth(undefined);
+        return jsonHealthResponse(404, reason, body);
       }
       const health = getInstanceHealth(found.service, local);
       return healthResponse(call, health.status, writeLocalServiceHealth(health));
@@ -72,7 +69,7 @@ export const agentHealthRoutes: readonly Route[] = [
         const reason = `ServiceName ${call.name} Not Found`;
         return isText(call)
           ? textHealthResponse(404, reason, reason)
-          : jsonHealthResponse({ status: 404, reason, body: "[]" });
+          : jsonHealthResponse(404, reason, "[]");
       }
       const worst = getWorstStatus(all.map(({ status }) => status));
       return healthResponse(
@@ -127,18 +124,10 @@ function healthResponse(call: HttpApiRequest, status: string, body: string): Rou
   const code = STATUS[status] ?? 503;
   return isText(call)
     ? textHealthResponse(code, status, status)
-    : jsonHealthResponse({ status: code, reason: status, body });
+    : jsonHealthResponse(code, status, body);
 }
 
-function jsonHealthResponse({
-  status,
-  reason,
-  body,
-}: {
-  readonly status: number;
-  readonly reason: string;
-  readonly body: string;
-}): RouteResponse {
+function jsonHealthResponse(status: number, reason: string, body: string): RouteResponse {
   return jsonResponse(body, ["X-Consul-Reason", reason], status);
 }
 

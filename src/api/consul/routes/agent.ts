@@ -78,7 +78,7 @@ export const agentRoutes: readonly Route[] = [
     parameters: [queryParam("wan", "presence", "Use the WAN pool instead of the LAN pool")],
     responses: { 200: "A list of Node, ForMs, Accusers" },
     handle(call, context) {
-      const wan = call.query.get("wan") !== "" || call.query.has("wan");
+      const wan = call.query.has("wan");
       const list = context.agent.suspicions({ wan });
       return jsonResponse(
         writeJson(
@@ -171,7 +171,7 @@ export const agentRoutes: readonly Route[] = [
     responses: { 200: "The agent joined the cluster", 500: "The join failed" },
     async handle(call, context) {
       const { joined, errors } = await context.agent.join([call.name], {
-        wan: call.query.get("wan") !== "" || call.query.has("wan"),
+        wan: call.query.has("wan"),
       });
       const messages = errors.map(
         ({ address, message, resolved }) =>

@@ -6,8 +6,8 @@ import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { requireUpgradedServers } from "../connections/upgrade.ts";
 import { parseUint } from "../numbers.ts";
 import {
+  callBackend,
   parseReadOptions,
-  parseWriteOptions,
   READ_PARAMETERS,
   readListFromBackend,
   rejectNamespaceParam,
@@ -40,10 +40,9 @@ export const configEntryRoutes: readonly Route[] = [
         "Request decoding failed: ",
       );
       await requireUpgradedServers(call, context, "config entries");
-      const applied = await context.backend.call("ConfigEntry.Apply", {
+      const applied = await callBackend(call, context, "ConfigEntry.Apply", {
         entry: { kind, name, fields: writeJson(fields) },
         cas: parseCas(call),
-        options: parseWriteOptions(call, context),
       });
       return jsonResponse(String(applied), ["X-Kvorum-Warning", NO_EFFECT]);
     },
@@ -90,13 +89,7 @@ export const configEntryRoutes: readonly Route[] = [
       if (!CONFIG_ENTRY_KINDS.has(kind))
         throw new BadRequestError(`invalid config entry kind: ${kind}`);
       const cas = parseCas(call);
-      const options = parseWriteOptions(call, context);
-      const deleted = await context.backend.call("ConfigEntry.Delete", {
-        kind,
-        name,
-        cas,
-        options,
-      });
+      const deleted = await callBackend(call, context, "ConfigEntry.Delete", { kind, name, cas });
       return jsonResponse(cas === undefined ? "{}" : String(deleted));
     },
   },

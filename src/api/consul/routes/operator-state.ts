@@ -2,8 +2,8 @@ import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import type { CatalogUsage, OperatorHealth } from "../../../model/index.ts";
 import {
+  callBackend,
   parseReadOptions,
-  parseWriteOptions,
   READ_PARAMETERS,
   readFromBackend,
   WRITE_PARAMETERS,
@@ -48,11 +48,7 @@ export const operatorStateRoutes: readonly Route[] = [
     ],
     responses: { 200: "Success", 500: "No server can take over leadership" },
     async handle(call, context) {
-      const options = parseWriteOptions(call, context);
-      await context.backend.call("Operator.RaftTransferLeader", {
-        id: call.query.get("id"),
-        options,
-      });
+      await callBackend(call, context, "Operator.RaftTransferLeader", { id: call.query.get("id") });
       return jsonResponse('{"Success":true}');
     },
   },

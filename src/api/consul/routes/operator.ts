@@ -11,9 +11,9 @@ import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { createBadRequestError } from "../errors.ts";
 import { parseUint } from "../numbers.ts";
 import {
+  callBackend,
   parseDurationParamMs,
   parseReadOptions,
-  parseWriteOptions,
   READ_PARAMETERS,
   WRITE_PARAMETERS,
 } from "../reads.ts";
@@ -41,13 +41,9 @@ export const operatorRoutes: readonly Route[] = [
     parameters: READ_PARAMETERS,
     responses: { 200: "Servers and the index of the configuration" },
     async handle(call, context) {
-      return jsonResponse(
-        writeRaftConfiguration(
-          await context.backend.call("Operator.RaftConfiguration", {
-            options: parseReadOptions(call, context),
-          }),
-        ),
-      );
+      const options = parseReadOptions(call, context);
+      const configuration = await context.backend.call("Operator.RaftConfiguration", { options });
+      return jsonResponse(writeRaftConfiguration(configuration));
     },
   },
   {
@@ -73,12 +69,10 @@ export const operatorRoutes: readonly Route[] = [
         );
       if (byId && byAddress)
         throw createBadRequestError("Must specify only one of ?id or ?address");
-      const options = parseWriteOptions(call, context);
-      await context.backend.call("Operator.RaftRemovePeer", {
+      await callBackend(call, context, "Operator.RaftRemovePeer", {
         id: call.query.get("id"),
         address: call.query.get("address"),
         byAddress,
-        options,
       });
       return emptyResponse(200);
     },
@@ -100,10 +94,7 @@ export const operatorRoutes: readonly Route[] = [
       const address = call.query.get("address");
       if (address === "")
         throw createBadRequestError("Must specify ?address with IP:port of the server to add");
-      const { id } = await context.backend.call("Operator.RaftAddPeer", {
-        address,
-        options: parseWriteOptions(call, context),
-      });
+      const { id } = await callBackend(call, context, "Operator.RaftAddPeer", { address });
       return jsonResponse(`{"ID":${JSON.stringify(id)}}`);
     },
   },
@@ -117,10 +108,7 @@ export const operatorRoutes: readonly Route[] = [
     ],
     responses: { 200: "true", 500: "No server can take over leadership" },
     async handle(call, context) {
-      await context.backend.call("Operator.RaftTransferLeader", {
-        id: call.query.get("id"),
-        options: parseWriteOptions(call, context),
-      });
+      await callBackend(call, context, "Operator.RaftTransferLeader", { id: call.query.get("id") });
       return TRUE_RESPONSE;
     },
   },
@@ -133,9 +121,7 @@ export const operatorRoutes: readonly Route[] = [
       200: "A list of ID, Node, Address, Voter. Servers that respond also have Role, Term, LastIndex, CommitIndex, AppliedIndex, LastContactMs",
     },
     async handle(call, context) {
-      const servers = await context.backend.call("Operator.RaftServers", {
-        options: parseWriteOptions(call, context),
-      });
+      const servers = await callBackend(call, context, "Operator.RaftServers", {});
       return jsonResponse(writeJson(servers.map(toServerJson)));
     },
   },
@@ -159,10 +145,7 @@ export const operatorRoutes: readonly Route[] = [
       const waitMs = call.query.has("wait")
         ? parseDurationParamMs(call.query.get("wait"), "Invalid wait time")
         : DEFAULT_TRACE_TIMEOUT_MS;
-      const trace = await context.backend.call("Operator.RaftTrace", {
-        waitMs,
-        options: parseWriteOptions(call, context),
-      });
+      const trace = await callBackend(call, context, "Operator.RaftTrace", { waitMs });
       return trace === undefined ? emptyResponse(204) : jsonResponse(writeJson(toTraceJson(trace)));
     },
   },
@@ -173,13 +156,9 @@ export const operatorRoutes: readonly Route[] = [
     parameters: READ_PARAMETERS,
     responses: { 200: "The autopilot configuration" },
     async handle(call, context) {
-      return jsonResponse(
-        writeAutopilotConfig(
-          await context.backend.call("Operator.AutopilotGetConfig", {
-            options: parseReadOptions(call, context),
-          }),
-        ),
-      );
+      const options = parseReadOptions(call, context);
+      const config = await context.backend.call("Operator.AutopilotGetConfig", { options });
+      return jsonResponse(writeAutopilotConfig(config));
     },
   },
   {
@@ -207,10 +186,9 @@ export const operatorRoutes: readonly Route[] = [
         decodeAutopilotConfig,
         "Bad request: Error parsing autopilot config: ",
       );
-      const done = await context.backend.call("Operator.AutopilotSetConfig", {
+      const done = await callBackend(call, context, "Operator.AutopilotSetConfig", {
         config,
         cas: parseCasIndex(call),
-        options: parseWriteOptions(call, context),
       });
       return done ? TRUE_RESPONSE : FALSE_RESPONSE;
     },
@@ -238,47 +216,31 @@ function parseCasIndex(call: HttpApiRequest): number | undefined {
 }
 
 function toServerJson({ id, name, address, voter, stats }: RaftServerState): JsonValue {
-  const base = { ID: id, Node: name, Address: address, Voter: voter };
-  if (stats === undefined) return base;
-  const { raft, lastIndex, lastContactMs } = stats;
-  const progress =
-    raft === undefined
-      ? {}
-      : {
-          Role: raft.role,
-          Term: raft.term,
-          CommitIndex: raft.commitIndex,
-          AppliedIndex: raft.appliedIndex,
-        };
   return {
-    ...base,
-    ...progress,
-    LastIndex: lastIndex,
-    ...(lastContactMs === undefined ? {} : { LastContactMs: lastContactMs }),
+    ID: id,
+    Node: name,
+    Address: address,
+    Voter: voter,
+    Role: stats?.raft?.role,
+    Term: stats?.raft?.term,
+    CommitIndex: stats?.raft?.commitIndex,
+    AppliedIndex: stats?.raft?.appliedIndex,
+    LastIndex: stats?.lastIndex,
+    LastContactMs: stats?.lastContactMs,
   };
 }
 
-function toTraceJson({
-  leader,
-  index,
-  term,
-  bytes,
-  batch,
-  syncedMs,
-  followers,
-  committedMs,
-  appliedMs,
-}: EntryTrace): JsonValue {
+function toTraceJson(trace: EntryTrace): JsonValue {
   const ms = (value: number): number => Math.round(value * 100) / 100;
   return {
-    Leader: leader,
-    Index: index,
-    Term: term,
-    Bytes: bytes,
-    Batch: batch,
-    ...(syncedMs === undefined ? {} : { SyncedMs: ms(syncedMs) }),
-    Followers: followers.map((each) => ({ ID: each.id, Ms: ms(each.ms) })),
-    CommittedMs: ms(committedMs),
-    AppliedMs: ms(appliedMs),
+    Leader: trace.leader,
+    Index: trace.index,
+    Term: trace.term,
+    Bytes: trace.bytes,
+    Batch: trace.batch,
+    SyncedMs: trace.syncedMs === undefined ? undefined : ms(trace.syncedMs),
+    Followers: trace.followers.map((each) => ({ ID: each.id, Ms: ms(each.ms) })),
+    CommittedMs: ms(trace.committedMs),
+    AppliedMs: ms(trace.appliedMs),
   };
 }

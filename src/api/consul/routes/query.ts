@@ -15,8 +15,8 @@ import { MethodNotAllowedError } from "../errors.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
 import {
   buildConsistencyHeaders,
+  callBackend,
   parseReadOptions,
-  parseWriteOptions,
   READ_PARAMETERS,
   readFromBackend,
   readListFromBackend,
@@ -88,10 +88,7 @@ export const queryRoutes: readonly Route[] = [
     },
     async handle(call, context) {
       const query = decodeBody(call.body, decodePreparedQuery, DECODE_ERROR_PREFIX);
-      const id = await context.backend.call("Query.Create", {
-        query,
-        options: parseWriteOptions(call, context),
-      });
+      const id = await callBackend(call, context, "Query.Create", { query });
       return jsonResponse(`{"ID":${quoteJson(id)}}`);
     },
   },
@@ -144,10 +141,7 @@ export const queryRoutes: readonly Route[] = [
         ),
         id: call.name,
       };
-      await context.backend.call("Query.Update", {
-        query,
-        options: parseWriteOptions(call, context),
-      });
+      await callBackend(call, context, "Query.Update", { query });
       return emptyResponse(200);
     },
   },
@@ -159,10 +153,7 @@ export const queryRoutes: readonly Route[] = [
     responses: { 200: "The query was deleted", 500: "No such query" },
     async handle(call, context) {
       rejectSubresourceWrite(call);
-      await context.backend.call("Query.Delete", {
-        id: call.name,
-        options: parseWriteOptions(call, context),
-      });
+      await callBackend(call, context, "Query.Delete", { id: call.name });
       return emptyResponse(200);
     },
   },

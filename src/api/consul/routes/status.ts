@@ -1,6 +1,6 @@
 import { quoteJson } from "../../../lib/util/json.ts";
 import { writeStringList } from "../../../model/index.ts";
-import { getTargetDatacenter, parseReadOptions } from "../reads.ts";
+import { parseReadOptions } from "../reads.ts";
 import { jsonResponse } from "../responses/route-response.ts";
 import { queryParam, type Route } from "../route.ts";
 
@@ -16,14 +16,9 @@ export const statusRoutes: readonly Route[] = [
       200: "The address as an ip:port string, or an empty string if there is no leader",
     },
     async handle(call, context) {
-      parseReadOptions(call, context); // Called only to reject invalid options.
-      return jsonResponse(
-        quoteJson(
-          await context.backend.call("Status.Leader", {
-            datacenter: getTargetDatacenter(call, context),
-          }),
-        ),
-      );
+      const { datacenter } = parseReadOptions(call, context);
+      const leader = await context.backend.call("Status.Leader", { datacenter });
+      return jsonResponse(quoteJson(leader));
     },
   },
   {
@@ -33,14 +28,9 @@ export const statusRoutes: readonly Route[] = [
     parameters: [DC],
     responses: { 200: "A list of ip:port" },
     async handle(call, context) {
-      parseReadOptions(call, context); // Called only to reject invalid options.
-      return jsonResponse(
-        writeStringList(
-          await context.backend.call("Status.Peers", {
-            datacenter: getTargetDatacenter(call, context),
-          }),
-        ),
-      );
+      const { datacenter } = parseReadOptions(call, context);
+      const peers = await context.backend.call("Status.Peers", { datacenter });
+      return jsonResponse(writeStringList(peers));
     },
   },
 ];

@@ -18,6 +18,7 @@ import { waitForAbort } from "../../../lib/util/async/abort.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
+import { LOCAL_WRITE } from "../../../model/index.ts";
 import type {
   MissingCapabilities,
   NodeDescription,
@@ -89,8 +90,6 @@ export const EMPTY_ASSIGNMENT_SOURCE: RunTasksOptions["work"] = {
   read: (_index, signal) => rejectOnAbort(signal),
 };
 
-const WRITE = { datacenter: "", token: "" } as const;
-
 /**
  * Runs the tasks assigned to this node until the scope closes. The tasks keep running afterwards.
  */
@@ -155,7 +154,8 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
         return ending ? rejectOnAbort(signal) : { ...response, value };
       },
       fetchTokens: async (taskId) =>
-        (await backend.call("Kubernetes.TaskTokens", { nodeId, taskId, options: WRITE })).tokens,
+        (await backend.call("Kubernetes.TaskTokens", { nodeId, taskId, options: LOCAL_WRITE }))
+          .tokens,
       // Report the agent's name as the host name. It differs from the machine's if several agents
       // share a machine.
       report: async ({ description, ...fields }) => {
@@ -194,7 +194,13 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       admitPod: (task) => overlay.admitPod(task),
       keepAddresses: (networkId, addresses) => overlay.keepAddresses(networkId, addresses),
       nameAttached: async (networkId, address, names) =>
-        backend.call("Swarm.NameAttached", { nodeId, networkId, address, names, options: WRITE }),
+        backend.call("Swarm.NameAttached", {
+          nodeId,
+          networkId,
+          address,
+          names,
+          options: LOCAL_WRITE,
+        }),
       onLeave: (listener) => overlay.onLeave(listener),
       onAttachable: (listener) => overlay.onAttachable(listener),
     },
@@ -255,7 +261,7 @@ async function openFence(
     file: join(directory, "fence.json"),
     namespace: overlay && basename(overlay.namespace),
     fetch: async (awaited) =>
-      agent.ownBackend.call("Swarm.StaleNodes", { nodeId, awaited, options: WRITE }),
+      agent.ownBackend.call("Swarm.StaleNodes", { nodeId, awaited, options: LOCAL_WRITE }),
   });
 }
 
@@ -280,7 +286,7 @@ async function followNetworks(
       return response;
     },
     attach: async (networkId, address) => {
-      const request = { nodeId, networkId, address, options: WRITE };
+      const request = { nodeId, networkId, address, options: LOCAL_WRITE };
       const attached = await backend.call("Swarm.Attach", request);
       try {
         await fence?.admit([attached.address]);
@@ -297,10 +303,10 @@ async function followNetworks(
         networkId,
         address: "",
         isNode: true,
-        options: WRITE,
+        options: LOCAL_WRITE,
       }),
     detach: async (networkId, address) =>
-      backend.call("Swarm.Detach", { nodeId, networkId, address, options: WRITE }),
+      backend.call("Swarm.Detach", { nodeId, networkId, address, options: LOCAL_WRITE }),
     publish: (tunnelKey) => sendNodeReport(backend, { nodeId, statuses: [], tunnelKey }),
   });
   const nameServers = await options.nameServers;
@@ -311,7 +317,7 @@ async function followNetworks(
       nameServers: nameServers ?? [],
       traffic,
       fetch: async (request) =>
-        backend.call("Swarm.Policies", { ...request, nodeId, options: WRITE }),
+        backend.call("Swarm.Policies", { ...request, nodeId, options: LOCAL_WRITE }),
     });
   return nameServers;
 }

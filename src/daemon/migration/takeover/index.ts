@@ -1,5 +1,1 @@
-export {
-  exportConsulDirectory,
-  importConsulDirectory,
-  inspectConsulDirectory,
-} from "./directory.ts";
+export * from "./directory.ts";

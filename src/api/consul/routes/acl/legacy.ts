@@ -14,6 +14,7 @@ import { requirePermission } from "../../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
 import {
+  callBackend,
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
@@ -139,13 +140,7 @@ export const legacyAclRoutes: readonly Route[] = [
     parameters: WRITE_PARAMETERS,
     responses: { 200: "The replication status" },
     handle: async (call, context) =>
-      jsonResponse(
-        replicationJson(
-          await context.backend.call("Acl.Replication", {
-            options: parseWriteOptions(call, context),
-          }),
-        ),
-      ),
+      jsonResponse(replicationJson(await callBackend(call, context, "Acl.Replication", {}))),
   }),
   createAclRoute({
     method: "POST",
@@ -287,10 +282,7 @@ async function write(
   context: RouteContext,
   input: AclWriteRequest,
 ): Promise<RouteResponse> {
-  const found = await context.backend.call("Acl.Write", {
-    input,
-    options: parseWriteOptions(call, context),
-  });
+  const found = await callBackend(call, context, "Acl.Write", { input });
   return jsonResponse(`{"ID":${quoteJson(getAclRows(found, "aclTokens")[0]?.secretId ?? "")}}`);
 }
 

@@ -13,7 +13,7 @@ import {
 } from "../../../../model/index.ts";
 import { createJsonBodyRule } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
-import { parseWriteOptions, READ_PARAMETERS, WRITE_PARAMETERS } from "../../reads.ts";
+import { callBackend, parseWriteOptions, READ_PARAMETERS, WRITE_PARAMETERS } from "../../reads.ts";
 import { TRUE_RESPONSE } from "../../responses/route-response.ts";
 import { pathParam, queryParam, type Route } from "../../route.ts";
 import {
@@ -75,7 +75,7 @@ export const authMethodRoutes: readonly Route[] = [
     parameters: WRITE_PARAMETERS,
     responses: { 200: "true" },
     async handle(call, context) {
-      await context.backend.call("Acl.Logout", { options: parseWriteOptions(call, context) });
+      await callBackend(call, context, "Acl.Logout", {});
       return TRUE_RESPONSE;
     },
   }),
@@ -87,7 +87,7 @@ export const authMethodRoutes: readonly Route[] = [
     [{ ...queryParam("authmethod", "text", "Only rules of this auth method"), by: "method" }],
   ),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/binding-rule", description: "Create a binding rule" },
+    { path: "/v1/acl/binding-rule", description: "Create a binding rule" },
     rules,
     (rule) => {
       if (rule.id !== "")
@@ -110,12 +110,7 @@ export const authMethodRoutes: readonly Route[] = [
       ),
   }),
   createAclWriteRoute(
-    {
-      method: "PUT",
-      path: "/v1/acl/binding-rule/*id",
-      description: "Update a binding rule",
-      parameters: [ID],
-    },
+    { path: "/v1/acl/binding-rule/*id", description: "Update a binding rule", parameters: [ID] },
     rules,
     (rule, call) => {
       if (rule.id !== "" && rule.id !== call.name)
@@ -136,7 +131,7 @@ export const authMethodRoutes: readonly Route[] = [
     (method) => writeAuthMethod(method, ttl, true),
   ),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/auth-method", description: "Create an auth method" },
+    { path: "/v1/acl/auth-method", description: "Create an auth method" },
     methods,
     (method) => ({ kind: "method", method }),
   ),
@@ -155,12 +150,7 @@ export const authMethodRoutes: readonly Route[] = [
       ),
   }),
   createAclWriteRoute(
-    {
-      method: "PUT",
-      path: "/v1/acl/auth-method/*name",
-      description: "Update an auth method",
-      parameters: [NAME],
-    },
+    { path: "/v1/acl/auth-method/*name", description: "Update an auth method", parameters: [NAME] },
     methods,
     (method, call) => {
       if (method.id !== "" && method.id !== call.name)

@@ -44,7 +44,7 @@ export const policyRoutes: readonly Route[] = [
     (policy, encodeContext) => writePolicy(policy, encodeContext, true),
   ),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/policy", description: "Create a policy" },
+    { path: "/v1/acl/policy", description: "Create a policy" },
     policies,
     (policy) => {
       if (policy.id !== "")
@@ -58,7 +58,7 @@ export const policyRoutes: readonly Route[] = [
     missing: "policy ID",
   }),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/policy/*id", description: "Update a policy", parameters: [ID] },
+    { path: "/v1/acl/policy/*id", description: "Update a policy", parameters: [ID] },
     policies,
     (policy, call) => {
       if (policy.id !== "" && policy.id !== call.name)
@@ -83,15 +83,11 @@ export const roleRoutes: readonly Route[] = [
   createAclListRoute("/v1/acl/roles", "List the roles", "aclRoles", writeRole, [
     { ...queryParam("policy", "text", "Only roles linked to this policy ID"), by: "policy" },
   ]),
-  createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/role", description: "Create a role" },
-    roles,
-    (role) => {
-      if (role.id !== "")
-        throw createBadRequestError("Cannot specify the ID when creating a new role");
-      return { kind: "role", role };
-    },
-  ),
+  createAclWriteRoute({ path: "/v1/acl/role", description: "Create a role" }, roles, (role) => {
+    if (role.id !== "")
+      throw createBadRequestError("Cannot specify the ID when creating a new role");
+    return { kind: "role", role };
+  }),
   createReadRoute("/v1/acl/role/name/*name", "Read a role by its name", NAME, "name", {
     ...roles,
     none: 404,
@@ -103,7 +99,7 @@ export const roleRoutes: readonly Route[] = [
     missing: "role ID",
   }),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/role/*id", description: "Update a role", parameters: [ID] },
+    { path: "/v1/acl/role/*id", description: "Update a role", parameters: [ID] },
     roles,
     (role, call) => {
       if (role.id !== "" && role.id !== call.name)

@@ -14,8 +14,8 @@ import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { requireUpgradedServers } from "../../connections/upgrade.ts";
 import { createBadRequestError } from "../../errors.ts";
 import {
+  callBackend,
   parseReadOptions,
-  parseWriteOptions,
   READ_PARAMETERS,
   readFromBackend,
   readListFromBackend,
@@ -186,13 +186,12 @@ export interface AclTableCodec<T extends AclTable, Input> {
 
 /** Creates a route that decodes the body, writes the row and responds with the stored result. */
 export function createAclWriteRoute<T extends AclTable, Input>(
-  head: Pick<Route, "method" | "path" | "description"> & {
-    readonly parameters?: readonly RouteParameter[];
-  },
+  head: Pick<Route, "path" | "description"> & { readonly parameters?: readonly RouteParameter[] },
   codec: AclTableCodec<T, Input>,
   toAclWrite: (input: Input, call: HttpApiRequest) => AclWriteRequest,
 ): Route {
   return createAclRoute({
+    method: "PUT",
     ...head,
     parameters: [...(head.parameters ?? []), ...WRITE_PARAMETERS],
     body: createJsonBodyRule(codec.fields),
@@ -205,10 +204,7 @@ export function createAclWriteRoute<T extends AclTable, Input>(
       const input = toAclWrite(decodeAclBody(call, codec.decode, codec.errorPrefix), call);
       if (hasTemplatedPolicies(input))
         await requireUpgradedServers(call, context, "templated policies");
-      const found = await context.backend.call("Acl.Write", {
-        input,
-        options: parseWriteOptions(call, context),
-      });
+      const found = await callBackend(call, context, "Acl.Write", { input });
       return respondWithFirstAclRow(found, codec.table, codec.write);
     },
   });
@@ -248,11 +244,7 @@ export function createAclDeleteRoute(
     },
     async handle(call, context) {
       if (call.rest === "") throw createBadRequestError(`Missing ${missing}`);
-      await context.backend.call("Acl.Delete", {
-        table,
-        id: call.name,
-        options: parseWriteOptions(call, context),
-      });
+      await callBackend(call, context, "Acl.Delete", { table, id: call.name });
       return TRUE_RESPONSE;
     },
   });

@@ -18,8 +18,8 @@ import { requireUpgradedServers } from "../../connections/upgrade.ts";
 import { createBadRequestError, MethodNotAllowedError } from "../../errors.ts";
 import { parseBool } from "../../numbers.ts";
 import {
+  callBackend,
   parseReadOptions,
-  parseWriteOptions,
   READ_PARAMETERS,
   readFromBackend,
   WRITE_PARAMETERS,
@@ -77,10 +77,7 @@ export const tokenRoutes: readonly Route[] = [
           : decodeAclBody(call, decodeBootstrapSecret, "Request decode failed: ");
       if (secretId !== "") await requireUpgradedServers(call, context, "BootstrapSecret");
       return respondWithFirstAclRow(
-        await context.backend.call("Acl.Bootstrap", {
-          secretId,
-          options: parseWriteOptions(call, context),
-        }),
+        await callBackend(call, context, "Acl.Bootstrap", { secretId }),
         "aclTokens",
         writeBootstrapToken,
       );
@@ -110,7 +107,7 @@ export const tokenRoutes: readonly Route[] = [
     ],
   ),
   createAclWriteRoute(
-    { method: "PUT", path: "/v1/acl/token", description: "Create a token" },
+    { path: "/v1/acl/token", description: "Create a token" },
     tokenCodec,
     (token) => ({ kind: "token", isNew: true, token }),
   ),
@@ -155,12 +152,7 @@ export const tokenRoutes: readonly Route[] = [
     },
   }),
   createAclWriteRoute(
-    {
-      method: "PUT",
-      path: "/v1/acl/token/*id",
-      description: "Update or clone a token",
-      parameters: [ID],
-    },
+    { path: "/v1/acl/token/*id", description: "Update or clone a token", parameters: [ID] },
     tokenCodec,
     (token, call) => {
       if (isClone(call))

@@ -9,7 +9,7 @@ import {
 } from "../../../../model/workload/index.ts";
 import { ROWS_PER_LIST_PAGE } from "../../limits.ts";
 import { queryApplications } from "../../lists/applications.ts";
-import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
+import { callBackend, parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
 import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
@@ -138,12 +138,11 @@ async function deleteKubernetesObjects(
     // A dry run commits nothing, so its calls do not yield.
     await slices.next();
     if (object.Type !== "kubernetes") continue;
-    const result = await context.backend.call("Kubernetes.Delete", {
+    const result = await callBackend(call, context, "Kubernetes.Delete", {
       target: { kind: object.Kind, namespace: object.Namespace, name: object.Name },
       deletion: { propagationPolicy: "Background", uid: object.Uid },
       evict: false,
       dryRun,
-      options: parseWriteOptions(call, context),
     });
     if (result.kind === "failed" && result.failure.reason !== "NotFound")
       throw new BadRequestError(result.failure.message);

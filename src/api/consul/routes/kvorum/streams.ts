@@ -9,7 +9,7 @@ import {
   streamRequestSchema,
 } from "../../../../model/workload/index.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
-import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
+import { callBackend, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse } from "../../responses/route-response.ts";
 import { pathParam, type Route } from "../../route.ts";
@@ -39,9 +39,8 @@ export const streamRoutes: readonly Route[] = [
       404: "The task does not exist",
     },
     async handle(call, context) {
-      const key = await context.backend.call("Stream.Open", {
+      const key = await callBackend(call, context, "Stream.Open", {
         request: decode(call, streamRequestSchema),
-        options: parseWriteOptions(call, context),
       });
       return jsonResponse(JSON.stringify({ key }));
     },

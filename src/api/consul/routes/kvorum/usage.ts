@@ -4,7 +4,7 @@ import {
   MAX_USAGE_WINDOW_MS,
   USAGE_INTERVAL_MS,
 } from "../../../../model/index.ts";
-import { parseDurationParamMs, parseWriteOptions } from "../../reads.ts";
+import { callBackend, parseDurationParamMs, parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
 import { pathParam, queryParam, type Route } from "../../route.ts";
@@ -37,14 +37,9 @@ export const usageRoutes: readonly Route[] = [
     parameters: [NAMESPACE, DATACENTER],
     responses: { 200: "The services, each with the sum over its measured tasks" },
     async handle(call, context) {
-      const services = await context.backend.call(
-        "Usage.Services",
-        {
-          namespace: call.query.get("namespace"),
-          options: parseWriteOptions(call, context),
-        },
-        call.onGone,
-      );
+      const options = parseWriteOptions(call, context);
+      const request = { namespace: call.query.get("namespace"), options };
+      const services = await context.backend.call("Usage.Services", request, call.onGone);
       return respond(services);
     },
   },
@@ -60,16 +55,14 @@ export const usageRoutes: readonly Route[] = [
     ],
     responses: { 200: "The tasks. `usage` is null for a task without a recent sample" },
     async handle(call, context) {
-      const tasks = await context.backend.call(
-        "Usage.Tasks",
-        {
-          service: call.query.get("service"),
-          node: call.query.get("node"),
-          namespace: call.query.get("namespace"),
-          options: parseWriteOptions(call, context),
-        },
-        call.onGone,
-      );
+      const options = parseWriteOptions(call, context);
+      const request = {
+        service: call.query.get("service"),
+        node: call.query.get("node"),
+        namespace: call.query.get("namespace"),
+        options,
+      };
+      const tasks = await context.backend.call("Usage.Tasks", request, call.onGone);
       return respond(tasks);
     },
   },
@@ -83,10 +76,9 @@ export const usageRoutes: readonly Route[] = [
       404: "The node does not exist",
     },
     async handle(call, context) {
-      const history = await context.backend.call("Usage.NodeHistory", {
+      const history = await callBackend(call, context, "Usage.NodeHistory", {
         node: call.name,
         windowMs: parseWindowMs(call),
-        options: parseWriteOptions(call, context),
       });
       return respond(history ?? throwNotFound("Node", call.name));
     },
@@ -101,15 +93,9 @@ export const usageRoutes: readonly Route[] = [
       404: "The service does not exist",
     },
     async handle(call, context) {
-      const history = await context.backend.call(
-        "Usage.ServiceHistory",
-        {
-          service: call.name,
-          windowMs: parseWindowMs(call),
-          options: parseWriteOptions(call, context),
-        },
-        call.onGone,
-      );
+      const options = parseWriteOptions(call, context);
+      const request = { service: call.name, windowMs: parseWindowMs(call), options };
+      const history = await context.backend.call("Usage.ServiceHistory", request, call.onGone);
       return respond(history ?? throwNotFound("Service", call.name));
     },
   },

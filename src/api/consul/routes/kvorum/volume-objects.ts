@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../../lib/util/errors.ts";
 import { unwrapControlResult, type VolumeDetails } from "../../../../model/workload/index.ts";
-import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
+import { callBackend, parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import {
   forEachPage,
@@ -65,12 +65,11 @@ export const volumeObjectRoutes: readonly Route[] = [
     ],
     responses: { 200: "The `name` and `node` of each volume", 409: "Nothing was changed" },
     async handle(call, context) {
-      const result = await context.backend.call("Volume.Adopt", {
+      const result = await callBackend(call, context, "Volume.Adopt", {
         targets: call.query.all("name"),
         node: call.query.get("node") || undefined,
         from: call.query.get("from") || undefined,
         empty: call.query.has("empty"),
-        options: parseWriteOptions(call, context),
       });
       return jsonResponse(JSON.stringify(unwrapControlResult(result)));
     },

@@ -9,7 +9,7 @@ import type {
   TransferRequest,
   TransferStatus,
 } from "../../../../model/workload/index.ts";
-import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
+import { callBackend, parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { bytesResponse, emptyResponse, jsonResponse } from "../../responses/route-response.ts";
 import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
@@ -111,11 +111,9 @@ export const volumeTransferRoutes: readonly Route[] = [
     parameters: VOLUME,
     responses: { 200: "The volume stays as it was", 409: "There is nothing to cancel" },
     async handle(call, context) {
-      const options = parseWriteOptions(call, context);
-      await context.backend.call("Transfer.Cancel", {
+      await callBackend(call, context, "Transfer.Cancel", {
         volume: call.name,
         reason: "cancelled",
-        options,
       });
       return emptyResponse(200);
     },
@@ -127,10 +125,7 @@ async function start(
   context: RouteContext,
   request: TransferRequest,
 ): Promise<StartedTransfers> {
-  return context.backend.call("Transfer.Start", {
-    request,
-    options: parseWriteOptions(call, context),
-  });
+  return callBackend(call, context, "Transfer.Start", { request });
 }
 
 /** Relays an export or import between an HTTP client and a node. Cancels it if either fails. */

@@ -19,6 +19,7 @@ import {
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { HTTP_STATUS_BY_ERROR_CODE } from "../../errors.ts";
 import {
+  callBackend,
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
@@ -49,9 +50,8 @@ export const workloadRoutes: readonly Route[] = [
       409: "An object is in use, has another owner or has a newer version, and nothing was changed",
     },
     async handle(call, context) {
-      const result = await context.backend.call("Workload.Apply", {
+      const result = await callBackend(call, context, "Workload.Apply", {
         apply: decodeBody(call.body, decodeApplyRequest, "invalid JSON: "),
-        options: parseWriteOptions(call, context),
       });
       return toResponse(result);
     },
@@ -86,9 +86,8 @@ export const workloadRoutes: readonly Route[] = [
     responses: { 200: "The change is stored", 404: "A service does not exist" },
     async handle(call, context) {
       const decode = (body: unknown): RunStateChange => decodeRequest(runStateChangeSchema, body);
-      const result = await context.backend.call("Service.SetRunState", {
+      const result = await callBackend(call, context, "Service.SetRunState", {
         change: decodeBody(call.body, decode, "invalid JSON: "),
-        options: parseWriteOptions(call, context),
       });
       return toResponse("error" in result ? result : { value: {} });
     },

@@ -40,10 +40,8 @@ export class LogVersionTracker implements Disposable {
   get common(): number {
     // Use a new cluster version only after the log entry that raises it has been applied. That
     // entry upgrades each server's data format, so it must precede any data in the new format.
-    return Math.max(
-      this.#state.clusterVersion,
-      Math.min(this.#reported, FIRST_EXPLICIT_LOG_VERSION - 1),
-    );
+    const impliedVersion = Math.min(this.#reported, FIRST_EXPLICIT_LOG_VERSION - 1);
+    return Math.max(this.#state.clusterVersion, impliedVersion);
   }
 
   /**

@@ -269,11 +269,8 @@ export function createStatusError({
   body,
   headers = {},
 }: Pick<Answer, "status" | "body"> & Partial<Answer>): StatusError {
-  return new StatusError(
-    status,
-    body.toString("utf8").slice(0, MAX_ERROR_TEXT_CHARS),
-    getMissingPermission(headers),
-  );
+  const text = body.toString("utf8").slice(0, MAX_ERROR_TEXT_CHARS);
+  return new StatusError(status, text, getMissingPermission(headers));
 }
 
 /**

@@ -104,11 +104,8 @@ export class HistoryClient {
     key: string,
     { recurse, limit, ...options }: KvCallOptions & { recurse?: boolean; limit?: number } = {},
   ): Promise<readonly KeyVersion[]> {
-    return this.#list(
-      buildPath("versions", key),
-      withQuery(options, { recurse, limit }),
-      decodeVersion,
-    );
+    const path = buildPath("versions", key);
+    return this.#list(path, withQuery(options, { recurse, limit }), decodeVersion);
   }
 
   /** Reads a key as of a point. Returns `undefined` if it did not exist then. */

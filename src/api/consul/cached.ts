@@ -44,12 +44,8 @@ export async function readThroughCache<M extends CachedMethod & PagedMethodName>
   const { cache } = context;
   if (cache === undefined || !call.query.has("cached"))
     return { read: await readListFromBackend(call, context, method, request), source: [] };
-  const { response, hit, ageMs } = await cache.get(
-    method,
-    request,
-    parseCacheControl(call),
-    call.onGone,
-  );
+  const control = parseCacheControl(call);
+  const { response, hit, ageMs } = await cache.get(method, request, control, call.onGone);
   return { read: response, source: buildCacheHeaders(hit, ageMs) };
 }
 

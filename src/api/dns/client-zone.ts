@@ -57,10 +57,8 @@ export async function buildZoneReply(
   );
   for (let left = records.length; left > 1; left--)
     records.push(...records.splice(context.randomInt(left), 1));
-  const reply = createEmptyReply(
-    question,
-    found.kind === "missing" ? RCODE.nameError : RCODE.noError,
-  );
+  const rcode = found.kind === "missing" ? RCODE.nameError : RCODE.noError;
+  const reply = createEmptyReply(question, rcode);
   reply.authoritative = true;
   // Set the RA flag, because without it some resolvers treat an empty response as a referral.
   reply.recursionAvailable = true;

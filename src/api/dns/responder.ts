@@ -170,11 +170,8 @@ export class DnsResponder {
   ): DnsResponseMessage | Promise<DnsResponseMessage> {
     const startedAt = this.#options.platform.clock.now();
     const sources = new ResponseDependencyTracker();
-    const result = this.#run(
-      resolveDomainQuery(question, this.#createContext(client, place.chance)),
-      this.#settings,
-      sources,
-    );
+    const lookup = resolveDomainQuery(question, this.#createContext(client, place.chance));
+    const result = this.#run(lookup, this.#settings, sources);
     if (result instanceof Promise)
       return result.then((reply) => this.#encodeMessage(reply, startedAt, false));
     return this.#encodeAndCache(result, { sources, startedAt, reverse: false }, place);
@@ -188,11 +185,8 @@ export class DnsResponder {
   ): DnsResponseMessage | Promise<DnsResponseMessage> {
     const startedAt = this.#options.platform.clock.now();
     const sources = new ResponseDependencyTracker();
-    const result = this.#run(
-      resolveReverseQuery(question, this.#createContext(client)),
-      this.#settings,
-      sources,
-    );
+    const lookup = resolveReverseQuery(question, this.#createContext(client));
+    const result = this.#run(lookup, this.#settings, sources);
     if (result instanceof Promise)
       return result.then((reply) =>
         reply === undefined

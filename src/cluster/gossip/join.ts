@@ -219,10 +219,8 @@ export async function rejoinGossipPool(
     )[0] ?? ["", ""];
     try {
       const colon = address.lastIndexOf(":");
-      const to = toGossipAddress(
-        address.slice(0, colon).replace(/^\[|\]$/g, ""),
-        Number(address.slice(colon + 1)),
-      );
+      const ip = address.slice(0, colon).replace(/^\[|\]$/g, "");
+      const to = toGossipAddress(ip, Number(address.slice(colon + 1)));
       await pushPulls.exchange(to, { join: true, ignoreOld: false });
       return log.info("Rejoined the pool", { by: name, address });
     } catch (error) {

@@ -102,11 +102,8 @@ export class SortedMemberCache<Source extends Named, Member extends Named> {
       if (Object.is(before, after)) continue;
       if (before !== undefined && before.name !== after.name) return undefined;
       sorted ??= this.#sorted.slice();
-      sorted.splice(
-        findInsertionIndex(sorted, after.name),
-        before === undefined ? 0 : 1,
-        this.#convert(after),
-      );
+      const position = findInsertionIndex(sorted, after.name);
+      sorted.splice(position, before === undefined ? 0 : 1, this.#convert(after));
     }
     return sorted ?? this.#sorted;
   }

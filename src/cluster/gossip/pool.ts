@@ -389,10 +389,8 @@ export class GossipPool implements GossipService {
       alone,
     );
     await this.#broadcastAndWait("left", () => void this.#engine.step({ kind: "leave" }), false);
-    const spread = Math.min(
-      LEAVE_PROPAGATE_DELAY_MS,
-      estimateConvergenceMs(settings.timing, this.#engine.gossip.size),
-    );
+    const convergenceMs = estimateConvergenceMs(settings.timing, this.#engine.gossip.size);
+    const spread = Math.min(LEAVE_PROPAGATE_DELAY_MS, convergenceMs);
     if (!alone)
       await sleepUnlessAborted(
         this.#deps.platform.clock,

@@ -296,10 +296,8 @@ export class RpcTransport implements AsyncDisposable {
     onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     const { body, ...rest } = request;
-    return snapshotRestoreResponseSchema(
-      await (await this.#getLink(to)).upload(rest, body, onCancel),
-      "response",
-    );
+    const response = await (await this.#getLink(to)).upload(rest, body, onCancel);
+    return snapshotRestoreResponseSchema(response, "response");
   }
 
   /**

@@ -36,11 +36,8 @@ export class FileSnapshotSink implements SnapshotSink {
   static async create(options: FileSnapshotSinkOptions): Promise<FileSnapshotSink> {
     const temporary = join(options.directory, `tmp-${getSnapshotName(options)}`);
     await options.files.makeDirectory(temporary);
-    return new FileSnapshotSink(
-      options,
-      temporary,
-      await options.files.create(join(temporary, "state.bin")),
-    );
+    const stateFile = await options.files.create(join(temporary, "state.bin"));
+    return new FileSnapshotSink(options, temporary, stateFile);
   }
 
   async write(chunk: Uint8Array): Promise<void> {

@@ -298,11 +298,8 @@ async function readBlock(
   number: number,
 ): Promise<Buffer> {
   const offset = number * stored.blockBytes;
-  const bytes = await files.readAt(
-    path,
-    offset,
-    Math.min(stored.blockBytes, stored.sizeBytes - offset),
-  );
+  const blockLength = Math.min(stored.blockBytes, stored.sizeBytes - offset);
+  const bytes = await files.readAt(path, offset, blockLength);
   if (crc32(bytes) !== stored.blockCrcs[number])
     throw new CorruptError(path, `the block at byte ${offset} fails its checksum`);
   return bytes;

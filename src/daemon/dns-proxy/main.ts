@@ -33,10 +33,8 @@ async function serve(own: DnsProxyArguments, channel: NodeJS.Process): Promise<v
 
   async function askAgent(query: Buffer, ip: string): Promise<Buffer> {
     try {
-      return Buffer.from(
-        await agent.call("resolve", { message: query.toString("base64"), ip }),
-        "base64",
-      );
+      const answer = await agent.call("resolve", { message: query.toString("base64"), ip });
+      return Buffer.from(answer, "base64");
     } catch (error) {
       // Queries to a hung agent would pile up. If it recovers, it starts another proxy.
       agent.close();

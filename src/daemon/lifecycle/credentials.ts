@@ -68,11 +68,8 @@ export class NodeCredentialRenewer {
   }
 
   async #renew(agent: RunningServer | RunningClient): Promise<void> {
-    const identity = await renewNodeCertificate(
-      agent,
-      "raft" in agent ? "manager" : "worker",
-      this.#options.clock,
-    );
+    const role = "raft" in agent ? "manager" : "worker";
+    const identity = await renewNodeCertificate(agent, role, this.#options.clock);
     await agent.identify(identity);
     await this.#options.describe({ identity });
   }

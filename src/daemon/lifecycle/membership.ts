@@ -96,10 +96,8 @@ export class MembershipFile {
     if (this.#dataDir === "") return;
     await this.#writes.run(async () => {
       await this.#files.makeDirectory(this.#dataDir);
-      await this.#files.replace(
-        this.#path,
-        Buffer.from(`${JSON.stringify(membership, undefined, 2)}\n`),
-      );
+      const contents = Buffer.from(`${JSON.stringify(membership, undefined, 2)}\n`);
+      await this.#files.replace(this.#path, contents);
     });
   }
 

@@ -79,11 +79,8 @@ export class BackupScheduler {
     const { platform, settings } = this.#options;
     while (!signal.aborted) {
       await this.check(signal);
-      await sleepUnlessAborted(
-        platform.clock,
-        Math.min(settings.intervalMs, BACKUP_CHECK_INTERVAL_MS),
-        signal,
-      );
+      const delayMs = Math.min(settings.intervalMs, BACKUP_CHECK_INTERVAL_MS);
+      await sleepUnlessAborted(platform.clock, delayMs, signal);
     }
   }
 
@@ -102,10 +99,8 @@ export class BackupScheduler {
       this.#retryAt = clock.now() + Math.min(settings.intervalMs, BACKUP_RETRY_MS);
       this.#failures.add(1);
       this.#logger.error("Scheduled backup failed", { error });
-      failures.set(
-        "directory",
-        explain("backup-snapshot-failed", { text: getErrorMessage(error) }),
-      );
+      const explanation = explain("backup-snapshot-failed", { text: getErrorMessage(error) });
+      failures.set("directory", explanation);
     }
     if (!isLeader()) failures.delete("directory");
     this.#age.set(Math.max(0, Math.floor((clock.wall() - this.#newestAt) / 1000)));

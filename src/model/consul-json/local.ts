@@ -22,10 +22,8 @@ export interface LocalServiceHealth {
 
 /** Encodes the `agent/services` response, keyed by service ID. */
 export function writeAgentServices(services: readonly LocalService[]): string {
-  return writeJsonMap(
-    Object.fromEntries(services.map((service) => [service.id, service])),
-    (service) => writeAgentService(service),
-  );
+  const byId = Object.fromEntries(services.map((service) => [service.id, service]));
+  return writeJsonMap(byId, (service) => writeAgentService(service));
 }
 
 /**

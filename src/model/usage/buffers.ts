@@ -42,11 +42,8 @@ export class NodeUsageBuffer {
     for (const taskSample of sample.tasks) {
       const task = this.#getOrCreateTask(taskSample, now);
       const total = sumUsage(taskSample.containers);
-      task.series.record(
-        now,
-        taskSample.windowMs,
-        TASK_METRICS.map((metric) => total[metric]),
-      );
+      const values = TASK_METRICS.map((metric) => total[metric]);
+      task.series.record(now, taskSample.windowMs, values);
       task.updatedAt = now;
       task.latest = taskSample;
     }

@@ -29,12 +29,8 @@ export function admitTemplate(
 ): { readonly mutated?: PodTemplateSpec } | undefined {
   // A Pod that a client has created was admitted with that request.
   if (workload.kind === "Pod") return {};
-  const review = reviewTemplate(
-    pass.reviews.templates,
-    pass.id,
-    buildRequest(pass, workload, pod),
-    pass.now,
-  );
+  const request = buildRequest(pass, workload, pod);
+  const review = reviewTemplate(pass.reviews.templates, pass.id, request, pass.now);
   if (review.kind === "admitted") return review.result ? { mutated: review.result } : {};
   followReview(pass, workload, review);
   return undefined;

@@ -316,11 +316,8 @@ function* reconcileStandalonePod(pass: ReconcileContext, pod: Pod): Steps {
   const [task] = filterByRevision(tasks, revision).toSorted(
     (a, b) => b.createIndex - a.createIndex,
   );
-  updatePod(
-    pass,
-    task === undefined ? pod : withAnnotation(pod, TASK_ID_ANNOTATION, task.id),
-    task,
-  );
+  const annotated = task === undefined ? pod : withAnnotation(pod, TASK_ID_ANNOTATION, task.id);
+  updatePod(pass, annotated, task);
 }
 
 /**

@@ -132,12 +132,8 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Acl.Self": readSelfToken,
   "Acl.Resolve": readTokenPermissions,
   "Swarm.Assignments": (state, { nodeId, changesOnly, held, options }, watch) => {
-    const found = state.workloads.assignments(
-      nodeId,
-      watch,
-      changesOnly === true ? options.minIndex : 0,
-      held,
-    );
+    const sinceIndex = changesOnly === true ? options.minIndex : 0;
+    const found = state.workloads.assignments(nodeId, watch, sinceIndex, held);
     // Return no assignments for a removed node. Requests with an unknown node ID pass the ACL
     // check, and the node's tasks and secrets remain in the store for a short time.
     return found.value.node === undefined ? { ...found, value: EMPTY_ASSIGNMENTS } : found;

@@ -125,10 +125,8 @@ export class SnapshotEndpoint {
       };
       const id = `${term}-${index}-${Math.floor(platform.clock.wall())}`;
       const content = chunksWithYield(snapshot, platform.clock, cancel && "snapshot downloads");
-      const chunks = releaseWhenDone(
-        writeArchive({ meta, id, sizeBytes, chunks: content }),
-        snapshot,
-      );
+      const archive = writeArchive({ meta, id, sizeBytes, chunks: content });
+      const chunks = releaseWhenDone(archive, snapshot);
       return { meta: { index, lastContactMs, knownLeader }, chunks };
     } catch (error) {
       snapshot.release();

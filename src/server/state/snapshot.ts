@@ -221,10 +221,8 @@ export async function inspectSnapshot(
   }
   if (header === undefined || !kinds.has("end") || reader.pendingBytes > 0)
     throw corruptSnapshotError("it is cut short");
-  const logVersion = Math.max(
-    getClusterVersionFromFormat(header.format),
-    kinds.has("objects") ? 1 : 0,
-  );
+  const formatVersion = getClusterVersionFromFormat(header.format);
+  const logVersion = Math.max(formatVersion, kinds.has("objects") ? 1 : 0);
   return {
     ...header,
     logVersion,

@@ -192,11 +192,8 @@ export class StateStore implements TableReadContext {
     body: CommandBodies[ConditionalCommandType],
     prefixes: readonly string[] = [],
   ): WritePreview {
-    return previewWrite(
-      new WriteTx(this.#tables, this.#lastIndex + 1, this.#recordedVersion),
-      body,
-      prefixes,
-    );
+    const tx = new WriteTx(this.#tables, this.#lastIndex + 1, this.#recordedVersion);
+    return previewWrite(tx, body, prefixes);
   }
 
   /**

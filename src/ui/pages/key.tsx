@@ -223,10 +223,8 @@ function Editor({
 /** Lists the key's history. Each earlier value can be restored. */
 function Versions({ name, index }: { readonly name: string; readonly index: number }) {
   const path = buildKeyApiPath(name, `limit=${MAX_VERSIONS + 1}`);
-  const versions = useFetchedList<Version>(
-    path.replace("v1/kv/", "v1/kv-history/versions/"),
-    String(index),
-  );
+  const versionsPath = path.replace("v1/kv/", "v1/kv-history/versions/");
+  const versions = useFetchedList<Version>(versionsPath, String(index));
   const [run, error] = useMutation();
   const restore = ({ Value = "", Flags = 0 }: Version): void =>
     run(async () =>

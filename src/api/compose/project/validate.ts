@@ -59,10 +59,8 @@ export function reportInvalidImage(
   if (image === "" || isImageReference(image)) return;
   const lowercase = image.replace(/^[^:]*/, (name) => name.toLowerCase());
   const advice = isImageReference(lowercase) ? `; did you mean ${JSON.stringify(lowercase)}?` : "";
-  diagnostics.error(
-    getKeyLocation(service, "image"),
-    `invalid image name ${JSON.stringify(image)}${advice}`,
-  );
+  const location = getKeyLocation(service, "image");
+  diagnostics.error(location, `invalid image name ${JSON.stringify(image)}${advice}`);
 }
 
 function checkImage(service: ComposeService, { dialect, diagnostics }: Validation): void {

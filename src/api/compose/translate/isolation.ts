@@ -45,10 +45,8 @@ async function parseSecurityOption(
   if (name === "seccomp" && value === "unconfined") return { Seccomp: { Mode: "unconfined" } };
   if (name === "seccomp" && value === "builtin") return { Seccomp: { Mode: "default" } };
   if (name === "seccomp") {
-    const profile = await project.files.readText(
-      project.files.resolve(value, project.directory),
-      at,
-    );
+    const profilePath = project.files.resolve(value, project.directory);
+    const profile = await project.files.readText(profilePath, at);
     return { Seccomp: { Mode: "custom", Profile: Buffer.from(profile).toString("base64") } };
   }
   const [part = "", label = ""] = value.split(/:(.*)/s);

@@ -27,10 +27,8 @@ const orDefault = (value: number | undefined, fallback: number): number =>
 
 export function buildServerOptions(limits: ConnectionLimits): ServerOptions {
   const requestTimeout = orDefault(limits.readTimeoutMs, REQUEST_TIMEOUT_MS);
-  const headersTimeout = Math.min(
-    requestTimeout,
-    orDefault(limits.readHeaderTimeoutMs, READ_HEADER_TIMEOUT_MS),
-  );
+  const configuredMs = orDefault(limits.readHeaderTimeoutMs, READ_HEADER_TIMEOUT_MS);
+  const headersTimeout = Math.min(requestTimeout, configuredMs);
   return {
     maxHeaderSize: orDefault(limits.maxHeaderBytes, MAX_REQUEST_HEADER_BYTES),
     // Middleware validates the `Host` header instead, so that the error message matches Go's.

@@ -252,13 +252,8 @@ class WatchPoller implements RequestTransportInfo {
     // The first occurrence of a parameter takes precedence, so this value overrides the client's
     // `index`.
     const query = QueryParams.parse(`index=${index}&${rawQuery}`) ?? QueryParams.NONE;
-    dispatchBufferedApiRequest(
-      watched.route,
-      new HttpApiRequest({ path, rest, query }, this),
-      context,
-      gate,
-      this.#onResponse,
-    );
+    const call = new HttpApiRequest({ path, rest, query }, this);
+    dispatchBufferedApiRequest(watched.route, call, context, gate, this.#onResponse);
   };
 
   stop(): void {

@@ -24,10 +24,8 @@ export const agentTokenRoutes: readonly Route[] = [
       404: "The token name is unknown",
     },
     async handle(call, context) {
-      requirePermission(
-        context.authorizer,
-        context.authorizer.allows("agent", context.config.nodeName, "write"),
-      );
+      const mayWrite = context.authorizer.allows("agent", context.config.nodeName, "write");
+      requirePermission(context.authorizer, mayWrite);
       if (call.body.length === 0)
         throw new KvorumError("bad-request", "Request decode failed: EOF");
       const token = decodeBody(call.body, decodeAgentToken, "Request decode failed: ");

@@ -225,12 +225,8 @@ export const catalogRoutes: readonly Route[] = [
           NODES_FORMAT,
           translateNodeAddress,
         );
-        return respondWithList(
-          context,
-          read,
-          format,
-          buildConsistencyHeaders(read.meta, options.consistency),
-        );
+        const headers = buildConsistencyHeaders(read.meta, options.consistency);
+        return respondWithList(context, read, format, headers);
       });
     },
   },

@@ -144,12 +144,8 @@ function createChecksRoute({ path, description, parameters, missing, read }: Che
       const name = requirePathParam(call, missing);
       return withReadErrorHeaders(async () => {
         const checks = await read(name, options, call, context);
-        return respondWithList(
-          context,
-          checks,
-          CHECKS_FORMAT,
-          buildConsistencyHeaders(checks.meta, options.consistency),
-        );
+        const headers = buildConsistencyHeaders(checks.meta, options.consistency);
+        return respondWithList(context, checks, CHECKS_FORMAT, headers);
       });
     },
   };

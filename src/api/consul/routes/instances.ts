@@ -79,12 +79,8 @@ export const instanceRoutes: readonly Route[] = [
           INSTANCES_FORMAT,
           translateInstanceAddresses,
         );
-        return respondWithList(
-          context,
-          selectListRows(read, (page) => page.instances),
-          format,
-          headers,
-        );
+        const instances = selectListRows(read, (page) => page.instances);
+        return respondWithList(context, instances, format, headers);
       });
     },
   },

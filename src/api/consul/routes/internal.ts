@@ -37,12 +37,8 @@ export const internalRoutes: readonly Route[] = [
         const nodes = selectListRows(read, (page) =>
           page.filter(({ node }) => wanted.every(([key, value]) => node.meta?.[key] === value)),
         );
-        return respondWithList(
-          context,
-          nodes,
-          { writeRow: writeNodeDetails },
-          buildQueryMetaHeaders(read.meta),
-        );
+        const headers = buildQueryMetaHeaders(read.meta);
+        return respondWithList(context, nodes, { writeRow: writeNodeDetails }, headers);
       });
     },
   },
@@ -83,16 +79,10 @@ export const internalRoutes: readonly Route[] = [
         });
         const summaries = new ServiceSummaries();
         await forEachPage(context, read, (instances) => summaries.add(instances));
-        const names = await runPageSteps(
-          context.platform.clock,
-          sortInSteps(summaries.names, compareStrings),
-        );
-        return respondWithList(
-          context,
-          { value: names },
-          { writeRow: summaries.write },
-          buildQueryMetaHeaders(read.meta),
-        );
+        const sorting = sortInSteps(summaries.names, compareStrings);
+        const names = await runPageSteps(context.platform.clock, sorting);
+        const headers = buildQueryMetaHeaders(read.meta);
+        return respondWithList(context, { value: names }, { writeRow: summaries.write }, headers);
       });
     },
   },

@@ -113,15 +113,13 @@ function kvRead(call: HttpApiRequest, context: RouteContext): MaybeAsync<RouteRe
   if (query.has("keys")) {
     rejectNamespaceParam(call);
     const range = parseKeyRange(call);
-    return mapWhenReady(
-      readListFromBackend(call, context, "KV.Keys", {
-        prefix: rest,
-        separator: query.bytes("separator"),
-        ...(range && { range }),
-        options,
-      }),
-      (found) => respondWithKeys(context, found, range, KEY_NAMES),
-    );
+    const read = readListFromBackend(call, context, "KV.Keys", {
+      prefix: rest,
+      separator: query.bytes("separator"),
+      ...(range && { range }),
+      options,
+    });
+    return mapWhenReady(read, (found) => respondWithKeys(context, found, range, KEY_NAMES));
   }
   const recurse = query.has("recurse");
   if (!recurse) requireKey(rest);
@@ -129,14 +127,12 @@ function kvRead(call: HttpApiRequest, context: RouteContext): MaybeAsync<RouteRe
   if (recurse) {
     const format = query.has("expiry") ? ENTRIES_WITH_EXPIRY : createEntriesFormat(rest);
     const range = parseKeyRange(call);
-    return mapWhenReady(
-      readListFromBackend(call, context, "KV.List", {
-        prefix: rest,
-        ...(range && { range }),
-        options,
-      }),
-      (found) => respondWithKeys(context, found, range, format),
-    );
+    const read = readListFromBackend(call, context, "KV.List", {
+      prefix: rest,
+      ...(range && { range }),
+      options,
+    });
+    return mapWhenReady(read, (found) => respondWithKeys(context, found, range, format));
   }
   const respond = query.has("expiry") ? entryWithExpiryResponse : entryResponse;
   return mapWhenReady(

@@ -205,12 +205,10 @@ function createEmptyRoute(path: Route["path"], name: string | undefined, text: s
       if (name !== undefined) requirePathParam(call, name);
       if (path.startsWith("/v1/health/")) parsePassingParam(call);
       await blockUntilTimeout(call, context);
-      return jsonResponse(
-        text,
-        reportsConsistency
-          ? buildConsistencyHeaders(EMPTY_META, options.consistency)
-          : buildQueryMetaHeaders(EMPTY_META),
-      );
+      const headers = reportsConsistency
+        ? buildConsistencyHeaders(EMPTY_META, options.consistency)
+        : buildQueryMetaHeaders(EMPTY_META);
+      return jsonResponse(text, headers);
     },
   );
 }

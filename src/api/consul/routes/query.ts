@@ -66,12 +66,8 @@ export const queryRoutes: readonly Route[] = [
       const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
         const read = await readListFromBackend(call, context, "Query.List", { options });
-        return respondWithList(
-          context,
-          read,
-          { writeRow: writePreparedQuery },
-          buildConsistencyHeaders(read.meta, options.consistency),
-        );
+        const headers = buildConsistencyHeaders(read.meta, options.consistency);
+        return respondWithList(context, read, { writeRow: writePreparedQuery }, headers);
       });
     },
   },

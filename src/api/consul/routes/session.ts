@@ -54,11 +54,8 @@ export const sessionRoutes: readonly Route[] = [
     },
     async handle(call, context) {
       rejectNamespaceParam(call);
-      const request = decodeBody(
-        call.body.length === 0 ? EMPTY : call.body,
-        decodeSessionBody,
-        "Request decode failed: ",
-      );
+      const body = call.body.length === 0 ? EMPTY : call.body;
+      const request = decodeBody(body, decodeSessionBody, "Request decode failed: ");
       const session = buildSessionRequest(request, context.config.nodeName);
       const id = await context.backend.call("Session.Create", {
         session: call.query.has("lease") ? { ...session, isLease: true } : session,
@@ -116,10 +113,8 @@ export const sessionRoutes: readonly Route[] = [
           id,
           options,
         });
-        return jsonResponse(
-          writeSessions(value === undefined ? [] : [value]),
-          buildQueryMetaHeaders(meta),
-        );
+        const body = writeSessions(value === undefined ? [] : [value]);
+        return jsonResponse(body, buildQueryMetaHeaders(meta));
       });
     },
   },
@@ -138,12 +133,8 @@ export const sessionRoutes: readonly Route[] = [
           node,
           options,
         });
-        return respondWithList(
-          context,
-          read,
-          { writeRow: writeSession },
-          buildQueryMetaHeaders(read.meta),
-        );
+        const headers = buildQueryMetaHeaders(read.meta);
+        return respondWithList(context, read, { writeRow: writeSession }, headers);
       });
     },
   },
@@ -158,12 +149,8 @@ export const sessionRoutes: readonly Route[] = [
       rejectNamespaceParam(call);
       return withReadErrorHeaders(async () => {
         const read = await readListFromBackend(call, context, "Session.List", { options });
-        return respondWithList(
-          context,
-          read,
-          { writeRow: writeSession },
-          buildQueryMetaHeaders(read.meta),
-        );
+        const headers = buildQueryMetaHeaders(read.meta);
+        return respondWithList(context, read, { writeRow: writeSession }, headers);
       });
     },
   },

@@ -15,10 +15,8 @@ export const handleExplainRequest: SwarmQueryHandler = async ({ query, request, 
     const port = Number(portText);
     if (!/^\d+$/.test(portText) || port < 1 || port > 65_535)
       throw createBadRequestError(`invalid port '${portText}': expected a number from 1 to 65535`);
-    return buildResponse(
-      200,
-      await ask("Workload.ExplainPort", { target, port, nodeId: request.node }),
-    );
+    const explanation = await ask("Workload.ExplainPort", { target, port, nodeId: request.node });
+    return buildResponse(200, explanation);
   }
   if (target === "") throw createBadRequestError("name of a service, task or node is missing");
   const kindText = query.get("kind") ?? "";

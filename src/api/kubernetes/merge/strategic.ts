@@ -104,11 +104,8 @@ function mergeList(
   const remaining = original.filter((item) => !removed.has(getListItemMergeKey(item, type, keys)));
   const merged = indexListItemsByKey(remaining, type, keys);
   const live = [...merged.keys()];
-  const edits = indexListItemsByKey(
-    patch.items.filter((item) => readDirective(item) !== "delete"),
-    type,
-    keys,
-  );
+  const keptItems = patch.items.filter((item) => readDirective(item) !== "delete");
+  const edits = indexListItemsByKey(keptItems, type, keys);
   for (const [key, item] of edits)
     merged.set(
       key,

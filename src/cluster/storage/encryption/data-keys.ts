@@ -38,11 +38,8 @@ const MAX_DERIVED_KEYS = 256;
 
 /** Returns the number of the key that encrypted the bytes, or 0 for plaintext. */
 export function readEncryptionKeyId(bytes: Uint8Array): number {
-  const start = Buffer.from(
-    bytes.buffer,
-    bytes.byteOffset,
-    Math.min(bytes.length, ENCRYPTED_FILE_HEADER_BYTES),
-  );
+  const headerBytes = Math.min(bytes.length, ENCRYPTED_FILE_HEADER_BYTES);
+  const start = Buffer.from(bytes.buffer, bytes.byteOffset, headerBytes);
   const isEncrypted =
     start.length === ENCRYPTED_FILE_HEADER_BYTES &&
     (start.subarray(0, 4).equals(RECORD_MAGIC) || start.subarray(0, 4).equals(FILE_MAGIC));

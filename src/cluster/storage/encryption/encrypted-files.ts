@@ -83,11 +83,8 @@ export class EncryptedFileSystem implements FileSystem {
       if (stored === undefined || !this.#isSecret(path) || readEncryptionKeyId(stored) === 0)
         return stored;
       const header = stored.subarray(0, ENCRYPTED_FILE_HEADER_BYTES);
-      return this.#decrypt(
-        path,
-        { header, storedBytes: stored.length, from: 0 },
-        stored.subarray(ENCRYPTED_FILE_HEADER_BYTES),
-      );
+      const ciphertext = stored.subarray(ENCRYPTED_FILE_HEADER_BYTES);
+      return this.#decrypt(path, { header, storedBytes: stored.length, from: 0 }, ciphertext);
     });
   }
 

@@ -133,10 +133,8 @@ export async function requestJoin(
   const socket = await dial(address);
   try {
     if (token !== undefined) verifyManagerCa(socket, token);
-    const { status, text } = await post(
-      socket,
-      JSON.stringify({ ...joinRequest, secret: token?.secret ?? "" }),
-    );
+    const requestBody = JSON.stringify({ ...joinRequest, secret: token?.secret ?? "" });
+    const { status, text } = await post(socket, requestBody);
     if (status === 200) return JSON.parse(text) as SwarmJoinResponse;
     throw toJoinError(text);
   } finally {

@@ -69,23 +69,19 @@ function checkTask(task: TaskSpec): void {
 }
 
 function checkFileReferences({ Secrets = [], Configs = [] }: ContainerSpec): void {
-  checkReferences(
-    "secret",
-    Secrets.map(({ SecretID, SecretName, File }) => ({
-      id: SecretID,
-      name: SecretName,
-      target: File?.Name,
-    })),
-  );
-  checkReferences(
-    "config",
-    Configs.map(({ ConfigID, ConfigName, File, Runtime }) => ({
-      id: ConfigID,
-      name: ConfigName,
-      target: File?.Name,
-      runtime: Runtime !== undefined,
-    })),
-  );
+  const secretReferences = Secrets.map(({ SecretID, SecretName, File }) => ({
+    id: SecretID,
+    name: SecretName,
+    target: File?.Name,
+  }));
+  checkReferences("secret", secretReferences);
+  const configReferences = Configs.map(({ ConfigID, ConfigName, File, Runtime }) => ({
+    id: ConfigID,
+    name: ConfigName,
+    target: File?.Name,
+    runtime: Runtime !== undefined,
+  }));
+  checkReferences("config", configReferences);
 }
 
 function checkResources({ NanoCPUs = 0, MemoryBytes = 0 }: Resources): void {

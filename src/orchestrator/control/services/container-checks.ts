@@ -45,10 +45,8 @@ export function checkContainerOptions(container: ContainerSpec, task: TaskSpec):
     /^[\w.-]+(\/[\w.-]+){0,2}$/.test(Platform),
     `invalid Platform "${Platform}": expected OS/ARCHITECTURE, such as linux/arm64`,
   );
-  checkUniqueNames(
-    "port name",
-    Ports.flatMap(({ Name }) => Name ?? []),
-  );
+  const portNames = Ports.flatMap(({ Name }) => Name ?? []);
+  checkUniqueNames("port name", portNames);
   for (const { Source, Target, Permissions } of container.Devices ?? [])
     assertSpecCondition(
       Target.startsWith("/") && /^[rwm]{1,3}$/.test(Permissions),

@@ -38,10 +38,8 @@ export function checkExtendedServiceFields(spec: ServiceSpec): void {
     task.ContainerRestart !== "always" || (Mode.ReplicatedJob ?? Mode.GlobalJob) === undefined,
     'a job would never complete with ContainerRestart "always"',
   );
-  checkUniqueNames(
-    "dependency",
-    DependsOn.map(({ Service }) => Service),
-  );
+  const serviceNames = DependsOn.map(({ Service }) => Service);
+  checkUniqueNames("dependency", serviceNames);
   for (const config of [spec.UpdateConfig, spec.RollbackConfig]) if (config) checkStrategy(config);
   for (const { HostIp } of spec.EndpointSpec?.Ports ?? [])
     assertSpecCondition(
@@ -86,10 +84,8 @@ function checkContainers(task: TaskSpec): void {
     assertSpecCondition(Name === undefined || NAME.test(Name), `invalid container name "${Name}"`);
     checkContainerOptions(container, task);
   }
-  checkUniqueNames(
-    "container name",
-    containers.map(({ Name = "" }) => Name),
-  );
+  const containerNames = containers.map(({ Name = "" }) => Name);
+  checkUniqueNames("container name", containerNames);
   for (const { Name, Background, Probes = {} } of task.InitContainers ?? [])
     assertSpecCondition(
       Background === true || Object.keys(Probes).length === 0,
@@ -98,10 +94,8 @@ function checkContainers(task: TaskSpec): void {
 }
 
 function checkVolumes({ Volumes = [] }: TaskSpec): void {
-  checkUniqueNames(
-    "task volume",
-    Volumes.map(({ Name }) => Name),
-  );
+  const volumeNames = Volumes.map(({ Name }) => Name);
+  checkUniqueNames("task volume", volumeNames);
   for (const { Name, Scratch, Files, Persistent, Nfs } of Volumes) {
     assertSpecCondition(NAME.test(Name), `invalid task volume name "${Name}"`);
     assertSpecCondition(

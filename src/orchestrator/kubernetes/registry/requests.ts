@@ -81,11 +81,8 @@ export async function writeObject(
   const row = getResource(view.resources, target.kind, target.namespace, target.name);
   let warnings: string[] = [];
   const result = await reportFailure(async () => {
-    const codec = new ObjectCodec(
-      context,
-      target,
-      String(getNestedField(request.object, "apiVersion")),
-    );
+    const apiVersion = String(getNestedField(request.object, "apiVersion"));
+    const codec = new ObjectCodec(context, target, apiVersion);
     const before = row && (await codec.convert(row.object));
     const admission = new Admission(context, {
       ...target,

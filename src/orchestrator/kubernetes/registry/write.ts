@@ -113,17 +113,12 @@ export function planWrite(
   const trusted = withAddressTrust(allocated, before, privileges);
   const named = withNameSuffixMark(trusted, before, privileges);
   const marked = markPolicyEnforced(context, withOptInMark(view, named, before, privileges));
-  const object = bumpGenerationIfSpecChanged(
-    withPodSecurityMark(context, marked, before, privileges),
-    before,
-  );
+  const withMark = withPodSecurityMark(context, marked, before, privileges);
+  const object = bumpGenerationIfSpecChanged(withMark, before);
   const definition = asDefinition(object);
   const now = context.platform.clock.wall();
-  return planUpdate(
-    definition ? withDefinitionStatus(definition, view.resources, now) : object,
-    seen,
-    row,
-  );
+  const withStatus = definition ? withDefinitionStatus(definition, view.resources, now) : object;
+  return planUpdate(withStatus, seen, row);
 }
 
 export function planUpdate(

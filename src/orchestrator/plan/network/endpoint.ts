@@ -43,11 +43,8 @@ function allocateVirtualIp(
   const allocation = planState.networks.allocate(networkId);
   if ("error" in allocation) return [];
   const address = allocation.addresses.find((one) => !one.includes(":")) ?? allocation.addresses[0];
-  planState.networks.mark(
-    networkId,
-    allocation.addresses.filter((one) => one !== address),
-    false,
-  );
+  const otherAddresses = allocation.addresses.filter((one) => one !== address);
+  planState.networks.mark(networkId, otherAddresses, false);
   return address === undefined ? [] : [{ networkId, address }];
 }
 

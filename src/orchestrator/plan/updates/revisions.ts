@@ -110,11 +110,8 @@ export function rollBackService(
       specIndex: previousSpecIndex,
     };
   else return undefined;
-  const updateStatus = createUpdateStatus(
-    "rollback_started",
-    explain("rollback-requested"),
-    context.at,
-  );
+  const explanation = explain("rollback-requested");
+  const updateStatus = createUpdateStatus("rollback_started", explanation, context.at);
   return {
     ...target,
     ...asPrevious(service),

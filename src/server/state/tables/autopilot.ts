@@ -51,8 +51,6 @@ export function readAutopilot(
   watch?: WatchSet,
 ): IndexedResult<AutopilotConfig | undefined> {
   watchTopics(from, watch, WATCH_TOPICS.autopilot);
-  return createIndexedResult(
-    from.tables.indexOf("autopilot-config"),
-    from.tables.autopilot.rows.get(AUTOPILOT_KEY),
-  );
+  const index = from.tables.indexOf("autopilot-config");
+  return createIndexedResult(index, from.tables.autopilot.rows.get(AUTOPILOT_KEY));
 }

@@ -60,10 +60,8 @@ export class CatalogReader {
   /** Looks up a node by name. */
   node(name: string, watch?: WatchSet): IndexedResult<CatalogNode | undefined> {
     watchTopics(this.#source, watch, WATCH_TOPICS.node(normalizeNameCase(name)));
-    return createIndexedResult(
-      this.#source.tables.indexOf("nodes"),
-      findNode(this.#source.tables, name),
-    );
+    const index = this.#source.tables.indexOf("nodes");
+    return createIndexedResult(index, findNode(this.#source.tables, name));
   }
 
   /** Maps each service name to the tags of all its instances, in order of first appearance. */
@@ -98,11 +96,8 @@ export class CatalogReader {
     const index = filtered
       ? Math.max(getServiceListIndex(tables), tables.indexOf("nodes"))
       : getServiceListIndex(tables);
-    return createResultWithTableIndex(
-      index,
-      filtered ? tables.indexOf("services", "nodes") : tables.indexOf("services"),
-      value,
-    );
+    const tableIndex = filtered ? tables.indexOf("services", "nodes") : tables.indexOf("services");
+    return createResultWithTableIndex(index, tableIndex, value);
   }
 
   /**

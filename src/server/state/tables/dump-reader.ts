@@ -53,11 +53,8 @@ export class CatalogDumpReader {
     // A large node is read whole, and is split into pages after it has been filtered.
     const isLarge = scan?.isProbe === true && estimateSizeBySampling(details) > scan.remainingBytes;
     if (isLarge) scan.next = "";
-    return createResultWithTableIndex(
-      index,
-      tables.indexOf(...ALL_TABLES),
-      isLarge ? undefined : details,
-    );
+    const tableIndex = tables.indexOf(...ALL_TABLES);
+    return createResultWithTableIndex(index, tableIndex, isLarge ? undefined : details);
   }
 
   /**
@@ -79,11 +76,8 @@ export class CatalogDumpReader {
           : undefined;
       },
     });
-    return createResultWithTableIndex(
-      getAllInstancesIndex(tables),
-      tables.indexOf(...ALL_TABLES),
-      value,
-    );
+    const index = getAllInstancesIndex(tables);
+    return createResultWithTableIndex(index, tables.indexOf(...ALL_TABLES), value);
   }
 }
 

@@ -59,11 +59,8 @@ export class HealthReader {
     scan?: PageScan,
   ): IndexedResult<readonly Check[]> {
     const { tables } = this.#source;
-    const checks = collectRows(
-      tables.checks.by.service,
-      buildCompoundKeyPrefix(normalizeNameCase(service)),
-      scan,
-    );
+    const prefix = buildCompoundKeyPrefix(normalizeNameCase(service));
+    const checks = collectRows(tables.checks.by.service, prefix, scan);
     watchTopics(this.#source, watch, WATCH_TOPICS.checksOfService(normalizeNameCase(service)));
     const index = getServiceChecksIndex(tables, service);
     // Cap the index at the checks table's index, so that registering a service without checks does
@@ -79,12 +76,8 @@ export class HealthReader {
       (highest, { node }) => Math.max(highest, findNode(tables, node)?.modifyIndex ?? 0),
       index,
     );
-    watchTopics(
-      this.#source,
-      watch,
-      WATCH_TOPICS.service(normalizeNameCase(service)),
-      WATCH_TOPICS.nodes,
-    );
+    const topic = WATCH_TOPICS.service(normalizeNameCase(service));
+    watchTopics(this.#source, watch, topic, WATCH_TOPICS.nodes);
     return createIndexedResult(indexWithNodes, this.#filterByNodeMeta(checks, nodeMeta));
   }
 
@@ -97,12 +90,8 @@ export class HealthReader {
   ): IndexedResult<readonly Check[]> {
     const { tables } = this.#source;
     const filtered = Object.keys(nodeMeta).length > 0;
-    watchTopics(
-      this.#source,
-      watch,
-      state === "any" ? WATCH_TOPICS.checks : WATCH_TOPICS.checksInState(state),
-      ...(filtered ? [WATCH_TOPICS.nodes] : []),
-    );
+    const topic = state === "any" ? WATCH_TOPICS.checks : WATCH_TOPICS.checksInState(state);
+    watchTopics(this.#source, watch, topic, ...(filtered ? [WATCH_TOPICS.nodes] : []));
     const checks = listChecksByStatus(tables, state, scan);
     // With a node metadata filter, the result also depends on the nodes table, so that table's
     // index is included below.

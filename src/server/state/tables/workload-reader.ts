@@ -235,10 +235,8 @@ export class WorkloadReader {
         isTaskAssigned,
       );
       const assignments = { node, tasks, ...rowsUsedBy(objects, tasks), ...volumes };
-      return createIndexedResult(
-        index,
-        since > 0 ? diffAssignments(assignments, since) : assignments,
-      );
+      const changes = since > 0 ? diffAssignments(assignments, since) : assignments;
+      return createIndexedResult(index, changes);
     }
     const delta = {
       since,

@@ -295,12 +295,8 @@ function listLegacyTokens(
     const tokens = selectListRows(found, (page) =>
       getAclRows(page, "aclTokens").filter(({ legacyType }) => legacyType !== ""),
     );
-    return respondWithList(
-      context,
-      tokens,
-      { writeRow: writeLegacyToken },
-      buildQueryMetaHeaders(found.meta),
-    );
+    const headers = buildQueryMetaHeaders(found.meta);
+    return respondWithList(context, tokens, { writeRow: writeLegacyToken }, headers);
   });
 }
 

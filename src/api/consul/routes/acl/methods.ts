@@ -58,14 +58,11 @@ export const authMethodRoutes: readonly Route[] = [
     responses: { 200: "The token", 400: "The request body is invalid" },
     async handle(call, context) {
       const input = decodeAclBody(call, decodeLoginRequest, "Failed to decode request body: ");
-      return respondWithFirstAclRow(
-        await context.backend.call("Acl.Login", {
-          ...input,
-          options: { ...parseWriteOptions(call, context), token: "" },
-        }),
-        "aclTokens",
-        writeToken,
-      );
+      const created = await context.backend.call("Acl.Login", {
+        ...input,
+        options: { ...parseWriteOptions(call, context), token: "" },
+      });
+      return respondWithFirstAclRow(created, "aclTokens", writeToken);
     },
   }),
   createAclRoute({

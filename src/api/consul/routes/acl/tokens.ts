@@ -76,11 +76,8 @@ export const tokenRoutes: readonly Route[] = [
           ? ""
           : decodeAclBody(call, decodeBootstrapSecret, "Request decode failed: ");
       if (secretId !== "") await requireUpgradedServers(call, context, "BootstrapSecret");
-      return respondWithFirstAclRow(
-        await callBackend(call, context, "Acl.Bootstrap", { secretId }),
-        "aclTokens",
-        writeBootstrapToken,
-      );
+      const created = await callBackend(call, context, "Acl.Bootstrap", { secretId });
+      return respondWithFirstAclRow(created, "aclTokens", writeBootstrapToken);
     },
   }),
   createAclListRoute(

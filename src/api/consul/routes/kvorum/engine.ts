@@ -146,10 +146,8 @@ async function authorizeEngineRequest(
   if (!config.accessControl) return token;
   try {
     const authorizer = await access.authorizer(token);
-    const isAllowed = authorizer.allowsGlobal(
-      "operator",
-      method === "GET" && path !== "/swarm/unlockkey" ? "read" : "write",
-    );
+    const level = method === "GET" && path !== "/swarm/unlockkey" ? "read" : "write";
+    const isAllowed = authorizer.allowsGlobal("operator", level);
     // An agent outside a cluster has no servers to consult, so `agent:write` is enough to change
     // its membership.
     requirePermission(

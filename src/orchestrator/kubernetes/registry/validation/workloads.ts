@@ -85,11 +85,8 @@ export function validateStatefulSet(
   check: FieldErrorCollector,
 ): void {
   const claims = spec.volumeClaimTemplates ?? [];
-  validateController(
-    spec,
-    check,
-    claims.map(({ metadata }) => metadata.name),
-  );
+  const claimNames = claims.map(({ metadata }) => metadata.name);
+  validateController(spec, check, claimNames);
   const field = check.at("spec");
   field.at("serviceName").matches(spec.serviceName || undefined, validateDnsLabel);
   field.at("ordinals.start").atLeast(spec.ordinals?.start, 0);

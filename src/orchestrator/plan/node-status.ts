@@ -20,7 +20,6 @@ const STATUSES: Readonly<
   },
 };
 
-/** Builds the node status for a code. */
 export function buildNodeStatus(code: NodeStatusCode, address: string): Status {
   const { state, message } = STATUSES[code];
   return { state, ...encodeMessage(message), address, code };

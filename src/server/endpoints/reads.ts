@@ -81,19 +81,11 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Session.Node": (state, { node }, watch, scan) => state.sessions.node(node, watch, scan),
   "Txn.Read": (state, { ops }, _watch, scan) => readTxn(state, ops, scan),
   "Catalog.Nodes": (state, { nodeMeta, near }, watch, scan) =>
-    sortIfNear(
-      { state, near, scan },
-      state.catalog.nodes(nodeMeta, watch, scan),
-      ({ node }) => node,
-    ),
+    sortIfNear(state, near, scan, state.catalog.nodes(nodeMeta, watch, scan)),
   "Catalog.Services": (state, { nodeMeta }, watch, scan) =>
     state.catalog.services(nodeMeta, watch, scan),
   "Catalog.ServiceNodes": (state, request, watch, scan) =>
-    sortIfNear(
-      { state, near: request.near, scan },
-      state.catalog.serviceNodes(request, watch, scan),
-      nodeName,
-    ),
+    sortIfNear(state, request.near, scan, state.catalog.serviceNodes(request, watch, scan)),
   "Catalog.NodeServices": (state, { node, options }, watch, scan) => {
     const found = state.catalog.nodeServices(node, watch, scan);
     // Consul reports index 1 for an unknown node, but a watcher needs the index of the removal.
@@ -101,23 +93,11 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   },
   "Health.Node": (state, { node }, watch, scan) => state.health.node(node, watch, scan),
   "Health.Checks": (state, { service, nodeMeta, near }, watch, scan) =>
-    sortIfNear(
-      { state, near, scan },
-      state.health.checks(service, nodeMeta, watch, scan),
-      ({ node }) => node,
-    ),
+    sortIfNear(state, near, scan, state.health.checks(service, nodeMeta, watch, scan)),
   "Health.State": (state, { state: wanted, nodeMeta, near }, watch, scan) =>
-    sortIfNear(
-      { state, near, scan },
-      state.health.state(wanted, nodeMeta, watch, scan),
-      ({ node }) => node,
-    ),
+    sortIfNear(state, near, scan, state.health.state(wanted, nodeMeta, watch, scan)),
   "Health.ServiceNodes": (state, request, watch, scan) =>
-    sortIfNear(
-      { state, near: request.near, scan },
-      state.health.serviceNodes(request, watch, scan),
-      nodeName,
-    ),
+    sortIfNear(state, request.near, scan, state.health.serviceNodes(request, watch, scan)),
   "Health.Instances": (state, { nodeMeta }, watch, scan) =>
     allInstances(state.dump.instances(nodeMeta, watch, scan)),
   "Internal.Nodes": (state, _request, watch, scan) => state.dump.nodes(watch, scan),
@@ -190,15 +170,13 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
 };
 
 /** Sorts a whole list by distance. The pages of a large list are sorted in `assemble.ts`. */
-function sortIfNear<T>(
-  {
-    state,
-    near,
-    scan,
-  }: { readonly state: StateStore; readonly near: string; readonly scan: PageScan | undefined },
+function sortIfNear<T extends { readonly node: string | CatalogNode }>(
+  state: StateStore,
+  near: string,
+  scan: PageScan | undefined,
   found: IndexedResult<readonly T[]>,
-  getNodeName: (item: T) => string,
 ): IndexedResult<readonly T[]> {
+  const getNodeName = ({ node }: T): string => (typeof node === "string" ? node : node.node);
   return near === "" || scan?.isProbe === false
     ? found
     : { ...found, value: sortByNetworkDistance(state, near, found.value, getNodeName) };
@@ -210,10 +188,6 @@ function allInstances({
   value,
 }: IndexedResult<readonly InstanceWithChecks[]>): IndexedResult<InstancePage> {
   return { index, value: { instances: value, total: value.length, next: "" } };
-}
-
-function nodeName({ node }: { readonly node: CatalogNode }): string {
-  return node.node;
 }
 
 export function isReadMethod(method: MethodName): method is ReadMethodName {

@@ -40,23 +40,12 @@ export function readAcl(
   const { acl } = state;
   const { table, by, of } = query;
   if (by === "id" && table !== "aclAuthMethods") checkAclId(ACL_TABLE_DISPLAY_NAMES[table], of);
-  const toList = <T>({
-    index,
-    value,
-  }: IndexedResult<T | undefined>): IndexedResult<readonly T[]> => ({
-    index,
-    value: value === undefined ? [] : [value],
-  });
-  switch (by) {
-    case "id":
-      return withLinkNames(state, table, toList(acl.get(table, of, watch)));
-    case "name":
-      return withLinkNames(state, table, toList(acl.getByName(table, of, watch)));
-    case "all":
-      return withLinkNames(state, table, acl.list(table, watch, scan));
-    default:
-      return withLinkNames(state, table, acl.listLinked({ table, group: by, id: of }, watch, scan));
-  }
+  if (by === "all") return withLinkNames(state, table, acl.list(table, watch, scan));
+  if (by !== "id" && by !== "name")
+    return withLinkNames(state, table, acl.listLinked({ table, group: by, id: of }, watch, scan));
+  const { index, value } =
+    by === "id" ? acl.get(table, of, watch) : acl.getByName(table, of, watch);
+  return withLinkNames(state, table, { index, value: value === undefined ? [] : [value] });
 }
 
 /** Reads the caller's own token. An empty secret does not resolve to the anonymous token. */

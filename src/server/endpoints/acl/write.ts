@@ -108,10 +108,9 @@ export async function deleteAclRow(
   throw createConflictError();
 }
 
-const internal = (text: string): KvorumError => new KvorumError("internal", text);
 /** Throws an `internal` error, because Consul reports ACL validation failures with status 500. */
 export function rejectAclRequest(text: string): never {
-  throw internal(text);
+  throw new KvorumError("internal", text);
 }
 
 export { isUuid } from "../../../lib/util/uuid.ts";

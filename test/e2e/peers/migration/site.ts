@@ -170,6 +170,8 @@ export class Site implements AsyncDisposable {
           return checks.some(({ CheckID }) => CheckID === "serfHealth");
         });
     }
+    // Each agent starts in legacy ACL mode, in which it refuses this request.
+    for (const host of [...this.servers, ...this.clients]) await host.waitUntilServing();
   }
 
   /** Runs `test`, and prints the end of every log if it fails. */

@@ -10,7 +10,7 @@
 // the generated parts of docs/reference/benchmarks.md and README.md.
 //
 // Sections (see bench/README.md): rates, costs, keys, streams, waiting, locks, failover, start,
-// gossip, million, expiry, pressure, migration,
+// gossip, million, expiry, pressure, migration, cutover,
 // growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
 // agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies, ingress,
 // kubernetes, volumes, usage, usage-queries.
@@ -35,7 +35,7 @@ import { benchKubernetes } from "./bench/kubernetes/index.ts";
 import { Loader } from "./bench/loader.ts";
 import { benchLocks } from "./bench/locks.ts";
 import { benchLostRequests } from "./bench/lost-requests.ts";
-import { benchMigration } from "./bench/migration.ts";
+import { benchCutover, benchMigration } from "./bench/migration.ts";
 import { benchMillion } from "./bench/million.ts";
 import { PAGE_SECTIONS, ResultsPage } from "./bench/page.ts";
 import { benchPlanning } from "./bench/planning.ts";
@@ -65,6 +65,7 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   expiry: benchExpiry,
   pressure: benchPressure,
   migration: benchMigration,
+  cutover: benchCutover,
   ...GROWTH_SECTIONS,
   discovery: benchDiscovery,
   flips: benchFlips,

@@ -16,7 +16,7 @@ export function keyName(directory: string, n: number): string {
  * seconds. `expiresAt` is a time of `performance.now`.
  */
 export async function fill(
-  server: ServerProcess,
+  server: Pick<ServerProcess, "api">,
   directory: string,
   {
     from = 0,

@@ -1,9 +1,24 @@
+import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { type BenchContext, type RunningContestant, withClusters } from "./contestants.ts";
 import { fill, keyName } from "./fill.ts";
 
 const VALUE_BYTES = 100;
 const TIMEOUT_MS = 600_000;
+const CUTOVER_KEYS = 100_000;
+
+/** Measures the gap of a client swap and the pause of a cutover, in both directions. Needs root. */
+export async function benchCutover({ figures, manyKeys, rounds }: BenchContext): Promise<void> {
+  const script = fileURLToPath(new URL("cutover.ts", import.meta.url));
+  const isolate = ["--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
+  const counts = [Math.min(CUTOVER_KEYS, manyKeys), rounds].map(String);
+  const args = [...isolate, process.execPath, "--import", "tsx", script, ...counts];
+  for (const line of execFileSync("unshare", args, { encoding: "utf8" }).trim().split("\n")) {
+    const { name, seconds } = JSON.parse(line);
+    figures.add(0, name, "s", "less", seconds);
+  }
+}
 
 /**
  * Takes a Consul snapshot of a million keys and measures how long a new server of each program

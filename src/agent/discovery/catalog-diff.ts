@@ -102,7 +102,7 @@ const FIELD_DEFAULTS: {
   socketPath: undefined,
   weights: undefined,
   enableTagOverride: undefined,
-  proxy: {},
+  proxy: { MeshGateway: {}, Expose: {} },
   connect: {},
 };
 const COMPARED_FIELDS = Object.keys(FIELD_DEFAULTS) as (keyof typeof FIELD_DEFAULTS)[];

@@ -1,4 +1,9 @@
-import { CLUSTER_ID_TAG, type PoolMember, toSerfStatusCode } from "../../cluster/gossip/index.ts";
+import {
+  CLUSTER_ID_TAG,
+  KVORUM_ROLE_TAG,
+  type PoolMember,
+  toSerfStatusCode,
+} from "../../cluster/gossip/index.ts";
 import type { AgentMember } from "../../model/index.ts";
 
 /** Converts a pool member to the format of Consul's `agent/members` API. */
@@ -15,7 +20,9 @@ export function toAgentMember({
     name,
     address: ip,
     port,
-    tags: Object.fromEntries([...tags].filter(([tag]) => tag !== CLUSTER_ID_TAG)),
+    tags: Object.fromEntries(
+      [...tags].filter(([tag]) => tag !== CLUSTER_ID_TAG && tag !== KVORUM_ROLE_TAG),
+    ),
     status: toSerfStatusCode(status),
     protocolMin: protocol.min,
     protocolMax: protocol.max,

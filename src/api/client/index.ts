@@ -41,4 +41,5 @@ export type { HeldLock } from "./lock/held-lock.ts";
 export { LOCK_FLAGS } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
 export { loadClock, sleepUnlessAborted } from "./sleep.ts";
+export { parseArrayInBatches } from "./split-array.ts";
 export { toBytes } from "./values.ts";

@@ -6,15 +6,21 @@ import { PerClientLimiter } from "./connections/client-limits.ts";
 import { getLatencyMetricName } from "./dispatch.ts";
 import type { HttpConfig, HttpOptions } from "./interfaces.ts";
 import type { ResponseOptions } from "./responses/send.ts";
-import type { RouteContext } from "./route.ts";
+import type { Route, RouteContext } from "./route.ts";
 import { HTTP_API_ROUTES } from "./routes/index.ts";
 import { type HttpEndpoint, RouteTable } from "./table.ts";
 import { WriteQueue } from "./write-queue.ts";
+
+export interface RouteReplacement {
+  /** Returns the routes to serve. They may stream any response, so the fast path is turned off. */
+  readonly replaceRoutes?: ((context: RouteContext) => readonly Route[]) | undefined;
+}
 
 /** State shared by all request handlers. */
 export interface HttpContext {
   readonly routeContext: RouteContext;
   readonly table: RouteTable;
+  readonly allowsFastPath: boolean;
   readonly gate: RequestAccessPolicy;
   readonly clientLimits: PerClientLimiter;
   readonly timers: RouteLatencyMetrics;
@@ -46,25 +52,28 @@ export function createHttpContext({
   cache,
   config,
   platform,
-}: Omit<HttpOptions, "listenAddresses">): HttpContext {
+  replaceRoutes,
+}: Omit<HttpOptions, "listenAddresses"> & RouteReplacement): HttpContext {
   const labels = { version: config.version, pre_release: "" };
   platform.metrics.gauge("version", "Always 1; the label holds the Consul version", labels).set(1);
-  const table = new RouteTable(HTTP_API_ROUTES);
   const clientLimits = new PerClientLimiter(config.clientLimits, platform);
+  const routeContext: RouteContext = {
+    backend,
+    agent,
+    access,
+    authorizer: ALLOW_ALL,
+    callers,
+    cache,
+    config,
+    platform,
+    log: platform.log.logger.named("http"),
+    routes: HTTP_API_ROUTES,
+    writes: new WriteQueue(platform.clock, config.datacenter),
+  };
+  const table = new RouteTable(replaceRoutes?.(routeContext) ?? HTTP_API_ROUTES);
   return {
-    routeContext: {
-      backend,
-      agent,
-      access,
-      authorizer: ALLOW_ALL,
-      callers,
-      cache,
-      config,
-      platform,
-      log: platform.log.logger.named("http"),
-      routes: HTTP_API_ROUTES,
-      writes: new WriteQueue(platform.clock, config.datacenter),
-    },
+    routeContext,
+    allowsFastPath: replaceRoutes === undefined,
     table,
     gate: new RequestAccessPolicy(config, clientLimits),
     clientLimits,

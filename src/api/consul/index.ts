@@ -1,3 +1,7 @@
 export type { HttpsCredentials, HttpsOptions } from "./connections/https.ts";
 export * from "./interfaces.ts";
+export { createRouteCaller, type InternalRequest } from "./internal-request.ts";
+export type { HttpApiRequest } from "./request.ts";
+export type { RouteResponse } from "./responses/route-response.ts";
+export type { Route, RouteContext } from "./route.ts";
 export { startHttpServer } from "./server.ts";

@@ -29,7 +29,7 @@ import { applyTlsOptions, type HttpsOptions, toHttpsTlsOptions } from "./connect
 import { OpenConnections } from "./connections/open-connections.ts";
 import { RequestSequencer } from "./connections/pipeline.ts";
 import { handleHttpParseError } from "./connections/protocol-errors.ts";
-import { createHttpContext, type HttpContext } from "./context.ts";
+import { createHttpContext, type HttpContext, type RouteReplacement } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
 import { formatHeaderLines } from "./header-value.ts";
 import type { HttpOptions, HttpServer } from "./interfaces.ts";
@@ -45,7 +45,9 @@ const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
  * Starts the HTTP API on all configured addresses. Rejects with code `unavailable` if an address
  * cannot be bound.
  */
-export async function startHttpServer(options: HttpOptions): Promise<HttpServer> {
+export async function startHttpServer(
+  options: HttpOptions & RouteReplacement,
+): Promise<HttpServer> {
   const context = createHttpContext(options);
   const { clientLimits: limits } = context;
   const serve = requestHandler(context);
@@ -117,7 +119,7 @@ interface Listener {
 function installFastPath(server: Server | SecureServer, context: HttpContext): HttpFastPathServer {
   const eventName = server instanceof SecureServer ? "secureConnection" : "connection";
   const handOff = detachConnectionHandler(server, eventName);
-  const bypasses = requiresNodeHttp(getConnectionLimits(context));
+  const bypasses = !context.allowsFastPath || requiresNodeHttp(getConnectionLimits(context));
   const fastPath = new HttpFastPathServer(context, handOff);
   server.on(eventName, (socket: Socket) => {
     // Plain HTTP sockets already allow half-open connections. For TLS sockets, this can be enabled

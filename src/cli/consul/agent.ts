@@ -17,6 +17,7 @@ import {
   KVORUM_VERSION,
   StartupAbortedError,
   type StopReason,
+  waitForSwap,
 } from "../../daemon/roles/index.ts";
 import {
   createRealPlatform,
@@ -107,6 +108,14 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   });
   scope.use(dumpMetricsOnSignal(platform.metricsView, (text) => terminal.error(text.trimEnd())));
   for (const warning of config.warnings) platform.log.logger.warn(warning);
+  try {
+    await waitForSwap({ config, platform }, () =>
+      terminal.print("==> Waiting for Consul to stop. Kill it with SIGKILL to keep its sessions."),
+    );
+  } catch (error) {
+    terminal.error(`==> Error starting agent: ${getErrorMessage(error)}`);
+    return 1;
+  }
   const manager = new SystemdNotifier(process.env, (error) =>
     platform.log.logger.warn("Failed to notify systemd of the agent's status", {
       error: getErrorMessage(error),

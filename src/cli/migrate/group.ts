@@ -10,9 +10,17 @@ export const migrateCommandGroup: CommandGroup = {
       "Reports what a move from Consul needs and loses",
       async () => (await import("./check.ts")).migrateCheckCommand,
     ),
+    cutover: createLeafCommand(
+      "Switches all agents to the other store",
+      async () => (await import("./cutover.ts")).migrateCutoverCommand,
+    ),
     export: createLeafCommand(
       "Returns this host's registrations to Consul's data directory",
       async () => (await import("./export.ts")).migrateExportCommand,
+    ),
+    status: createLeafCommand(
+      "Shows the active store and what prevents a cutover",
+      async () => (await import("./cutover.ts")).migrateStatusCommand,
     ),
   },
 };

@@ -22,6 +22,7 @@ export {
   parseConfigSource,
 } from "./load.ts";
 export { localConfigFileSystem, localHostInfo } from "./local-host.ts";
+export { isRelaying } from "./migration.ts";
 export type * from "./runtime.ts";
 export type { SettingsTree, SettingValue } from "./settings.ts";
 export { expandAddressTemplate } from "./sockaddr/template.ts";

@@ -2,6 +2,7 @@ import { RpcTransport } from "../../cluster/rpc/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { RpcBackend } from "../../model/index.ts";
+import { isRelaying } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
 import { createAgentTokenBackend } from "./access/default-token.ts";
 import { type AgentIdentity, AgentTlsManager } from "./agent-security.ts";
@@ -14,6 +15,7 @@ import { leaveGossipPools } from "./membership/leave.ts";
 import { toLanPoolMember } from "./membership/member-source.ts";
 import { openGossipPools } from "./membership/pools.ts";
 import type { GossipPools, NodeOptions, RunningClient } from "./options.ts";
+import { openRelay } from "./relay.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RemoteBackend } from "./remote-backend.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
@@ -77,17 +79,18 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     });
     scope.use(trackServers(pools, servers, remote, options));
     scope.use(pools.lan.onSuspicion(({ name }) => remote.suspect(name)));
+    const relay = await openRelay(options, scope, pools, remote);
     const client = createRunningClient(options, {
       id,
       pools,
       servers,
-      backend: live.withRateLimit(remote),
+      backend: live.withRateLimit(relay?.backend ?? remote),
       live,
       stopping,
       security,
       rpc,
     });
-    client.opened(await startAgentComponents(client, options, scope));
+    client.opened(await startAgentComponents(client, options, scope, { relay }));
     stopping.checkpoint();
     if (config.tls.autoEncrypt)
       scope.spawn("certificate", (signal) =>
@@ -128,10 +131,13 @@ function trackServers(
   { config, platform }: NodeOptions,
 ): Disposable {
   const { clock, random } = platform;
+  const hasRelay = isRelaying(config);
   const update = (): void => {
     const agents = lan
       .members()
-      .flatMap((member) => toLanPoolMember(member, config.datacenter, clock.now()) ?? []);
+      // Only a relay knows whether the store of migrating servers is active.
+      .filter(({ tags }) => hasRelay || tags.get("role") === "consul")
+      .flatMap((member) => toLanPoolMember(member, config.datacenter, clock.now(), hasRelay) ?? []);
     // Include servers that are leaving, because no event follows if one refutes a `force-leave`.
     servers.update(
       agents.filter(({ server, status }) => server && (status === "alive" || status === "leaving")),

@@ -10,6 +10,7 @@ import type { DnsLocalStateReader, DnsServer } from "../../api/dns/index.ts";
 import { createStallLogger } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
+import type { Relay } from "../migration/index.ts";
 import { applyDefaultToken } from "./access/default-token.ts";
 import { createAclBackends } from "./access/open.ts";
 import { createAgentApi } from "./agent-api.ts";
@@ -44,7 +45,7 @@ export async function startAgentComponents(
   agent: RunningServer | RunningClient,
   options: NodeOptions,
   scope: Scope,
-  reads?: DnsLocalStateReader,
+  { reads, relay }: { readonly reads?: DnsLocalStateReader; readonly relay: Relay | undefined },
 ): Promise<AgentComponents> {
   const { config, platform } = options;
   const { pools, tokens } = agent;
@@ -99,7 +100,8 @@ export async function startAgentComponents(
       get: (method, request, ...rest) =>
         readCache.get(method, applyDefaultToken(request, acl ? tokens.all.dns : ""), ...rest),
     },
-    local: reads && backends.guardReads(reads),
+    // The state of a migrating server may be that of the standby store.
+    local: relay === undefined ? reads && backends.guardReads(reads) : undefined,
     members: pools?.lan,
     scope,
   });
@@ -133,6 +135,7 @@ export async function startAgentComponents(
       platform,
       listenAddresses: config.http.listen,
       secure,
+      replaceRoutes: relay && ((context) => relay.start(context, () => tokens.forRequests)),
     }),
   );
   return {

@@ -27,6 +27,7 @@ export {
   type RecoveryPlan,
   recoverCluster,
 } from "./recovery.ts";
+export { waitForSwap } from "./relay.ts";
 export { disposeWithinTimeout, StartupAbortedError } from "./shutdown.ts";
 export { startAgent, startServerAgent } from "./start.ts";
 export { openNodeStorage } from "./storage.ts";

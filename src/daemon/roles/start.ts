@@ -5,6 +5,7 @@ import { RpcTransport } from "../../cluster/rpc/index.ts";
 import { DataEncryption, deletePeersFile } from "../../cluster/storage/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import {
   CommandTimers,
@@ -13,7 +14,7 @@ import {
   type ServerSettings,
   StateEventPublisher,
 } from "../../server/index.ts";
-import type { RuntimeConfig } from "../config/index.ts";
+import { isRelaying, type RuntimeConfig } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
 import { createAgentTokenBackend, withDefaultToken } from "./access/default-token.ts";
 import { enforcePeerAuthorization } from "./access/peer-authorization.ts";
@@ -43,6 +44,7 @@ import type {
 import { runPreflightChecks } from "./preflight.ts";
 import { rejoinConnectedServers } from "./reconnecting.ts";
 import { readRecoveryConfiguration } from "./recovery.ts";
+import { openRelay } from "./relay.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RequestLimiter } from "./request-limits.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
@@ -161,7 +163,8 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       config.devMode &&
       [...config.join.startJoin, ...config.join.retryJoin].length > 0;
     if (!joinsFirst) await bootstrap(config, raft, rpc);
-    const node = createRunningNode(options, {
+    const relay = await openRelay(options, scope, pools, server.backend);
+    const node = createRunningNode(options, relay?.backend ?? server.backend, {
       storage,
       rpc,
       hub,
@@ -175,7 +178,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     own.tokens = node.tokens;
     await startBackups(options, { server, raft, hub, scope });
     autoConfigServer?.begin(node.backend, pools?.lan);
-    node.opened(await startAgentComponents(node, options, scope, server.local));
+    node.opened(await startAgentComponents(node, options, scope, { reads: server.local, relay }));
     stopping.checkpoint();
     if (pools !== undefined)
       await startConfiguredJoins({
@@ -276,7 +279,7 @@ function buildServer(
     ...(pools === undefined || remoteDatacenters === undefined
       ? {}
       : {
-          members: new GossipMemberSource(pools, datacenter, platform.clock),
+          members: new GossipMemberSource(pools, datacenter, platform.clock, isRelaying(config)),
           datacenters: remoteDatacenters,
           pools: createServerGossipOperations(pools, remoteDatacenters, datacenter),
         }),
@@ -306,9 +309,10 @@ async function startPools(
     await pools.wan?.[Symbol.asyncDispose]();
     await pools.lan[Symbol.asyncDispose]();
   });
-  const agents = new GossipMemberSource(pools, config.datacenter, platform.clock);
+  const hasRelay = isRelaying(config);
+  const agents = new GossipMemberSource(pools, config.datacenter, platform.clock, hasRelay);
   const locate = (member: PoolMember): void => {
-    const agent = toLanPoolMember(member, config.datacenter, platform.clock.now());
+    const agent = toLanPoolMember(member, config.datacenter, platform.clock.now(), hasRelay);
     if (agent?.server === true && agent.status === "alive") rpc.located(agent.id, agent.address);
   };
   scope.use(pools.lan.onMember(({ member }) => locate(member)));
@@ -439,12 +443,16 @@ async function handOver(server: Server, { platform }: NodeOptions): Promise<void
 
 type AssembledNode = RunningServer & AgentHandle;
 
-function createRunningNode(options: NodeOptions, components: ServerComponents): AssembledNode {
+function createRunningNode(
+  options: NodeOptions,
+  store: RpcBackend,
+  components: ServerComponents,
+): AssembledNode {
   const { config, platform } = options;
   const { storage, rpc, hub, raft, server, stopping, pools, security, requestLimiter } = components;
   const logger = platform.log.logger.named("server");
   const live = new ReloadableSettings(config, platform, rpc);
-  const backend = live.withRateLimit(server.backend);
+  const backend = live.withRateLimit(store);
   const own = createAgentTokenBackend(config, backend);
   let hasLeftRaft = false;
   const depart = async (): Promise<void> => {

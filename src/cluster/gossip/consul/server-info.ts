@@ -1,5 +1,6 @@
 import type { SerfStatus } from "../core/index.ts";
 import type { PoolMember } from "../types.ts";
+import { KVORUM_ROLE_TAG } from "./tags.ts";
 
 /** Server metadata parsed from gossip tags. */
 export interface ServerInfo {
@@ -39,7 +40,7 @@ export function parseServerTags(
   member: Pick<PoolMember, "name" | "ip" | "tags" | "status">,
 ): ServerInfo | undefined {
   const { tags } = member;
-  if (tags.get("role") !== "consul") return undefined;
+  if (tags.get("role") !== "consul" && tags.get(KVORUM_ROLE_TAG) !== "server") return undefined;
   const port = parseInteger(tags.get("port"));
   const version = parseInteger(tags.get("vsn"));
   const build = /\d+\.\d+\.\d+/.exec(tags.get("build") ?? "")?.[0];

@@ -7,6 +7,9 @@ import { CONSUL_VERSION } from "../../../model/index.ts";
  */
 export const CLUSTER_ID_TAG = "cluster";
 
+/** A hidden tag that is `server` on Kvorum's servers, and `relay` on its migrating clients. */
+export const KVORUM_ROLE_TAG = "kvorum";
+
 /** Values that every agent advertises in its gossip tags. */
 export interface AgentTags {
   readonly datacenter: string;

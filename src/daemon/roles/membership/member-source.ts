@@ -1,5 +1,6 @@
 import {
   formatWanNodeName,
+  KVORUM_ROLE_TAG,
   type PoolMember,
   parseServerTags,
 } from "../../../cluster/gossip/index.ts";
@@ -26,6 +27,7 @@ const MEMBERS_CACHE_TTL_MS = 50;
 export class GossipMemberSource implements MemberSource {
   readonly #pools: GossipPools;
   readonly #datacenter: string;
+  readonly #hasRelay: boolean;
   readonly #clock: Pick<Clock, "now">;
   /**
    * Converts a pool member to an agent and caches the result. Failed members bypass this cache,
@@ -46,12 +48,13 @@ export class GossipMemberSource implements MemberSource {
   /** Whether the list contains a failed member, whose failure duration changes with time. */
   #hasFailed = false;
 
-  constructor(pools: GossipPools, datacenter: string, clock: Pick<Clock, "now">) {
+  constructor(pools: GossipPools, datacenter: string, clock: Pick<Clock, "now">, hasRelay = false) {
+    this.#hasRelay = hasRelay;
     this.#pools = pools;
     this.#datacenter = datacenter;
     this.#clock = clock;
     this.#convertCached = memoizeByObject((member) => ({
-      agent: toLanPoolMember(member, datacenter, 0),
+      agent: toLanPoolMember(member, datacenter, 0, hasRelay),
     }));
     pools.lan.onMember(() => {
       this.#list = undefined;
@@ -136,24 +139,26 @@ export class GossipMemberSource implements MemberSource {
   #toAgent(member: PoolMember, now: number): LanPoolMember | undefined {
     this.#hasFailed ||= member.status === "failed";
     return member.status === "failed"
-      ? toLanPoolMember(member, this.#datacenter, now)
+      ? toLanPoolMember(member, this.#datacenter, now, this.#hasRelay)
       : this.#convertCached(member).agent;
   }
 }
 
 /**
  * Converts a LAN pool member to an agent, or returns `undefined` if it is not an agent of the
- * datacenter.
+ * datacenter. An agent with a relay treats Consul's servers as clients.
  */
 export function toLanPoolMember(
   member: PoolMember,
   datacenter: string,
   now: number,
+  hasRelay = false,
 ): LanPoolMember | undefined {
   const { name, tags, status, goneSinceMs, ip, port } = member;
   if (status === "none" || tags.get("dc") !== datacenter) return undefined;
-  const server = parseServerTags(member);
-  if (server === undefined && tags.get("role") !== "node") return undefined;
+  const advertised = parseServerTags(member);
+  if (advertised === undefined && tags.get("role") !== "node") return undefined;
+  const server = hasRelay && !tags.has(KVORUM_ROLE_TAG) ? undefined : advertised;
   return {
     id: asNodeId(tags.get("id") ?? ""),
     name,

@@ -10,6 +10,7 @@ import {
   formatWanNodeName,
   type GossipService,
   getPoolFilePaths,
+  KVORUM_ROLE_TAG,
   LAN_TIMING,
   loadInitialGossipKeys,
   type MergeGuard,
@@ -20,7 +21,12 @@ import {
 } from "../../../cluster/gossip/index.ts";
 import { parseAddress } from "../../../lib/platform/index.ts";
 import type { NodeId } from "../../../lib/util/ids.ts";
-import { type GossipPoolSettings, isInNetwork, type RuntimeConfig } from "../../config/index.ts";
+import {
+  type GossipPoolSettings,
+  isInNetwork,
+  isRelaying,
+  type RuntimeConfig,
+} from "../../config/index.ts";
 import type { GossipPools, NodePlatform } from "../options.ts";
 
 export interface OpenGossipPoolsOptions {
@@ -40,8 +46,9 @@ export async function openGossipPools(
 ): Promise<GossipPools | undefined> {
   const { lan, wan } = request.config.gossip;
   if (lan === undefined) return undefined;
+  // Consul would send RPCs to a migrating server that joined its WAN pool.
   const wanPool =
-    wan === undefined || request.rpcAddress === undefined
+    wan === undefined || request.rpcAddress === undefined || isRelaying(request.config)
       ? undefined
       : await openPool("wan", wan, request);
   try {
@@ -80,7 +87,7 @@ async function openPool(
       name: kind === "lan" ? nodeName : formatWanNodeName(nodeName, datacenter),
       bind: pool.bind,
       advertise: pool.advertise,
-      tags: buildTags(kind, request, wanJoinPort),
+      tags: addKvorumRole(buildTags(kind, request, wanJoinPort), config),
       timing: applyTimingOverrides(
         devMode ? DEV_TIMING : kind === "lan" ? LAN_TIMING : WAN_TIMING,
         pool.timing,
@@ -131,6 +138,17 @@ function buildTags(
   return kind === "lan"
     ? buildLanServerTags({ ...server, wanJoinPort })
     : buildWanServerTags(server);
+}
+
+/** Marks Kvorum's servers and relays. A migrating server appears to Consul as a client. */
+function addKvorumRole(
+  tags: ReadonlyMap<string, string>,
+  config: RuntimeConfig,
+): ReadonlyMap<string, string> {
+  const marked = new Map(tags);
+  if (isRelaying(config)) marked.set("role", "node").set(KVORUM_ROLE_TAG, "relay");
+  if (config.server) marked.set(KVORUM_ROLE_TAG, "server");
+  return marked;
 }
 
 /** Wraps a merge guard to first reject nodes outside the allowed networks. */

@@ -164,7 +164,6 @@ export class Workloads implements AsyncDisposable {
       ["GET", "kv/app/secret"],
       ["PUT", "kv/other"],
       ["GET", "acl/tokens"],
-      ["GET", "snapshot"],
       ["PUT", "agent/maintenance?enable=true"],
     ] as const;
     for (const token of [this.#appToken, ""])

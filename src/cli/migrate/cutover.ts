@@ -1,0 +1,79 @@
+import { createInterface } from "node:readline";
+import { createStatusError, type Query } from "../../api/client/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
+import { asJsonObject, asString } from "../../lib/util/json.ts";
+import { CLIENT_FLAGS } from "../api-flags.ts";
+import type { Command, Terminal } from "../command.ts";
+import { failCommand, withApiClient } from "../command-helpers.ts";
+import type { FlagSet } from "../flags.ts";
+
+export const migrateStatusCommand: Command = {
+  usage: "migrate status [options]",
+  help: "Shows which store is active, and what prevents a cutover. Ask a migrating Kvorum agent.",
+  api: CLIENT_FLAGS,
+  flags: [],
+  run: (flags, terminal) => printProgress(flags, terminal, "GET", {}),
+};
+
+export const migrateCutoverCommand: Command = {
+  usage: "migrate cutover -to=kvorum|consul [options]",
+  help: "Holds requests on all agents, replaces the content of the standby store with a verified copy of the active one, and releases the requests to it. If anything fails before that, the active store stays active. Needs a management token that both stores know.",
+  api: CLIENT_FLAGS,
+  flags: [
+    { name: "to", kind: "string", help: "The store to make active: kvorum or consul." },
+    {
+      name: "max-pause",
+      kind: "duration",
+      help: "The longest time to hold requests. Defaults to 10s. Half of the shortest session TTL applies if it is less.",
+    },
+    {
+      name: "dry-run",
+      kind: "bool",
+      help: "Runs the checks and a trial copy into the standby store, but holds no requests.",
+    },
+    { name: "force", kind: "bool", help: "Accepts the losses that a refused cutover has listed." },
+  ],
+  async run(flags, terminal) {
+    const to = flags.string("to");
+    if (to !== "kvorum" && to !== "consul")
+      return failCommand(terminal, "Specify -to=kvorum or -to=consul");
+    return printProgress(flags, terminal, "PUT", {
+      to,
+      "max-pause": flags.has("max-pause") && `${flags.big("max-pause")}ns`,
+      "dry-run": flags.bool("dry-run"),
+      force: flags.bool("force"),
+    });
+  },
+};
+
+async function printProgress(
+  flags: FlagSet,
+  terminal: Terminal,
+  method: string,
+  query: Query,
+): Promise<number> {
+  if (flags.rest.length > 0) return failCommand(terminal, `Unexpected argument: ${flags.rest[0]}`);
+  return withApiClient({ flags, terminal, errorPrefix: "Error" }, async (client) => {
+    const message = await client.open(method, "/v1/operator/kvorum/migration", { query });
+    const status = message.statusCode ?? 0;
+    if (status !== 200) {
+      const body = Buffer.concat(await message.toArray());
+      if (status !== 404) throw createStatusError({ status, body });
+      return failCommand(terminal, "This agent does not run Kvorum with migration.consul_servers");
+    }
+    try {
+      for await (const line of createInterface({ input: message })) {
+        const { Message: text, Error: error } = asJsonObject(parseJson(line));
+        if (error !== undefined) return error === "" ? 0 : failCommand(terminal, asString(error));
+        terminal.print(asString(text));
+      }
+    } catch (error) {
+      crashOnBug(error);
+    }
+    return failCommand(
+      terminal,
+      'Lost the connection to the agent. Run "kvorum migrate status" to see which store is active',
+    );
+  });
+}

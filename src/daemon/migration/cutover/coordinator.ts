@@ -1,0 +1,286 @@
+import { type Clock, Deadline, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
+import { CancelledError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import {
+  CONFIRMATION_POLL_MS,
+  CONFIRMATION_TIMEOUT_MS,
+  HOLD_GRACE_MS,
+  QUIET_PERIOD_MS,
+  RECORD_LEASE_MS,
+  RECORD_RETRY_MS,
+} from "./limits.ts";
+import type { Participant } from "./participant.ts";
+import {
+  describeNames,
+  findBlockers,
+  findStrandedServices,
+  findStrayWrites,
+  getSessionPauseLimitMs,
+  type SiteMember,
+} from "./preflight.ts";
+import {
+  buildOutcome,
+  type CutoverStore,
+  getOtherStore,
+  type MigrationRecord,
+  STORE_TITLES,
+  type StoreName,
+} from "./store.ts";
+
+/** Both stores and their agents, as one agent sees them with the operator's token. */
+export interface Site {
+  readonly stores: Readonly<Record<StoreName, CutoverStore>>;
+  readonly participant: Participant;
+  readonly clock: Clock;
+  listMembers(): readonly SiteMember[];
+  /** Replaces the content of `to` with that of the other store. Returns what was left out. */
+  copy(to: StoreName): Promise<readonly string[]>;
+}
+
+export interface CutoverRequest {
+  readonly to: StoreName;
+  readonly maxPauseMs: number;
+  /** Stops after the trial copy. */
+  readonly isDryRun: boolean;
+  /** Accepts the loss of data that cannot move. */
+  readonly isForced: boolean;
+  /** Aborts when the command exits. */
+  readonly signal: AbortSignal;
+  readonly report: (line: string) => void;
+}
+
+/** Runs one cutover. It stores nothing but the record, so it may die at any point. */
+export class Coordinator {
+  readonly #site: Site;
+  readonly #request: CutoverRequest;
+  readonly #from: StoreName;
+  readonly #source: CutoverStore;
+  readonly #target: CutoverStore;
+
+  constructor(site: Site, request: CutoverRequest) {
+    this.#site = site;
+    this.#request = request;
+    this.#from = getOtherStore(request.to);
+    this.#source = site.stores[this.#from];
+    this.#target = site.stores[request.to];
+  }
+
+  /** Rejects with a message for the operator if the cutover is refused or aborted. */
+  async run(): Promise<void> {
+    const { to, isDryRun, signal, report } = this.#request;
+    const { stores, participant, clock } = this.#site;
+    const active = participant.record.store;
+    const { record, index } = await stores[active].readRecord();
+    if (record?.store !== active || record.holdMs > 0) throw createBusyError();
+    if (active === to) return report(`${STORE_TITLES[to]} is already the active store.`);
+    await this.#checkSite();
+    const holdMs = await this.#rehearse(record);
+    if (isDryRun) return report(`Dry run: ${STORE_TITLES[active]} is still the active store.`);
+    if (signal.aborted) throw new CancelledError();
+
+    const heldAt = clock.now();
+    const hold = { version: record.version + 1, store: active, holdMs };
+    const hash = await this.#switch(hold, index);
+    await this.#publishCommit(hold);
+    const pause = formatSeconds(clock.now() - heldAt);
+    report(`${STORE_TITLES[to]} is now the active store. Requests were held for ${pause}.`);
+    // A direct write can arrive between the last check and the commit.
+    if ((await this.#source.hashKeys()).hash !== hash)
+      refuseIfAny([
+        `The cutover is complete, but keys in ${STORE_TITLES[active]} have changed since the copy.`,
+        'Run "kvorum migrate status" to list the direct writes.',
+      ]);
+  }
+
+  async #checkSite(): Promise<void> {
+    const { to, report } = this.#request;
+    const confirmations = await this.#source.readConfirmations();
+    const usage = await this.#source.readUsage();
+    const members = this.#site.listMembers();
+    refuseIfAny(findBlockers(members, confirmations, usage));
+    this.#acceptLosses([
+      ...(to === "kvorum" ? findStrandedServices(members, usage) : []),
+      ...(await findStrayWrites(this.#target, to)),
+    ]);
+    const names = new Set(members.map(({ name }) => name));
+    const departed = [...confirmations.keys()].filter((agent) => !names.has(agent));
+    if (departed.length === 0) return;
+    // An agent that an operator has removed may only be cut off.
+    report(`Waiting ${formatSeconds(RECORD_LEASE_MS)} for removed agents to stop serving...`);
+    await sleepUnlessAborted(this.#site.clock, RECORD_LEASE_MS);
+    for (const agent of departed) await this.#source.deleteConfirmation(agent);
+  }
+
+  #acceptLosses(losses: readonly string[]): void {
+    const { isForced, report } = this.#request;
+    if (losses.length > 0 && !isForced) refuseIfAny([...losses, "Use -force to accept this."]);
+    for (const loss of losses) report(`Warning: ${loss}`);
+  }
+
+  /** Measures a copy without holding requests, and returns the time limit for the real one. */
+  async #rehearse({ version }: MigrationRecord): Promise<number> {
+    const { to, maxPauseMs, report } = this.#request;
+    const { clock } = this.#site;
+    report(`Making a trial copy from ${STORE_TITLES[this.#from]} to ${STORE_TITLES[to]}...`);
+    const startedAt = clock.now();
+    const { leftOut } = await this.#copy(version);
+    const expectedMs = Math.max(QUIET_PERIOD_MS, clock.now() - startedAt);
+    this.#acceptLosses(leftOut);
+    const sessionLimitMs = getSessionPauseLimitMs(await this.#source.readUsage());
+    const limitMs = Math.min(maxPauseMs, sessionLimitMs);
+    const cause = sessionLimitMs < maxPauseMs ? "half of the shortest session TTL" : "-max-pause";
+    const limit = `${formatSeconds(limitMs)} (${cause})`;
+    report(`Expected pause: ${formatSeconds(expectedMs)}. Limit: ${limit}.`);
+    if (expectedMs >= limitMs) refuseIfAny([`The pause would exceed its limit of ${limit}`]);
+    return limitMs;
+  }
+
+  /** Holds requests, copies the store and commits. Returns the hash of the copied keys. */
+  async #switch(hold: MigrationRecord, index: number): Promise<string> {
+    const { to, signal } = this.#request;
+    using deadline = new Deadline(this.#site.clock, hold.holdMs, signal);
+    let failure = `The pause reached its limit of ${formatSeconds(hold.holdMs)}`;
+    let hash: string | undefined;
+    // If the outcome of this write is unknown, the agents end the hold at its deadline.
+    if (!(await this.#source.writeRecord(hold, index))) throw createBusyError();
+    try {
+      hash = await raceWithAbortSignal(this.#prepare(hold, deadline.signal), deadline.signal);
+    } catch (error) {
+      crashOnBug(error);
+      if (!deadline.hasExpired) failure = getErrorMessage(error);
+    }
+    const active = await this.#decide(hold, hash === undefined ? hold.store : to);
+    if (hash !== undefined && active === to) return hash;
+    const result = `The cutover was aborted, and ${STORE_TITLES[active]} is the active store.`;
+    throw new KvorumError("conflict", `${failure}\n${result}`);
+  }
+
+  /** Stores the outcome in the target, after which the operator may stop the source. */
+  async #publishCommit(hold: MigrationRecord): Promise<void> {
+    const outcome = { ...buildOutcome(hold, this.#request.to), isCommit: false };
+    try {
+      const { record, index } = await this.#target.readRecord();
+      if (record?.version === hold.version) await this.#target.writeRecord(outcome, index);
+    } catch (error) {
+      crashOnBug(error);
+      const advice = "The cutover is committed. Keep both stores running and repeat the command.";
+      refuseIfAny([getErrorMessage(error), advice]);
+    }
+  }
+
+  /** Makes the target a verified copy of the source, and returns the hash of its keys. */
+  async #prepare(hold: MigrationRecord, signal: AbortSignal): Promise<string> {
+    const { report } = this.#request;
+    report(`${await this.#awaitConfirmations(hold, signal)} agents are holding requests.`);
+    const keyIndex = await this.#source.readKeyIndex();
+    const quietPeriod = sleepUnlessAborted(this.#site.clock, QUIET_PERIOD_MS, signal);
+    const { leftOut, original, copied } = await this.#copy(hold.version);
+    this.#acceptLosses(leftOut);
+    await quietPeriod;
+
+    const objects = await this.#source.listObjects();
+    const changes = [
+      ...subtract(objects, original.objects),
+      ...subtract(original.objects, objects),
+    ];
+    if ((await this.#source.readKeyIndex()) !== keyIndex) {
+      const keys = await this.#source.listKeysWrittenAfter(keyIndex);
+      changes.push(...(keys.length > 0 ? keys.map((key) => `key ${key}`) : ["a key or lock"]));
+    }
+    const changed =
+      `${STORE_TITLES[this.#from]} changed while all agents held requests. ` +
+      "A program writes to its servers directly, or a session has ended. Changed";
+    refuseIfAny(describeNames(changed, changes));
+
+    const missing = subtract(original.objects, copied.objects);
+    const isCurrent = (await this.#target.readRecord()).record?.version === hold.version;
+    if (!isCurrent || copied.hash !== original.hash) missing.push("keys");
+    refuseIfAny(describeNames("The copy differs from the original", missing));
+    report(`Copied and verified ${original.count} keys and ${objects.size} other objects.`);
+    return original.hash;
+  }
+
+  /** Waits until every member and every registered agent holds requests. Returns their number. */
+  async #awaitConfirmations(hold: MigrationRecord, signal: AbortSignal): Promise<number> {
+    const { clock } = this.#site;
+    const endsAt = clock.now() + CONFIRMATION_TIMEOUT_MS;
+    while (!signal.aborted) {
+      const confirmations = await this.#source.readConfirmations();
+      const members = this.#site.listMembers().filter(({ role }) => role !== "consul-server");
+      const agents = new Set([...confirmations.keys(), ...members.map(({ name }) => name)]);
+      const silent = [...agents].filter((name) => confirmations.get(name) !== hold.version);
+      if (silent.length === 0) return agents.size;
+      if (clock.now() >= endsAt) refuseIfAny(describeNames("These agents did not confirm", silent));
+      await sleepUnlessAborted(clock, CONFIRMATION_POLL_MS, signal);
+    }
+    throw new CancelledError();
+  }
+
+  async #copy(version: number): Promise<CopyResult> {
+    const [leftOut, original] = await Promise.all([
+      this.#site.participant.guardCopy(version, () => this.#site.copy(this.#request.to)),
+      summarize(this.#source),
+    ]);
+    return { leftOut, original, copied: await summarize(this.#target) };
+  }
+
+  /** Ends the hold in favor of `store`, unless an agent has ended it. Returns the active store. */
+  async #decide(hold: MigrationRecord, store: StoreName): Promise<StoreName> {
+    const { clock } = this.#site;
+    const endsAt = clock.now() + HOLD_GRACE_MS;
+    let wanted = store;
+    do {
+      try {
+        const { record, index } = await this.#source.readRecord();
+        if (record !== undefined && record.version > hold.version) return record.store;
+        // If a client has deleted the record, an agent may already have aborted this cutover.
+        if (record?.version !== hold.version) wanted = hold.store;
+        if (await this.#source.writeRecord(buildOutcome(hold, wanted), index)) return wanted;
+      } catch (error) {
+        crashOnBug(error);
+        await sleepUnlessAborted(clock, RECORD_RETRY_MS);
+      }
+      // The verification is no longer recent enough for a second attempt to commit.
+      wanted = hold.store;
+    } while (clock.now() < endsAt);
+    throw new KvorumError(
+      "timeout",
+      `${STORE_TITLES[hold.store]} stopped responding, so the outcome is unknown. ` +
+        'The agents settle it when that store is back. See "kvorum migrate status".',
+    );
+  }
+}
+
+interface Summary {
+  readonly count: number;
+  readonly hash: string;
+  readonly objects: ReadonlySet<string>;
+}
+
+interface CopyResult {
+  readonly leftOut: readonly string[];
+  readonly original: Summary;
+  readonly copied: Summary;
+}
+
+async function summarize(store: CutoverStore): Promise<Summary> {
+  const [keys, objects] = await Promise.all([store.hashKeys(), store.listObjects()]);
+  return { ...keys, objects };
+}
+
+function subtract(all: ReadonlySet<string>, omitted: ReadonlySet<string>): string[] {
+  return [...all].filter((item) => !omitted.has(item));
+}
+
+function refuseIfAny(reasons: readonly string[]): void {
+  if (reasons.length > 0) throw new KvorumError("conflict", reasons.join("\n"));
+}
+
+function createBusyError(): KvorumError {
+  return new KvorumError("conflict", "Another cutover is in progress");
+}
+
+function formatSeconds(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`;
+}

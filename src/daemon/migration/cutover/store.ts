@@ -1,0 +1,64 @@
+export type StoreName = "consul" | "kvorum";
+
+export const STORE_TITLES = { consul: "Consul", kvorum: "Kvorum" } as const;
+
+/**
+ * Says which store is active. The record with the highest version is in force, and its successor
+ * can be created only by a compare-and-set in the store that it names.
+ */
+export interface MigrationRecord {
+  readonly version: number;
+  readonly store: StoreName;
+  /** The longest time for which agents hold requests, or 0 if no cutover is in progress. */
+  readonly holdMs: number;
+  /** Marks the write with which a store handed over, as opposed to a copy of that record. */
+  readonly isCommit?: boolean | undefined;
+}
+
+export const INITIAL_RECORD: MigrationRecord = { version: 0, store: "consul", holdMs: 0 };
+
+export interface StoredRecord {
+  readonly record: MigrationRecord | undefined;
+  /** The modify index of the record's key, or 0 if the key does not exist. */
+  readonly index: number;
+}
+
+/** The operations that every agent needs. They are linearizable, and each has a timeout. */
+export interface RecordStore {
+  /** Reads the record. Waits up to `waitMs` if its index is still `afterIndex`. */
+  readRecord(afterIndex?: number, waitMs?: number): Promise<StoredRecord>;
+  /** Writes the record if its index is still `index`, and returns whether it did. */
+  writeRecord(record: MigrationRecord, index: number): Promise<boolean>;
+  /** Registers an agent, with the version of the last hold that it has confirmed. */
+  writeConfirmation(agent: string, version: number): Promise<void>;
+}
+
+export interface StoreUsage {
+  readonly datacenters: readonly string[];
+  readonly sessions: readonly { readonly node: string; readonly ttlMs: number }[];
+  readonly services: readonly { readonly node: string; readonly id: string }[];
+}
+
+/** The operations that the coordinator of a cutover needs. */
+export interface CutoverStore extends RecordStore {
+  readConfirmations(): Promise<ReadonlyMap<string, number>>;
+  deleteConfirmation(agent: string): Promise<void>;
+  readUsage(): Promise<StoreUsage>;
+  /** Returns the index of the last write or deletion of any key. */
+  readKeyIndex(): Promise<number>;
+  /** Hashes all keys except the migration's own, with their values, indexes and locks. */
+  hashKeys(): Promise<{ readonly count: number; readonly hash: string }>;
+  /** Describes each session, registration, prepared query and ACL object in a few words. */
+  listObjects(): Promise<ReadonlySet<string>>;
+  /** Returns some of the keys that were written after `index`. Ignores released locks. */
+  listKeysWrittenAfter(index: number): Promise<readonly string[]>;
+}
+
+export function getOtherStore(store: StoreName): StoreName {
+  return store === "consul" ? "kvorum" : "consul";
+}
+
+/** Returns the record that ends a hold. It commits the cutover if `store` is the other store. */
+export function buildOutcome(hold: MigrationRecord, store: StoreName): MigrationRecord {
+  return { version: hold.version + 1, store, holdMs: 0, isCommit: store !== hold.store };
+}

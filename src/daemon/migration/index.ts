@@ -1,0 +1,2 @@
+export { Relay } from "./relay/relay.ts";
+export { waitForConsulToStop } from "./relay/swap.ts";

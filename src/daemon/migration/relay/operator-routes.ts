@@ -1,0 +1,96 @@
+import type { HttpApiRequest, Route, RouteResponse } from "../../../api/consul/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { tryParseDurationMs } from "../../../lib/util/duration.ts";
+import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { Coordinator, type Site } from "../cutover/coordinator.ts";
+import { DEFAULT_MAX_PAUSE_MS, MAX_PAUSE_MS } from "../cutover/limits.ts";
+import { findBlockers, findStrayWrites } from "../cutover/preflight.ts";
+import { getOtherStore, STORE_TITLES } from "../cutover/store.ts";
+
+type Report = (line: string) => void;
+
+const COMMON = {
+  path: "/v1/operator/kvorum/migration",
+  parameters: [],
+  responses: { 200: "Lines of JSON with `Message`. The last has `Error`, which may be empty" },
+} as const;
+
+/** Returns the routes behind `kvorum migrate`. The stores authorize them with the caller's token. */
+export function createOperatorRoutes(openSite: (token: string) => Site): readonly Route[] {
+  return [
+    {
+      ...COMMON,
+      method: "GET",
+      description: "Describe the migration",
+      handle: (call) => streamProgress((report) => reportStatus(openSite(call.token), report)),
+    },
+    {
+      ...COMMON,
+      method: "PUT",
+      description: "Make the other store active",
+      handle: (call) => startCutover(openSite(call.token), call),
+    },
+  ];
+}
+
+function startCutover(site: Site, { query }: HttpApiRequest): RouteResponse {
+  const to = query.get("to");
+  if (to !== "consul" && to !== "kvorum")
+    throw new BadRequestError('"to" must be "kvorum" or "consul"');
+  const maxPauseMs = tryParseDurationMs(query.get("max-pause") || `${DEFAULT_MAX_PAUSE_MS}ms`) ?? 0;
+  if (maxPauseMs <= 0 || maxPauseMs > MAX_PAUSE_MS)
+    throw new BadRequestError(`"max-pause" must be a duration of up to ${MAX_PAUSE_MS / 1000}s`);
+  const flags = { isDryRun: query.has("dry-run"), isForced: query.has("force") };
+  return streamProgress((report, signal) =>
+    new Coordinator(site, { to, maxPauseMs, ...flags, report, signal }).run(),
+  );
+}
+
+async function reportStatus(site: Site, report: Report): Promise<void> {
+  const { record } = await site.stores[site.participant.record.store].readRecord();
+  const { store, holdMs } = record ?? site.participant.record;
+  report(`Active store: ${STORE_TITLES[store]}${holdMs > 0 ? " (a cutover is in progress)" : ""}`);
+  const members = site.listMembers();
+  const agents = members.filter(({ role }) => role !== "consul-server");
+  const participants = agents.filter(({ role }) => role === "participant");
+  report(`Migrating agents: ${participants.length} of ${agents.length}`);
+  const active = site.stores[store];
+  const standby = getOtherStore(store);
+  const problems = [
+    ...findBlockers(members, await active.readConfirmations(), await active.readUsage()),
+    ...(await findStrayWrites(site.stores[standby], standby).catch((error: unknown) => {
+      crashOnBug(error);
+      return [getErrorMessage(error)];
+    })),
+  ];
+  for (const problem of problems) report(problem);
+  report(
+    `${problems.length === 0 ? "Ready" : "Not ready"} to cut over to ${STORE_TITLES[standby]}.`,
+  );
+}
+
+/** Runs a task while the response is open, and aborts its signal if the client disconnects. */
+function streamProgress(
+  task: (report: Report, signal: AbortSignal) => Promise<void>,
+): RouteResponse {
+  const encode = (event: object): string => `${JSON.stringify(event)}\n`;
+  return {
+    status: 200,
+    contentType: "application/x-ndjson",
+    headers: [],
+    json: false,
+    body: {
+      listen(sink) {
+        const controller = new AbortController();
+        task((Message) => sink.write(encode({ Message })), controller.signal).then(
+          () => sink.end(encode({ Error: "" })),
+          (error: unknown) => {
+            crashOnBug(error);
+            sink.end(encode({ Error: getErrorMessage(error) }));
+          },
+        );
+        return { [Symbol.dispose]: () => controller.abort() };
+      },
+    },
+  };
+}

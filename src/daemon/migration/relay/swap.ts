@@ -1,0 +1,61 @@
+import type { TlsClientOptions } from "../../../api/client/index.ts";
+import type { Platform } from "../../../lib/platform/index.ts";
+import { getErrorMessage, ignoreOperationalError, KvorumError } from "../../../lib/util/errors.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { STORE_TITLES } from "../cutover/store.ts";
+import { ConsulServers } from "./consul-servers.ts";
+import { HttpStore } from "./http-store.ts";
+import { LOCAL_CONNECT_TIMEOUT_MS } from "./limits.ts";
+
+export interface SwapOptions {
+  readonly config: RuntimeConfig;
+  readonly platform: Platform;
+  readonly tls: TlsClientOptions;
+  /** Called when the operator may stop Consul. */
+  readonly onReady: () => void;
+}
+
+/**
+ * Waits while another agent listens on this agent's gossip port. Rejects with code `config` if this
+ * agent could not relay, so that the operator finds out while Consul is still running.
+ */
+export async function waitForConsulToStop(options: SwapOptions): Promise<void> {
+  const { config, platform, onReady } = options;
+  const address = config.gossip.lan?.bind ?? "";
+  for (let isFirst = true; ; isFirst = false) {
+    // An idle connection closes at the moment that Consul exits, or when Consul times it out.
+    let onClose = (): void => undefined;
+    const closed = new Promise<void>((resolve) => (onClose = () => resolve()));
+    const connection = await platform.network
+      .connect(address, () => ({ onData: () => undefined, onClose }), LOCAL_CONNECT_TIMEOUT_MS)
+      .catch(ignoreOperationalError);
+    if (connection === undefined) return;
+    try {
+      if (isFirst) await checkServers(options).then(onReady);
+      await closed;
+    } finally {
+      connection.destroy();
+    }
+  }
+}
+
+/** Uses the addresses, the certificates and the migration token once. */
+async function checkServers({ config, platform, tls }: SwapOptions): Promise<void> {
+  const { consulServers, token } = config.migration;
+  using api = new ConsulServers(consulServers, tls, platform.random);
+  const store = new HttpStore({
+    title: STORE_TITLES.consul,
+    api,
+    token,
+    hasAcls: config.access.enabled,
+    clock: platform.clock,
+    signal: new AbortController().signal,
+  });
+  try {
+    await store.writeConfirmation(config.nodeName, 0);
+    await store.checkPolicyAccess();
+  } catch (error) {
+    const hint = "Check migration.consul_servers and migration.token";
+    throw new KvorumError("config", `${getErrorMessage(error)}. ${hint}`, { cause: error });
+  }
+}

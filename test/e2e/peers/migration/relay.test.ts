@@ -1,0 +1,165 @@
+import assert from "node:assert/strict";
+import { Resolver } from "node:dns/promises";
+import { after, describe, it } from "node:test";
+import { inNamespace } from "../../../support/in-namespace.ts";
+import { PROGRAM } from "../../../support/programs.ts";
+import { sleep, until } from "../../../support/until.ts";
+import { Guide, tolerateSlowRestarts, waitForWrite } from "./guide.ts";
+import { CONSUL, ROOT_TOKEN, Site } from "./site.ts";
+
+const CUTOVER = "migrate cutover -to=kvorum";
+
+inNamespace(
+  "relays to Consul and finishes a migration",
+  { file: import.meta.url, tools: [CONSUL] },
+  () => {
+    describe("a migrating datacenter", () => {
+      // Two of the three server addresses in the guide refuse connections here.
+      const site = new Site({ servers: 1, clients: 1, spares: 3 });
+      const guide = new Guide(site);
+      const [server, client, spare] = [site.host("s1"), site.host("c1"), site.host("k1")];
+      const resolver = new Resolver({ timeout: 5_000, tries: 1 });
+      resolver.setServers([`${client.ip}:8600`]);
+      let hasFailed = false;
+      const step = (title: string, test: () => Promise<void>): void =>
+        void it(title, async () => {
+          assert.ok(!hasFailed, "An earlier step failed");
+          hasFailed = true;
+          await site.printLogsOnFailure(test);
+          hasFailed = false;
+        });
+      const getStatus = async (method: string, path: string, token: string): Promise<number> =>
+        (await client.api.request(method, `/v1/${path}`, { headers: { "X-Consul-Token": token } }))
+          .status;
+      after(() => site[Symbol.asyncDispose]());
+
+      step("reports a wrong token while Consul is still running", async () => {
+        tolerateSlowRestarts(site);
+        server.configure("more", {
+          verify_incoming_https: true,
+          acl: { tokens: { default: ROOT_TOKEN } },
+        });
+        client.configure("more", { disable_remote_exec: false });
+        await site.start();
+        const kvorum = guide.startKvorum(client);
+        await kvorum.exited;
+        assert.match(kvorum.log(), /Permission denied. Check migration.consul_servers/);
+        assert.match((await client.run(PROGRAM, CUTOVER)).stderr, /does not run Kvorum/);
+      });
+
+      step("gives each request only the permissions of its own token", async () => {
+        await guide.prepare();
+        await guide.preload(client);
+        await guide.swap(client);
+        const { SecretID } = await client.put<{ SecretID: string }>("acl/token", {
+          ServiceIdentities: [{ ServiceName: "web" }],
+        });
+        assert.equal(await getStatus("GET", "agent/service/web", SecretID), 200);
+        for (const token of ["", "unknown", SecretID])
+          for (const path of ["kv/probe", "agent/self"])
+            assert.equal(await getStatus("GET", path, token), 403, path);
+      });
+
+      step("syncs services, and serves DNS, sessions, snapshots and exec from Consul", async () => {
+        await client.put("agent/token/default", { Token: ROOT_TOKEN });
+        await client.put("agent/service/register", {
+          Name: "db",
+          Address: "127.0.0.99",
+          Tags: ["a"],
+        });
+        await client.api.json("POST", "/v1/query", {
+          body: JSON.stringify({ Name: "q", Service: { Service: "db" } }),
+        });
+        await until("db is in DNS", () => resolver.resolve4("a.db.service.consul"));
+        assert.deepEqual(await resolver.resolve4("q.query.consul"), ["127.0.0.99"]);
+        assert.deepEqual(await resolver.resolve4("s1.node.consul"), [server.ip]);
+        assert.deepEqual(await resolver.resolvePtr("99.0.0.127.in-addr.arpa"), [
+          "db.service.dc1.consul",
+        ]);
+        for (const name of ["b.db.service", "x.query", "x.node", "db.service.dc9"])
+          await assert.rejects(resolver.resolve4(`${name}.consul`), { code: "ENOTFOUND" });
+        await client.put("agent/service/deregister/db");
+        await until(
+          "db is gone",
+          async () => (await server.get<[]>("catalog/service/db")).length === 0,
+        );
+
+        const { ID } = await client.put("session/create");
+        assert.equal((await server.get<[{ Node: string }]>(`session/info/${ID}`))[0].Node, "c1");
+        assert.equal(
+          await client.put(`kv/a%20%C3%BC?acquire=${ID}&flags=18446744073709551615`),
+          true,
+        );
+        await client.output(CONSUL, "snapshot save relayed.snap");
+        await client.output(CONSUL, "snapshot restore relayed.snap");
+        const exec = () => client.output(CONSUL, "exec -node=c1 echo hello");
+        await until("exec responds", async () => (await exec()).includes("c1: hello"));
+        const { body } = await client.api.request("PUT", "/v1/expiry/kv/a?expires-after=1h");
+        assert.match(String(body), /Consul is active/);
+      });
+
+      step("refuses a cutover without a management token, or with a direct writer", async () => {
+        await guide.startServers();
+        assert.match(
+          (await spare.run(PROGRAM, `${CUTOVER} -token=${guide.token}`)).stderr,
+          /ACL not found/,
+        );
+        let result: { readonly status: number; readonly stderr: string } | undefined;
+        void spare.run(PROGRAM, CUTOVER).then((ended) => (result = ended));
+        for (let count = 0; result === undefined; await sleep(100))
+          await server.put("kv/direct", count++);
+        assert.match(result.stderr, /Changed: key direct\n.*Consul is the active store/);
+        assert.equal(result.status, 1);
+      });
+
+      step("releases a held write if the command or its agent is killed", async () => {
+        for (const victim of ["command", "agent"]) {
+          await guide.waitUntilReady();
+          const countHolds = (): number =>
+            client.kvorum?.log().split("Holding requests").length ?? 0;
+          const holds = countHolds();
+          const command = site.spawn("cutover", PROGRAM, CUTOVER.split(" "), spare.env);
+          await until("the client holds requests", () => countHolds() > holds, undefined, 10);
+          await (victim === "command" ? command : spare.kvorum)?.kill();
+          assert.deepEqual(await resolver.resolve4("web.service.consul"), [client.ip]);
+          await client.put(`kv/${victim}`, 1);
+          assert.equal(await server.get(`kv/${victim}?raw`), 1);
+        }
+        guide.startKvorum(spare);
+      });
+
+      step("moves a blocking query to Kvorum, and reports later writes to Consul", async () => {
+        await guide.waitUntilReady();
+        const [{ ModifyIndex }] = await client.get<[{ ModifyIndex: number }]>("kv/agent");
+        const watch = client.get(`kv/agent?raw&index=${ModifyIndex}`);
+        await guide.run(client, `kvorum ${CUTOVER}`);
+        await spare.put("kv/agent", 2);
+        assert.equal(await watch, 2);
+        await server.put("kv/late");
+        assert.match(
+          await spare.output(PROGRAM, "migrate status"),
+          /after the last cutover: late\n/,
+        );
+      });
+
+      step("keeps its locks while the agents restart without the migration settings", async () => {
+        const lock = await client.get("kv/a%20%C3%BC");
+        await guide.kill(server, "kill -TERM");
+        await guide.run(spare, "kvorum force-leave", server.name);
+        for (const host of [...site.spares, client]) {
+          await (host === client ? host.kvorum?.kill() : host.kvorum?.terminate());
+          host.startKvorum({ retry_join: site.spares.map(({ ip }) => ip) });
+          await waitForWrite(host);
+          await waitForWrite(client);
+        }
+        await guide.run(client, "kvorum kv delete");
+        assert.deepEqual(await client.get("kv/a%20%C3%BC"), lock);
+        const peers = await client.get<string[]>("status/peers");
+        assert.deepEqual(
+          peers.sort(),
+          site.spares.map(({ ip }) => `${ip}:8300`),
+        );
+      });
+    });
+  },
+);

@@ -1,0 +1,218 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { StoreName } from "../../../../src/daemon/migration/cutover/store.ts";
+import { getErrorMessage } from "../../../../src/lib/util/errors.ts";
+import { CutoverWorld } from "./cutover-world.ts";
+
+const SEED = Number(process.env["SEED"] ?? 1);
+
+interface FaultContext {
+  readonly world: CutoverWorld;
+  readonly to: StoreName;
+  readonly command: AbortController;
+  readonly durationMs: number;
+}
+
+const restart =
+  (...names: readonly string[]) =>
+  ({ world, durationMs }: FaultContext): void => {
+    for (const name of names) {
+      world.kill(name);
+      world.after(durationMs, () => world.start(name));
+    }
+  };
+
+const FAULTS: Readonly<Record<string, (context: FaultContext) => unknown>> = {
+  "the command is killed": ({ command }) => command.abort(),
+  "the coordinating agent restarts": restart("a"),
+  "the coordinating agent dies for good": ({ world }) => world.kill("a"),
+  "another agent restarts": restart("b"),
+  "all agents restart": restart("a", "b", "c"),
+  "the coordinating agent is cut off": ({ world, durationMs }) => world.cutOff("a", durationMs),
+  "another agent is cut off": ({ world, durationMs }) => world.cutOff("c", durationMs),
+  "Consul is down": ({ world, durationMs }) =>
+    (world.stores.consul.downUntil = world.now + durationMs),
+  "Kvorum is down": ({ world, durationMs }) =>
+    (world.stores.kvorum.downUntil = world.now + durationMs),
+  "an agent starts that gossip has not reported": ({ world }) => world.start("d"),
+  "a second command runs and a copy stalls": ({ world, to, durationMs }) => {
+    world.nextCopyMs = durationMs - 200;
+    world.command("b", to);
+  },
+};
+
+async function createWorld(seed = SEED): Promise<CutoverWorld> {
+  const world = new CutoverWorld(seed);
+  await world.settle();
+  return world;
+}
+
+/** Injects a fault at one step of a cutover. Returns false if the cutover has fewer steps. */
+async function runWithFault(
+  to: StoreName,
+  step: number,
+  inject: (context: FaultContext) => unknown,
+): Promise<boolean> {
+  const world = await createWorld();
+  if (to === "consul") assert.equal(await world.cutOver("kvorum"), "");
+  const command = new AbortController();
+  const durationMs = [200, 4_000, 20_000][(step + SEED) % 3] ?? 0;
+  let remaining = step;
+  let endsAt = 0;
+  world.onStep = (): void => {
+    if (remaining-- !== 0) return;
+    endsAt = world.now + durationMs + 500;
+    inject({ world, to, command, durationMs });
+  };
+  const result = await world.cutOver(to, { signal: command.signal });
+  world.onStep = (): void => undefined;
+  if (result === "") assert.equal(world.active, to);
+  await world.runUntil("the fault is over", () => world.now > endsAt);
+  await world.settle();
+  if (command.signal.aborted) assert.equal(world.failedRequests, 0);
+  return remaining < 0;
+}
+
+describe("a simulated cutover", () => {
+  for (const [fault, inject] of Object.entries(FAULTS))
+    for (const [steps, stride] of [
+      ["some steps", 47],
+      ["every step [slow]", 1],
+    ] as const)
+      it(`leaves the site whole if ${fault}, at ${steps}`, async () => {
+        for (const to of ["kvorum", "consul"] as const) {
+          let step = fault.length % stride;
+          try {
+            while (await runWithFault(to, step, inject)) step += stride;
+          } catch (error) {
+            assert.fail(`SEED=${SEED}, to ${to}, step ${step}: ${getErrorMessage(error)}`);
+          }
+          assert.ok(step > 60, `only ${step} steps`);
+        }
+      });
+
+  it("goes there and back twice without failing a request", async () => {
+    const world = await createWorld();
+    for (const to of ["kvorum", "kvorum", "consul", "kvorum", "consul"] as const) {
+      assert.equal(await world.cutOver(to), "");
+      assert.equal(world.active, to);
+    }
+    assert.equal(world.failedRequests, 0);
+  });
+
+  const refusals: readonly (readonly [string, (world: CutoverWorld) => unknown, RegExp])[] = [
+    ["an agent does not confirm", (world) => world.kill("b"), /did not confirm: b\n.*aborted/],
+    [
+      "a client still runs Consul",
+      ({ members }) => members.push({ name: "old", role: "other", isAlive: true }),
+      /do not run Kvorum.*: old/,
+    ],
+    [
+      "the pause would outlast a session",
+      (world) => {
+        world.usage = {
+          ...world.usage,
+          sessions: [
+            { node: "a", ttlMs: 0 },
+            { node: "a", ttlMs: 10_000 },
+          ],
+        };
+        world.nextCopyMs = 6_000;
+      },
+      /would exceed its limit of 5.0 s \(half of the shortest session TTL\)/,
+    ],
+    [
+      "the real copy is too slow",
+      (world) => (world.onRestored = () => (world.nextCopyMs = 30_000)),
+      /reached its limit of 10.0 s/,
+    ],
+    [
+      "a session belongs to a Consul server",
+      (world) => (world.usage = { ...world.usage, sessions: [{ node: "server", ttlMs: 0 }] }),
+      /sessions directly.*: server/,
+    ],
+    [
+      "a service belongs to a Consul server",
+      (world) => (world.usage = { ...world.usage, services: [{ node: "server", id: "web" }] }),
+      /web on server\nUse -force/,
+    ],
+    [
+      "the datacenter is federated",
+      (world) => (world.usage = { ...world.usage, datacenters: ["dc1", "dc2"] }),
+      /Federated/,
+    ],
+    [
+      "a program writes to the servers",
+      (world) => (world.onRestored = () => world.stores.consul.put("direct")),
+      /Changed: key direct/,
+    ],
+    [
+      "the copy is incomplete",
+      (world) => (world.onRestored = () => world.stores.kvorum.content.keys.clear()),
+      /copy differs/,
+    ],
+  ];
+  for (const [condition, prepare, message] of refusals)
+    it(`stays on Consul and fails no request if ${condition}`, async () => {
+      const world = await createWorld();
+      prepare(world);
+      assert.match(await world.cutOver("kvorum"), message);
+      assert.deepEqual([world.active, world.failedRequests], ["consul", 0]);
+    });
+
+  it("leaves the record unchanged in a dry run", async () => {
+    const world = await createWorld();
+    assert.equal(await world.cutOver("kvorum", { isDryRun: true }), "");
+    assert.equal(world.stores.consul.content.record?.version, 0);
+  });
+
+  it("goes back only with -force if that loses data", async () => {
+    const world = await createWorld();
+    await world.cutOver("kvorum");
+    world.stores.consul.put("late");
+    assert.match(await world.cutOver("consul"), /written directly.*: late/);
+    world.stores.consul.content.keys.delete("late");
+    world.leftOut = ["2 workloads"];
+    assert.match(await world.cutOver("consul"), /2 workloads\nUse -force/);
+    assert.equal(await world.cutOver("consul", { isForced: true }), "");
+  });
+
+  it("lets a new agent find Kvorum after Consul has stopped", async () => {
+    const world = await createWorld();
+    await world.cutOver("kvorum");
+    world.stores.consul.downUntil = Infinity;
+    world.start("d");
+    await world.settle();
+    assert.equal(world.failedRequests, 0);
+  });
+
+  it("keeps an agent off Consul that was removed while it was cut off", async () => {
+    const world = await createWorld();
+    world.cutOff("c", 30_000);
+    world.members.pop();
+    assert.equal(await world.cutOver("kvorum"), "");
+  });
+
+  it("serves nothing from a standby that a client has named in the record", async () => {
+    const world = await createWorld();
+    const record = { version: 9, store: "kvorum", holdMs: 0 };
+    Object.assign(world.stores.consul.content, { record, recordIndex: 1_000 });
+    await world.runUntil("a request fails", () => world.failedRequests > 0);
+    assert.equal(world.stores.kvorum.content.keys.size, 0);
+  });
+
+  it("restores a record that a client has deleted", async () => {
+    const world = await createWorld();
+    await world.cutOver("kvorum");
+    const { kvorum } = world.stores;
+    Object.assign(kvorum.content, { record: undefined, recordIndex: 0 });
+    kvorum.content.confirmations.clear();
+    kvorum.notify();
+    await world.runUntil(
+      "the agents have registered",
+      () => kvorum.content.confirmations.size === 3,
+    );
+    await world.settle();
+    assert.equal(await world.cutOver("consul"), "");
+  });
+});

@@ -75,7 +75,7 @@ export async function commandPages(): Promise<CommandPages> {
 }
 
 function buildPage(name: string, synopsis: string, command: Command | DockerCommand): CommandPage {
-  const isDockerStyle = "minArgs" in command;
+  const isDockerStyle = "execute" in command;
   const { usage, help, flags = [] } = command;
   const api = isDockerStyle ? CLIENT_FLAGS : (command.api ?? []);
   const shared = SHARED_OPTIONS.filter(({ options }) =>

@@ -11,10 +11,11 @@ import type { Terminal } from "./command.ts";
 const NO_TOKEN_ADVICE =
   'No token was sent. Set KVORUM_HTTP_TOKEN, pass -token-file, or save a token with "kvorum context set".';
 
-/** A client that tells the terminal what the user could do about its last request. */
+/** A client that tells the terminal what the user could do about a failed request. */
 export class AdvisingClient extends Client {
   /** Whether the last response came from an agent whose ACLs deny by default or hid results. */
   mayHideResults = false;
+  #needsToken = false;
   readonly #terminal: Terminal;
 
   constructor(options: ClientOptions, terminal: Terminal) {
@@ -30,11 +31,17 @@ export class AdvisingClient extends Client {
     try {
       const response = await super.open(method, path, options);
       const { headers } = response;
+      const deniesByDefault = headers["x-consul-default-acl-policy"] === "deny";
+      // As in Consul, a denied keyring request has status 500 and names no permission.
+      const isKeyringDenial =
+        deniesByDefault && path === "/v1/operator/keyring" && response.statusCode === 500;
       const isRestricted =
+        isKeyringDenial ||
         getMissingPermission(headers) !== "" ||
         headers["x-consul-results-filtered-by-acls"] === "true";
-      this.mayHideResults = isRestricted || headers["x-consul-default-acl-policy"] === "deny";
-      this.#terminal.advise?.(isRestricted && !this.options.token ? NO_TOKEN_ADVICE : undefined);
+      this.mayHideResults = isRestricted || deniesByDefault;
+      this.#needsToken ||= isRestricted && !this.options.token;
+      this.#terminal.advise?.(this.#needsToken ? NO_TOKEN_ADVICE : undefined);
       return response;
     } catch (error) {
       const { endpoint } = this;

@@ -1,35 +1,53 @@
 import type { Client } from "../api/client/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { FileError } from "../lib/util/file-error.ts";
+import { indentJson, type JsonValue, writeJson } from "../lib/util/json.ts";
 import { createClientFromFlags } from "./api-flags.ts";
-import type { Terminal } from "./command.ts";
+import { type Command, formatCommandHelp, type Terminal } from "./command.ts";
 import type { FlagSet } from "./flags.ts";
+import { wantsJson } from "./json-format.ts";
+
+export interface CommandContext {
+  readonly flags: FlagSet;
+  readonly terminal: Terminal;
+}
+
+/** An error whose message already says which step of the command has failed. */
+class StepError extends KvorumError {}
 
 /**
  * Runs a task with an API client, then closes the client. On an operational error, prints the error
  * after the specified prefix and returns exit code 1.
  */
 export async function withApiClient(
-  {
-    flags,
-    terminal,
-    errorPrefix,
-  }: { readonly flags: FlagSet; readonly terminal: Terminal; readonly errorPrefix: string },
+  { flags, terminal, errorPrefix }: CommandContext & { readonly errorPrefix: string },
   task: (client: Client) => Promise<number>,
 ): Promise<number> {
-  let client: Client;
   try {
-    client = await createClientFromFlags(flags, terminal);
-  } catch (error) {
-    return reportCommandError(error, "Error connecting to Consul agent", terminal);
-  }
-  try {
+    using client = await createClientFromFlags(flags, terminal).catch(
+      failAs("Error connecting to Consul agent"),
+    );
     return await task(client);
   } catch (error) {
     return reportCommandError(error, errorPrefix, terminal);
-  } finally {
-    client[Symbol.dispose]();
   }
+}
+
+/** Builds the `run` function of a command that does all its work in `withApiClient`. */
+export function runWithClient(
+  errorPrefix: string,
+  task: (client: Client, flags: FlagSet, terminal: Terminal) => Promise<number>,
+): Command["run"] {
+  return (flags, terminal) =>
+    withApiClient({ flags, terminal, errorPrefix }, (client) => task(client, flags, terminal));
+}
+
+/** Returns a rejection handler that gives an operational error this prefix, not the command's. */
+export function failAs(errorPrefix: string): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof KvorumError || error instanceof FileError)) throw error;
+    throw new StepError("unavailable", `${errorPrefix}: ${error.message}`);
+  };
 }
 
 /** Prints an operational error on one line and returns exit code 1. Rethrows any other error. */
@@ -39,7 +57,7 @@ export function reportCommandError(
   terminal: Terminal,
 ): number {
   if (!(error instanceof KvorumError || error instanceof FileError)) throw error;
-  terminal.error(`${errorPrefix}: ${error.message}`);
+  terminal.error(error instanceof StepError ? error.message : `${errorPrefix}: ${error.message}`);
   return 1;
 }
 
@@ -52,4 +70,27 @@ export function formatTooManyArgsError(flags: FlagSet, expected: string): string
 export function failCommand(terminal: Terminal, line: string): number {
   terminal.error(line);
   return 1;
+}
+
+/** Prints a usage error followed by the help text and returns exit code 1, as Consul does. */
+export function failWithUsage(terminal: Terminal, command: Command, message: string): number {
+  return failCommand(
+    terminal,
+    `${message === "" ? "" : `${message}\n\n`}${formatCommandHelp(command).trimEnd()}`,
+  );
+}
+
+export function printJson(value: JsonValue, terminal: Terminal): void {
+  terminal.print(indentJson(writeJson(value)));
+}
+
+/** Prints a result as JSON if the flags ask for that, or else its lines. Returns exit code 0. */
+export function printResult(
+  { flags, terminal }: CommandContext,
+  json: JsonValue,
+  lines: readonly string[],
+): number {
+  if (wantsJson(flags)) printJson(json, terminal);
+  else for (const line of lines) terminal.print(line);
+  return 0;
 }

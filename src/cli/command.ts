@@ -1,5 +1,6 @@
 import type { Environment } from "../api/client/index.ts";
 import { FlagError, FlagSet, type FlagSpec, HelpRequest, parseFlags } from "./flags.ts";
+import { dropUnknownFormat, LENIENT_FORMAT_FLAG } from "./json-format.ts";
 import { compareFlagsByName, formatFlagList, formatHelpText } from "./usage.ts";
 
 /** Signals that stop a long-running command. */
@@ -69,6 +70,7 @@ export async function runCommand(
       terminal.error(command.formatFlagError(error.message));
     return command.flagErrorExitCode ?? 1;
   }
+  if (own.includes(LENIENT_FORMAT_FLAG)) flags = dropUnknownFormat(flags, terminal.error);
   return command.run(flags, terminal);
 }
 

@@ -17,12 +17,26 @@ import {
   type CommandGroup,
   createLeafCommand,
   createUnimplementedCommand,
+  fromModule,
   type LeafCommand,
   type UnimplementedCommand,
 } from "./tree.ts";
 import { volumeCommandGroup } from "./volumes/group.ts";
 
 export type { CommandGroup, LeafCommand, UnimplementedCommand } from "./tree.ts";
+
+const fromExternal = fromModule(() => import("./catalog/external.ts"));
+const fromMisc = fromModule(() => import("./consul/acl/misc-commands.ts"));
+const fromAgentControl = fromModule(() => import("./consul/agent-control.ts"));
+const fromAutopilot = fromModule(() => import("./consul/autopilot.ts"));
+const fromConfigEntries = fromModule(() => import("./consul/config-entries.ts"));
+const fromOperatorState = fromModule(() => import("./consul/operator-state.ts"));
+const fromRaftChange = fromModule(() => import("./consul/raft-change.ts"));
+const fromSnapshotInspect = fromModule(() => import("./consul/snapshot-inspect.ts"));
+const fromSnapshot = fromModule(() => import("./consul/snapshot.ts"));
+const fromTls = fromModule(() => import("./consul/tls.ts"));
+const fromWatchChanges = fromModule(() => import("./consul/watch-changes.ts"));
+const fromHistory = fromModule(() => import("./history/commands.ts"));
 
 const catalog: CommandGroup = {
   kind: "group",
@@ -34,25 +48,22 @@ const catalog: CommandGroup = {
       "Lists the datacenters",
       async () => (await import("./consul/catalog-datacenters.ts")).catalogDatacentersCommand,
     ),
-    deregister: createLeafCommand(
-      "Removes a service or a node",
-      async () => (await import("./catalog/external.ts")).catalogDeregisterCommand,
-    ),
+    deregister: fromExternal("catalogDeregisterCommand", "Removes a service or a node"),
     nodes: createLeafCommand(
       "Lists the nodes of a datacenter",
       async () => (await import("./consul/catalog-nodes.ts")).catalogNodesCommand,
     ),
-    register: createLeafCommand(
+    register: fromExternal(
+      "catalogRegisterCommand",
       "Registers an external service with a health check",
-      async () => (await import("./catalog/external.ts")).catalogRegisterCommand,
     ),
     services: createLeafCommand(
       "Lists the services of a datacenter",
       async () => (await import("./consul/catalog-services.ts")).catalogServicesCommand,
     ),
-    watch: createLeafCommand(
+    watch: fromWatchChanges(
+      "catalogWatchCommand",
       "Prints each change to a service's instances (Kvorum only)",
-      async () => (await import("./consul/watch-changes.ts")).catalogWatchCommand,
     ),
   },
 };
@@ -62,22 +73,10 @@ const config: CommandGroup = {
   ...configCommandGroup,
   commands: {
     ...configCommandGroup.commands,
-    delete: createLeafCommand(
-      "Deletes a config entry",
-      async () => (await import("./consul/config-entries.ts")).configEntryDeleteCommand,
-    ),
-    list: createLeafCommand(
-      "Lists config entries",
-      async () => (await import("./consul/config-entries.ts")).configEntryListCommand,
-    ),
-    read: createLeafCommand(
-      "Reads a config entry",
-      async () => (await import("./consul/config-entries.ts")).configEntryReadCommand,
-    ),
-    write: createLeafCommand(
-      "Writes a config entry",
-      async () => (await import("./consul/config-entries.ts")).configEntryWriteCommand,
-    ),
+    delete: fromConfigEntries("configEntryDeleteCommand", "Deletes a config entry"),
+    list: fromConfigEntries("configEntryListCommand", "Lists config entries"),
+    read: fromConfigEntries("configEntryReadCommand", "Reads a config entry"),
+    write: fromConfigEntries("configEntryWriteCommand", "Writes a config entry"),
   },
 };
 
@@ -99,18 +98,12 @@ const kv: CommandGroup = {
       "Reads or lists keys",
       async () => (await import("./consul/kv-get.ts")).kvGetCommand,
     ),
-    history: createLeafCommand(
-      "Lists the changes of a key or prefix",
-      async () => (await import("./history/commands.ts")).kvHistoryCommand,
-    ),
+    history: fromHistory("kvHistoryCommand", "Lists the changes of a key or prefix"),
     import: createLeafCommand(
       "Imports keys from a JSON export",
       async () => (await import("./consul/kv-import.ts")).kvImportCommand,
     ),
-    "purge-history": createLeafCommand(
-      "Deletes the earlier versions of keys",
-      async () => (await import("./history/commands.ts")).kvPurgeHistoryCommand,
-    ),
+    "purge-history": fromHistory("kvPurgeHistoryCommand", "Deletes the earlier versions of keys"),
     put: createLeafCommand(
       "Writes a key",
       async () => (await import("./consul/kv-put.ts")).kvPutCommand,
@@ -119,14 +112,8 @@ const kv: CommandGroup = {
       "Returns a prefix to an earlier state",
       async () => (await import("./history/restore.ts")).kvRestoreCommand,
     ),
-    retain: createLeafCommand(
-      "Turns on durable history for a prefix",
-      async () => (await import("./history/commands.ts")).kvRetainCommand,
-    ),
-    watch: createLeafCommand(
-      "Prints each change under a prefix (Kvorum only)",
-      async () => (await import("./consul/watch-changes.ts")).kvWatchCommand,
-    ),
+    retain: fromHistory("kvRetainCommand", "Turns on durable history for a prefix"),
+    watch: fromWatchChanges("kvWatchCommand", "Prints each change under a prefix (Kvorum only)"),
   },
 };
 
@@ -136,10 +123,7 @@ const raft: CommandGroup = {
   usage: "operator raft <subcommand> [options]",
   help: "Shows and changes the Raft peer configuration.",
   commands: {
-    "add-peer": createLeafCommand(
-      "Adds a server (Kvorum only)",
-      async () => (await import("./consul/raft-change.ts")).addPeerCommand,
-    ),
+    "add-peer": fromRaftChange("addPeerCommand", "Adds a server (Kvorum only)"),
     "list-peers": createLeafCommand(
       "Lists the servers",
       async () => (await import("./consul/raft-list-peers.ts")).listPeersCommand,
@@ -148,13 +132,10 @@ const raft: CommandGroup = {
       "Recovers a cluster that lost its quorum (Kvorum only)",
       async () => (await import("./consul/raft-recover.ts")).raftRecoverCommand,
     ),
-    "remove-peer": createLeafCommand(
-      "Removes a server",
-      async () => (await import("./consul/raft-change.ts")).removePeerCommand,
-    ),
-    "transfer-leader": createLeafCommand(
+    "remove-peer": fromRaftChange("removePeerCommand", "Removes a server"),
+    "transfer-leader": fromRaftChange(
+      "transferLeaderCommand",
       "Transfers leadership to another server (Kvorum only)",
-      async () => (await import("./consul/raft-change.ts")).transferLeaderCommand,
     ),
   },
 };
@@ -165,18 +146,9 @@ const autopilot: CommandGroup = {
   usage: "operator autopilot <subcommand> [options]",
   help: "Shows and changes the settings of autopilot, which manages the cluster's servers automatically.",
   commands: {
-    "get-config": createLeafCommand(
-      "Shows the settings",
-      async () => (await import("./consul/autopilot.ts")).autopilotGetConfigCommand,
-    ),
-    "set-config": createLeafCommand(
-      "Changes settings",
-      async () => (await import("./consul/autopilot.ts")).autopilotSetConfigCommand,
-    ),
-    state: createLeafCommand(
-      "Shows the health of the servers",
-      async () => (await import("./consul/operator-state.ts")).autopilotStateCommand,
-    ),
+    "get-config": fromAutopilot("autopilotGetConfigCommand", "Shows the settings"),
+    "set-config": fromAutopilot("autopilotSetConfigCommand", "Changes settings"),
+    state: fromOperatorState("autopilotStateCommand", "Shows the health of the servers"),
   },
 };
 
@@ -186,10 +158,7 @@ const usage: CommandGroup = {
   usage: "operator usage <subcommand> [options]",
   help: "Shows the size of the catalog.",
   commands: {
-    instances: createLeafCommand(
-      "Counts the service instances",
-      async () => (await import("./consul/operator-state.ts")).usageInstancesCommand,
-    ),
+    instances: fromOperatorState("usageInstancesCommand", "Counts the service instances"),
   },
 };
 
@@ -224,22 +193,13 @@ const snapshot: CommandGroup = {
   usage: "snapshot <subcommand> [options] [args]",
   help: "A snapshot is a point-in-time copy of the entire store in a single file. For example:\n\n    $ kvorum snapshot save backup.snap\n    $ kvorum snapshot inspect backup.snap\n    $ kvorum snapshot restore backup.snap",
   commands: {
-    decode: createLeafCommand(
+    decode: fromSnapshotInspect(
+      "snapshotDecodeCommand",
       "Prints the records of a snapshot file as JSON",
-      async () => (await import("./consul/snapshot-inspect.ts")).snapshotDecodeCommand,
     ),
-    inspect: createLeafCommand(
-      "Describes a snapshot file",
-      async () => (await import("./consul/snapshot-inspect.ts")).snapshotInspectCommand,
-    ),
-    restore: createLeafCommand(
-      "Replaces the store with a snapshot",
-      async () => (await import("./consul/snapshot.ts")).snapshotRestoreCommand,
-    ),
-    save: createLeafCommand(
-      "Writes the store to a file",
-      async () => (await import("./consul/snapshot.ts")).snapshotSaveCommand,
-    ),
+    inspect: fromSnapshotInspect("snapshotInspectCommand", "Describes a snapshot file"),
+    restore: fromSnapshot("snapshotRestoreCommand", "Replaces the store with a snapshot"),
+    save: fromSnapshot("snapshotSaveCommand", "Writes the store to a file"),
   },
 };
 
@@ -255,10 +215,7 @@ const tls: CommandGroup = {
       usage: "tls ca <subcommand> [options]",
       help: "Creates certificate authorities.",
       commands: {
-        create: createLeafCommand(
-          "Creates a certificate authority",
-          async () => (await import("./consul/tls.ts")).caCreateCommand,
-        ),
+        create: fromTls("caCreateCommand", "Creates a certificate authority"),
       },
     },
     cert: {
@@ -267,10 +224,7 @@ const tls: CommandGroup = {
       usage: "tls cert <subcommand> [options]",
       help: "Creates certificates signed by a CA.",
       commands: {
-        create: createLeafCommand(
-          "Creates a certificate",
-          async () => (await import("./consul/tls.ts")).certCreateCommand,
-        ),
+        create: fromTls("certCreateCommand", "Creates a certificate"),
       },
     },
     renew: createLeafCommand(
@@ -343,22 +297,13 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
       async () => (await import("./consul/keyring.ts")).keyringCommand,
     ),
     kv,
-    leave: createLeafCommand(
-      "Gracefully leaves the cluster and stops the agent",
-      async () => (await import("./consul/agent-control.ts")).leaveCommand,
-    ),
+    leave: fromAgentControl("leaveCommand", "Gracefully leaves the cluster and stops the agent"),
     lock: createLeafCommand(
       "Runs a command while holding a lock",
       async () => (await import("./consul/lock.ts")).lockCommand,
     ),
-    login: createLeafCommand(
-      "Logs in with an auth method",
-      async () => (await import("./consul/acl/misc-commands.ts")).loginCommand,
-    ),
-    logout: createLeafCommand(
-      "Deletes a token created by login",
-      async () => (await import("./consul/acl/misc-commands.ts")).logoutCommand,
-    ),
+    login: fromMisc("loginCommand", "Logs in with an auth method"),
+    logout: fromMisc("logoutCommand", "Deletes a token created by login"),
     maint: createLeafCommand(
       "Controls maintenance mode for a node or service",
       async () => (await import("./consul/maint.ts")).maintCommand,
@@ -376,10 +321,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     node: nodeCommandGroup,
     notify: notifyCommandGroup,
     operator,
-    reload: createLeafCommand(
-      "Reloads the configuration of an agent",
-      async () => (await import("./consul/agent-control.ts")).reloadCommand,
-    ),
+    reload: fromAgentControl("reloadCommand", "Reloads the configuration of an agent"),
     rtt: createLeafCommand(
       "Estimates the round-trip time between two nodes",
       async () => (await import("./consul/rtt.ts")).rttCommand,

@@ -8,6 +8,7 @@ import type { Command, Terminal } from "./command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "./command-helpers.ts";
 import { escapeToSingleLine } from "./escape.ts";
 import { explainEmptyList } from "./hidden-by-acls.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "./json-format.ts";
 
 const JOURNAL_PATH = "/v1/agent/journal";
 const DEFAULT_LIMIT = 100;
@@ -19,12 +20,7 @@ export const eventsCommand: Command = {
   api: CLIENT_FLAGS,
   flags: [
     { name: "follow", kind: "bool", help: "Keeps printing new events." },
-    {
-      name: "format",
-      kind: "string",
-      value: "text|json",
-      help: "Output format. With json, each line is one event.",
-    },
+    { ...JSON_FORMAT_FLAG, help: "Output format: text, or json with one event per line." },
     { name: "json", kind: "bool", help: "The same as -format=json." },
     { name: "key", kind: "string", value: "prefix", help: "Only writes to keys with this prefix." },
     {
@@ -42,10 +38,8 @@ export const eventsCommand: Command = {
     { name: "service", kind: "string", help: "Only the events about this service." },
   ],
   async run(flags, terminal) {
-    const format = flags.bool("json") ? "json" : flags.string("format", "text");
+    const isJson = wantsJson(flags);
     if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
-    if (format !== "text" && format !== "json")
-      return failCommand(terminal, `Invalid -format "${format}": expected text or json`);
     const key = flags.string("key") || undefined;
     const defaultKinds = JOURNAL_EVENT_KINDS.filter(
       (kind) => (kind === "key") === (key !== undefined),
@@ -59,9 +53,7 @@ export const eventsCommand: Command = {
     const node = flags.string("node").toLowerCase();
     const print = (event: JournalEventJson): void => {
       if (node !== "" && event.Node?.toLowerCase() !== node) return;
-      terminal.print(
-        escapeToSingleLine(format === "json" ? JSON.stringify(event) : formatEvent(event)),
-      );
+      terminal.print(escapeToSingleLine(isJson ? JSON.stringify(event) : formatEvent(event)));
     };
     return withApiClient(
       { flags, terminal, errorPrefix: "Error reading events" },

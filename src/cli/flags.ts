@@ -26,6 +26,8 @@ export interface FlagSpec {
    * generic "parse error".
    */
   readonly full?: boolean;
+  /** Whether each value must have the form `name=value`. */
+  readonly isPair?: boolean;
 }
 
 export type FlagValue = string | number | bigint | boolean | readonly string[];
@@ -83,6 +85,8 @@ export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]):
 }
 
 function store(values: Map<string, FlagValue>, spec: FlagSpec, text: string): void {
+  if (spec.isPair && !text.includes("="))
+    throw invalid(spec, text, `Missing "=" value in argument: ${text}`);
   const name = spec.into ?? spec.name;
   if (spec.kind !== "strings") {
     values.set(name, parseValue(spec, text));
@@ -170,6 +174,11 @@ export class FlagSet {
     return typeof value === "object" ? value : [];
   }
 
+  /** Returns the names and values of a repeatable flag that has `isPair`. */
+  pairs(name: string): readonly (readonly string[])[] {
+    return this.strings(name).map((text) => text.split(/=(.*)/s, 2));
+  }
+
   bool(name: string, fallback = false): boolean {
     const value = this.values.get(name);
     return typeof value === "boolean" ? value : fallback;
@@ -187,6 +196,11 @@ export class FlagSet {
   big(name: string): bigint | undefined {
     const value = this.values.get(name);
     return typeof value === "bigint" ? value : undefined;
+  }
+
+  /** Returns the value of any numeric flag as a JSON number, or `undefined` if it is not set. */
+  number(name: string): number | undefined {
+    return this.has(name) ? Number(this.values.get(name)) : undefined;
   }
 
   has(name: string): boolean {

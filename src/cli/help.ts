@@ -36,6 +36,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     "notify",
     "snapshot",
     "backup",
+    "migrate",
     "operator",
     "validate",
     "reload",

@@ -8,11 +8,24 @@ export const JSON_FORMAT_FLAG: FlagSpec = {
   help: "Output format: table (default) or json.",
 };
 
-/** Reports whether `JSON_FORMAT_FLAG` asks for JSON. Throws if it names an unknown format. */
+/** The same flag for the commands that warn of an unknown format instead of failing. */
+export const LENIENT_FORMAT_FLAG: FlagSpec = {
+  ...JSON_FORMAT_FLAG,
+  help: "Output format: pretty (default) or json.",
+};
+
+/** JSON, and the names that Docker's, Consul's and Kvorum's commands have for their default. */
+const FORMATS = ["json", "table", "pretty", "text"];
+
+/** Reports whether the flags ask for JSON. Throws if they name an unknown format. */
 export function wantsJson(flags: FlagSet): boolean {
-  const format = flags.string("format", "table");
-  // Consul's commands call their default format "pretty".
-  if (!["table", "pretty", "json"].includes(format))
-    throw new BadRequestError("--format must be table or json");
+  const format = flags.bool("json") ? "json" : flags.string("format") || "table";
+  if (!FORMATS.includes(format)) throw new BadRequestError("--format must be table or json");
   return format === "json";
+}
+
+export function dropUnknownFormat(flags: FlagSet, warn: (line: string) => void): FlagSet {
+  if (FORMATS.includes(flags.string("format") || "table")) return flags;
+  warn("Warning: ignoring --format, which must be pretty or json");
+  return flags.without("format");
 }

@@ -155,7 +155,7 @@ async function runAndReport(
 ): Promise<number> {
   try {
     const command = await load();
-    if (!("minArgs" in command)) return await runCommand(command, args, terminal);
+    if (!("execute" in command)) return await runCommand(command, args, terminal);
     return await (await import("./docker/command.ts")).runDockerCommand(command, args, terminal);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;

@@ -5,6 +5,7 @@ import type { Command } from "./command.ts";
 import { formatTooManyArgsError, withApiClient } from "./command-helpers.ts";
 import { formatHumanDuration } from "./docker/display.ts";
 import { escapeControlCharacters, escapeToSingleLine } from "./escape.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "./json-format.ts";
 
 /** The results of a Nagios plugin. The position is the exit code. */
 const VERDICTS = ["ok", "warning", "critical", "unknown"] as const;
@@ -20,25 +21,16 @@ export const statusCommand: Command = {
   usage: "status [options]",
   help: "Shows the cluster's problems with their reasons, its rollouts, and its quorum. Works without a leader.\n\nExits with 0 if all is well, 1 for a warning, 2 for a critical problem, and 3 if the agent cannot be reached or the token may not see everything.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS.filter(({ name }) => name === "datacenter")],
-  flags: [
-    {
-      name: "format",
-      kind: "string",
-      value: "text|json",
-      help: "Output format. Defaults to text.",
-    },
-    { name: "json", kind: "bool", help: "The same as -format=json." },
-  ],
+  flags: [JSON_FORMAT_FLAG, { name: "json", kind: "bool", help: "The same as -format=json." }],
   flagErrorExitCode: UNKNOWN,
   async run(flags, terminal) {
-    const format = flags.bool("json") ? "json" : flags.string("format", "text");
-    if (flags.rest.length > 0 || (format !== "text" && format !== "json")) {
-      const invalid = `Invalid -format "${format}": expected text or json`;
-      terminal.error(flags.rest.length > 0 ? formatTooManyArgsError(flags, "0") : invalid);
+    if (flags.rest.length > 0) {
+      terminal.error(formatTooManyArgsError(flags, "0"));
       return UNKNOWN;
     }
     let verdict: Verdict = "unknown";
     await withApiClient({ flags, terminal, errorPrefix: "UNKNOWN" }, async (client) => {
+      const isJson = wantsJson(flags);
       const options = { query: client.readQuery, timeoutMs: TIMEOUT_MS };
       const { body } = await client
         .ask("GET", "/v1/internal/ui/overview", options)
@@ -49,7 +41,7 @@ export const statusCommand: Command = {
         });
       const overview = JSON.parse(body.toString("utf8")) as ClusterOverview;
       verdict = judge(overview);
-      if (format === "json")
+      if (isJson)
         terminal.print(
           escapeControlCharacters(JSON.stringify({ Status: verdict, ...overview }, undefined, 2)),
         );

@@ -3,6 +3,7 @@ import type { NodeUsage, ServiceUsage, TaskUsage } from "../model/index.ts";
 import { failCommand, reportCommandError } from "./command-helpers.ts";
 import type { DockerCommand, DockerCommandContext } from "./docker/command.ts";
 import { FlagError, type FlagSet } from "./flags.ts";
+import { explainEmptyList } from "./hidden-by-acls.ts";
 import { formatNodeTable, formatServiceTable, formatTaskTable } from "./top-tables.ts";
 
 const SORT_METRICS = { cpu: "cpuCores", memory: "memoryBytes" } as const;
@@ -16,6 +17,7 @@ interface Query {
 interface Report {
   readonly json: object;
   readonly text: string;
+  readonly isEmpty: boolean;
 }
 
 export const topCommand: DockerCommand = {
@@ -31,17 +33,16 @@ export const topCommand: DockerCommand = {
     },
     { name: "sort-by", kind: "string", help: "List the highest usage first", value: "cpu|memory" },
   ],
-  minArgs: 0,
-  maxArgs: 2,
-  async run({ args: [kind = "", name = ""], api, flags, terminal }: DockerCommandContext) {
+  async execute({ args: [kind = "", name = ""], api, flags, terminal }: DockerCommandContext) {
     const format = parseChoice(flags, "format", ["table", "json"]);
     const sortBy = parseChoice(flags, "sort-by", ["cpu", "memory"]);
     if (flags.string("engine-api") !== "")
       throw new FlagError("top needs the agent's HTTP API; omit --engine-api");
     const query = { client: api.client, namespace: flags.string("namespace"), sortBy };
     try {
-      const { json, text } = await fetchReport(query, kind, name);
+      const { json, text, isEmpty } = await fetchReport(query, kind, name);
       terminal.write(format === "json" ? `${JSON.stringify(json, undefined, 2)}\n` : text);
+      if (isEmpty) await explainEmptyList(api.client, terminal);
       return 0;
     } catch (error) {
       if (error instanceof StatusError && error.status === 404 && name === "")
@@ -72,17 +73,21 @@ function fetchReport(query: Query, kind: string, name: string): Promise<Report> 
 async function fetchSummary(query: Query): Promise<Report> {
   const [nodes, services] = await Promise.all([fetchNodes(query), fetchServices(query)]);
   const json = { nodes: nodes.json, services: services.json };
-  return { json, text: `${nodes.text}\n${services.text}` };
+  return {
+    json,
+    text: `${nodes.text}\n${services.text}`,
+    isEmpty: nodes.isEmpty || services.isEmpty,
+  };
 }
 
 async function fetchNodes(query: Query): Promise<Report> {
   const nodes = await fetchRows<NodeUsage>(query, "nodes", {});
-  return { json: nodes, text: formatNodeTable(nodes) };
+  return { json: nodes, text: formatNodeTable(nodes), isEmpty: nodes.length === 0 };
 }
 
 async function fetchServices(query: Query): Promise<Report> {
   const services = await fetchRows<ServiceUsage>(query, "services", { namespace: query.namespace });
-  return { json: services, text: formatServiceTable(services) };
+  return { json: services, text: formatServiceTable(services), isEmpty: services.length === 0 };
 }
 
 async function fetchTasks(query: Query, owner: "node" | "service", name: string): Promise<Report> {
@@ -92,7 +97,7 @@ async function fetchTasks(query: Query, owner: "node" | "service", name: string)
   // because it fails with 404.
   if (tasks.length === 0 && name !== "")
     await query.client.json("GET", `/v1/usage/${owner}/${encodeURIComponent(name)}`);
-  return { json: tasks, text: formatTaskTable(tasks) };
+  return { json: tasks, text: formatTaskTable(tasks), isEmpty: tasks.length === 0 };
 }
 
 async function fetchRows<Row extends NodeUsage | ServiceUsage | TaskUsage>(

@@ -33,6 +33,18 @@ export function createLeafCommand(synopsis: string, load: LeafCommand["load"]): 
   return { kind: "command", synopsis, load };
 }
 
+/** Returns a function that declares a command by its name among the exports of a module. */
+export function fromModule<Module>(
+  load: () => Promise<Module>,
+): (name: CommandExport<Module>, synopsis: string) => LeafCommand {
+  return (name, synopsis) =>
+    createLeafCommand(synopsis, async () => (await load())[name] as Command | DockerCommand);
+}
+
+type CommandExport<Module> = {
+  [Name in keyof Module]: Module[Name] extends Command | DockerCommand ? Name : never;
+}[keyof Module];
+
 export function createUnimplementedCommand(synopsis: string): UnimplementedCommand {
   return { kind: "missing", synopsis };
 }

@@ -1,12 +1,11 @@
-import {
-  type Answer,
-  getMissingPermission,
-  type Query,
-  sleepUnlessAborted,
-} from "../../api/client/index.ts";
+import { type Answer, type Query, sleepUnlessAborted } from "../../api/client/index.ts";
 import type { VolumeBackupStatus } from "../../model/workload/index.ts";
 import type { DockerCommandContext } from "../docker/command.ts";
-import { type EngineApiClient, EngineResponseError } from "../docker/engine-api.ts";
+import {
+  describeErrorResponse,
+  type EngineApiClient,
+  EngineResponseError,
+} from "../docker/engine-api.ts";
 import { FlagError } from "../flags.ts";
 
 export const POLL_INTERVAL_MS = 300;
@@ -39,15 +38,10 @@ export async function callAgent<T>(
 ): Promise<T> {
   if (!isAgentApi) throw new FlagError("backups need the agent's HTTP API; omit --engine-api");
   const answer = await client.call(method, path, { query });
-  if (answer.status !== 200) throw toResponseError(answer);
+  if (answer.status !== 200)
+    throw new EngineResponseError(answer.status, describeErrorResponse(answer));
   onHeaders?.(answer.headers);
   return JSON.parse(answer.body.toString() || "null");
-}
-
-export function toResponseError({ status, headers, body }: Answer): EngineResponseError {
-  const missing = getMissingPermission(headers);
-  const detail = missing === "" ? "" : ` (missing ${missing})`;
-  return new EngineResponseError(status, body.toString().trim() + detail);
 }
 
 /** Returns an ID as restic prints it. */

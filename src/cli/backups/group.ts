@@ -1,4 +1,6 @@
-import { type CommandGroup, createLeafCommand } from "../tree.ts";
+import { type CommandGroup, fromModule } from "../tree.ts";
+
+const fromRepository = fromModule(() => import("./repository.ts"));
 
 export const backupCommandGroup: CommandGroup = {
   kind: "group",
@@ -6,17 +8,8 @@ export const backupCommandGroup: CommandGroup = {
   usage: "backup <subcommand> [options] [args]",
   help: 'The repository is set by backup.repository. See also "kvorum volume backup" and "kvorum volume restore".',
   commands: {
-    get: createLeafCommand(
-      "Download a backup",
-      async () => (await import("./repository.ts")).backupGetCommand,
-    ),
-    init: createLeafCommand(
-      "Create the repository",
-      async () => (await import("./repository.ts")).backupInitCommand,
-    ),
-    ls: createLeafCommand(
-      "List backups",
-      async () => (await import("./repository.ts")).backupListCommand,
-    ),
+    get: fromRepository("backupGetCommand", "Download a backup"),
+    init: fromRepository("backupInitCommand", "Create the repository"),
+    ls: fromRepository("backupListCommand", "List backups"),
   },
 };

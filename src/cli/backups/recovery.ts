@@ -15,8 +15,7 @@ has no restore hook, or if the hook has failed. Without --hook, they use the fil
   flags: [
     { name: "hook", kind: "bool", help: "First run the volume's current kvorum.backup.restore" },
   ],
-  minArgs: 1,
-  async run(context) {
+  async execute(context) {
     const { api, flags, terminal } = context;
     const volumes = await findVolumes(context);
     for (const { volumeId, reference } of volumes) {

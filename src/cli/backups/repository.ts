@@ -3,11 +3,12 @@ import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
 import type { DockerCommand } from "../docker/command.ts";
+import { readErrorResponse } from "../docker/engine-api.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { formatDockerTable } from "../docker/table.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { writeOutputFile } from "../output-file.ts";
-import { callAgent, shortenBackupId, toResponseError, withSlowNotice } from "./api.ts";
+import { callAgent, shortenBackupId, withSlowNotice } from "./api.ts";
 
 export const backupInitCommand: DockerCommand = {
   usage: "backup init",
@@ -16,9 +17,7 @@ export const backupInitCommand: DockerCommand = {
 Run it once, on one node. All nodes must reach the same repository, so a directory has to be on a
 shared file system.`,
   flags: [],
-  minArgs: 0,
-  maxArgs: 0,
-  async run({ api, terminal }) {
+  async execute({ api, terminal }) {
     await withSlowNotice(terminal, callAgent(api, "POST", "/v1/backup/init"));
     terminal.print("Created the repository. Keep a copy of its password outside the cluster.");
     return 0;
@@ -33,9 +32,7 @@ Without VOLUME, this needs a management token. A new cluster saves snapshots too
 those of a lost cluster by the CLUSTER column. COPY says whether the tasks were stopped, and whether
 the backup has a restore hook. The size of a snapshot needs restic 0.17.`,
   flags: [JSON_FORMAT_FLAG, { name: "json", kind: "bool", help: "The same as --format json" }],
-  minArgs: 0,
-  maxArgs: 1,
-  async run({ args: [volume], api, flags, terminal }) {
+  async execute({ args: [volume], api, flags, terminal }) {
     const backups = await withSlowNotice(
       terminal,
       callAgent<StoredBackup[]>(api, "GET", "/v1/backups", { volume }, (headers) => {
@@ -56,7 +53,7 @@ the backup has a restore hook. The size of a snapshot needs restic 0.17.`,
       ],
     );
     const header = ["ID", "TIME", "KIND", "NAME", "NODE", "CLUSTER", "SIZE", "COPY"];
-    if (wantsJson(flags) || flags.bool("json")) terminal.print(JSON.stringify(backups));
+    if (wantsJson(flags)) terminal.print(JSON.stringify(backups));
     else terminal.write(formatDockerTable([header, ...rows]));
     return 0;
   },
@@ -68,16 +65,12 @@ export const backupGetCommand: DockerCommand = {
 
 A cluster's backup is a file for "kvorum snapshot restore". A volume's backup is a tar archive.`,
   flags: [],
-  minArgs: 2,
-  maxArgs: 2,
-  async run({ args: [id = "", path = ""], api, terminal }) {
+  async execute({ args: [id = "", path = ""], api, terminal }) {
     const response = await withSlowNotice(
       terminal,
       api.client.open("GET", `/v1/backup/archive/${encodeURIComponent(id)}`),
     );
-    const { statusCode: status = 0, headers } = response;
-    if (status !== 200)
-      throw toResponseError({ status, headers, body: Buffer.concat(await response.toArray()) });
+    if (response.statusCode !== 200) throw await readErrorResponse(response);
     try {
       await writeOutputFile(path, (file) => pipeline(response, file));
     } catch (error) {

@@ -45,8 +45,7 @@ Compose project, a writable bind mount takes all of these labels from its contai
 
 Interrupting this command does not cancel the backup.`,
   flags: [],
-  minArgs: 1,
-  run: async (context) => runJobs(context, "backup", await findVolumes(context), {}),
+  execute: async (context) => runJobs(context, "backup", await findVolumes(context), {}),
 };
 
 export const volumeRestoreCommand: DockerCommand = {
@@ -79,8 +78,7 @@ is 1. Interrupting this command does not cancel the restore.
       help: "Node to restore to, if the volume's own is gone, down or lacks the data",
     },
   ],
-  minArgs: 0,
-  async run(context) {
+  async execute(context) {
     const { args, api, flags, terminal } = context;
     if (flags.bool("missing") === args.length > 0)
       throw new FlagError("name the volumes to restore, or use --missing");

@@ -78,7 +78,7 @@ export async function getCompletionCandidates(
 async function getFlagCandidates({ load }: LeafCommand): Promise<readonly CompletionCandidate[]> {
   const command = await load();
   const { flags = [] } = command;
-  const api = "minArgs" in command ? CLIENT_FLAGS : (command.api ?? []);
+  const api = "execute" in command ? CLIENT_FLAGS : (command.api ?? []);
   return [...api, ...flags, { name: "help", help: HELP.help }].map(({ name, help }) => ({
     word: `-${name}`,
     help,

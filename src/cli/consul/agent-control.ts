@@ -1,6 +1,6 @@
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import { type Command, formatCommandHelp } from "../command.ts";
-import { failCommand, withApiClient } from "../command-helpers.ts";
+import { failCommand, runWithClient, withApiClient } from "../command-helpers.ts";
 
 export const leaveCommand: Command = {
   usage: "leave [options]",
@@ -23,13 +23,12 @@ export const reloadCommand: Command = {
   usage: "reload [options]",
   help: "Reloads an agent's configuration. This is equivalent to sending it SIGHUP.",
   api: CLIENT_FLAGS,
-  run: (flags, terminal) =>
-    withApiClient({ flags, terminal, errorPrefix: "Error reloading" }, async (client) => {
-      const { headers } = await client.ask("PUT", "/v1/agent/reload");
-      terminal.print("Configuration reload triggered");
-      const pending = headers["x-kvorum-restart-required"];
-      if (pending !== undefined)
-        terminal.error(`These settings take effect only when the agent restarts: ${pending}`);
-      return 0;
-    }),
+  run: runWithClient("Error reloading", async (client, _flags, terminal) => {
+    const { headers } = await client.ask("PUT", "/v1/agent/reload");
+    terminal.print("Configuration reload triggered");
+    const pending = headers["x-kvorum-restart-required"];
+    if (pending !== undefined)
+      terminal.error(`These settings take effect only when the agent restarts: ${pending}`);
+    return 0;
+  }),
 };

@@ -33,6 +33,7 @@ import { AgentStateFileWriter } from "../agent-files.ts";
 import { formatBanner, formatDevModeHints } from "../agent-output.ts";
 import { openAuditLog } from "../audit-log.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand } from "../command-helpers.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
 import { withJournaldErrorPriority } from "../journald.ts";
 import { LogOutput } from "../log-output.ts";
@@ -61,10 +62,8 @@ export const agentCommand: Command = {
 };
 
 async function runAgent(flags: FlagSet, terminal: Terminal): Promise<number> {
-  if (flags.rest.length > 0) {
-    terminal.error(`==> Unexpected extra arguments: [${flags.rest.join(" ")}]`);
-    return 1;
-  }
+  if (flags.rest.length > 0)
+    return failCommand(terminal, `==> Unexpected extra arguments: [${flags.rest.join(" ")}]`);
   const read = (override?: ConfigOverride): Promise<RuntimeConfig> =>
     loadConfig({
       flags: toConfigFlags(flags),

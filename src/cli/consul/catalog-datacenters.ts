@@ -1,9 +1,13 @@
 import { isJsonArray } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
-import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
-import { printJson } from "./acl/format.ts";
+import {
+  failCommand,
+  formatTooManyArgsError,
+  printResult,
+  withApiClient,
+} from "../command-helpers.ts";
+import { JSON_FORMAT_FLAG } from "../json-format.ts";
 
 export const catalogDatacentersCommand: Command = {
   usage: "catalog datacenters [options]",
@@ -16,13 +20,8 @@ export const catalogDatacentersCommand: Command = {
       { flags, terminal, errorPrefix: "Error listing datacenters" },
       async (client) => {
         const datacenters = await client.json("GET", "/v1/catalog/datacenters");
-        if (wantsJson(flags)) {
-          printJson(datacenters, terminal);
-          return 0;
-        }
-        for (const name of isJsonArray(datacenters) ? datacenters : [])
-          terminal.print(String(name));
-        return 0;
+        const names = isJsonArray(datacenters) ? datacenters.map(String) : [];
+        return printResult({ flags, terminal }, datacenters, names);
       },
     );
   },

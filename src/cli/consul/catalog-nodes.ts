@@ -1,44 +1,21 @@
 import {
+  asJsonObject,
   asJsonObjects,
   asString,
-  isJsonArray,
-  isJsonObject,
   type JsonObject,
   type JsonValue,
 } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
-import { withApiClient } from "../command-helpers.ts";
-import type { FlagSpec } from "../flags.ts";
+import {
+  failCommand,
+  formatTooManyArgsError,
+  printJson,
+  withApiClient,
+} from "../command-helpers.ts";
 import { explainEmptyList } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
-import { parseNodeMetaFlag } from "../key-value-flags.ts";
 import { formatColumns } from "../table.ts";
-import { printJson } from "./acl/format.ts";
-
-const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
-const COMMAND_FLAGS: readonly FlagSpec[] = [
-  JSON_FORMAT_FLAG,
-  { name: "detailed", kind: "bool", help: "Prints full node IDs, tagged addresses and metadata." },
-  { name: "filter", kind: "string", help: "Lists only nodes that match this filter expression." },
-  {
-    name: "near",
-    kind: "string",
-    help: "Sorts by estimated round-trip time from this node. Use _agent for the agent's node.",
-  },
-  {
-    name: "node-meta",
-    kind: "strings",
-    value: "key=value",
-    help: "Lists only nodes with this metadata. May be specified multiple times.",
-  },
-  {
-    name: "service",
-    kind: "string",
-    value: "id or name",
-    help: "Lists only nodes that provide this service.",
-  },
-];
 
 export const catalogNodesCommand: Command = {
   usage: "catalog nodes [options]",
@@ -48,11 +25,37 @@ export const catalogNodesCommand: Command = {
     $ kvorum catalog nodes -detailed
     $ kvorum catalog nodes -service=web -near=_agent
     $ kvorum catalog nodes -node-meta=rack=7`,
-  api: API,
-  flags: COMMAND_FLAGS,
+  api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  flags: [
+    JSON_FORMAT_FLAG,
+    {
+      name: "detailed",
+      kind: "bool",
+      help: "Prints full node IDs, tagged addresses and metadata.",
+    },
+    { name: "filter", kind: "string", help: "Lists only nodes that match this filter expression." },
+    {
+      name: "near",
+      kind: "string",
+      help: "Sorts by estimated round-trip time from this node. Use _agent for the agent's node.",
+    },
+    {
+      name: "node-meta",
+      kind: "strings",
+      isPair: true,
+      value: "key=value",
+      help: "Lists only nodes with this metadata. May be specified multiple times.",
+    },
+    {
+      name: "service",
+      kind: "string",
+      value: "id or name",
+      help: "Lists only nodes that provide this service.",
+    },
+  ],
   async run(flags, terminal) {
-    const meta = parseNodeMetaFlag(flags, [...API, ...COMMAND_FLAGS], terminal);
-    if (typeof meta === "number") return meta;
+    if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
+    const meta = flags.pairs("node-meta").map((pair) => pair.join(":"));
     const service = flags.string("service");
     return withApiClient(
       { flags, terminal, errorPrefix: "Error listing nodes" },
@@ -70,13 +73,10 @@ export const catalogNodesCommand: Command = {
             : `/v1/catalog/service/${encodeURIComponent(service)}`,
           { query },
         );
-        if (wantsJson(flags)) {
-          printJson(response, terminal);
-          return 0;
-        }
-        printNodes(asJsonObjects(response), flags.bool("detailed"), terminal);
-        if (isJsonArray(response) && response.length === 0)
-          await explainEmptyList(client, terminal);
+        const nodes = asJsonObjects(response);
+        if (wantsJson(flags)) printJson(response, terminal);
+        else printNodes(nodes, flags.bool("detailed"), terminal);
+        if (nodes.length === 0) await explainEmptyList(client, terminal);
         return 0;
       },
     );
@@ -90,32 +90,16 @@ function printNodes(nodes: readonly JsonObject[], detailed: boolean, terminal: T
     return;
   }
   const head = ["Node", "ID", "Address", "DC", ...(detailed ? ["TaggedAddresses", "Meta"] : [])];
-  const rows = nodes.map(
-    ({
-      Node: node,
-      ID: id,
-      Address: address,
-      Datacenter: datacenter,
-      TaggedAddresses: tagged,
-      Meta: meta,
-      NodeMeta: ofInstance,
-    }) => {
-      const shownId = detailed ? asString(id) : (asString(id).split("-")[0] ?? "");
-      return [
-        asString(node),
-        shownId,
-        asString(address),
-        asString(datacenter),
-        ...(detailed ? [formatPairs(tagged), formatPairs(ofInstance ?? meta)] : []),
-      ];
-    },
-  );
+  const rows = nodes.map(({ Node, ID, Address, Datacenter, TaggedAddresses, Meta, NodeMeta }) => {
+    const shownId = detailed ? ID : asString(ID).split("-")[0];
+    const details = detailed ? [TaggedAddresses, NodeMeta ?? Meta].map(formatPairs) : [];
+    return [Node, shownId, Address, Datacenter, ...details].map(asString);
+  });
   terminal.print(formatColumns([head, ...rows]));
 }
 
 function formatPairs(map: JsonValue | undefined): string {
-  if (!isJsonObject(map)) return "";
-  return Object.entries(map)
+  return Object.entries(asJsonObject(map))
     .map(([key, value]) => `${key}=${asString(value)}`)
     .sort()
     .join(", ");

@@ -2,6 +2,7 @@ import { parseHcl } from "../../lib/hcl/index.ts";
 import { parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
 import {
   asJsonObjects,
+  indentJson,
   isJsonArray,
   isJsonObject,
   type JsonValue,
@@ -10,11 +11,12 @@ import {
 import { mapValues } from "../../lib/util/objects.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { failCommand, withApiClient } from "../command-helpers.ts";
+import { failCommand, printResult, withApiClient } from "../command-helpers.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
+import { explainEmptyList } from "../hidden-by-acls.ts";
 import { readStdinText, readTextFile } from "../input.ts";
-import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
-import { printJson, toDisplayText } from "./acl/format.ts";
+import { JSON_FORMAT_FLAG } from "../json-format.ts";
+import { toDisplayText } from "./acl/format.ts";
 
 const API_FLAGS = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 const KIND: FlagSpec = { name: "kind", kind: "string", help: "Kind of the config entry." };
@@ -62,15 +64,15 @@ export const configEntryReadCommand: Command = {
   usage: "config read -kind KIND -name NAME [options]",
   help: "Prints a config entry as JSON.",
   api: API_FLAGS,
-  flags: [KIND, NAME, NAMESPACE_FLAG],
+  flags: [KIND, NAME, NAMESPACE_FLAG, { ...JSON_FORMAT_FLAG, help: "The output is always json." }],
   async run(flags, terminal) {
     const path = getEntryPath(flags);
     if (path === undefined) return failCommand(terminal, MISSING_SELECTOR);
     return withApiClient(
       { flags, terminal, errorPrefix: "Error reading config entry" },
       async (client) => {
-        printJson(await client.json("GET", path), terminal);
-        return 0;
+        const entry = await client.json("GET", path);
+        return printResult({ flags, terminal }, entry, [indentJson(writeJson(entry))]);
       },
     );
   },
@@ -90,12 +92,9 @@ export const configEntryListCommand: Command = {
         const entries = asJsonObjects(
           await client.json("GET", `/v1/config/${encodeURIComponent(kind)}`),
         );
-        if (wantsJson(flags)) {
-          printJson(entries, terminal);
-          return 0;
-        }
-        for (const entry of entries) terminal.print(toDisplayText(entry["Name"] ?? kind));
-        return 0;
+        if (entries.length === 0) await explainEmptyList(client, terminal);
+        const names = entries.map(({ Name }) => toDisplayText(Name ?? kind));
+        return printResult({ flags, terminal }, entries, names);
       },
     );
   },

@@ -2,12 +2,12 @@ import { mkdir, rm, stat } from "node:fs/promises";
 import { basename } from "node:path";
 import type { Client } from "../../api/client/index.ts";
 import { durationToMs, formatDuration, type Nanoseconds } from "../../lib/util/duration.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { FileError, toFileError } from "../../lib/util/file-error.ts";
-import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import { asJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
-import { failCommand, withApiClient } from "../command-helpers.ts";
+import { type CommandContext, failAs, failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
 import { archiveDirectory } from "./debug/archive.ts";
 import {
@@ -64,28 +64,21 @@ export const debugCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "==> Debugging failed" },
       async (client) => {
-        try {
-          const { targets, agentVersion } = await prepareCapture(client, flags, output, terminal);
-          return await record(client, { flags, terminal, output, targets, agentVersion });
-        } catch (error) {
-          if (!(error instanceof CaptureValidationError)) throw error;
-          return failCommand(terminal, `==> Capture validation failed: ${error.message}`);
-        }
+        const prepared = await prepareCapture(client, flags, output, terminal).catch(
+          failAs("==> Capture validation failed"),
+        );
+        return record(client, { flags, terminal, output, ...prepared });
       },
     );
   },
 };
-
-/** Thrown when a capture cannot start. The messages match Consul's. */
-class CaptureValidationError extends Error {
-  override readonly name = "CaptureValidationError";
-}
 
 interface PreparedCapture {
   readonly targets: readonly DebugCaptureTarget[];
   readonly agentVersion: string;
 }
 
+/** Checks that a capture can start. The messages match Consul's. */
 async function prepareCapture(
   client: Client,
   flags: FlagSet,
@@ -94,31 +87,27 @@ async function prepareCapture(
 ): Promise<PreparedCapture> {
   const { duration, interval } = getCaptureTiming(flags);
   if (duration < DURATION_MIN)
-    throw new CaptureValidationError(
-      `duration must be longer than ${formatDuration(DURATION_MIN)}`,
-    );
+    throw new BadRequestError(`duration must be longer than ${formatDuration(DURATION_MIN)}`);
   if (interval < INTERVAL_MIN)
-    throw new CaptureValidationError(
-      `interval must be longer than ${formatDuration(DURATION_MIN)}`,
-    );
+    throw new BadRequestError(`interval must be longer than ${formatDuration(DURATION_MIN)}`);
   if (duration < interval)
-    throw new CaptureValidationError(
+    throw new BadRequestError(
       `duration (${formatDuration(duration)}) must be longer than interval (${formatDuration(interval)})`,
     );
-  let self: JsonValue;
+  let self: JsonObject;
   try {
-    self = await client.json("GET", "/v1/agent/self");
+    self = asJsonObject(await client.json("GET", "/v1/agent/self"));
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new CaptureValidationError(
+    throw new BadRequestError(
       `error querying target agent: ${error.message}. verify connectivity and agent address`,
       { cause: error },
     );
   }
   const requested = flags.has("capture") ? flags.strings("capture") : DEBUG_CAPTURE_TARGETS;
   const unknown = requested.find((target) => !isDebugCaptureTarget(target));
-  if (unknown !== undefined) throw new CaptureValidationError(`target not found: ${unknown}`);
-  const profiles = getSection(self, "DebugConfig")["EnableDebug"] === true;
+  if (unknown !== undefined) throw new BadRequestError(`target not found: ${unknown}`);
+  const profiles = asJsonObject(self["DebugConfig"])["EnableDebug"] === true;
   if (!profiles && requested.includes("pprof"))
     terminal.error(
       "==> [WARN] Unable to capture pprof. Set enable_debug to true on target agent to enable profiling.",
@@ -128,7 +117,7 @@ async function prepareCapture(
     targets: requested
       .filter(isDebugCaptureTarget)
       .filter((target) => target !== "pprof" || profiles),
-    agentVersion: String(getSection(self, "Config")["Version"] ?? ""),
+    agentVersion: String(asJsonObject(self["Config"])["Version"] ?? ""),
   };
 }
 
@@ -137,7 +126,7 @@ async function createOutputDirectory(output: string): Promise<void> {
     () => true,
     () => false,
   );
-  if (exists) throw new CaptureValidationError(`output directory already exists: ${output}`);
+  if (exists) throw new BadRequestError(`output directory already exists: ${output}`);
   // Create each level separately: Node's recursive mkdir hangs in file systems such as /proc.
   for (const [at, slash] of [...output].entries())
     if (slash === "/" && at > 0) await ensureDirectory(output.slice(0, at));
@@ -149,7 +138,7 @@ async function ensureDirectory(path: string): Promise<void> {
     await mkdir(path);
   } catch (error) {
     if (error instanceof Error && "code" in error && error.code === "EEXIST") return;
-    throw new CaptureValidationError(
+    throw new BadRequestError(
       `could not create output directory: ${toFileError(error, "mkdir", path).message}`,
       { cause: error },
     );
@@ -164,11 +153,7 @@ async function record(
     output,
     targets,
     agentVersion,
-  }: PreparedCapture & {
-    readonly flags: FlagSet;
-    readonly terminal: Terminal;
-    readonly output: string;
-  },
+  }: PreparedCapture & CommandContext & { readonly output: string },
 ): Promise<number> {
   const { duration, interval } = getCaptureTiming(flags);
   const archive = flags.bool("archive", true);
@@ -233,12 +218,4 @@ function getCaptureTiming(flags: FlagSet): {
 
 function quoteDuration(duration: Nanoseconds): string {
   return `'${formatDuration(duration)}'`;
-}
-
-function getSection(
-  self: JsonValue,
-  name: string,
-): { readonly [name: string]: JsonValue | undefined } {
-  const section = isJsonObject(self) ? self[name] : undefined;
-  return isJsonObject(section) ? section : {};
 }

@@ -1,9 +1,13 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
+import {
+  failCommand,
+  failWithUsage,
+  reportCommandError,
+  withApiClient,
+} from "../command-helpers.ts";
 import { validateEventFilters } from "../event-filters.ts";
-import { failWithUsage } from "../usage-error.ts";
 
 export const eventCommand: Command = {
   usage: "event [options] [payload]",

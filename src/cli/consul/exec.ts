@@ -10,10 +10,14 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
-import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
+import {
+  failCommand,
+  failWithUsage,
+  reportCommandError,
+  withApiClient,
+} from "../command-helpers.ts";
 import { validateEventFilters } from "../event-filters.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
-import { failWithUsage } from "../usage-error.ts";
 import { ExecProgressPrinter } from "./exec/progress.ts";
 import { watchJobResults } from "./exec/results.ts";
 

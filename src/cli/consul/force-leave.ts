@@ -1,7 +1,6 @@
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { withApiClient } from "../command-helpers.ts";
-import { failWithUsage } from "../usage-error.ts";
+import { failWithUsage, withApiClient } from "../command-helpers.ts";
 
 export const forceLeaveCommand: Command = {
   usage: "force-leave [options] name",

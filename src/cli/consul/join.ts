@@ -1,7 +1,11 @@
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { reportCommandError, withApiClient } from "../command-helpers.ts";
-import { failWithUsage } from "../usage-error.ts";
+import {
+  failCommand,
+  failWithUsage,
+  reportCommandError,
+  withApiClient,
+} from "../command-helpers.ts";
 
 export const joinCommand: Command = {
   usage: "join [options] address ...",
@@ -33,10 +37,7 @@ export const joinCommand: Command = {
           reportCommandError(error, `Error joining address '${address}'`, terminal);
         }
       }
-      if (joined === 0) {
-        terminal.error("Failed to join any nodes.");
-        return 1;
-      }
+      if (joined === 0) return failCommand(terminal, "Failed to join any nodes.");
       terminal.print(`Successfully joined cluster by contacting ${joined} nodes.`);
       return 0;
     });

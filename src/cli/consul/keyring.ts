@@ -1,19 +1,22 @@
 import type { Client } from "../../api/client/index.ts";
 import {
+  asJsonObject,
   asJsonObjects,
-  isJsonObject,
   type JsonObject,
   type JsonValue,
   writeJson,
 } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import type { Command, Terminal } from "../command.ts";
-import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
-import type { FlagSet } from "../flags.ts";
+import type { Command } from "../command.ts";
+import {
+  type CommandContext,
+  failCommand,
+  failWithUsage,
+  printJson,
+  withApiClient,
+} from "../command-helpers.ts";
 import { readSecretArgument } from "../input.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
-import { failWithUsage } from "../usage-error.ts";
-import { printJson } from "./acl/format.ts";
 
 const PATH = "/v1/operator/keyring";
 const RELAY_MAX = 5;
@@ -101,15 +104,11 @@ export const keyringCommand: Command = {
     const isJson = wantsJson(flags);
     if (!isJson) terminal.print(`==> ${action.progressMessage}`);
     return withApiClient({ flags, terminal, errorPrefix: "error" }, async (client) => {
-      try {
-        const pools = await perform(client, action, { flags, terminal });
-        if (isJson) printJson(pools, terminal);
-        else if (action.outputField !== undefined)
-          for (const pool of pools) terminal.print(formatPool(pool, action.outputField));
-        return 0;
-      } catch (error) {
-        return reportCommandError(error, "error", terminal);
-      }
+      const pools = await perform(client, action, { flags, terminal });
+      if (isJson) printJson(pools, terminal);
+      else if (action.outputField !== undefined)
+        for (const pool of pools) terminal.print(formatPool(pool, action.outputField));
+      return 0;
     });
   },
 };
@@ -117,7 +116,7 @@ export const keyringCommand: Command = {
 async function perform(
   client: Client,
   { flag, method, outputField }: Action,
-  { flags, terminal }: { readonly flags: FlagSet; readonly terminal: Terminal },
+  { flags, terminal }: CommandContext,
 ): Promise<readonly JsonObject[]> {
   const relay = flags.int("relay-factor", 0);
   const query = {
@@ -142,10 +141,10 @@ function formatPool(pool: JsonObject, outputField: "Keys" | "PrimaryKeys"): stri
       ? "WAN"
       : `${String(pool["Datacenter"])} (LAN)${segment === "" ? "" : ` [${segment}]`}`;
   const { Messages: messages, [outputField]: keys } = pool;
-  const messageLines = Object.entries(isJsonObject(messages) ? messages : {}).map(
+  const messageLines = Object.entries(asJsonObject(messages)).map(
     ([node, message]) => `  ===> ${node}: ${String(message)}`,
   );
-  const keyLines = Object.entries(isJsonObject(keys) ? keys : {}).map(
+  const keyLines = Object.entries(asJsonObject(keys)).map(
     ([key, count]) => `  ${key} [${String(count)}/${String(pool["NumNodes"])}]`,
   );
   return ["", `${name}:`, ...messageLines, ...keyLines].join("\n");

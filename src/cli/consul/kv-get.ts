@@ -1,12 +1,18 @@
 import { HistoryClient, KvClient, type KvPage, type KvPair } from "../../api/client/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
-import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
+import {
+  failCommand,
+  formatTooManyArgsError,
+  printJson,
+  printResult,
+  withApiClient,
+} from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
 import { explainEmptyPrefix } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
-import { printJson } from "./acl/format.ts";
 
 export const kvGetCommand: Command = {
   usage: "kv get [options] [KEY_OR_PREFIX]",
@@ -32,7 +38,7 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
       kind: "bool",
       help: "Also prints the indexes, flags, session and lifetime.",
     },
-    { ...JSON_FORMAT_FLAG, help: "Output format: table (default), or json with -keys." },
+    JSON_FORMAT_FLAG,
     {
       name: "keys",
       kind: "bool",
@@ -55,8 +61,6 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
     if (isPaged(flags) && !many)
       return failCommand(terminal, "Use -limit and -after with -recurse or -keys");
     const isJson = wantsJson(flags);
-    if (isJson && !flags.bool("keys"))
-      return failCommand(terminal, 'Use -format=json with -keys, or "kvorum kv export" for values');
     return withApiClient(
       { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
@@ -73,9 +77,11 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
           ? await history.get(key, flags.string("at"))
           : (await kv.get(key, { expiry: flags.bool("detailed") })).value;
         if (pair === undefined) return failCommand(terminal, `Error! No key exists at: ${key}`);
+        if (isJson) return printResult({ flags, terminal }, toJson(pair), []);
         const expiry = pair.expiresAfter === undefined ? undefined : await kv.expiry(key);
         if (expiry) terminal.print(`ExpiresIn        ${formatDurationMs(expiry.remainingMs)}`);
-        printOne(pair, flags, terminal);
+        if (flags.bool("detailed")) printDetails(pair, flags, terminal);
+        else printValue("", pair, flags, terminal);
         return 0;
       },
     );
@@ -93,7 +99,7 @@ function printPrefix(
   flags: FlagSet,
   terminal: Terminal,
 ): Promise<number> {
-  const page = { limit: Number(flags.big("limit") ?? 0), after: flags.string("after") };
+  const page = { limit: flags.number("limit") ?? 0, after: flags.string("after") };
   if (flags.bool("keys")) {
     const separator = flags.string("separator", "/");
     const names = isPaged(flags)
@@ -150,9 +156,17 @@ async function* streamPage<T>(
   if (next !== undefined) terminal.error("More keys follow. Pass the last one as -after");
 }
 
-function printOne(pair: KvPair, flags: FlagSet, terminal: Terminal): void {
-  if (flags.bool("detailed")) printDetails(pair, flags, terminal);
-  else printValue("", pair, flags, terminal);
+function toJson(pair: KvPair): JsonObject {
+  return {
+    Key: pair.key,
+    Value: pair.value.toString("base64"),
+    Flags: pair.flags,
+    Session: pair.session,
+    LockIndex: pair.lockIndex,
+    CreateIndex: pair.createIndex,
+    ModifyIndex: pair.modifyIndex,
+    ExpiresAfter: pair.expiresAfter,
+  };
 }
 
 /** Prints key names, and returns their number. */
@@ -179,16 +193,19 @@ async function printAll(
   flags: FlagSet,
   terminal: Terminal,
 ): Promise<number> {
+  const listed: JsonObject[] = [];
   let count = 0;
   for await (const pairs of batches)
     for (const pair of pairs) {
-      if (!flags.bool("detailed")) printValue(`${pair.key}:`, pair, flags, terminal);
+      if (wantsJson(flags)) listed.push(toJson(pair));
+      else if (!flags.bool("detailed")) printValue(`${pair.key}:`, pair, flags, terminal);
       else {
         if (count > 0) terminal.print("");
         printDetails(pair, flags, terminal);
       }
       count += 1;
     }
+  if (wantsJson(flags)) printJson(listed, terminal);
   return count;
 }
 

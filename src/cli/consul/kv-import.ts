@@ -6,7 +6,12 @@ import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.t
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import { decodeBase64 } from "../base64.ts";
 import type { Command } from "../command.ts";
-import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
+import {
+  failCommand,
+  formatTooManyArgsError,
+  reportCommandError,
+  withApiClient,
+} from "../command-helpers.ts";
 import { type ImportedKey, importKeys } from "../import-keys.ts";
 import { readTextArgument } from "../input.ts";
 
@@ -49,13 +54,11 @@ export const kvImportCommand: Command = {
     const writes: ImportedKey[] = [];
     for (const entry of entries) {
       const key = addPrefix(flags.string("prefix"), entry.key);
-      const value = tryDecodeBase64(entry.value);
-      if (value instanceof BadRequestError)
-        return failCommand(
-          terminal,
-          `Error base 64 decoding value for key ${key}: ${value.message}`,
-        );
-      writes.push({ key, value, flags: entry.flags, expiresAfter: entry.expiresAfter });
+      try {
+        writes.push({ ...entry, key, value: decodeBase64(entry.value) });
+      } catch (error) {
+        return reportCommandError(error, `Error base 64 decoding value for key ${key}`, terminal);
+      }
     }
     return withApiClient({ flags, terminal, errorPrefix: "Error! Failed writing data" }, (client) =>
       importKeys(client, writes, terminal),
@@ -106,13 +109,4 @@ function parseFlagsField(value: JsonValue | undefined): bigint {
   throw new BadRequestError(
     `json: cannot unmarshal ${typeof value} into Go struct field Entry.flags of type uint64`,
   );
-}
-
-function tryDecodeBase64(value: string): Buffer | BadRequestError {
-  try {
-    return decodeBase64(value);
-  } catch (error) {
-    if (error instanceof BadRequestError) return error;
-    throw error;
-  }
 }

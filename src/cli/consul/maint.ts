@@ -1,10 +1,17 @@
 import type { Client } from "../../api/client/index.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
-import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { asJsonObject, isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
-import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
+import {
+  type CommandContext,
+  failAs,
+  failCommand,
+  printResult,
+  withApiClient,
+} from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
+import { JSON_FORMAT_FLAG } from "../json-format.ts";
 
 const NODE_MAINTENANCE = "_node_maintenance";
 const SERVICE_MAINTENANCE = "_service_maintenance:";
@@ -16,6 +23,7 @@ export const maintCommand: Command = {
   flags: [
     { name: "disable", kind: "bool", help: "Disables maintenance mode." },
     { name: "enable", kind: "bool", help: "Enables maintenance mode." },
+    JSON_FORMAT_FLAG,
     {
       name: "reason",
       kind: "string",
@@ -30,6 +38,8 @@ export const maintCommand: Command = {
   async run(flags, terminal) {
     const enable = flags.bool("enable");
     const disable = flags.bool("disable");
+    if ((enable || disable) && flags.has("format"))
+      return failCommand(terminal, "Format cannot be combined with -enable or -disable");
     if (enable && disable)
       return failCommand(terminal, "Only one of -enable or -disable may be provided");
     if (!enable && flags.string("reason") !== "")
@@ -41,7 +51,7 @@ export const maintCommand: Command = {
       (client) =>
         enable || disable
           ? setMaintenance(client, flags, terminal)
-          : listMaintenance(client, terminal),
+          : listMaintenance(client, { flags, terminal }),
     );
   },
 };
@@ -54,17 +64,10 @@ async function setMaintenance(client: Client, flags: FlagSet, terminal: Terminal
     service === ""
       ? "/v1/agent/maintenance"
       : `/v1/agent/service/maintenance/${encodeURIComponent(service)}`;
-  try {
-    await client.ask("PUT", path, {
-      query: enable ? { enable: "true", reason: flags.string("reason") } : { enable: "false" },
-    });
-  } catch (error) {
-    return reportCommandError(
-      error,
-      `Error ${enable ? "enabling" : "disabling"} ${target} maintenance`,
-      terminal,
-    );
-  }
+  const query = enable ? { enable: "true", reason: flags.string("reason") } : { enable: "false" };
+  await client
+    .ask("PUT", path, { query })
+    .catch(failAs(`Error ${enable ? "enabling" : "disabling"} ${target} maintenance`));
   const state = enable ? "enabled" : "disabled";
   terminal.print(
     service === ""
@@ -74,25 +77,18 @@ async function setMaintenance(client: Client, flags: FlagSet, terminal: Terminal
   return 0;
 }
 
-async function listMaintenance(client: Client, terminal: Terminal): Promise<number> {
-  const self = await client.json("GET", "/v1/agent/self");
-  const checks = await client.json("GET", "/v1/agent/checks");
-  const all = isJsonObject(checks) ? Object.values(checks).filter(isJsonObject) : [];
-  for (const { CheckID: id, Notes: notes } of all)
-    if (id === NODE_MAINTENANCE)
-      printEntry(terminal, `Node:\n  Name:   ${getNodeName(self)}`, notes);
-  for (const { CheckID: id, ServiceID: service, Notes: notes } of all) {
-    if (String(id).startsWith(SERVICE_MAINTENANCE))
-      printEntry(terminal, `Service:\n  ID:     ${String(service)}`, notes);
-  }
-  return 0;
-}
-
-function printEntry(terminal: Terminal, heading: string, notes: JsonValue | undefined): void {
-  terminal.print(`${heading}\n  Reason: ${String(notes)}\n`);
-}
-
-function getNodeName(self: JsonValue): string {
-  const config = isJsonObject(self) ? self["Config"] : undefined;
-  return isJsonObject(config) ? String(config["NodeName"]) : "";
+async function listMaintenance(client: Client, context: CommandContext): Promise<number> {
+  const { Config } = asJsonObject(await client.json("GET", "/v1/agent/self"));
+  const { NodeName = "" } = asJsonObject(Config);
+  const checks = asJsonObject(await client.json("GET", "/v1/agent/checks"));
+  const all = Object.values(checks).filter(isJsonObject);
+  const ofNode = all.filter(({ CheckID }) => CheckID === NODE_MAINTENANCE);
+  const ofServices = all.filter(({ CheckID }) => String(CheckID).startsWith(SERVICE_MAINTENANCE));
+  const lines = [
+    ...ofNode.map(({ Notes }) => `Node:\n  Name:   ${NodeName}\n  Reason: ${Notes}\n`),
+    ...ofServices.map(
+      ({ ServiceID, Notes }) => `Service:\n  ID:     ${ServiceID}\n  Reason: ${Notes}\n`,
+    ),
+  ];
+  return printResult(context, [...ofNode, ...ofServices], lines);
 }

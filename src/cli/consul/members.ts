@@ -1,13 +1,12 @@
-import { asString, isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
+import { asJsonObject, asJsonObjects, asString, type JsonObject } from "../../lib/util/json.ts";
 import { mapValues } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { failCommand, withApiClient } from "../command-helpers.ts";
+import { failCommand, printJson, withApiClient } from "../command-helpers.ts";
 import { explainEmptyList } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { formatColumns } from "../table.ts";
-import { printJson } from "./acl/format.ts";
 
 interface Member {
   readonly name: string;
@@ -40,15 +39,13 @@ export const membersCommand: Command = {
       help: "Lists the servers of all datacenters. The agent must be a server.",
     },
   ],
-  run: (flags, terminal) => {
+  async run(flags, terminal) {
     const status = flags.string("status", ".*");
     const pattern = Re2Pattern.parse(status);
     if (pattern === undefined)
-      return Promise.resolve(
-        failCommand(
-          terminal,
-          `Failed to compile status regexp: ${Re2Pattern.validate(status) ?? ""}`,
-        ),
+      return failCommand(
+        terminal,
+        `Failed to compile status regexp: ${Re2Pattern.validate(status) ?? ""}`,
       );
     const segment = flags.string("segment", ALL_SEGMENTS);
     return withApiClient(
@@ -56,9 +53,7 @@ export const membersCommand: Command = {
       async (client) => {
         const query = { segment, ...(flags.bool("wan") ? { wan: 1 } : {}) };
         const response = await client.json("GET", "/v1/agent/members", { query });
-        const all = (isJsonArray(response) ? response : []).flatMap((item) =>
-          isJsonObject(item) ? [parseMember(item, segment)] : [],
-        );
+        const all = asJsonObjects(response).map((item) => parseMember(item, segment));
         const found = all.filter((member) => pattern.test(member.status)).sort(bySegmentAndName);
         if (all.length === 0) await explainEmptyList(client, terminal);
         if (wantsJson(flags)) printJson(found.map(toJson), terminal);
@@ -73,8 +68,7 @@ export const membersCommand: Command = {
 };
 
 function parseMember(item: JsonObject, segment: string): Member {
-  const rawTags = item["Tags"];
-  const tags = mapValues(isJsonObject(rawTags) ? rawTags : {}, (value) => String(value));
+  const tags = mapValues(asJsonObject(item["Tags"]), (value) => String(value));
   return {
     name: asString(item["Name"]),
     address: hostPort(asString(item["Addr"]), Number(item["Port"] ?? 0)),
@@ -83,9 +77,7 @@ function parseMember(item: JsonObject, segment: string): Member {
     segment:
       tags["role"] === "consul" && segment === ALL_SEGMENTS
         ? "<all>"
-        : (tags["segment"] ?? "") === ""
-          ? "<default>"
-          : (tags["segment"] ?? ""),
+        : tags["segment"] || "<default>",
   };
 }
 

@@ -2,7 +2,7 @@ import { createInterface } from "node:readline";
 import { createStatusError, TransportError } from "../../api/client/index.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { failCommand, withApiClient } from "../command-helpers.ts";
+import { failCommand, runWithClient } from "../command-helpers.ts";
 
 export const monitorCommand: Command = {
   usage: "monitor [options]",
@@ -16,32 +16,31 @@ export const monitorCommand: Command = {
       help: "Minimum log level: trace, debug, info, warn or err. Defaults to info.",
     },
   ],
-  run: (flags, terminal) =>
-    withApiClient({ flags, terminal, errorPrefix: "Error starting monitor" }, async (client) => {
-      const stop = new AbortController();
-      using _ = terminal.onInterrupt(() => stop.abort());
-      const query = {
-        loglevel: flags.string("log-level", "INFO"),
-        ...(flags.bool("log-json") ? { logjson: true } : {}),
-      };
-      const message = await client.open("GET", "/v1/agent/monitor", { query, signal: stop.signal });
-      if (message.statusCode !== 200)
-        throw createStatusError({
-          status: message.statusCode ?? 0,
-          body: Buffer.concat(await message.toArray()),
-        });
-      try {
-        for await (const line of createInterface({ input: message })) terminal.print(line);
-      } catch (error) {
-        if (!stop.signal.aborted && !(error instanceof TransportError) && !isConnectionError(error))
-          throw error;
-      }
-      if (stop.signal.aborted) return 0;
-      return failCommand(
-        terminal,
-        "\nRemote side ended the monitor! This usually means that the\nremote side has exited or crashed.",
-      );
-    }),
+  run: runWithClient("Error starting monitor", async (client, flags, terminal) => {
+    const stop = new AbortController();
+    using _ = terminal.onInterrupt(() => stop.abort());
+    const query = {
+      loglevel: flags.string("log-level", "INFO"),
+      ...(flags.bool("log-json") ? { logjson: true } : {}),
+    };
+    const message = await client.open("GET", "/v1/agent/monitor", { query, signal: stop.signal });
+    if (message.statusCode !== 200)
+      throw createStatusError({
+        status: message.statusCode ?? 0,
+        body: Buffer.concat(await message.toArray()),
+      });
+    try {
+      for await (const line of createInterface({ input: message })) terminal.print(line);
+    } catch (error) {
+      if (!stop.signal.aborted && !(error instanceof TransportError) && !isConnectionError(error))
+        throw error;
+    }
+    if (stop.signal.aborted) return 0;
+    return failCommand(
+      terminal,
+      "\nRemote side ended the monitor! This usually means that the\nremote side has exited or crashed.",
+    );
+  }),
 };
 
 /** Reports whether the error indicates a dropped connection. */

@@ -1,28 +1,21 @@
-import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { asJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { failCommand, withApiClient } from "../command-helpers.ts";
+import { failCommand, printResult, runWithClient, withApiClient } from "../command-helpers.ts";
+import { JSON_FORMAT_FLAG, LENIENT_FORMAT_FLAG } from "../json-format.ts";
 import { formatColumns } from "../table.ts";
-import { FORMAT_FLAG, isJsonFormat, printJson, toDisplayText } from "./acl/format.ts";
-
-const asObject = (value: JsonValue | undefined): JsonObject => (isJsonObject(value) ? value : {});
+import { toDisplayText } from "./acl/format.ts";
 
 export const autopilotStateCommand: Command = {
   usage: "operator autopilot state [options]",
   help: "Shows the leader, the voters and the health of each server.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  flags: [FORMAT_FLAG],
-  run: (flags, terminal) =>
-    withApiClient(
-      { flags, terminal, errorPrefix: "Error querying Autopilot state" },
-      async (client) => {
-        const query = client.readQuery;
-        const state = await client.json("GET", "/v1/operator/autopilot/state", { query });
-        if (isJsonFormat(flags)) printJson(state, terminal);
-        else terminal.print(formatAutopilotState(asObject(state)));
-        return 0;
-      },
-    ),
+  flags: [LENIENT_FORMAT_FLAG],
+  run: runWithClient("Error querying Autopilot state", async (client, flags, terminal) => {
+    const query = client.readQuery;
+    const state = await client.json("GET", "/v1/operator/autopilot/state", { query });
+    return printResult({ flags, terminal }, state, [formatAutopilotState(asJsonObject(state))]);
+  }),
 };
 
 const SERVER_FIELDS = {
@@ -45,12 +38,12 @@ function formatAutopilotState(state: JsonObject): string {
     ["Leader:", toDisplayText(state["Leader"])],
   ]);
   const voters = [state["Voters"]].flat().map((id) => `   ${toDisplayText(id)}`);
-  const servers = Object.entries(asObject(state["Servers"])).flatMap(([id, server]) => [
+  const servers = Object.entries(asJsonObject(state["Servers"])).flatMap(([id, server]) => [
     `   ${id}`,
     formatColumns(
       Object.entries(SERVER_FIELDS).map(([label, field]) => [
         `      ${label}:`,
-        toDisplayText(asObject(server)[field]),
+        toDisplayText(asJsonObject(server)[field]),
       ]),
     ),
   ]);
@@ -62,6 +55,7 @@ export const usageInstancesCommand: Command = {
   help: "Counts the services and service instances in the catalog.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
+    JSON_FORMAT_FLAG,
     { name: "all-datacenters", kind: "bool", help: "Includes all datacenters." },
     { name: "billable", kind: "bool", help: "Prints only the counts of ordinary services." },
     { name: "connect", kind: "bool", help: "Prints only the counts of proxies and gateways." },
@@ -73,13 +67,12 @@ export const usageInstancesCommand: Command = {
       { flags, terminal, errorPrefix: "Error fetching usage information" },
       async (client) => {
         const query = { ...client.readQuery, global: flags.bool("all-datacenters") };
-        const { Usage } = asObject(await client.json("GET", "/v1/operator/usage", { query }));
+        const { Usage } = asJsonObject(await client.json("GET", "/v1/operator/usage", { query }));
         const sections = [
-          ...(flags.bool("connect") ? [] : [formatServiceCounts(asObject(Usage))]),
-          ...(flags.bool("billable") ? [] : [formatMeshCounts(asObject(Usage))]),
+          ...(flags.bool("connect") ? [] : [formatServiceCounts(asJsonObject(Usage))]),
+          ...(flags.bool("billable") ? [] : [formatMeshCounts(asJsonObject(Usage))]),
         ];
-        terminal.print(sections.join("\n\n"));
-        return 0;
+        return printResult({ flags, terminal }, asJsonObject(Usage), [sections.join("\n\n")]);
       },
     );
   },
@@ -87,7 +80,7 @@ export const usageInstancesCommand: Command = {
 
 function formatServiceCounts(usage: JsonObject): string {
   const rows = Object.entries(usage).map(([datacenter, counts]) => {
-    const { Services, BillableServiceInstances } = asObject(counts);
+    const { Services, BillableServiceInstances } = asJsonObject(counts);
     return [datacenter, toDisplayText(Services), toDisplayText(BillableServiceInstances)];
   });
   const total = rows.reduce((sum, [, , instances]) => sum + Number(instances), 0);
@@ -97,11 +90,9 @@ function formatServiceCounts(usage: JsonObject): string {
 
 function formatMeshCounts(usage: JsonObject): string {
   const rows = Object.entries(usage).flatMap(([datacenter, counts]) =>
-    Object.entries(asObject(asObject(counts)["ConnectServiceInstances"])).map(([kind, count]) => [
-      datacenter,
-      kind,
-      toDisplayText(count),
-    ]),
+    Object.entries(asJsonObject(asJsonObject(counts)["ConnectServiceInstances"])).map(
+      ([kind, count]) => [datacenter, kind, toDisplayText(count)],
+    ),
   );
   return `Connect Services\n${formatColumns([["Datacenter", "Type", "Service instances"], ...rows])}`;
 }

@@ -1,7 +1,7 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { failCommand, withApiClient } from "../command-helpers.ts";
+import { failCommand, runWithClient, withApiClient } from "../command-helpers.ts";
 
 export const removePeerCommand: Command = {
   usage: "operator raft remove-peer [options]",
@@ -70,16 +70,12 @@ export const transferLeaderCommand: Command = {
       help: "ID of the new leader. Defaults to the most up-to-date server.",
     },
   ],
-  run: (flags, terminal) =>
-    withApiClient(
-      { flags, terminal, errorPrefix: "Error transferring leadership" },
-      async (client) => {
-        const id = flags.string("id");
-        await client.ask("PUT", "/v1/operator/kvorum/transfer-leader", {
-          query: id === "" ? {} : { id },
-        });
-        terminal.print("Leadership transferred");
-        return 0;
-      },
-    ),
+  run: runWithClient("Error transferring leadership", async (client, flags, terminal) => {
+    const id = flags.string("id");
+    await client.ask("PUT", "/v1/operator/kvorum/transfer-leader", {
+      query: id === "" ? {} : { id },
+    });
+    terminal.print("Leadership transferred");
+    return 0;
+  }),
 };

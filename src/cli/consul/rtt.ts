@@ -1,5 +1,6 @@
 import type { Client } from "../../api/client/index.ts";
 import {
+  asJsonObject,
   asJsonObjects,
   isJsonArray,
   isJsonObject,
@@ -9,8 +10,7 @@ import {
 import { type Coordinate, estimateRttSeconds } from "../../lib/util/net/network-coordinate.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
-import { failWithUsage } from "../usage-error.ts";
+import { failAs, failCommand, failWithUsage, withApiClient } from "../command-helpers.ts";
 
 export const rttCommand: Command = {
   usage: "rtt [options] node1 [node2]",
@@ -31,42 +31,29 @@ export const rttCommand: Command = {
       { flags, terminal, errorPrefix: "Unable to look up agent info" },
       async (client) => {
         const other = second ?? getLocalNodeName(await client.json("GET", "/v1/agent/self"), wan);
-        try {
-          const coordinates = await (wan
-            ? fetchWanCoordinates(client)
-            : fetchLanCoordinates(client));
-          const [a, b] = [coordinates.get(first), coordinates.get(other)];
-          // Match Consul: with -wan, the error names the first node even if the second one is
-          // missing.
-          if (a === undefined || (wan && b === undefined))
-            return failCommand(
-              terminal,
-              `Could not find a coordinate for node ${JSON.stringify(first)}`,
-            );
-          if (b === undefined)
-            return failCommand(
-              terminal,
-              `Could not find a coordinate for node ${JSON.stringify(other)}`,
-            );
-          const milliseconds = (estimateRttSeconds(a, b) * 1_000).toFixed(3);
-          terminal.print(
-            `Estimated ${first} <-> ${other} rtt: ${milliseconds} ms (using ${wan ? "WAN" : "LAN"} coordinates)`,
-          );
-          return 0;
-        } catch (error) {
-          return reportCommandError(error, "Error getting coordinates", terminal);
-        }
+        const fetchCoordinates = wan ? fetchWanCoordinates : fetchLanCoordinates;
+        const coordinates = await fetchCoordinates(client).catch(
+          failAs("Error getting coordinates"),
+        );
+        const [a, b] = [coordinates.get(first), coordinates.get(other)];
+        // Match Consul: with -wan, the error names the first node even if the second one is
+        // missing.
+        const missing = JSON.stringify(a === undefined || wan ? first : other);
+        if (a === undefined || b === undefined)
+          return failCommand(terminal, `Could not find a coordinate for node ${missing}`);
+        const milliseconds = (estimateRttSeconds(a, b) * 1_000).toFixed(3);
+        terminal.print(
+          `Estimated ${first} <-> ${other} rtt: ${milliseconds} ms (using ${wan ? "WAN" : "LAN"} coordinates)`,
+        );
+        return 0;
       },
     );
   },
 };
 
 function getLocalNodeName(self: JsonValue, wan: boolean): string {
-  const config = isJsonObject(self) ? self["Config"] : undefined;
-  if (!isJsonObject(config)) return "";
-  return wan
-    ? `${String(config["NodeName"])}.${String(config["Datacenter"])}`
-    : String(config["NodeName"]);
+  const { NodeName = "", Datacenter } = asJsonObject(asJsonObject(self)["Config"]);
+  return wan ? `${NodeName}.${Datacenter}` : String(NodeName);
 }
 
 async function fetchLanCoordinates(client: Client): Promise<ReadonlyMap<string, Coordinate>> {

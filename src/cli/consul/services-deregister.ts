@@ -1,7 +1,7 @@
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
+import { failAs, failCommand, withApiClient } from "../command-helpers.ts";
 import { getDefinitionField, loadServiceDefinitions } from "../definition-files.ts";
 
 export const servicesDeregisterCommand: Command = {
@@ -28,19 +28,10 @@ export const servicesDeregisterCommand: Command = {
           const serviceId = getDefinitionField(service, "id") || name;
           if (serviceId === "")
             return failCommand(terminal, "Error: a service has neither an ID nor a name");
-          try {
-            await client.ask(
-              "PUT",
-              `/v1/agent/service/deregister/${encodeURIComponent(serviceId)}`,
-            );
-          } catch (error) {
-            // "registering" is wrong here, but matches Consul's message.
-            return reportCommandError(
-              error,
-              `Error registering service ${quoteGoString(name)}`,
-              terminal,
-            );
-          }
+          // "registering" is wrong here, but matches Consul's message.
+          await client
+            .ask("PUT", `/v1/agent/service/deregister/${encodeURIComponent(serviceId)}`)
+            .catch(failAs(`Error registering service ${quoteGoString(name)}`));
           terminal.print(`Deregistered service: ${serviceId}`);
         }
         return 0;

@@ -1,39 +1,11 @@
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
-import type { Command, Terminal } from "../command.ts";
-import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
+import type { Command } from "../command.ts";
+import { failAs, failCommand, withApiClient } from "../command-helpers.ts";
 import { getDefinitionField, loadServiceDefinitions } from "../definition-files.ts";
-import type { FlagSet, FlagSpec } from "../flags.ts";
-import { parseKeyValueFlag } from "../key-value-flags.ts";
-
-const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
-const COMMAND_FLAGS: readonly FlagSpec[] = [
-  { name: "address", kind: "string", help: "Address of the service." },
-  { name: "id", kind: "string", help: "ID of the service. Defaults to -name." },
-  { name: "kind", kind: "string", help: "Kind of service, such as connect-proxy." },
-  {
-    name: "meta",
-    kind: "strings",
-    value: "value",
-    help: "Service metadata, as key=value. May be specified multiple times.",
-  },
-  { name: "name", kind: "string", help: "Name of the service." },
-  NAMESPACE_FLAG,
-  { name: "port", kind: "int", help: "Port of the service." },
-  {
-    name: "tag",
-    kind: "strings",
-    value: "value",
-    help: "Tag to add to the service. May be specified multiple times.",
-  },
-  {
-    name: "tagged-address",
-    kind: "strings",
-    value: "value",
-    help: "Additional address, as name=ip:port. May be specified multiple times.",
-  },
-];
+import type { FlagSet } from "../flags.ts";
 
 export const servicesRegisterCommand: Command = {
   usage: "services register [options] [FILE...]",
@@ -41,8 +13,35 @@ export const servicesRegisterCommand: Command = {
 until "kvorum services deregister".
 
     $ kvorum services register web.json`,
-  api: API,
-  flags: COMMAND_FLAGS,
+  api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  flags: [
+    { name: "address", kind: "string", help: "Address of the service." },
+    { name: "id", kind: "string", help: "ID of the service. Defaults to -name." },
+    { name: "kind", kind: "string", help: "Kind of service, such as connect-proxy." },
+    {
+      name: "meta",
+      kind: "strings",
+      isPair: true,
+      value: "value",
+      help: "Service metadata, as key=value. May be specified multiple times.",
+    },
+    { name: "name", kind: "string", help: "Name of the service." },
+    NAMESPACE_FLAG,
+    { name: "port", kind: "int", help: "Port of the service." },
+    {
+      name: "tag",
+      kind: "strings",
+      value: "value",
+      help: "Tag to add to the service. May be specified multiple times.",
+    },
+    {
+      name: "tagged-address",
+      kind: "strings",
+      isPair: true,
+      value: "value",
+      help: "Additional address, as name=ip:port. May be specified multiple times.",
+    },
+  ],
   async run(flags, terminal) {
     const usesFlags = flags.string("name") !== "";
     if (usesFlags && flags.rest.length > 0)
@@ -50,7 +49,7 @@ until "kvorum services deregister".
     if (!usesFlags && flags.rest.length === 0)
       return failCommand(terminal, "Service registration requires at least one argument or flags.");
     const services = usesFlags
-      ? buildServiceFromFlags(flags, terminal)
+      ? [buildServiceFromFlags(flags)]
       : await loadServiceDefinitions(flags.rest, terminal);
     if (typeof services === "number") return services;
     return withApiClient(
@@ -58,15 +57,9 @@ until "kvorum services deregister".
       async (client) => {
         for (const service of services) {
           const name = getDefinitionField(service, "name");
-          try {
-            await client.ask("PUT", "/v1/agent/service/register", { body: writeJson(service) });
-          } catch (error) {
-            return reportCommandError(
-              error,
-              `Error registering service ${quoteGoString(name)}`,
-              terminal,
-            );
-          }
+          await client
+            .ask("PUT", "/v1/agent/service/register", { body: writeJson(service) })
+            .catch(failAs(`Error registering service ${quoteGoString(name)}`));
           terminal.print(`Registered service: ${name}`);
         }
         return 0;
@@ -75,43 +68,22 @@ until "kvorum services deregister".
   },
 };
 
-/**
- * Builds a service definition from flags. If a flag is invalid, prints an error and returns an exit
- * code.
- */
-function buildServiceFromFlags(flags: FlagSet, terminal: Terminal): readonly JsonObject[] | number {
-  const meta = parseKeyValueFlag(flags, {
-    flag: "meta",
-    specs: [...API, ...COMMAND_FLAGS],
-    terminal,
-  });
-  if (typeof meta === "number") return meta;
-  const tagged = parseKeyValueFlag(flags, {
-    flag: "tagged-address",
-    specs: [...API, ...COMMAND_FLAGS],
-    terminal,
-  });
-  if (typeof tagged === "number") return tagged;
+function buildServiceFromFlags(flags: FlagSet): JsonObject {
   const addresses: Record<string, JsonObject> = {};
-  for (const [name, text] of tagged) {
+  for (const [name = "", text = ""] of flags.pairs("tagged-address")) {
     const [, host, port] = /^(.*):(\d+)$/.exec(text) ?? [];
     if (host === undefined || port === undefined)
-      return failCommand(
-        terminal,
-        `Invalid Tagged Address: address ${text}: missing port in address`,
-      );
+      throw new BadRequestError(`Invalid Tagged Address: address ${text}: missing port in address`);
     addresses[name] = { Address: host.replace(/^\[|\]$/g, ""), Port: Number(port) };
   }
-  return [
-    {
-      Kind: flags.string("kind"),
-      ID: flags.string("id"),
-      Name: flags.string("name"),
-      Address: flags.string("address"),
-      Port: flags.int("port", 0),
-      Tags: [...flags.strings("tag")],
-      Meta: Object.fromEntries(meta),
-      TaggedAddresses: addresses,
-    },
-  ];
+  return {
+    Kind: flags.string("kind"),
+    ID: flags.string("id"),
+    Name: flags.string("name"),
+    Address: flags.string("address"),
+    Port: flags.int("port", 0),
+    Tags: [...flags.strings("tag")],
+    Meta: Object.fromEntries(flags.pairs("meta")),
+    TaggedAddresses: addresses,
+  };
 }

@@ -1,5 +1,6 @@
 import { CONSUL_VERSION, KVORUM_VERSION } from "../../model/index.ts";
 import type { Command } from "../command.ts";
+import { failCommand } from "../command-helpers.ts";
 
 /** Protocol versions supported by Consul 1.8.7. */
 const PROTOCOL = { Default: 2, Min: 2, Max: 3 } as const;
@@ -33,10 +34,8 @@ export const versionCommand: Command = {
       );
       return 0;
     }
-    if (format !== "pretty") {
-      terminal.error(`Invalid format: ${format}: must be pretty or json`);
-      return 1;
-    }
+    if (format !== "pretty")
+      return failCommand(terminal, `Invalid format: ${format}: must be pretty or json`);
     terminal.print(`Kvorum v${KVORUM_VERSION}`);
     terminal.print(`Compatible with Consul v${CONSUL_VERSION}`);
     terminal.print(

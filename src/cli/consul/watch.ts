@@ -17,7 +17,7 @@ import { indentJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import { startChildProcess } from "../child.ts";
 import { type Command, formatCommandHelp, type Terminal } from "../command.ts";
-import { failCommand, withApiClient } from "../command-helpers.ts";
+import { type CommandContext, failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
 
 const FLAGS: readonly FlagSpec[] = [
@@ -164,11 +164,7 @@ function printChange({ text }: WatchHandlerInput, terminal: Terminal): undefined
  */
 async function runHandler(
   { text, index }: WatchHandlerInput,
-  {
-    flags,
-    terminal,
-    signal,
-  }: { readonly flags: FlagSet; readonly terminal: Terminal; readonly signal: AbortSignal },
+  { flags, terminal, signal }: CommandContext & { readonly signal: AbortSignal },
 ): Promise<string | undefined> {
   const child = startChildProcess({
     words: flags.rest,

@@ -22,10 +22,8 @@ export const contextSetCommand: DockerCommand = {
 
 Without --http-addr, it also saves the address, token and TLS files that the environment names.`,
   flags: [],
-  minArgs: 1,
-  maxArgs: 1,
   ignoresContext: true,
-  async run({ args: [name = ""], flags, terminal }) {
+  async execute({ args: [name = ""], flags, terminal }) {
     if (!CONTEXT_NAME.test(name) || name === DEFAULT_CONTEXT)
       throw new BadRequestError(
         `A context's name consists of letters, digits, dots, hyphens and underscores, and is not "${DEFAULT_CONTEXT}"`,
@@ -44,10 +42,8 @@ export const contextUseCommand: DockerCommand = {
   usage: "context use CONTEXT",
   help: `Choose the context of later commands, or "${DEFAULT_CONTEXT}" for none`,
   flags: [],
-  minArgs: 1,
-  maxArgs: 1,
   ignoresContext: true,
-  async run({ args: [name = ""], terminal }) {
+  async execute({ args: [name = ""], terminal }) {
     const { env } = terminal;
     const saved = await readContexts(env);
     if (name !== DEFAULT_CONTEXT) requireContext(saved, name);
@@ -67,10 +63,8 @@ export const contextListCommand: DockerCommand = {
   usage: "context ls [OPTIONS]",
   help: "List contexts, without their tokens",
   flags: [JSON_FORMAT_FLAG],
-  minArgs: 0,
-  maxArgs: 0,
   ignoresContext: true,
-  async run({ flags, terminal }) {
+  async execute({ flags, terminal }) {
     const { current, contexts } = await readContexts(terminal.env);
     const entries = Object.entries(contexts).map(([Name, { address, token }]) => ({
       Name,
@@ -93,9 +87,8 @@ export const contextRemoveCommand: DockerCommand = {
   usage: "context rm CONTEXT [CONTEXT...]",
   help: "Remove contexts",
   flags: [],
-  minArgs: 1,
   ignoresContext: true,
-  async run({ args, terminal }) {
+  async execute({ args, terminal }) {
     const saved = await readContexts(terminal.env);
     for (const name of args) requireContext(saved, name);
     const kept = Object.entries(saved.contexts).filter(([name]) => !args.includes(name));

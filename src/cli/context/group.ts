@@ -1,4 +1,6 @@
-import { type CommandGroup, createLeafCommand } from "../tree.ts";
+import { type CommandGroup, fromModule } from "../tree.ts";
+
+const fromContext = fromModule(() => import("./commands.ts"));
 
 export const contextCommandGroup: CommandGroup = {
   kind: "group",
@@ -6,21 +8,9 @@ export const contextCommandGroup: CommandGroup = {
   usage: "context <subcommand> [options] [args]",
   help: "A context holds an agent's address, TLS settings and a token, in ~/.config/kvorum/contexts.json. Flags and environment\nvariables take precedence. If they name another address, the context is not used.\n\n    $ kvorum context set prod --http-addr https://10.0.0.1:8501 --ca-file ca.pem --token-file token.txt\n    $ kvorum context use prod\n    $ kvorum members -context=staging",
   commands: {
-    ls: createLeafCommand(
-      "List contexts",
-      async () => (await import("./commands.ts")).contextListCommand,
-    ),
-    rm: createLeafCommand(
-      "Remove contexts",
-      async () => (await import("./commands.ts")).contextRemoveCommand,
-    ),
-    set: createLeafCommand(
-      "Create or replace a context",
-      async () => (await import("./commands.ts")).contextSetCommand,
-    ),
-    use: createLeafCommand(
-      "Choose the context of later commands",
-      async () => (await import("./commands.ts")).contextUseCommand,
-    ),
+    ls: fromContext("contextListCommand", "List contexts"),
+    rm: fromContext("contextRemoveCommand", "Remove contexts"),
+    set: fromContext("contextSetCommand", "Create or replace a context"),
+    use: fromContext("contextUseCommand", "Choose the context of later commands"),
   },
 };

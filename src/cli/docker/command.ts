@@ -2,9 +2,10 @@ import { Client, getEnvVariable } from "../../api/client/index.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import { CLIENT_FLAGS, createClientFromFlags } from "../api-flags.ts";
 import type { Terminal } from "../command.ts";
+import { failCommand } from "../command-helpers.ts";
 import { DEFAULT_CONTEXT } from "../context/store.ts";
 import { withEscapedOutput } from "../escape.ts";
-import { FlagError, FlagSet, HelpRequest, type ParsedFlags } from "../flags.ts";
+import { FlagError, FlagSet, HelpRequest } from "../flags.ts";
 import { wrapText } from "../usage.ts";
 import { findFlagAlternative } from "./compose/unsupported.ts";
 import { ENGINE_API_PREFIX, EngineApiClient, EngineResponseError } from "./engine-api.ts";
@@ -20,13 +21,10 @@ export interface DockerCommandContext {
 
 /** A command whose flags, messages and exit codes follow the Docker CLI. */
 export interface DockerCommand {
-  /** The text that follows `Usage: kvorum`. */
+  /** The text that follows `Usage: kvorum`. It also determines the number of arguments. */
   readonly usage: string;
   readonly help: string;
   readonly flags: readonly DockerFlag[];
-  /** Minimum number of positional arguments. The maximum is optional. */
-  readonly minArgs: number;
-  readonly maxArgs?: number;
   /**
    * Whether the arguments are a command with its own flags. If so, flag parsing stops at the first
    * argument.
@@ -36,7 +34,7 @@ export interface DockerCommand {
   readonly hasRawOutput?: boolean;
   /** Whether the command must work even if the selected context is missing or invalid. */
   readonly ignoresContext?: boolean;
-  readonly run: (call: DockerCommandContext) => Promise<number>;
+  readonly execute: (call: DockerCommandContext) => Promise<number>;
 }
 
 /** Connection flags for the agent's HTTP API or a Docker Engine API endpoint. */
@@ -60,55 +58,49 @@ export async function runDockerCommand(
 ): Promise<number> {
   const terminal = command.hasRawOutput === true ? rawTerminal : withEscapedOutput(rawTerminal);
   const name = getCommandName(command);
-  let parsed: ParsedFlags;
   try {
-    parsed = parseDockerFlags([...command.flags, ...CONNECTION_FLAGS], args, {
+    const parsed = parseDockerFlags([...command.flags, ...CONNECTION_FLAGS], args, {
       interspersed: command.runsProgram !== true,
       findAlternative: (flag) =>
         flag.startsWith("-") ? findFlagAlternative(name, flag) : undefined,
     });
-  } catch (error) {
-    if (error instanceof HelpRequest) {
-      terminal.write(formatDockerHelp(command));
-      return 0;
+    const countError = validateArgumentCount(command, parsed.rest.length);
+    if (countError !== undefined) {
+      terminal.error(
+        `"kvorum ${name}" ${countError}.\nSee 'kvorum ${name} --help'.\n\nUsage:  kvorum ${command.usage}\n\n${command.help.split("\n")[0]}`,
+      );
+      return 1;
     }
-    if (!(error instanceof FlagError)) throw error;
-    terminal.error(`${error.message}\nSee 'kvorum ${name} --help'.`);
-    return BAD_FLAGS;
-  }
-  const countError = validateArgumentCount(command, parsed.rest.length);
-  if (countError !== undefined) {
-    terminal.error(
-      `"kvorum ${name}" ${countError}.\nSee 'kvorum ${name} --help'.\n\nUsage:  kvorum ${command.usage}\n\n${firstLine(command.help)}`,
-    );
-    return 1;
-  }
-  const flags = new FlagSet(parsed);
-  const socket = flags.string("engine-api", getEnvVariable(terminal.env, "ENGINE_API") ?? "");
-  const env = {
-    ...terminal.env,
-    ...(command.ignoresContext && { KVORUM_CONTEXT: DEFAULT_CONTEXT }),
-  };
-  using client =
-    socket === ""
-      ? await createClientFromFlags(flags.without("namespace"), { ...rawTerminal, env })
-      : new Client({ address: socket.replace(/^tcp:/, "http:") });
-  try {
-    return await command.run({
+    const flags = new FlagSet(parsed);
+    const socket = flags.string("engine-api", getEnvVariable(terminal.env, "ENGINE_API") ?? "");
+    const env = {
+      ...terminal.env,
+      ...(command.ignoresContext && { KVORUM_CONTEXT: DEFAULT_CONTEXT }),
+    };
+    using client =
+      socket === ""
+        ? await createClientFromFlags(flags.without("namespace"), { ...rawTerminal, env })
+        : new Client({ address: socket.replace(/^tcp:/, "http:") });
+    return await command.execute({
       flags,
       args: parsed.rest,
       terminal,
       api: new EngineApiClient(client, socket === "" ? ENGINE_API_PREFIX : ""),
     });
   } catch (error) {
+    if (error instanceof HelpRequest) {
+      terminal.write(formatDockerHelp(command));
+      return 0;
+    }
     if (error instanceof FlagError) {
       terminal.error(`${error.message}\nSee 'kvorum ${name} --help'.`);
       return BAD_FLAGS;
     }
-    if (error instanceof Error && "code" in error && error.code === "ECONNRESET") {
-      terminal.error("Error: the connection to the agent was closed before the response ended");
-      return 1;
-    }
+    if (error instanceof Error && "code" in error && error.code === "ECONNRESET")
+      return failCommand(
+        terminal,
+        "Error: the connection to the agent was closed before the response ended",
+      );
     if (!(error instanceof EngineResponseError || error instanceof FileError)) throw error;
     terminal.error(error instanceof FileError ? error.message : error.displayMessage);
     return 1;
@@ -135,17 +127,16 @@ function formatDockerHelp({ usage, help, flags }: DockerCommand): string {
 }
 
 function getCommandName({ usage }: DockerCommand): string {
-  return (/^[a-z -]+(?= )/.exec(usage) ?? [usage])[0];
+  return (/^[a-z -]+(?= |$)/.exec(usage) ?? [usage])[0];
 }
 
-function firstLine(text: string): string {
-  return text.split("\n")[0] ?? "";
-}
-
-function validateArgumentCount(
-  { minArgs, maxArgs }: DockerCommand,
-  count: number,
-): string | undefined {
+/** Checks a count against the usage line, in which `[A]` is optional and `A...` repeats. */
+function validateArgumentCount(command: DockerCommand, count: number): string | undefined {
+  const [firstForm = ""] = command.usage.split(" | ");
+  const operands = firstForm.slice(getCommandName(command).length).replace("[OPTIONS]", "");
+  const countWords = (text: string): number => text.match(/\S+/g)?.length ?? 0;
+  const minArgs = countWords(operands.replace(/ \[.*/, ""));
+  const maxArgs = operands.includes("...") ? undefined : countWords(operands);
   if (count >= minArgs && (maxArgs === undefined || count <= maxArgs)) return undefined;
   const formatCount = (number: number): string => `${number} argument${number === 1 ? "" : "s"}`;
   if (minArgs === maxArgs)

@@ -166,10 +166,13 @@ export function describeErrorResponse({ body, headers }: Pick<Answer, "body" | "
 }
 
 /** Consumes a failed response of `EngineApiClient.open`, and returns its error. */
-export async function readErrorResponse(message: IncomingMessage): Promise<EngineResponseError> {
+export async function readErrorResponse(
+  message: IncomingMessage,
+  fallback = `status ${message.statusCode}`,
+): Promise<EngineResponseError> {
   const { statusCode = 500, headers } = message;
   const text = describeErrorResponse({ body: await buffer(message), headers });
-  return new EngineResponseError(statusCode, text || `status ${statusCode}`);
+  return new EngineResponseError(statusCode, text || fallback);
 }
 
 function parseErrorMessage(text: string): string {

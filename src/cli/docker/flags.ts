@@ -121,33 +121,24 @@ class FlagParser {
 }
 
 function parseValue(spec: DockerFlag, text: string): FlagValue {
+  const createSyntaxError = (parser: string): FlagError =>
+    createInvalidFlagError(
+      spec,
+      text,
+      `strconv.${parser}: parsing ${quoteGoString(text)}: invalid syntax`,
+    );
   switch (spec.kind) {
     case "bool":
     case "boolValue": {
       const truth = parseGoBool(text);
-      if (truth === undefined)
-        throw createInvalidFlagError(
-          spec,
-          text,
-          `strconv.ParseBool: parsing ${quoteGoString(text)}: invalid syntax`,
-        );
+      if (truth === undefined) throw createSyntaxError("ParseBool");
       return truth;
     }
     case "int":
-      if (!/^[+-]?\d+$/.test(text))
-        throw createInvalidFlagError(
-          spec,
-          text,
-          `strconv.ParseInt: parsing ${quoteGoString(text)}: invalid syntax`,
-        );
+      if (!/^[+-]?\d+$/.test(text)) throw createSyntaxError("ParseInt");
       return Number(text);
     case "uint":
-      if (!/^\d+$/.test(text))
-        throw createInvalidFlagError(
-          spec,
-          text,
-          `strconv.ParseUint: parsing ${quoteGoString(text)}: invalid syntax`,
-        );
+      if (!/^\d+$/.test(text)) throw createSyntaxError("ParseUint");
       return BigInt(text);
     case "duration":
       return requireDuration(text, ({ message }) => createInvalidFlagError(spec, text, message));

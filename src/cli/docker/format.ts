@@ -4,12 +4,14 @@ import { parseTemplate } from "../../lib/template/syntax.ts";
 import type { TemplateFunction, TemplateValue } from "../../lib/template/values.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
+  indentJson,
   isJsonArray,
   isJsonObject,
   type JsonObject,
   type JsonValue,
   writeJson,
 } from "../../lib/util/json.ts";
+import type { CommandContext } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
 import type { DockerCommandContext } from "./command.ts";
 import type { EngineFilters } from "./engine-api.ts";
@@ -124,13 +126,32 @@ export function printList(
     );
 }
 
+export const INSPECT_FORMAT_FLAG: DockerFlag = {
+  name: "format",
+  short: "f",
+  kind: "string",
+  help: "Output format: json (an array on one line), or a Go template",
+};
+
+/** Prints inspected objects in the specified `--format`. */
+export function printInspected(
+  { flags, terminal }: CommandContext,
+  objects: readonly unknown[],
+): void {
+  const format = flags.string("format");
+  const json = objects as readonly JsonValue[];
+  if (format === "") terminal.print(indentJson(writeJson(json)));
+  else if (format === "json") terminal.print(writeJson(json));
+  else for (const object of json) terminal.print(renderFormatTemplate(format, object));
+}
+
 /** Sorts fields by name, which is the order that `{{json .}}` prints. */
 function sortFields(row: ListRow): ListRow {
   return Object.fromEntries(Object.entries(row).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** Renders a `--format` template. Throws Docker's error if the template is invalid. */
-export function renderFormatTemplate(text: string, data: JsonValue): string {
+function renderFormatTemplate(text: string, data: JsonValue): string {
   try {
     return executeTemplate(parseTemplate("", text), toTemplateValue(data), FUNCTIONS);
   } catch (error) {

@@ -1,4 +1,14 @@
-import { type CommandGroup, createLeafCommand, type LeafCommand } from "../tree.ts";
+import { type CommandGroup, createLeafCommand, fromModule, type LeafCommand } from "../tree.ts";
+
+const fromNetworks = fromModule(() => import("./networks.ts"));
+const fromNodes = fromModule(() => import("./nodes.ts"));
+const fromSecretsConfigs = fromModule(() => import("./secrets-configs.ts"));
+const fromServiceInspect = fromModule(() => import("./service-inspect.ts"));
+const fromServiceUpdate = fromModule(() => import("./service-update.ts"));
+const fromServiceVersions = fromModule(() => import("./service-versions.ts"));
+const fromStackDeploy = fromModule(() => import("./stack-deploy.ts"));
+const fromStack = fromModule(() => import("./stack.ts"));
+const fromSwarm = fromModule(() => import("./swarm.ts"));
 
 function alias({ synopsis, load }: LeafCommand): LeafCommand {
   return { kind: "command", synopsis, load, alias: true };
@@ -12,10 +22,7 @@ const servicePs = createLeafCommand(
   "List the tasks of one or more services",
   async () => (await import("./service-ps.ts")).servicePsCommand,
 );
-const serviceRm = createLeafCommand(
-  "Remove one or more services",
-  async () => (await import("./service-inspect.ts")).serviceRemoveCommand,
-);
+const serviceRm = fromServiceInspect("serviceRemoveCommand", "Remove one or more services");
 
 export const serviceCommandGroup: CommandGroup = {
   kind: "group",
@@ -36,9 +43,9 @@ export const serviceCommandGroup: CommandGroup = {
       "Run a command in a running task on any node",
       async () => (await import("./service-exec.ts")).serviceExecCommand,
     ),
-    inspect: createLeafCommand(
+    inspect: fromServiceInspect(
+      "serviceInspectCommand",
       "Display detailed information on one or more services",
-      async () => (await import("./service-inspect.ts")).serviceInspectCommand,
     ),
     ls: serviceLs,
     list: alias(serviceLs),
@@ -46,15 +53,15 @@ export const serviceCommandGroup: CommandGroup = {
       "Fetch the logs of a service or task",
       async () => (await import("./service-logs.ts")).serviceLogsCommand,
     ),
-    promote: createLeafCommand(
+    promote: fromServiceVersions(
+      "servicePromoteCommand",
       "Resume an update that is paused after its canaries",
-      async () => (await import("./service-versions.ts")).servicePromoteCommand,
     ),
     ps: servicePs,
     tasks: alias(servicePs),
-    rebalance: createLeafCommand(
+    rebalance: fromServiceVersions(
+      "serviceRebalanceCommand",
       "Move tasks to nodes with more free capacity",
-      async () => (await import("./service-versions.ts")).serviceRebalanceCommand,
     ),
     release: createLeafCommand(
       "Release a replica from the node that holds its volumes",
@@ -62,33 +69,24 @@ export const serviceCommandGroup: CommandGroup = {
     ),
     rm: serviceRm,
     remove: alias(serviceRm),
-    rollback: createLeafCommand(
+    rollback: fromServiceUpdate(
+      "serviceRollbackCommand",
       "Revert changes to a service's configuration",
-      async () => (await import("./service-update.ts")).serviceRollbackCommand,
     ),
     scale: createLeafCommand(
       "Scale one or multiple replicated services",
       async () => (await import("./service-scale.ts")).serviceScaleCommand,
     ),
-    update: createLeafCommand(
-      "Update a service",
-      async () => (await import("./service-update.ts")).serviceUpdateCommand,
-    ),
-    versions: createLeafCommand(
+    update: fromServiceUpdate("serviceUpdateCommand", "Update a service"),
+    versions: fromServiceVersions(
+      "serviceVersionsCommand",
       "List the versions that a service can be rolled back to",
-      async () => (await import("./service-versions.ts")).serviceVersionsCommand,
     ),
   },
 };
 
-const nodeLs = createLeafCommand(
-  "List nodes in the swarm",
-  async () => (await import("./nodes.ts")).nodeListCommand,
-);
-const nodeRm = createLeafCommand(
-  "Remove one or more nodes from the swarm",
-  async () => (await import("./nodes.ts")).nodeRemoveCommand,
-);
+const nodeLs = fromNodes("nodeListCommand", "List nodes in the swarm");
+const nodeRm = fromNodes("nodeRemoveCommand", "Remove one or more nodes from the swarm");
 
 export const nodeCommandGroup: CommandGroup = {
   kind: "group",
@@ -96,30 +94,18 @@ export const nodeCommandGroup: CommandGroup = {
   usage: "node <subcommand> [options] [args]",
   help: "Every agent of a cluster is a node: servers are managers, clients are workers.",
   commands: {
-    demote: createLeafCommand(
-      "Demote one or more nodes from manager in the swarm",
-      async () => (await import("./nodes.ts")).nodeDemoteCommand,
-    ),
-    inspect: createLeafCommand(
-      "Display detailed information on one or more nodes",
-      async () => (await import("./nodes.ts")).nodeInspectCommand,
-    ),
+    demote: fromNodes("nodeDemoteCommand", "Demote one or more nodes from manager in the swarm"),
+    inspect: fromNodes("nodeInspectCommand", "Display detailed information on one or more nodes"),
     ls: nodeLs,
     list: alias(nodeLs),
-    promote: createLeafCommand(
-      "Promote one or more nodes to manager in the swarm",
-      async () => (await import("./nodes.ts")).nodePromoteCommand,
-    ),
-    ps: createLeafCommand(
+    promote: fromNodes("nodePromoteCommand", "Promote one or more nodes to manager in the swarm"),
+    ps: fromNodes(
+      "nodePsCommand",
       "List tasks running on one or more nodes, defaults to current node",
-      async () => (await import("./nodes.ts")).nodePsCommand,
     ),
     rm: nodeRm,
     remove: alias(nodeRm),
-    update: createLeafCommand(
-      "Update a node",
-      async () => (await import("./nodes.ts")).nodeUpdateCommand,
-    ),
+    update: fromNodes("nodeUpdateCommand", "Update a node"),
   },
 };
 
@@ -129,49 +115,19 @@ export const swarmCommandGroup: CommandGroup = {
   usage: "swarm <subcommand> [options] [args]",
   help: "Creates a cluster from a standalone agent, or joins the agent to an existing cluster. For example, on two machines:\n\n    $ kvorum swarm init --advertise-addr 10.0.0.1\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377",
   commands: {
-    ca: createLeafCommand(
-      "Display and rotate the root CA",
-      async () => (await import("./swarm.ts")).swarmCaCommand,
-    ),
-    init: createLeafCommand(
-      "Initialize a swarm",
-      async () => (await import("./swarm.ts")).swarmInitCommand,
-    ),
-    join: createLeafCommand(
-      "Join a swarm as a node and/or manager",
-      async () => (await import("./swarm.ts")).swarmJoinCommand,
-    ),
-    "join-token": createLeafCommand(
-      "Manage join tokens",
-      async () => (await import("./swarm.ts")).swarmJoinTokenCommand,
-    ),
-    leave: createLeafCommand(
-      "Leave the swarm",
-      async () => (await import("./swarm.ts")).swarmLeaveCommand,
-    ),
-    unlock: createLeafCommand(
-      "Unlock swarm",
-      async () => (await import("./swarm.ts")).swarmUnlockCommand,
-    ),
-    "unlock-key": createLeafCommand(
-      "Manage the unlock key",
-      async () => (await import("./swarm.ts")).swarmUnlockKeyCommand,
-    ),
-    update: createLeafCommand(
-      "Update the swarm",
-      async () => (await import("./swarm.ts")).swarmUpdateCommand,
-    ),
+    ca: fromSwarm("swarmCaCommand", "Display and rotate the root CA"),
+    init: fromSwarm("swarmInitCommand", "Initialize a swarm"),
+    join: fromSwarm("swarmJoinCommand", "Join a swarm as a node and/or manager"),
+    "join-token": fromSwarm("swarmJoinTokenCommand", "Manage join tokens"),
+    leave: fromSwarm("swarmLeaveCommand", "Leave the swarm"),
+    unlock: fromSwarm("swarmUnlockCommand", "Unlock swarm"),
+    "unlock-key": fromSwarm("swarmUnlockKeyCommand", "Manage the unlock key"),
+    update: fromSwarm("swarmUpdateCommand", "Update the swarm"),
   },
 };
 
-const secretLs = createLeafCommand(
-  "List secrets",
-  async () => (await import("./secrets-configs.ts")).secretListCommand,
-);
-const secretRm = createLeafCommand(
-  "Remove one or more secrets",
-  async () => (await import("./secrets-configs.ts")).secretRemoveCommand,
-);
+const secretLs = fromSecretsConfigs("secretListCommand", "List secrets");
+const secretRm = fromSecretsConfigs("secretRemoveCommand", "Remove one or more secrets");
 
 export const secretCommandGroup: CommandGroup = {
   kind: "group",
@@ -179,13 +135,13 @@ export const secretCommandGroup: CommandGroup = {
   usage: "secret <subcommand> [options] [args]",
   help: "Secrets are stored in the cluster and delivered only to the tasks of services that reference them.",
   commands: {
-    create: createLeafCommand(
+    create: fromSecretsConfigs(
+      "secretCreateCommand",
       "Create a secret from a file or STDIN as content",
-      async () => (await import("./secrets-configs.ts")).secretCreateCommand,
     ),
-    inspect: createLeafCommand(
+    inspect: fromSecretsConfigs(
+      "secretInspectCommand",
       "Display detailed information on one or more secrets",
-      async () => (await import("./secrets-configs.ts")).secretInspectCommand,
     ),
     ls: secretLs,
     list: alias(secretLs),
@@ -194,10 +150,7 @@ export const secretCommandGroup: CommandGroup = {
   },
 };
 
-const configRm = createLeafCommand(
-  "Remove one or more configs",
-  async () => (await import("./secrets-configs.ts")).configRemoveCommand,
-);
+const configRm = fromSecretsConfigs("configRemoveCommand", "Remove one or more configs");
 
 /**
  * The `config` command group. It holds subcommands from both Docker and Consul, because both have a
@@ -209,31 +162,19 @@ export const configCommandGroup: CommandGroup = {
   usage: "config <subcommand> [options] [args]",
   help: "A config is a file that is mounted into the containers of a service. The subcommands write, read, list and delete manage Consul's config entries instead.",
   commands: {
-    create: createLeafCommand(
-      "Create a config from a file or STDIN",
-      async () => (await import("./secrets-configs.ts")).configCreateCommand,
-    ),
-    inspect: createLeafCommand(
+    create: fromSecretsConfigs("configCreateCommand", "Create a config from a file or STDIN"),
+    inspect: fromSecretsConfigs(
+      "configInspectCommand",
       "Display detailed information on one or more configs",
-      async () => (await import("./secrets-configs.ts")).configInspectCommand,
     ),
-    ls: createLeafCommand(
-      "List configs",
-      async () => (await import("./secrets-configs.ts")).configListCommand,
-    ),
+    ls: fromSecretsConfigs("configListCommand", "List configs"),
     rm: configRm,
     remove: alias(configRm),
   },
 };
 
-const networkLs = createLeafCommand(
-  "List networks",
-  async () => (await import("./networks.ts")).networkListCommand,
-);
-const networkRm = createLeafCommand(
-  "Remove one or more networks",
-  async () => (await import("./networks.ts")).networkRemoveCommand,
-);
+const networkLs = fromNetworks("networkListCommand", "List networks");
+const networkRm = fromNetworks("networkRemoveCommand", "Remove one or more networks");
 
 export const networkCommandGroup: CommandGroup = {
   kind: "group",
@@ -241,13 +182,10 @@ export const networkCommandGroup: CommandGroup = {
   usage: "network <subcommand> [options] [args]",
   help: "Tasks on the same network can reach each other by service name.",
   commands: {
-    create: createLeafCommand(
-      "Create a network",
-      async () => (await import("./networks.ts")).networkCreateCommand,
-    ),
-    inspect: createLeafCommand(
+    create: fromNetworks("networkCreateCommand", "Create a network"),
+    inspect: fromNetworks(
+      "networkInspectCommand",
       "Display detailed information on one or more networks",
-      async () => (await import("./networks.ts")).networkInspectCommand,
     ),
     ls: networkLs,
     list: alias(networkLs),
@@ -256,18 +194,12 @@ export const networkCommandGroup: CommandGroup = {
   },
 };
 
-const stackLs = createLeafCommand(
-  "List stacks",
-  async () => (await import("./stack.ts")).stackListCommand,
-);
-const stackUp = createLeafCommand(
+const stackLs = fromStack("stackListCommand", "List stacks");
+const stackUp = fromStackDeploy(
+  "stackDeployCommand",
   "Deploy a new stack or update an existing stack",
-  async () => (await import("./stack-deploy.ts")).stackDeployCommand,
 );
-const stackRm = createLeafCommand(
-  "Remove one or more stacks",
-  async () => (await import("./stack.ts")).stackRemoveCommand,
-);
+const stackRm = fromStack("stackRemoveCommand", "Remove one or more stacks");
 
 export const stackCommandGroup: CommandGroup = {
   kind: "group",
@@ -275,24 +207,18 @@ export const stackCommandGroup: CommandGroup = {
   usage: "stack <subcommand> [options] [args]",
   help: "A stack is a set of services that are defined in Compose files and deployed together. For example:\n\n    $ kvorum stack deploy -c compose.yaml shop\n    $ kvorum stack services shop",
   commands: {
-    config: createLeafCommand(
+    config: fromStackDeploy(
+      "stackConfigCommand",
       "Outputs the final config file, after doing merges and interpolations",
-      async () => (await import("./stack-deploy.ts")).stackConfigCommand,
     ),
     deploy: stackUp,
     up: alias(stackUp),
     ls: stackLs,
     list: alias(stackLs),
-    ps: createLeafCommand(
-      "List the tasks in the stack",
-      async () => (await import("./stack.ts")).stackPsCommand,
-    ),
+    ps: fromStack("stackPsCommand", "List the tasks in the stack"),
     rm: stackRm,
     remove: alias(stackRm),
     down: alias(stackRm),
-    services: createLeafCommand(
-      "List the services in the stack",
-      async () => (await import("./stack.ts")).stackServicesCommand,
-    ),
+    services: fromStack("stackServicesCommand", "List the services in the stack"),
   },
 };

@@ -24,9 +24,7 @@ export const initCommand: DockerCommand = {
       help: "Data directory to use if no agent is running (default ./kvorum-data)",
     },
   ],
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     const accessToken = randomUUID();
     const { api, flags, terminal } = call;
     if (!(await isRunning(call))) {

@@ -45,9 +45,7 @@ export const networkCreateCommand: DockerCommand = {
       help: "Subnet in CIDR format that represents a network segment",
     },
   ],
-  minArgs: 1,
-  maxArgs: 1,
-  async run({ flags, args, api, terminal }) {
+  async execute({ flags, args, api, terminal }) {
     const created = await api.request("POST", "/networks/create", {
       body: buildNetworkRequest(flags, args[0] ?? ""),
     });
@@ -83,9 +81,7 @@ export const networkListCommand: DockerCommand = {
   usage: "network ls [OPTIONS]",
   help: "List networks of the cluster",
   flags: [...LIST_FLAGS, { name: "no-trunc", kind: "bool", help: "Do not truncate the output" }],
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { api, flags } = call;
     const rows = (await api.list("/networks", { filters: parseFilterFlags(flags) })).map(
       (network) => ({

@@ -29,9 +29,7 @@ export const nodeListCommand: DockerCommand = {
   usage: "node ls [OPTIONS]",
   help: "List nodes in the swarm",
   flags: LIST_FLAGS,
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     const nodes = await call.api.list("/nodes", {
       filters: parseFilterFlags(call.flags),
       query: { capabilities: 1 },
@@ -94,8 +92,7 @@ export const nodePsCommand: DockerCommand = {
   usage: "node ps [OPTIONS] [NODE...]",
   help: "List tasks running on one or more nodes, defaults to current node",
   flags: TASK_LIST_FLAGS,
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const nodes = await Promise.all(
       (call.args.length === 0 ? ["self"] : call.args).map(async (nameOrId) =>
         getSwarmObject(call, SWARM_OBJECT_KINDS.node, await resolveNodeName(nameOrId, call)),
@@ -141,9 +138,7 @@ export const nodeUpdateCommand: DockerCommand = {
     { name: "label-rm", kind: "strings", help: "Remove a node label if exists" },
     { name: "role", kind: "string", help: 'Role of the node ("worker"|"manager")' },
   ],
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
+  async execute(call) {
     const { flags, terminal } = call;
     const [nameOrId = ""] = call.args;
     const movesVolumes = flags.bool("move-volumes");
@@ -199,8 +194,7 @@ function roleCommand(
     usage: `node ${verb} NODE [NODE...]`,
     help,
     flags: [],
-    minArgs: 1,
-    async run(call) {
+    async execute(call) {
       for (const nameOrId of call.args) {
         const node = await getSwarmObject(call, SWARM_OBJECT_KINDS.node, nameOrId);
         if (node.Spec.Role === role) {

@@ -1,4 +1,4 @@
-import { indentJson, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import { failCommand } from "../command-helpers.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import {
   type EngineCollection,
@@ -6,7 +6,7 @@ import {
   EngineResponseError,
 } from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
-import { renderFormatTemplate } from "./format.ts";
+import { INSPECT_FORMAT_FLAG, printInspected } from "./format.ts";
 
 /** A type of object that can be inspected and removed by name or ID. */
 export interface SwarmObjectKind<P extends EngineCollection = EngineCollection> {
@@ -25,15 +25,13 @@ export const SWARM_OBJECT_KINDS = {
 /** Thrown when an object does not exist. The message matches Docker's. */
 class NoSuchObjectError extends EngineResponseError {
   override readonly name = "NoSuchObjectError";
-  readonly #text: string;
 
   constructor({ name }: SwarmObjectKind, nameOrId: string) {
     super(404, `No such ${name}: ${nameOrId}`);
-    this.#text = `Error: No such ${name}: ${nameOrId}`;
   }
 
   override get displayMessage(): string {
-    return this.#text;
+    return `Error: ${this.message}`;
   }
 }
 
@@ -61,28 +59,6 @@ export function getSwarmObject<P extends EngineCollection>(
   return withNotFoundError(kind, nameOrId, () => api.inspect(kind.path, nameOrId, { query }));
 }
 
-/**
- * Runs an operation for each argument and prints its result. Prints any errors at the end and
- * returns 1 if there were any.
- */
-async function runForEachArgument(
-  { args, terminal }: Pick<DockerCommandContext, "args" | "terminal">,
-  run: (nameOrId: string) => Promise<string>,
-  separator = "\n",
-): Promise<number> {
-  const errors: string[] = [];
-  for (const nameOrId of args) {
-    try {
-      terminal.print(await run(nameOrId));
-    } catch (error) {
-      if (!(error instanceof EngineResponseError)) throw error;
-      errors.push(error.displayMessage);
-    }
-  }
-  if (errors.length > 0) terminal.error(errors.join(separator));
-  return errors.length > 0 ? 1 : 0;
-}
-
 export function createRemoveCommand(
   kind: SwarmObjectKind,
   flags: readonly DockerFlag[] = [],
@@ -95,16 +71,23 @@ export function createRemoveCommand(
         ? "Remove one or more nodes from the swarm"
         : `Remove one or more ${kind.name}s`,
     flags,
-    minArgs: 1,
-    run: (call) =>
-      runForEachArgument(call, async (nameOrId) => {
-        await withNotFoundError(kind, nameOrId, () =>
-          call.api.request("DELETE", `${kind.path}/${encodeURIComponent(nameOrId)}`, {
-            query: call.flags.bool("force") ? { force: "1" } : {},
-          }),
-        );
-        return nameOrId;
-      }),
+    async execute(call) {
+      const query = call.flags.bool("force") ? { force: "1" } : {};
+      const errors: string[] = [];
+      for (const nameOrId of call.args) {
+        const path = `${kind.path}/${encodeURIComponent(nameOrId)}`;
+        try {
+          await withNotFoundError(kind, nameOrId, () =>
+            call.api.request("DELETE", path, { query }),
+          );
+          call.terminal.print(nameOrId);
+        } catch (error) {
+          if (!(error instanceof EngineResponseError)) throw error;
+          errors.push(error.displayMessage);
+        }
+      }
+      return errors.length > 0 ? failCommand(call.terminal, errors.join("\n")) : 0;
+    },
   };
 }
 
@@ -131,12 +114,7 @@ export function createInspectCommand<P extends EngineCollection>({
     usage: `${kind.name} inspect [OPTIONS] ${kind.name === "node" ? "self|" : ""}${NAME} [${NAME}...]`,
     help: `Display detailed information on one or more ${kind.name}s`,
     flags: [
-      {
-        name: "format",
-        short: "f",
-        kind: "string",
-        help: "Format the output using the given Go template",
-      },
+      INSPECT_FORMAT_FLAG,
       ...(pretty === undefined
         ? []
         : [
@@ -147,14 +125,11 @@ export function createInspectCommand<P extends EngineCollection>({
             } as const,
           ]),
     ],
-    minArgs: 1,
-    async run(call) {
+    async execute(call) {
       const { args, flags, terminal } = call;
       const isPretty = flags.bool("pretty") || flags.string("format") === "pretty";
-      if (flags.bool("pretty") && flags.has("format")) {
-        terminal.error("--format is incompatible with human friendly format");
-        return 1;
-      }
+      if (flags.bool("pretty") && flags.has("format"))
+        return failCommand(terminal, "--format is incompatible with human friendly format");
       const found: EngineCollections[P][] = [];
       let errorMessage = "";
       for (const nameOrId of args) {
@@ -177,12 +152,9 @@ export function createInspectCommand<P extends EngineCollection>({
           break;
         }
       }
-      const format = flags.string("format");
-      const json = found as unknown as readonly JsonValue[];
       if (isPretty && pretty !== undefined)
         for (const object of found) terminal.write(await pretty(object, call));
-      else if (format === "") terminal.print(indentJson(writeJson(json)));
-      else for (const object of json) terminal.print(renderFormatTemplate(format, object));
+      else printInspected(call, found);
       if (errorMessage !== "") terminal.error(errorMessage);
       return errorMessage === "" ? 0 : 1;
     },

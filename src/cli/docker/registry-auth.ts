@@ -9,7 +9,13 @@ import {
   parseSingleJsonValue,
 } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { asString, isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
+import {
+  asJsonObject,
+  asString,
+  isJsonObject,
+  type JsonObject,
+  writeJson,
+} from "../../lib/util/json.ts";
 import type { ServiceSpec } from "../../model/workload/index.ts";
 import { readTextFile } from "../input.ts";
 import type { DockerCommandContext } from "./command.ts";
@@ -80,7 +86,7 @@ async function readDockerConfig(file: string): Promise<JsonObject> {
   if (!existsSync(file)) return {};
   try {
     const config = parseJsonFile(await readTextFile(file));
-    return isJsonObject(config) ? config : {};
+    return asJsonObject(config);
   } catch (error) {
     if (error instanceof JsonSyntaxError)
       throw new BadRequestError(`Cannot read ${file}: ${error.message}`, { cause: error });
@@ -99,7 +105,7 @@ function findCredentials(
     return queryCredentialHelper(`docker-credential-${helper}`, registry, env);
   const auths = config["auths"];
   const [, login] =
-    Object.entries(isJsonObject(auths) ? auths : {}).find(
+    Object.entries(asJsonObject(auths)).find(
       ([address]) => getRegistryHost(address) === getRegistryHost(registry),
     ) ?? [];
   if (!isJsonObject(login)) return undefined;

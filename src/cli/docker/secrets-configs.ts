@@ -45,9 +45,7 @@ function createCommand(kind: "secret" | "config"): DockerCommand {
       },
       { name: "template-driver", kind: "string", help: "Template driver" },
     ],
-    minArgs: isSecret ? 1 : 2,
-    maxArgs: 2,
-    async run({ flags, args, api, terminal }) {
+    async execute({ flags, args, api, terminal }) {
       const [name = "", file = ""] = args;
       const driver = flags.string("driver");
       if (driver !== "" && file !== "")
@@ -100,9 +98,7 @@ function listCommand(kind: "secret" | "config"): DockerCommand {
     usage: `${kind} ls [OPTIONS]`,
     help: `List ${kind}s`,
     flags: LIST_FLAGS,
-    minArgs: 0,
-    maxArgs: 0,
-    async run(call) {
+    async execute(call) {
       const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
       const now = realClock.wall();
       const rows = (

@@ -24,8 +24,7 @@ export const serviceExecCommand: DockerCommand = {
   ],
   hasRawOutput: true,
   runsProgram: true,
-  minArgs: 2,
-  async run(call) {
+  async execute(call) {
     const { api, args, flags, terminal } = call;
     if (!api.isAgentApi)
       throw new FlagError("service exec needs the agent's HTTP API; remove --engine-api");

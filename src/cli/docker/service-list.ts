@@ -1,5 +1,5 @@
 import type { EngineService, PortConfig } from "../../model/workload/index.ts";
-import type { DockerCommand } from "./command.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { compareNaturally, truncateId } from "./display.ts";
 import { LIST_FLAGS, type ListRow, parseFilterFlags, printList } from "./format.ts";
 
@@ -23,9 +23,7 @@ export const serviceListCommand: DockerCommand = {
   usage: "service ls [OPTIONS]",
   help: "List services",
   flags: LIST_FLAGS,
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     const filters = parseFilterFlags(call.flags);
     printServices(call, await call.api.list("/services", { query: SERVICE_LIST_QUERY, filters }));
     return 0;
@@ -34,7 +32,7 @@ export const serviceListCommand: DockerCommand = {
 
 /** Prints services in the format of `service ls`. Also used by `stack services`. */
 export function printServices(
-  call: Parameters<DockerCommand["run"]>[0],
+  call: DockerCommandContext,
   services: readonly EngineService[],
 ): void {
   // Docker and older servers report no state, and scripts rely on the ports being the last column.

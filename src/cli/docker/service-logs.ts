@@ -1,4 +1,5 @@
 import { DockerFrameReader, type DockerStreamFrame } from "../../lib/docker-client/index.ts";
+import { failCommand } from "../command-helpers.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { EngineResponseError, readErrorResponse } from "./engine-api.ts";
 import { parseLogTime } from "./log-time.ts";
@@ -36,9 +37,7 @@ export const serviceLogsCommand: DockerCommand = {
     { name: "timestamps", short: "t", kind: "bool", help: "Show timestamps" },
   ],
   hasRawOutput: true,
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
+  async execute(call) {
     const { args, api, flags, terminal } = call;
     const [name = ""] = args;
     const container = flags.string("container");
@@ -66,10 +65,7 @@ export const serviceLogsCommand: DockerCommand = {
     for await (const frames of readLogFrames(message)) {
       for (const { stream, payload } of frames) {
         const text = payload.toString("utf8");
-        if (stream === SYSTEM_ERROR_STREAM_ID) {
-          terminal.error(text.trimEnd());
-          return 1;
-        }
+        if (stream === SYSTEM_ERROR_STREAM_ID) return failCommand(terminal, text.trimEnd());
         const line = await formatter.format(text);
         if (stream === STDERR_STREAM) terminal.error(line.replace(/\n$/, ""));
         else terminal.write(line);

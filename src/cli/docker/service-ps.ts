@@ -8,8 +8,7 @@ export const servicePsCommand: DockerCommand = {
   usage: "service ps [OPTIONS] SERVICE [SERVICE...]",
   help: "List the tasks of one or more services",
   flags: TASK_LIST_FLAGS,
-  minArgs: 1,
-  async run(call) {
+  async execute(call) {
     const { args, api, flags, terminal } = call;
     const found: EngineService[] = [];
     const missing: string[] = [];

@@ -19,9 +19,7 @@ the old task keeps running there until the node reconnects.
       help: "Bind the replica to this node instead of letting the scheduler choose",
     },
   ],
-  minArgs: 1,
-  maxArgs: 1,
-  async run({ args: [name = ""], api, flags, terminal }) {
+  async execute({ args: [name = ""], api, flags, terminal }) {
     const [, service = name, slot] = /^(.+)\.(\d+)$/.exec(name) ?? [];
     const query = {
       ...(slot === undefined ? {} : { slot }),

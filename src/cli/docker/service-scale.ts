@@ -16,8 +16,7 @@ export const serviceScaleCommand: DockerCommand = {
       help: "Exit immediately instead of waiting for the service to converge",
     },
   ],
-  minArgs: 1,
-  async run(call) {
+  async execute(call) {
     const { args, flags, api, terminal } = call;
     const malformed = args.find((arg) => !/^[^=]+=/.test(arg));
     if (malformed !== undefined) {

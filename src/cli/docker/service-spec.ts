@@ -1,7 +1,7 @@
 import type { Environment } from "../../api/client/index.ts";
 import { parseByteSize } from "../../lib/util/byte-size.ts";
 import { normalizeCapabilities } from "../../lib/util/capabilities.ts";
-import { BadRequestError } from "../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
 import { withDefaultTag } from "../../lib/util/image-reference.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import { omitEmpty } from "../../lib/util/objects.ts";
@@ -12,12 +12,7 @@ import { createInvalidFlagError } from "./flags.ts";
 import { SERVICE_CREATE_FLAGS } from "./service-flags.ts";
 import { loadEnvironmentVariables } from "./spec/environment.ts";
 import { parseMountFlag } from "./spec/mounts.ts";
-import {
-  buildHealthcheck,
-  buildRestartPolicy,
-  buildUpdateConfig,
-  getDurationFlagNs,
-} from "./spec/policies.ts";
+import { buildHealthcheck, buildRestartPolicy, buildUpdateConfig } from "./spec/policies.ts";
 import { parsePublishFlag } from "./spec/ports.ts";
 import {
   parseFileReference,
@@ -38,12 +33,12 @@ export function parseFlagValue<T>(flag: string, text: string, read: (text: strin
       kind: "string",
       help: "",
     };
-    throw createInvalidFlagError(
-      spec,
-      text,
-      error instanceof Error ? error.message : String(error),
-    );
+    throw createInvalidFlagError(spec, text, getErrorMessage(error));
   }
+}
+
+export function parseFlagValues<T>(flags: FlagSet, flag: string, read: (text: string) => T): T[] {
+  return flags.strings(flag).map((text) => parseFlagValue(flag, text, read));
 }
 
 interface ServiceSpecInput {
@@ -62,17 +57,13 @@ export async function buildServiceSpec({
 }: ServiceSpecInput): Promise<JsonObject> {
   const job = flags.string("mode").endsWith("-job");
   const constraints = flags.strings("constraint");
-  const preferences = flags
-    .strings("placement-pref")
-    .map((text) => parseFlagValue("placement-pref", text, parsePlacementPreference));
+  const preferences = parseFlagValues(flags, "placement-pref", parsePlacementPreference);
   const networks = await resolveNetworkAttachments(
     api,
-    flags.strings("network").map((text) => parseFlagValue("network", text, parseNetworkFlag)),
+    parseFlagValues(flags, "network", parseNetworkFlag),
   );
-  const maxReplicas = Number(flags.big("replicas-max-per-node") ?? 0n);
-  const ports = flags
-    .strings("publish")
-    .flatMap((text) => parseFlagValue("publish", text, parsePublishFlag));
+  const maxReplicas = flags.number("replicas-max-per-node") ?? 0;
+  const ports = parseFlagValues(flags, "publish", parsePublishFlag).flat();
   const update = buildUpdateConfig(flags, "update");
   const rollback = buildUpdateConfig(flags, "rollback");
   if (job && (update !== undefined || rollback !== undefined))
@@ -112,11 +103,7 @@ async function buildContainerSpec({
   env,
 }: ServiceSpecInput): Promise<JsonObject> {
   const resolveReferences = (kind: "secret" | "config"): ReturnType<typeof resolveFileReferences> =>
-    resolveFileReferences(
-      api,
-      kind,
-      flags.strings(kind).map((text) => parseFlagValue(kind, text, parseFileReference)),
-    );
+    resolveFileReferences(api, kind, parseFlagValues(flags, kind, parseFileReference));
   return {
     Image: withDefaultTag(image),
     Init: flags.bool("init"),
@@ -136,8 +123,8 @@ async function buildContainerSpec({
       StopSignal: flags.string("stop-signal"),
       TTY: flags.bool("tty"),
       ReadOnly: flags.bool("read-only"),
-      Mounts: flags.strings("mount").map((text) => parseFlagValue("mount", text, parseMountFlag)),
-      Hosts: flags.strings("host").map((text) => parseFlagValue("host", text, parseHostEntry)),
+      Mounts: parseFlagValues(flags, "mount", parseMountFlag),
+      Hosts: parseFlagValues(flags, "host", parseHostEntry),
       Healthcheck: buildHealthcheck(flags),
       Secrets: await resolveReferences("secret"),
       Configs: await resolveReferences("config"),
@@ -145,7 +132,7 @@ async function buildContainerSpec({
       Sysctls: parseKeyValuePairs(flags.strings("sysctl")),
       CapabilityAdd: normalizeCapabilities(flags.strings("cap-add")),
       CapabilityDrop: normalizeCapabilities(flags.strings("cap-drop")),
-      Ulimits: flags.strings("ulimit").map((text) => parseFlagValue("ulimit", text, parseUlimit)),
+      Ulimits: parseFlagValues(flags, "ulimit", parseUlimit),
     }),
     DNSConfig: omitEmpty({
       Nameservers: [...flags.strings("dns")],
@@ -153,15 +140,15 @@ async function buildContainerSpec({
       Options: [...flags.strings("dns-option")],
     }),
     ...(flags.has("stop-grace-period")
-      ? { StopGracePeriod: getDurationFlagNs(flags, "stop-grace-period") ?? 0 }
+      ? { StopGracePeriod: flags.number("stop-grace-period") ?? 0 }
       : {}),
   };
 }
 
 function buildMode(flags: FlagSet): JsonObject {
   const mode = flags.string("mode", "replicated");
-  const replicas = flags.big("replicas");
-  const concurrent = flags.big("max-concurrent");
+  const replicas = flags.number("replicas");
+  const concurrent = flags.number("max-concurrent");
   const isGlobal = mode === "global" || mode === "global-job";
   if (isGlobal && replicas !== undefined)
     throw new BadRequestError("replicas can only be used with replicated or replicated-job mode");
@@ -177,16 +164,14 @@ function buildMode(flags: FlagSet): JsonObject {
     case "global-job":
       return { GlobalJob: {} };
     case "replicated":
-      return { Replicated: replicas === undefined ? {} : { Replicas: Number(replicas) } };
-    case "replicated-job": {
-      const maxConcurrent = concurrent ?? replicas;
+      return { Replicated: replicas === undefined ? {} : { Replicas: replicas } };
+    case "replicated-job":
       return {
         ReplicatedJob: omitEmpty({
-          MaxConcurrent: maxConcurrent === undefined ? undefined : Number(maxConcurrent),
-          TotalCompletions: replicas === undefined ? undefined : Number(replicas),
+          MaxConcurrent: concurrent ?? replicas,
+          TotalCompletions: replicas,
         }),
       };
-    }
     default:
       throw new BadRequestError(`Unknown mode: ${mode}, only replicated and global supported`);
   }
@@ -201,13 +186,13 @@ export function buildResourceRequirements(flags: FlagSet, before: JsonObject = {
   const amount = (flag: string, read: (text: string) => number): number | undefined =>
     flags.has(flag) ? parseFlagValue(flag, flags.string(flag), read) : undefined;
   const generic = flags.strings("generic-resource").flatMap(parseGenericResourceFlag);
-  const both = {
+  return {
     Limits: {
       ...limits,
       ...omitEmpty({
         NanoCPUs: amount("limit-cpu", parseNanoCpus),
         MemoryBytes: amount("limit-memory", parseByteSize),
-        Pids: flags.has("limit-pids") ? flags.int("limit-pids", 0) : undefined,
+        Pids: flags.number("limit-pids"),
       }),
     },
     Reservations: {
@@ -219,7 +204,6 @@ export function buildResourceRequirements(flags: FlagSet, before: JsonObject = {
       }),
     },
   };
-  return both;
 }
 
 export function buildLogDriver(flags: FlagSet): JsonObject | undefined {

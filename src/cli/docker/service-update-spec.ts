@@ -20,6 +20,7 @@ import {
   buildLogDriver,
   buildResourceRequirements,
   parseFlagValue,
+  parseFlagValues,
   parseHostEntry,
   parsePlacementPreference,
   parseUlimit,
@@ -34,12 +35,7 @@ import {
 } from "./spec/edit.ts";
 import { loadEnvironmentVariables } from "./spec/environment.ts";
 import { parseMountFlag } from "./spec/mounts.ts";
-import {
-  buildHealthcheck,
-  buildRestartPolicy,
-  buildUpdateConfig,
-  getDurationFlagNs,
-} from "./spec/policies.ts";
+import { buildHealthcheck, buildRestartPolicy, buildUpdateConfig } from "./spec/policies.ts";
 import { parsePublishFlag } from "./spec/ports.ts";
 import {
   parseFileReference,
@@ -113,11 +109,7 @@ function withSimpleFields(before: ServiceSpec, flags: FlagSet): ServiceSpec {
   if (flags.has("image"))
     spec = setValueAtPath(spec, `${CONTAINER}.Image`, withDefaultTag(flags.string("image")));
   if (flags.has("stop-grace-period"))
-    spec = setValueAtPath(
-      spec,
-      `${CONTAINER}.StopGracePeriod`,
-      getDurationFlagNs(flags, "stop-grace-period"),
-    );
+    spec = setValueAtPath(spec, `${CONTAINER}.StopGracePeriod`, flags.number("stop-grace-period"));
   return spec;
 }
 
@@ -180,9 +172,7 @@ function createListEditor<Item>({
   readonly read: (text: string) => readonly unknown[];
 }): ListEditor {
   return (spec, flags, name) => {
-    const add = flags
-      .strings(`${name}-add`)
-      .flatMap((text) => parseFlagValue(`${name}-add`, text, read));
+    const add = parseFlagValues(flags, `${name}-add`, read).flat();
     return editSpecList(spec, edit, { add: add as Item[], remove: flags.strings(`${name}-rm`) });
   };
 }
@@ -255,9 +245,7 @@ async function withReferences(
     ["secret", `${CONTAINER}.Secrets`, "SecretName"],
     ["config", `${CONTAINER}.Configs`, "ConfigName"],
   ] as const) {
-    const requested = flags
-      .strings(`${kind}-add`)
-      .map((text) => parseFlagValue(`${kind}-add`, text, parseFileReference));
+    const requested = parseFlagValues(flags, `${kind}-add`, parseFileReference);
     const edit: SpecListEditOptions<Partial<SecretReference & ConfigReference>> = {
       path,
       keyOf: ({ File }) => File?.Name ?? "",
@@ -268,9 +256,7 @@ async function withReferences(
       remove: flags.strings(`${kind}-rm`),
     });
   }
-  const requested = flags
-    .strings("network-add")
-    .map((text) => parseFlagValue("network-add", text, parseNetworkFlag));
+  const requested = parseFlagValues(flags, "network-add", parseNetworkFlag);
   const removed = await resolveNetworkAttachments(
     api,
     flags.strings("network-rm").map((target) => ({ target, aliases: [], options: {} })),

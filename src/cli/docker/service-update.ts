@@ -1,5 +1,4 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { EngineService, ServiceSpec } from "../../model/workload/index.ts";
 import { FlagError } from "../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { waitUnlessDetached } from "./converge.ts";
@@ -14,11 +13,8 @@ export const serviceUpdateCommand: DockerCommand = {
   usage: "service update [OPTIONS] SERVICE",
   help: "Update a service",
   flags: SERVICE_UPDATE_FLAGS,
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
-    const { flags, args, api, terminal } = call;
-    const [name = ""] = args;
+  async execute(call) {
+    const { flags } = call;
     const isRollback = flags.bool("rollback");
     if (
       isRollback &&
@@ -27,19 +23,7 @@ export const serviceUpdateCommand: DockerCommand = {
       )
     )
       throw new BadRequestError("other flags may not be combined with --rollback");
-    const service = await api.inspect("/services", name, {
-      query: { insertDefaults: "false" },
-    });
-    const spec = service.Spec;
-    const changed = isRollback
-      ? spec
-      : await applyUpdateFlags(spec, { flags, api, env: terminal.env });
-    return changeService(call, {
-      service,
-      name,
-      spec: changed,
-      rollback: isRollback ? "previous" : undefined,
-    });
+    return changeService(call, isRollback ? "previous" : undefined);
   },
 };
 
@@ -61,46 +45,28 @@ The cluster keeps the last ten versions:
       help: "Version to roll back to; the replica count is not changed",
     },
   ],
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
-    const [name = ""] = call.args;
+  async execute(call) {
     const to = call.flags.string("to", "previous");
     if (to !== "previous" && !/^\d+$/.test(to))
       throw new FlagError(
         `invalid version "${to}" for --to: expected a number listed by "kvorum service versions"`,
       );
-    const service = await call.api.inspect("/services", name, {
-      query: { insertDefaults: "false" },
-    });
-    return changeService(call, {
-      service,
-      name,
-      spec: service.Spec,
-      rollback: to,
-    });
+    return changeService(call, to);
   },
 };
 
-interface ServiceChange {
-  readonly service: EngineService;
-  /** The service name or ID as the user typed it. */
-  readonly name: string;
-  readonly spec: ServiceSpec;
-  /** Rollback target: `previous` or a version number. */
-  readonly rollback: string | undefined;
-}
-
 /**
- * Submits the new spec, prints the service name, and waits for convergence unless `--detach` is
- * set.
+ * Applies the flags to a service, or rolls it back to `previous` or a version number. Then waits
+ * for convergence unless `--detach` is set.
  */
 async function changeService(
-  { flags, api, terminal }: DockerCommandContext,
-  { service, name, spec, rollback }: ServiceChange,
+  { args: [name = ""], flags, api, terminal }: DockerCommandContext,
+  rollback: string | undefined,
 ): Promise<number> {
-  const id = service.ID;
+  const service = await api.inspect("/services", name, { query: { insertDefaults: "false" } });
+  const { ID: id, Spec } = service;
   const isRollback = rollback !== undefined;
+  const spec = isRollback ? Spec : await applyUpdateFlags(Spec, { flags, api, env: terminal.env });
   const updated = await api.request("POST", `/services/${id}/update`, {
     query: {
       version: service.Version.Index,

@@ -12,9 +12,7 @@ export const serviceVersionsCommand: DockerCommand = {
   usage: "service versions [OPTIONS] SERVICE",
   help: "List the versions that a service can be rolled back to, newest first",
   flags: [JSON_FORMAT_FLAG],
-  minArgs: 1,
-  maxArgs: 1,
-  async run({ args: [name = ""], api, flags, terminal }) {
+  async execute({ args: [name = ""], api, flags, terminal }) {
     const versions = await api.get(`/services/${encodeURIComponent(name)}/versions`);
     const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
     const now = realClock.wall();
@@ -33,9 +31,7 @@ export const servicePromoteCommand: DockerCommand = {
   usage: "service promote [OPTIONS] SERVICE",
   help: "Resume an update that is paused after its canaries, and update the remaining tasks",
   flags: SERVICE_UPDATE_FLAGS.filter(({ name }) => name === "detach" || name === "quiet"),
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
+  async execute(call) {
     const { args, api, terminal, flags } = call;
     const [name = ""] = args;
     const { ID: id } = await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name);
@@ -51,8 +47,7 @@ export const serviceRebalanceCommand: DockerCommand = {
   flags: [
     { name: "dry-run", kind: "bool", help: "Show which tasks would move without moving them" },
   ],
-  minArgs: 0,
-  async run({ args, api, terminal, flags }) {
+  async execute({ args, api, terminal, flags }) {
     const isDryRun = flags.bool("dry-run");
     const { moves, fixed } = await api.request<RebalancePlan>(
       isDryRun ? "GET" : "POST",

@@ -30,9 +30,7 @@ export const stackDeployCommand: DockerCommand = {
     { name: "quiet", short: "q", kind: "bool", help: "Suppress progress output" },
     REGISTRY_AUTH_FLAG,
   ],
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
+  async execute(call) {
     const [name = ""] = call.args;
     if (!/\S/.test(name)) throw new BadRequestError(`invalid stack name: ${JSON.stringify(name)}`);
     const resolves = call.flags.string("resolve-image", "always");
@@ -53,9 +51,7 @@ export const stackConfigCommand: DockerCommand = {
       help: "Merge the files without expanding variables",
     },
   ],
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     await (await import("./compose/stack.ts")).printStackConfig(call);
     return 0;
   },

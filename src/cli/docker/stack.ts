@@ -6,6 +6,7 @@ import {
   type EngineTask,
   hasRestrictedRoute,
 } from "../../model/workload/index.ts";
+import { failCommand } from "../command-helpers.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { compareNaturally } from "./display.ts";
 import { EngineResponseError } from "./engine-api.ts";
@@ -35,9 +36,7 @@ export const stackListCommand: DockerCommand = {
   usage: "stack ls [OPTIONS]",
   help: "List stacks",
   flags: LIST_FLAGS.filter(({ name }) => name === "format"),
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     const counts = new Map<string, number>();
     for (const service of await call.api.list("/services", { filters: { label: [NAMESPACE] } })) {
       const name = service.Spec.Labels?.[NAMESPACE] ?? "";
@@ -57,9 +56,7 @@ export const stackServicesCommand: DockerCommand = {
   usage: "stack services [OPTIONS] STACK",
   help: "List the services in the stack",
   flags: LIST_FLAGS,
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
+  async execute(call) {
     const [stack = ""] = call.args;
     const userFilters = parseFilterFlags(call.flags);
     const filters = {
@@ -77,15 +74,11 @@ export const stackPsCommand: DockerCommand = {
   usage: "stack ps [OPTIONS] STACK",
   help: "List the tasks in the stack",
   flags: TASK_LIST_FLAGS,
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
+  async execute(call) {
     const [stack = ""] = call.args;
     const services = await listStackServices(call, stack);
-    if (services.length === 0) {
-      call.terminal.error(`nothing found in stack: ${stack}`);
-      return 1;
-    }
+    if (services.length === 0)
+      return failCommand(call.terminal, `nothing found in stack: ${stack}`);
     const filters = {
       ...parseFilterFlags(call.flags),
       service: services.map((service) => service.ID),
@@ -106,8 +99,7 @@ export const stackRemoveCommand: DockerCommand = {
       help: "Do not wait for the tasks to stop (default true)",
     },
   ],
-  minArgs: 1,
-  async run(call) {
+  async execute(call) {
     const failed: string[] = [];
     for (const stack of call.args) {
       const all = {

@@ -7,6 +7,7 @@ import {
   type EngineSwarm,
   type SwarmSpec,
 } from "../../model/workload/index.ts";
+import { failCommand } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
 import { readSecretArgument, readStdinText } from "../input.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
@@ -17,7 +18,6 @@ import {
 } from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
 import { editSpecMap, type FieldPath, setValueAtPath } from "./spec/edit.ts";
-import { getDurationFlagNs } from "./spec/policies.ts";
 import { withNewUnlockKey } from "./unlock-key.ts";
 
 const CERT_EXPIRY_FLAG = {
@@ -110,17 +110,15 @@ export const swarmInitCommand: DockerCommand = {
       help: "Force create a new cluster from current state",
     },
   ],
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { flags, api, terminal } = call;
     const pools = flags.strings("default-addr-pool").flatMap((text) => text.split(","));
     const body = {
       ...parseAddressFlags(flags),
       ForceNewCluster: flags.bool("force-new-cluster"),
-      DataPathPort: Number(flags.big("data-path-port") ?? 0n),
+      DataPathPort: flags.number("data-path-port") ?? 0,
       DefaultAddrPool: pools,
-      SubnetSize: Number(flags.big("default-addr-pool-mask-length") ?? 24n),
+      SubnetSize: flags.number("default-addr-pool-mask-length") ?? 24,
       AutoLockManagers: flags.bool("autolock"),
       Spec: withSettings({ Labels: {} }, flags),
     };
@@ -153,9 +151,7 @@ export const swarmJoinCommand: DockerCommand = {
       help: "Token for entry into the swarm, @FILE, or - for standard input",
     },
   ],
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
+  async execute(call) {
     const { flags, api, args, terminal } = call;
     await changeSwarmMembership(call, "/swarm/join", {
       body: {
@@ -181,9 +177,7 @@ export const swarmLeaveCommand: DockerCommand = {
       help: "Force this node to leave the swarm, ignoring warnings",
     },
   ],
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     await changeSwarmMembership(call, "/swarm/leave", {
       query: call.flags.bool("force") ? { force: "1" } : {},
     });
@@ -199,15 +193,11 @@ export const swarmJoinTokenCommand: DockerCommand = {
     { name: "quiet", short: "q", kind: "bool", help: "Only display token" },
     { name: "rotate", kind: "bool", help: "Rotate join token" },
   ],
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
+  async execute(call) {
     const { flags, args, api, terminal } = call;
     const [role = ""] = args;
-    if (role !== "worker" && role !== "manager") {
-      terminal.error(`unknown role ${role}`);
-      return 1;
-    }
+    if (role !== "worker" && role !== "manager")
+      return failCommand(terminal, `unknown role ${role}`);
     if (flags.bool("rotate")) {
       const swarm = await api.get("/swarm");
       await update(call, swarm, swarm.Spec, {
@@ -232,9 +222,7 @@ export const swarmUpdateCommand: DockerCommand = {
       help: "Let only root and the agent's user on a manager administer the swarm (true|false)",
     },
   ],
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { flags, api, terminal } = call;
     const swarm = await api.get("/swarm");
     const before = swarm.Spec.EncryptionConfig?.AutoLockManagers;
@@ -273,9 +261,7 @@ export const swarmCaCommand: DockerCommand = {
       help: "Rotate the swarm CA, which also changes the join tokens",
     },
   ],
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { flags, api, terminal } = call;
     const swarm = await api.get("/swarm", { query: { tokens: "0" } });
     if (!flags.bool("rotate")) {
@@ -306,9 +292,7 @@ export const swarmUnlockKeyCommand: DockerCommand = {
     { name: "quiet", short: "q", kind: "bool", help: "Only display token" },
     { name: "rotate", kind: "bool", help: "Rotate unlock key" },
   ],
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { flags, api, terminal } = call;
     const show = async (): Promise<void> => {
       const key = (await api.get("/swarm/unlockkey")).UnlockKey;
@@ -336,9 +320,7 @@ export const swarmUnlockCommand: DockerCommand = {
   usage: "swarm unlock",
   help: "Unlock swarm",
   flags: [],
-  minArgs: 0,
-  maxArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { api, terminal } = call;
     const state = (await api.get("/info")).Swarm.LocalNodeState;
     if (state === "inactive") throw new BadRequestError("Error: This node is not part of a swarm");
@@ -378,20 +360,11 @@ function withSettings(spec: Partial<SwarmSpec>, flags: FlagSet): Partial<SwarmSp
       "EncryptionConfig.AutoLockManagers",
       flags.has("autolock") ? flags.bool("autolock") : undefined,
     ],
-    ["CAConfig.NodeCertExpiry", getDurationFlagNs(flags, "cert-expiry")],
-    ["Dispatcher.HeartbeatPeriod", getDurationFlagNs(flags, "dispatcher-heartbeat")],
-    [
-      "Raft.KeepOldSnapshots",
-      flags.has("max-snapshots") ? Number(flags.big("max-snapshots")) : undefined,
-    ],
-    [
-      "Raft.SnapshotInterval",
-      flags.has("snapshot-interval") ? Number(flags.big("snapshot-interval")) : undefined,
-    ],
-    [
-      "Orchestration.TaskHistoryRetentionLimit",
-      flags.has("task-history-limit") ? flags.int("task-history-limit", 5) : undefined,
-    ],
+    ["CAConfig.NodeCertExpiry", flags.number("cert-expiry")],
+    ["Dispatcher.HeartbeatPeriod", flags.number("dispatcher-heartbeat")],
+    ["Raft.KeepOldSnapshots", flags.number("max-snapshots")],
+    ["Raft.SnapshotInterval", flags.number("snapshot-interval")],
+    ["Orchestration.TaskHistoryRetentionLimit", flags.number("task-history-limit")],
   ];
   const grace = flags.big("restart-grace");
   const labels = {

@@ -5,9 +5,7 @@ export const tlsRenewCommand: DockerCommand = {
   usage: "tls renew HOST",
   help: "Order a new certificate and key for a route's host from the ACME server\n\nThe current certificate is served until the new one arrives, and is not revoked.",
   flags: [],
-  minArgs: 1,
-  maxArgs: 1,
-  async run({ args: [host = ""], api, terminal }) {
+  async execute({ args: [host = ""], api, terminal }) {
     await callWorkloadApi(api, `renew/${encodeURIComponent(host)}`, {});
     terminal.print(`Requested a certificate for ${host}. "kvorum status" reports any failure.`);
     return 0;

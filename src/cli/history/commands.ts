@@ -4,10 +4,10 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
-import { withApiClient } from "../command-helpers.ts";
-import { printJson } from "../consul/acl/format.ts";
+import { printJson, printResult, withApiClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
+import { explainEmptyPrefix } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { formatColumns } from "../table.ts";
 import { formatKeyCount, previewValue, withHistory } from "./common.ts";
@@ -28,7 +28,7 @@ export const kvHistoryCommand: Command = {
     { name: "recurse", kind: "bool", help: "Lists the changes of all keys with this prefix." },
   ],
   run: (flags, terminal) =>
-    withHistory(flags, terminal, async (history, key) => {
+    withHistory(flags, terminal, async (history, key, client) => {
       const limit = flags.int("limit", DEFAULT_LIMIT);
       const query = { recurse: isPrefix(key, flags), limit: limit > 0 ? limit + 1 : limit };
       const found = await history.versions(key, query);
@@ -36,6 +36,8 @@ export const kvHistoryCommand: Command = {
       const header = ["Index", "Time", "Action", "Writer", "Key", "Value"];
       if (wantsJson(flags)) printJson(versions.map(toJson), terminal);
       else terminal.print(formatColumns([header, ...versions.map(toRow)]));
+      if (found.every(({ action }) => action === "start"))
+        await explainEmptyPrefix(client, terminal, key);
       if (found.length > versions.length)
         terminal.error("Older rows are not shown. Use -limit=0 for all");
       return 0;
@@ -69,6 +71,7 @@ export const kvRetainCommand: Command = {
   help: "Turns on durable history for a prefix, or replaces its limits. Without PREFIX, lists the prefixes that have it:\n\n    $ kvorum kv retain -max-age=720h config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
+    JSON_FORMAT_FLAG,
     { name: "max-age", kind: "string", help: "How long to keep a change. Defaults to 168h." },
     { name: "max-size", kind: "string", help: "Maximum size of the history. Defaults to 64MiB." },
     { name: "off", kind: "bool", help: "Turns durable history off, and deletes it." },
@@ -97,15 +100,18 @@ function parseSize(text: string): number {
 
 function printRules(flags: FlagSet, terminal: Terminal): Promise<number> {
   return withApiClient({ flags, terminal, errorPrefix: "Error" }, async (client) => {
-    const rows = (await new HistoryClient(client).listRules()).map((rule) => [
+    const rules = await new HistoryClient(client).listRules();
+    if (rules.length === 0) await explainEmptyPrefix(client, terminal, "");
+    const rows = rules.map((rule) => [
       escapeToSingleLine(rule.prefix || "/"),
       rule.maxAge,
       formatMebibytes(rule.maxBytes),
       formatMebibytes(rule.bytes),
       String(rule.startIndex),
     ]);
-    terminal.print(formatColumns([["Prefix", "Max Age", "Max Size", "Size", "Start"], ...rows]));
-    return 0;
+    const table = formatColumns([["Prefix", "Max Age", "Max Size", "Size", "Start"], ...rows]);
+    const json = rules.map((rule) => ({ ...rule }));
+    return printResult({ flags, terminal }, json, [table]);
   });
 }
 

@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { HistoryClient } from "../../api/client/index.ts";
+import { type Client, HistoryClient } from "../../api/client/index.ts";
 import type { Terminal } from "../command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
@@ -11,14 +11,14 @@ const MAX_PREVIEW_LENGTH = 60;
 export async function withHistory(
   flags: FlagSet,
   terminal: Terminal,
-  task: (history: HistoryClient, key: string) => Promise<number>,
+  task: (history: HistoryClient, key: string, client: Client) => Promise<number>,
 ): Promise<number> {
   const [key = ""] = flags.rest;
   if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArgsError(flags, "1"));
   // An unset shell variable must not select the whole store.
   if (key === "") return failCommand(terminal, "Error! Missing key or prefix. For all keys, use /");
   return withApiClient({ flags, terminal, errorPrefix: "Error" }, (client) =>
-    task(new HistoryClient(client), key.replace(/^\//, "")),
+    task(new HistoryClient(client), key.replace(/^\//, ""), client),
   );
 }
 

@@ -7,9 +7,12 @@ import {
   type ReceiverInput,
   type SilenceStatus,
 } from "../../model/index.ts";
-import { toResponseError } from "../backups/api.ts";
 import type { DockerCommand } from "../docker/command.ts";
-import type { EngineApiClient } from "../docker/engine-api.ts";
+import {
+  describeErrorResponse,
+  type EngineApiClient,
+  EngineResponseError,
+} from "../docker/engine-api.ts";
 import { formatDockerTable } from "../docker/table.ts";
 import { FlagError, type FlagSet } from "../flags.ts";
 import { readSecretArgument } from "../input.ts";
@@ -52,9 +55,7 @@ keep it out of the shell's history.
     },
     { name: "url", kind: "string", help: "Where to send. Required" },
   ],
-  minArgs: 1,
-  maxArgs: 1,
-  async run({ args: [name = ""], api, flags, terminal }) {
+  async execute({ args: [name = ""], api, flags, terminal }) {
     if (!flags.has("url")) throw new FlagError("--url is required");
     if (flags.string("url") === "-" && flags.string("secret") === "-")
       throw new FlagError("only one of --url and --secret can be read from standard input");
@@ -78,9 +79,7 @@ export const notifyListCommand: DockerCommand = {
   usage: "notify ls [OPTIONS]",
   help: "List receivers, without their secrets",
   flags: [JSON_FORMAT_FLAG],
-  minArgs: 0,
-  maxArgs: 0,
-  async run({ api, flags, terminal }) {
+  async execute({ api, flags, terminal }) {
     const { Receivers } = await callNotify<NotificationStatus>(api, "GET", "");
     const rows = Receivers.map(
       ({ Name, Type, Origin, To, Delay, Severity, Pending, Error: error }) => [
@@ -104,8 +103,7 @@ export const notifyRemoveCommand: DockerCommand = {
   usage: "notify rm NAME [NAME...]",
   help: "Remove receivers",
   flags: [],
-  minArgs: 1,
-  async run({ args, api, terminal }) {
+  async execute({ args, api, terminal }) {
     for (const name of args) {
       await callNotify(api, "DELETE", `/receiver/${encodeURIComponent(name)}`);
       terminal.print(name);
@@ -120,9 +118,7 @@ export const notifyTestCommand: DockerCommand = {
 
 Exits with 1 unless the receiver has accepted the message.`,
   flags: [],
-  minArgs: 1,
-  maxArgs: 1,
-  async run({ args: [name = ""], api, terminal }) {
+  async execute({ args: [name = ""], api, terminal }) {
     const path = `/test/${encodeURIComponent(name)}`;
     const { Delivered, Response } = await callNotify<DeliveryResult>(api, "POST", path);
     if (Delivered) terminal.print(`Delivered: ${Response}`);
@@ -142,9 +138,7 @@ silence is sent when it ends.`,
     { name: "comment", kind: "string", help: "The reason, for other operators" },
     { name: "for", kind: "string", value: "duration", help: "How long it lasts (default 1h)" },
   ],
-  minArgs: 1,
-  maxArgs: 1,
-  async run({ args: [match = ""], api, flags, terminal }) {
+  async execute({ args: [match = ""], api, flags, terminal }) {
     const body = { Duration: flags.string("for", "1h"), Comment: flags.string("comment") };
     const path = `/silence/${encodeURIComponent(match)}`;
     const { Until, Unmatched } = await callNotify<SilenceStatus>(api, "PUT", path, body);
@@ -161,9 +155,7 @@ export const notifySilencesCommand: DockerCommand = {
   usage: "notify silences [OPTIONS]",
   help: "List the active silences",
   flags: [JSON_FORMAT_FLAG],
-  minArgs: 0,
-  maxArgs: 0,
-  async run({ api, flags, terminal }) {
+  async execute({ api, flags, terminal }) {
     const { Silences } = await callNotify<NotificationStatus>(api, "GET", "");
     const rows = Silences.map(({ Match, Until, Comment }) => [Match, formatTime(Until), Comment]);
     if (wantsJson(flags)) terminal.print(JSON.stringify(Silences));
@@ -176,9 +168,7 @@ export const notifyUnsilenceCommand: DockerCommand = {
   usage: "notify unsilence MATCH",
   help: "End a silence",
   flags: [],
-  minArgs: 1,
-  maxArgs: 1,
-  async run({ args: [match = ""], api, terminal }) {
+  async execute({ args: [match = ""], api, terminal }) {
     await callNotify(api, "DELETE", `/silence/${encodeURIComponent(match)}`);
     terminal.print(match);
     return 0;
@@ -200,7 +190,8 @@ async function callNotify<T>(
   );
   if (answer.status === 404 && answer.body.length === 0)
     throw new KvorumError("unavailable", "This agent has no notifications. Upgrade it first");
-  if (answer.status !== 200) throw toResponseError(answer);
+  if (answer.status !== 200)
+    throw new EngineResponseError(answer.status, describeErrorResponse(answer));
   return JSON.parse(answer.body.toString());
 }
 

@@ -1,4 +1,6 @@
-import { type CommandGroup, createLeafCommand } from "../tree.ts";
+import { type CommandGroup, fromModule } from "../tree.ts";
+
+const fromNotify = fromModule(() => import("./commands.ts"));
 
 export const notifyCommandGroup: CommandGroup = {
   kind: "group",
@@ -6,33 +8,12 @@ export const notifyCommandGroup: CommandGroup = {
   usage: "notify <subcommand> [options] [args]",
   help: "The leader tells each receiver when a problem has lasted a while, and when it ends. For example:\n\n    $ kvorum notify set ops --type slack --url @slack-url.txt\n    $ kvorum notify test ops\n    $ kvorum notify silence web --for 2h",
   commands: {
-    ls: createLeafCommand(
-      "List receivers",
-      async () => (await import("./commands.ts")).notifyListCommand,
-    ),
-    rm: createLeafCommand(
-      "Remove receivers",
-      async () => (await import("./commands.ts")).notifyRemoveCommand,
-    ),
-    set: createLeafCommand(
-      "Create or replace a receiver",
-      async () => (await import("./commands.ts")).notifySetCommand,
-    ),
-    silence: createLeafCommand(
-      "Hold back notifications for a time",
-      async () => (await import("./commands.ts")).notifySilenceCommand,
-    ),
-    silences: createLeafCommand(
-      "List silences",
-      async () => (await import("./commands.ts")).notifySilencesCommand,
-    ),
-    test: createLeafCommand(
-      "Send a test message",
-      async () => (await import("./commands.ts")).notifyTestCommand,
-    ),
-    unsilence: createLeafCommand(
-      "End a silence",
-      async () => (await import("./commands.ts")).notifyUnsilenceCommand,
-    ),
+    ls: fromNotify("notifyListCommand", "List receivers"),
+    rm: fromNotify("notifyRemoveCommand", "Remove receivers"),
+    set: fromNotify("notifySetCommand", "Create or replace a receiver"),
+    silence: fromNotify("notifySilenceCommand", "Hold back notifications for a time"),
+    silences: fromNotify("notifySilencesCommand", "List silences"),
+    test: fromNotify("notifyTestCommand", "Send a test message"),
+    unsilence: fromNotify("notifyUnsilenceCommand", "End a silence"),
   },
 };

@@ -26,9 +26,7 @@ compressed. FILE is replaced only by a complete archive.
 Tasks keep running, so the archive of a database can be inconsistent unless you use --stop.
 VOLUME can be a stale copy, as NAME@NODE.`,
   flags: [{ name: "stop", kind: "bool", help: "Stop the volume's tasks during the export" }],
-  minArgs: 1,
-  maxArgs: 2,
-  async run(call) {
+  async execute(call) {
     const [volume = "", path = "-"] = call.args;
     if (path === "-" && process.stdout.isTTY)
       throw new BadRequestError("cannot write an archive to a terminal; specify a FILE");
@@ -95,9 +93,7 @@ room for both. An archive with devices, absolute paths or ".." is rejected.`,
       help: "Keep setuid, setgid and capabilities on files. With ACLs, this needs the host rule",
     },
   ],
-  minArgs: 1,
-  maxArgs: 2,
-  async run(call) {
+  async execute(call) {
     const { flags, terminal } = call;
     const [volume = "", path = "-"] = call.args;
     if (path === "-" && process.stdin.isTTY)

@@ -1,13 +1,12 @@
-import { type CommandGroup, createLeafCommand } from "../tree.ts";
+import { type CommandGroup, createLeafCommand, fromModule } from "../tree.ts";
 
-const list = createLeafCommand(
-  "List the volumes of all nodes",
-  async () => (await import("./objects.ts")).volumeListCommand,
-);
-const remove = createLeafCommand(
-  "Delete volumes with their data",
-  async () => (await import("./objects.ts")).volumeRemoveCommand,
-);
+const fromVolumeJobs = fromModule(() => import("../backups/volume-jobs.ts"));
+const fromArchive = fromModule(() => import("./archive.ts"));
+const fromMove = fromModule(() => import("./move.ts"));
+const fromObjects = fromModule(() => import("./objects.ts"));
+
+const list = fromObjects("volumeListCommand", "List the volumes of all nodes");
+const remove = fromObjects("volumeRemoveCommand", "Delete volumes with their data");
 
 export const volumeCommandGroup: CommandGroup = {
   kind: "group",
@@ -15,45 +14,24 @@ export const volumeCommandGroup: CommandGroup = {
   usage: "volume <subcommand> [options] [args]",
   help: "A volume is data on one node: a Docker volume, a Compose project's directory or a Kubernetes claim. Refer to it by name, by NAME@NODE or by ID.",
   commands: {
-    adopt: createLeafCommand(
-      "Choose the node whose copy of a volume is live",
-      async () => (await import("./objects.ts")).volumeAdoptCommand,
-    ),
-    inspect: createLeafCommand(
+    adopt: fromObjects("volumeAdoptCommand", "Choose the node whose copy of a volume is live"),
+    inspect: fromObjects(
+      "volumeInspectCommand",
       "Display detailed information on one or more volumes",
-      async () => (await import("./objects.ts")).volumeInspectCommand,
     ),
     ls: list,
     list: { ...list, alias: true },
     rm: remove,
     remove: { ...remove, alias: true },
-    cancel: createLeafCommand(
-      "Cancel a move, export, import or backup",
-      async () => (await import("./move.ts")).volumeCancelCommand,
-    ),
+    cancel: fromMove("volumeCancelCommand", "Cancel a move, export, import or backup"),
     confirm: createLeafCommand(
       "Let tasks start on a restored volume",
       async () => (await import("../backups/recovery.ts")).volumeConfirmCommand,
     ),
-    export: createLeafCommand(
-      "Write a volume to a tar archive",
-      async () => (await import("./archive.ts")).volumeExportCommand,
-    ),
-    import: createLeafCommand(
-      "Replace a volume's contents with a tar archive",
-      async () => (await import("./archive.ts")).volumeImportCommand,
-    ),
-    move: createLeafCommand(
-      "Move a volume to another node",
-      async () => (await import("./move.ts")).volumeMoveCommand,
-    ),
-    backup: createLeafCommand(
-      "Back up volumes to the repository",
-      async () => (await import("../backups/volume-jobs.ts")).volumeBackupCommand,
-    ),
-    restore: createLeafCommand(
-      "Restore volumes from the repository",
-      async () => (await import("../backups/volume-jobs.ts")).volumeRestoreCommand,
-    ),
+    export: fromArchive("volumeExportCommand", "Write a volume to a tar archive"),
+    import: fromArchive("volumeImportCommand", "Replace a volume's contents with a tar archive"),
+    move: fromMove("volumeMoveCommand", "Move a volume to another node"),
+    backup: fromVolumeJobs("volumeBackupCommand", "Back up volumes to the repository"),
+    restore: fromVolumeJobs("volumeRestoreCommand", "Restore volumes from the repository"),
   },
 };

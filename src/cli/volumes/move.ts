@@ -26,9 +26,7 @@ that can run the tasks.
 The old node keeps its copy until "kvorum volume rm VOLUME@OLDNODE", or until the volume moves back.
 The move continues if this command ends; "kvorum volume cancel" stops it.`,
   flags: [{ name: "detach", short: "d", kind: "bool", help: "Do not wait for the move to end" }],
-  minArgs: 1,
-  maxArgs: 2,
-  async run(call) {
+  async execute(call) {
     const [volume = "", node] = call.args;
     const started = await readJson<StartedTransfers>(
       openVolumeRequest(call, ["POST", "move", volume], { query: { node } }),
@@ -44,9 +42,7 @@ export const volumeCancelCommand: DockerCommand = {
   usage: "volume cancel VOLUME",
   help: "Cancel a move, export, import or backup, and leave the volume as it was",
   flags: [],
-  minArgs: 1,
-  maxArgs: 1,
-  async run(call) {
+  async execute(call) {
     const [volume = ""] = call.args;
     (await openVolumeRequest(call, ["DELETE", "transfer", volume])).resume();
     call.terminal.print(volume);

@@ -7,7 +7,13 @@ import type { VolumeChange, VolumeDetails, VolumeList } from "../../model/worklo
 import { failCommand, reportCommandError } from "../command-helpers.ts";
 import type { DockerCommand, DockerCommandContext } from "../docker/command.ts";
 import { compareNaturally, formatHumanDuration, truncateId } from "../docker/display.ts";
-import { LIST_FLAGS, type ListRow, printList } from "../docker/format.ts";
+import {
+  INSPECT_FORMAT_FLAG,
+  LIST_FLAGS,
+  type ListRow,
+  printInspected,
+  printList,
+} from "../docker/format.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { FlagError } from "../flags.ts";
 import { confirmIdPrefix } from "./id-prefix.ts";
@@ -41,9 +47,7 @@ stale copy, how long it has been stale. The states are:
 
   Sizes are measured about once a minute, and less often on a node with many files.`,
   flags: LIST_FLAGS,
-  minArgs: 0,
-  maxArgs: 0,
-  run: (call) =>
+  execute: (call) =>
     withErrorReport(call, async () => {
       const filters = call.flags.strings("filter").map(parseFilter);
       const { volumes, incompleteNodes } = await request<VolumeList>(call, "GET", "/v1/volumes");
@@ -74,16 +78,17 @@ stale copy, how long it has been stale. The states are:
 };
 
 export const volumeInspectCommand: DockerCommand = {
-  usage: "volume inspect VOLUME [VOLUME...]",
+  usage: "volume inspect [OPTIONS] VOLUME [VOLUME...]",
   help: "Display each copy of one or more volumes as JSON",
-  flags: [],
-  minArgs: 1,
-  run: (call) =>
+  flags: [INSPECT_FORMAT_FLAG],
+  execute: (call) =>
     withErrorReport(call, async () => {
       const found: VolumeDetails[] = [];
       for (const name of call.args)
         found.push(...(await request<VolumeDetails[]>(call, "GET", getVolumePath(name))));
-      call.terminal.write(`${JSON.stringify(found.map(withReadableTimes), undefined, 4)}\n`);
+      const copies = found.map(withReadableTimes);
+      if (call.flags.has("format")) printInspected(call, copies);
+      else call.terminal.print(JSON.stringify(copies, undefined, 4));
     }),
 };
 
@@ -115,8 +120,7 @@ running until the node reconnects.
     },
     { name: "empty", kind: "bool", help: "Let the workload start with an empty volume" },
   ],
-  minArgs: 1,
-  run: (call) =>
+  execute: (call) =>
     withErrorReport(call, async () => {
       const { flags, args, terminal } = call;
       const query = {
@@ -147,8 +151,7 @@ bind mount is never deleted.`,
       help: "Also delete a last stale copy, or a volume that an outside container uses",
     },
   ],
-  minArgs: 1,
-  async run(call) {
+  async execute(call) {
     let code = 0;
     for (const name of call.args) {
       if (!(await confirmIdPrefix(call, name))) return 1;

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from "node:http";
-import { json, text } from "node:stream/consumers";
-import { type CallOptions, getMissingPermission } from "../../api/client/index.ts";
+import { json } from "node:stream/consumers";
+import type { CallOptions } from "../../api/client/index.ts";
 import { realClock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type { TransferStatus } from "../../model/workload/index.ts";
 import type { DockerCommandContext } from "../docker/command.ts";
-import { EngineResponseError } from "../docker/engine-api.ts";
+import { EngineResponseError, readErrorResponse } from "../docker/engine-api.ts";
 
 export type TransferCall = Pick<DockerCommandContext, "api" | "terminal">;
 
@@ -26,12 +26,7 @@ export async function openVolumeRequest(
   const path = `/v1/volume/${verb}/${encodeURIComponent(name)}`;
   const response = await api.client.open(method, path, options);
   if (response.statusCode === 200) return response;
-  const missing = getMissingPermission(response.headers);
-  const message = (await text(response)).trim() || "the agent is too old for this command";
-  throw new EngineResponseError(
-    response.statusCode ?? 0,
-    missing === "" ? message : `${message} (missing ${missing})`,
-  );
+  throw await readErrorResponse(response, "the agent is too old for this command");
 }
 
 export async function readJson<T>(response: Promise<IncomingMessage>): Promise<T> {

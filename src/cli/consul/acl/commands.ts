@@ -1,4 +1,11 @@
-import { type CommandGroup, createLeafCommand } from "../../tree.ts";
+import { type CommandGroup, fromModule } from "../../tree.ts";
+
+const fromMethod = fromModule(() => import("./method.ts"));
+const fromMisc = fromModule(() => import("./misc-commands.ts"));
+const fromPolicy = fromModule(() => import("./policy.ts"));
+const fromRole = fromModule(() => import("./role.ts"));
+const fromTemplatedPolicy = fromModule(() => import("./templated-policy.ts"));
+const fromToken = fromModule(() => import("./token.ts"));
 
 const aclPolicy: CommandGroup = {
   kind: "group",
@@ -6,26 +13,11 @@ const aclPolicy: CommandGroup = {
   usage: "acl policy <subcommand> [options]",
   help: "A policy is a named set of rules that can be attached to tokens and roles.",
   commands: {
-    create: createLeafCommand(
-      "Creates a policy",
-      async () => (await import("./policy.ts")).policyCreateCommand,
-    ),
-    delete: createLeafCommand(
-      "Removes a policy",
-      async () => (await import("./policy.ts")).policyDeleteCommand,
-    ),
-    list: createLeafCommand(
-      "Lists the policies",
-      async () => (await import("./policy.ts")).policyListCommand,
-    ),
-    read: createLeafCommand(
-      "Prints a policy",
-      async () => (await import("./policy.ts")).policyReadCommand,
-    ),
-    update: createLeafCommand(
-      "Changes a policy",
-      async () => (await import("./policy.ts")).policyUpdateCommand,
-    ),
+    create: fromPolicy("policyCreateCommand", "Creates a policy"),
+    delete: fromPolicy("policyDeleteCommand", "Removes a policy"),
+    list: fromPolicy("policyListCommand", "Lists the policies"),
+    read: fromPolicy("policyReadCommand", "Prints a policy"),
+    update: fromPolicy("policyUpdateCommand", "Changes a policy"),
   },
 };
 
@@ -35,26 +27,11 @@ const aclRole: CommandGroup = {
   usage: "acl role <subcommand> [options]",
   help: "A role is a named set of policies and identities that can be attached to tokens.",
   commands: {
-    create: createLeafCommand(
-      "Creates a role",
-      async () => (await import("./role.ts")).roleCreateCommand,
-    ),
-    delete: createLeafCommand(
-      "Removes a role",
-      async () => (await import("./role.ts")).roleDeleteCommand,
-    ),
-    list: createLeafCommand(
-      "Lists the roles",
-      async () => (await import("./role.ts")).roleListCommand,
-    ),
-    read: createLeafCommand(
-      "Prints a role",
-      async () => (await import("./role.ts")).roleReadCommand,
-    ),
-    update: createLeafCommand(
-      "Changes a role",
-      async () => (await import("./role.ts")).roleUpdateCommand,
-    ),
+    create: fromRole("roleCreateCommand", "Creates a role"),
+    delete: fromRole("roleDeleteCommand", "Removes a role"),
+    list: fromRole("roleListCommand", "Lists the roles"),
+    read: fromRole("roleReadCommand", "Prints a role"),
+    update: fromRole("roleUpdateCommand", "Changes a role"),
   },
 };
 
@@ -64,30 +41,12 @@ const aclToken: CommandGroup = {
   usage: "acl token <subcommand> [options]",
   help: "A token identifies the caller. Requests carry its SecretID, and management commands refer to it by its AccessorID.",
   commands: {
-    clone: createLeafCommand(
-      "Copies a token",
-      async () => (await import("./token.ts")).tokenCloneCommand,
-    ),
-    create: createLeafCommand(
-      "Creates a token",
-      async () => (await import("./token.ts")).tokenCreateCommand,
-    ),
-    delete: createLeafCommand(
-      "Removes a token",
-      async () => (await import("./token.ts")).tokenDeleteCommand,
-    ),
-    list: createLeafCommand(
-      "Lists the tokens",
-      async () => (await import("./token.ts")).tokenListCommand,
-    ),
-    read: createLeafCommand(
-      "Prints a token",
-      async () => (await import("./token.ts")).tokenReadCommand,
-    ),
-    update: createLeafCommand(
-      "Changes a token",
-      async () => (await import("./token.ts")).tokenUpdateCommand,
-    ),
+    clone: fromToken("tokenCloneCommand", "Copies a token"),
+    create: fromToken("tokenCreateCommand", "Creates a token"),
+    delete: fromToken("tokenDeleteCommand", "Removes a token"),
+    list: fromToken("tokenListCommand", "Lists the tokens"),
+    read: fromToken("tokenReadCommand", "Prints a token"),
+    update: fromToken("tokenUpdateCommand", "Changes a token"),
   },
 };
 
@@ -97,26 +56,11 @@ const aclMethod: CommandGroup = {
   usage: "acl auth-method <subcommand> [options]",
   help: "An auth method lets users and applications exchange an external credential for an ACL token.",
   commands: {
-    create: createLeafCommand(
-      "Creates an auth method",
-      async () => (await import("./method.ts")).authMethodCreateCommand,
-    ),
-    delete: createLeafCommand(
-      "Removes an auth method",
-      async () => (await import("./method.ts")).authMethodDeleteCommand,
-    ),
-    list: createLeafCommand(
-      "Lists the auth methods",
-      async () => (await import("./method.ts")).authMethodListCommand,
-    ),
-    read: createLeafCommand(
-      "Prints an auth method",
-      async () => (await import("./method.ts")).authMethodReadCommand,
-    ),
-    update: createLeafCommand(
-      "Changes an auth method",
-      async () => (await import("./method.ts")).authMethodUpdateCommand,
-    ),
+    create: fromMethod("authMethodCreateCommand", "Creates an auth method"),
+    delete: fromMethod("authMethodDeleteCommand", "Removes an auth method"),
+    list: fromMethod("authMethodListCommand", "Lists the auth methods"),
+    read: fromMethod("authMethodReadCommand", "Prints an auth method"),
+    update: fromMethod("authMethodUpdateCommand", "Changes an auth method"),
   },
 };
 
@@ -126,26 +70,11 @@ const aclRule: CommandGroup = {
   usage: "acl binding-rule <subcommand> [options]",
   help: "A binding rule defines the permissions granted by logging in with an auth method.",
   commands: {
-    create: createLeafCommand(
-      "Creates a binding rule",
-      async () => (await import("./method.ts")).bindingRuleCreateCommand,
-    ),
-    delete: createLeafCommand(
-      "Removes a binding rule",
-      async () => (await import("./method.ts")).bindingRuleDeleteCommand,
-    ),
-    list: createLeafCommand(
-      "Lists the binding rules",
-      async () => (await import("./method.ts")).bindingRuleListCommand,
-    ),
-    read: createLeafCommand(
-      "Prints a binding rule",
-      async () => (await import("./method.ts")).bindingRuleReadCommand,
-    ),
-    update: createLeafCommand(
-      "Changes a binding rule",
-      async () => (await import("./method.ts")).bindingRuleUpdateCommand,
-    ),
+    create: fromMethod("bindingRuleCreateCommand", "Creates a binding rule"),
+    delete: fromMethod("bindingRuleDeleteCommand", "Removes a binding rule"),
+    list: fromMethod("bindingRuleListCommand", "Lists the binding rules"),
+    read: fromMethod("bindingRuleReadCommand", "Prints a binding rule"),
+    update: fromMethod("bindingRuleUpdateCommand", "Changes a binding rule"),
   },
 };
 
@@ -155,18 +84,12 @@ const aclTemplatedPolicy: CommandGroup = {
   usage: "acl templated-policy <subcommand> [options]",
   help: "A policy template generates the rules for a common use case, such as registering one service.",
   commands: {
-    list: createLeafCommand(
-      "Lists the templates",
-      async () => (await import("./templated-policy.ts")).templatedPolicyListCommand,
-    ),
-    preview: createLeafCommand(
+    list: fromTemplatedPolicy("templatedPolicyListCommand", "Lists the templates"),
+    preview: fromTemplatedPolicy(
+      "templatedPolicyPreviewCommand",
       "Prints the policy that a template generates",
-      async () => (await import("./templated-policy.ts")).templatedPolicyPreviewCommand,
     ),
-    read: createLeafCommand(
-      "Prints a template",
-      async () => (await import("./templated-policy.ts")).templatedPolicyReadCommand,
-    ),
+    read: fromTemplatedPolicy("templatedPolicyReadCommand", "Prints a template"),
   },
 };
 
@@ -179,21 +102,15 @@ export const aclCommandGroup: CommandGroup = {
   commands: {
     "auth-method": aclMethod,
     "binding-rule": aclRule,
-    bootstrap: createLeafCommand(
-      "Creates the initial management token",
-      async () => (await import("./misc-commands.ts")).aclBootstrapCommand,
-    ),
+    bootstrap: fromMisc("aclBootstrapCommand", "Creates the initial management token"),
     policy: aclPolicy,
     role: aclRole,
-    "set-agent-token": createLeafCommand(
-      "Sets one of an agent's ACL tokens",
-      async () => (await import("./misc-commands.ts")).setAgentTokenCommand,
-    ),
+    "set-agent-token": fromMisc("setAgentTokenCommand", "Sets one of an agent's ACL tokens"),
     "templated-policy": aclTemplatedPolicy,
     token: aclToken,
-    "translate-rules": createLeafCommand(
+    "translate-rules": fromMisc(
+      "translateRulesCommand",
       "Translates legacy rules to the current syntax",
-      async () => (await import("./misc-commands.ts")).translateRulesCommand,
     ),
   },
 };

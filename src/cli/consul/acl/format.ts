@@ -1,24 +1,17 @@
 import {
   asJsonObjects,
-  indentJson,
   isJsonArray,
   isJsonObject,
   type JsonObject,
   type JsonValue,
-  writeJson,
 } from "../../../lib/util/json.ts";
-import type { Terminal } from "../../command.ts";
-import type { FlagSet, FlagSpec } from "../../flags.ts";
-
-export const FORMAT_FLAG: FlagSpec = {
-  name: "format",
-  kind: "string",
-  help: "Output format: pretty (default) or json.",
-};
+import { type CommandContext, printResult } from "../../command-helpers.ts";
+import type { FlagSpec } from "../../flags.ts";
+import { LENIENT_FORMAT_FLAG } from "../../json-format.ts";
 
 /** Flags that control the output format of ACL resources. */
 export const OUTPUT_FLAGS: readonly FlagSpec[] = [
-  FORMAT_FLAG,
+  LENIENT_FORMAT_FLAG,
   { name: "meta", kind: "bool", help: "Also prints the content hash and Raft indexes." },
 ];
 
@@ -32,51 +25,33 @@ export interface AclResourceLayout {
     how: { readonly meta: boolean; readonly listed: boolean },
   ) => readonly AclFieldLine[];
 }
-export interface AclOutputContext {
-  readonly flags: FlagSet;
-  readonly terminal: Terminal;
-}
 
-/** Prints one resource in Consul's layout, with aligned labels and indented lists. */
+/** Prints one resource in Consul's layout, and returns exit code 0. */
 export function printAclResource(
-  row: JsonObject,
+  row: JsonValue,
   layout: AclResourceLayout,
-  { flags, terminal }: AclOutputContext,
-): void {
-  if (isJsonFormat(flags)) return printJson(row, terminal);
-  const { lines, endsWithBlankLine } = formatLines(
-    layout.lines(row, { meta: flags.bool("meta"), listed: false }),
-    layout.width,
-    "",
-  );
-  for (const line of lines) terminal.print(line);
-  if (endsWithBlankLine) terminal.print("");
+  context: CommandContext,
+): number {
+  if (!isJsonObject(row)) return 0;
+  const fields = layout.lines(row, { meta: context.flags.bool("meta"), listed: false });
+  const end = fields.some(([label]) => MULTILINE_FIELDS.has(label)) ? [] : [""];
+  return printResult(context, row, [...formatLines(fields, layout.width, ""), ...end]);
 }
 
-/** Prints each resource under a heading with its name. */
-export function printAclResourceList(
+/** Formats each resource under the field `heading`, or without one, followed by a blank line. */
+export function formatAclResourceList(
   rows: readonly JsonObject[],
-  name: string,
+  heading: string | undefined,
   layout: AclResourceLayout,
-  { flags, terminal }: AclOutputContext,
-): void {
-  if (isJsonFormat(flags)) return printJson([...rows], terminal);
-  for (const row of rows) {
-    terminal.print(`${toDisplayText(row[name])}:`);
-    for (const line of formatLines(
-      layout.lines(row, { meta: flags.bool("meta"), listed: true }),
-      LISTED_WIDTH,
-      "   ",
-    ).lines)
-      terminal.print(line);
-  }
-  terminal.print("");
-}
-
-export const isJsonFormat = (flags: FlagSet): boolean => flags.string("format") === "json";
-
-export function printJson(value: JsonValue, terminal: Terminal): void {
-  terminal.print(indentJson(writeJson(value)));
+  meta: boolean,
+): readonly string[] {
+  const lines = rows.flatMap((row) => {
+    const fields = layout.lines(row, { meta, listed: true });
+    return heading === undefined
+      ? [...formatLines(fields, layout.width, ""), ""]
+      : [`${toDisplayText(row[heading])}:`, ...formatLines(fields, LISTED_WIDTH, "   ")];
+  });
+  return heading === undefined ? lines : [...lines, ""];
 }
 
 const LISTED_WIDTH = 14;
@@ -86,12 +61,8 @@ const LISTED_WIDTH = 14;
  */
 const MULTILINE_FIELDS = new Set(["Rules", "Config"]);
 
-function formatLines(
-  layout: readonly AclFieldLine[],
-  width: number,
-  indent: string,
-): { readonly lines: readonly string[]; readonly endsWithBlankLine: boolean } {
-  const lines = layout.flatMap(([label, value]) => {
+function formatLines(layout: readonly AclFieldLine[], width: number, indent: string): string[] {
+  return layout.flatMap(([label, value]) => {
     if (typeof value !== "string")
       return value.length === 0
         ? []
@@ -100,15 +71,10 @@ function formatLines(
       ? [`${indent}${label}:`, value]
       : [`${indent}${`${label}:`.padEnd(width)}${value}`];
   });
-  return { lines, endsWithBlankLine: !layout.some(([label]) => MULTILINE_FIELDS.has(label)) };
 }
 
 export function toDisplayText(value: JsonValue | undefined): string {
-  return typeof value === "string"
-    ? value
-    : value === undefined || value === null
-      ? ""
-      : String(value);
+  return String(value ?? "");
 }
 
 const hex = (row: JsonObject): string =>

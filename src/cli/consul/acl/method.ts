@@ -1,21 +1,19 @@
 import { parseJsonFile } from "../../../lib/util/encoding/json-parse.ts";
-import { indentJson, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
-import { NAMESPACE_FLAG } from "../../api-flags.ts";
-import type { Command, Terminal } from "../../command.ts";
-import { failCommand, withApiClient } from "../../command-helpers.ts";
+import { indentJson, type JsonObject, writeJson } from "../../../lib/util/json.ts";
+import type { Terminal } from "../../command.ts";
 import type { FlagSet, FlagSpec } from "../../flags.ts";
 import { readTextArgument } from "../../input.ts";
-import { formatAclMetadataLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
+import { formatAclMetadataLines, toDisplayText } from "./format.ts";
 import {
-  ACL_API_FLAGS,
   type AclResourceKind,
+  createAclCreateCommand,
   createAclDeleteCommand,
   createAclListCommand,
   createAclReadCommand,
-  createIdFlag,
+  createAclUpdateCommand,
   createNameFlag,
-  withResourceKey,
-  writeAclResource,
+  findMissingFlag,
+  requireFlag,
 } from "./resources.ts";
 
 const METHOD: AclResourceKind = {
@@ -76,9 +74,6 @@ export const bindingRuleReadCommand = createAclReadCommand(RULE);
 export const bindingRuleDeleteCommand = createAclDeleteCommand(RULE);
 
 const METHOD_FLAGS: readonly FlagSpec[] = [
-  ...OUTPUT_FLAGS,
-  NAMESPACE_FLAG,
-  createNameFlag(METHOD),
   {
     name: "config",
     kind: "string",
@@ -99,71 +94,39 @@ const METHOD_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-export const authMethodCreateCommand: Command = {
+export const authMethodCreateCommand = createAclCreateCommand(METHOD, {
   usage: "acl auth-method create -name NAME -type TYPE [options]",
   help: "Creates an auth method of type jwt or kubernetes.\n\n    $ kvorum acl auth-method create -name staff -type jwt -config @staff.json",
-  api: ACL_API_FLAGS,
   flags: [
     ...METHOD_FLAGS,
+    createNameFlag(METHOD),
     { name: "type", kind: "string", help: "Type of the auth method: jwt or kubernetes." },
   ],
-  async run(flags, terminal) {
-    if (flags.string("type") === "") return failCommand(terminal, "Missing required '-type' flag");
-    if (flags.string("name") === "") return failCommand(terminal, "Missing required '-name' flag");
-    return withApiClient(
-      { flags, terminal, errorPrefix: "Failed to create new auth method" },
-      async (client) =>
-        writeAclResource(
-          client,
-          METHOD,
-          {
-            path: METHOD.itemPath,
-            body: { Type: flags.string("type"), ...(await buildMethodBody(flags, terminal, {})) },
-          },
-          { flags, terminal },
-        ),
-    );
-  },
-};
+  validate: (flags) => findMissingFlag(flags, "type", "name"),
+  buildBody: buildMethodBody,
+});
 
-export const authMethodUpdateCommand: Command = {
+export const authMethodUpdateCommand = createAclUpdateCommand(METHOD, {
   usage: "acl auth-method update -name NAME [options]",
   help: "Updates an auth method. Unspecified fields keep their values unless -no-merge is set.",
-  api: ACL_API_FLAGS,
   flags: [
     ...METHOD_FLAGS,
     { name: "no-merge", kind: "bool", help: "Replaces everything but the name and the type." },
   ],
-  async run(flags, terminal) {
-    if (flags.string("name") === "")
-      return failCommand(
-        terminal,
-        "Cannot update an auth method without specifying the -name parameter",
-      );
-    return withResourceKey({ flags, terminal }, METHOD, async (client, key) => {
-      const path = `${METHOD.itemPath}/${encodeURIComponent(key)}`;
-      const current = await client.json("GET", path);
-      const before: JsonObject = isJsonObject(current) ? current : {};
-      const body = await buildMethodBody(flags, terminal, flags.bool("no-merge") ? {} : before);
-      return writeAclResource(
-        client,
-        METHOD,
-        { path, body: { Type: before["Type"] ?? "", ...body } },
-        { flags, terminal },
-      );
-    });
-  },
-};
+  validate: requireFlag("name", "update an auth method"),
+  buildBody: buildMethodBody,
+});
 
 async function buildMethodBody(
   flags: FlagSet,
-  terminal: Terminal,
   before: JsonObject,
+  terminal: Terminal,
 ): Promise<JsonObject> {
   const fromFlags = (flag: string, name: string): string =>
     flags.string(flag, toDisplayText(before[name]));
   const ttl = fromFlags("max-token-ttl", "MaxTokenTTL");
   return {
+    Type: fromFlags("type", "Type"),
     Name: flags.string("name"),
     DisplayName: fromFlags("display-name", "DisplayName"),
     Description: fromFlags("description", "Description"),
@@ -176,8 +139,6 @@ async function buildMethodBody(
 }
 
 const RULE_FLAGS: readonly FlagSpec[] = [
-  ...OUTPUT_FLAGS,
-  NAMESPACE_FLAG,
   {
     name: "bind-name",
     kind: "string",
@@ -200,81 +161,34 @@ const RULE_FLAGS: readonly FlagSpec[] = [
     help: "Expression that selects the identities the rule applies to. Defaults to all identities.",
   },
 ];
-const RULE_FIELDS = {
-  "bind-name": "BindName",
-  "bind-type": "BindType",
-  description: "Description",
-  selector: "Selector",
-} as const;
 
-export const bindingRuleCreateCommand: Command = {
+export const bindingRuleCreateCommand = createAclCreateCommand(RULE, {
   usage: "acl binding-rule create -method NAME [options]",
   help: "Creates a binding rule, which defines the permissions granted by logging in with an auth method.\n\n    $ kvorum acl binding-rule create -method staff -bind-type role -bind-name deployers -selector 'value.team==web'",
-  api: ACL_API_FLAGS,
   flags: [...RULE_FLAGS, { name: "method", kind: "string", help: "Name of the auth method." }],
-  async run(flags, terminal) {
-    if (flags.string("method") === "")
-      return failCommand(terminal, "Missing required '-method' flag");
-    const fromFlags = Object.fromEntries(
-      Object.entries(RULE_FIELDS).map(([flag, name]) => [name, flags.string(flag)]),
-    );
-    return withApiClient(
-      { flags, terminal, errorPrefix: "Failed to create new binding rule" },
-      (client) =>
-        writeAclResource(
-          client,
-          RULE,
-          {
-            path: RULE.itemPath,
-            body: { AuthMethod: flags.string("method"), ...fromFlags, ...buildBindVars(flags, {}) },
-          },
-          { flags, terminal },
-        ),
-    );
-  },
-};
+  validate: (flags) => findMissingFlag(flags, "method"),
+  buildBody: (flags) => ({ AuthMethod: flags.string("method"), ...buildRuleBody(flags, {}) }),
+});
 
-export const bindingRuleUpdateCommand: Command = {
+export const bindingRuleUpdateCommand = createAclUpdateCommand(RULE, {
   usage: "acl binding-rule update -id ID [options]",
   help: "Updates a binding rule. Unspecified fields keep their values unless -no-merge is set.",
-  api: ACL_API_FLAGS,
   flags: [
     ...RULE_FLAGS,
-    createIdFlag(RULE),
     { name: "no-merge", kind: "bool", help: "Replaces everything but the ID and the auth method." },
   ],
-  async run(flags, terminal) {
-    if (flags.string("id") === "")
-      return failCommand(
-        terminal,
-        "Cannot update a binding rule without specifying the -id parameter",
-      );
-    return withResourceKey({ flags, terminal }, RULE, async (client, key) => {
-      const path = `${RULE.itemPath}/${key}`;
-      const current = await client.json("GET", path);
-      const before: JsonObject = isJsonObject(current) && !flags.bool("no-merge") ? current : {};
-      const fromFlags = Object.fromEntries(
-        Object.entries(RULE_FIELDS).map(([flag, name]) => [
-          name,
-          flags.string(flag, toDisplayText(before[name])),
-        ]),
-      );
-      return writeAclResource(
-        client,
-        RULE,
-        { path, body: { ...fromFlags, ...buildBindVars(flags, before) } },
-        { flags, terminal },
-      );
-    });
-  },
-};
+  validate: requireFlag("id", "update a binding rule"),
+  buildBody: buildRuleBody,
+});
 
-/**
- * Builds a binding rule's `BindVars` from the `-bind-vars` flag. If the flag is not set, keeps the
- * value from the existing rule, `before`.
- */
-function buildBindVars(flags: FlagSet, before: JsonObject): JsonObject {
-  if (!flags.has("bind-vars")) return { BindVars: before["BindVars"] };
+function buildRuleBody(flags: FlagSet, before: JsonObject): JsonObject {
   const [name = "", ...value] = flags.string("bind-vars").split("=");
-  return { BindVars: name === "" ? {} : { [name]: value.join("=") } };
+  const variables = name === "" ? {} : { [name]: value.join("=") };
+  return {
+    BindName: flags.string("bind-name", toDisplayText(before["BindName"])),
+    BindType: flags.string("bind-type", toDisplayText(before["BindType"])),
+    Description: flags.string("description", toDisplayText(before["Description"])),
+    Selector: flags.string("selector", toDisplayText(before["Selector"])),
+    BindVars: flags.has("bind-vars") ? variables : before["BindVars"],
+  };
 }

@@ -1,10 +1,10 @@
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
-import { failCommand, withApiClient } from "../../command-helpers.ts";
+import { failCommand, runWithClient, withApiClient } from "../../command-helpers.ts";
 import { readSecretArgument, readTextArgument } from "../../input.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
-import { ACL_API_FLAGS } from "./resources.ts";
+import { ACL_API_FLAGS, findMissingFlag } from "./resources.ts";
 import { TOKEN_RESOURCE_KIND } from "./token.ts";
 
 export const aclBootstrapCommand: Command = {
@@ -12,20 +12,17 @@ export const aclBootstrapCommand: Command = {
   help: "Creates the initial management token, which has unrestricted access. It can be run only once.\nFILE, or - for standard input, contains the UUID to use as the token's secret.\n\n    $ kvorum acl bootstrap",
   api: ACL_API_FLAGS,
   flags: OUTPUT_FLAGS,
-  run: (flags, terminal) =>
-    withApiClient({ flags, terminal, errorPrefix: "Failed ACL bootstrapping" }, async (client) => {
-      const [file] = flags.rest;
-      const secret =
-        file === undefined
-          ? undefined
-          : await readSecretArgument(file === "-" ? file : `@${file}`, terminal);
-      if (secret === "") return failCommand(terminal, "The bootstrap secret is empty");
-      const request = secret === undefined ? {} : { body: writeJson({ BootstrapSecret: secret }) };
-      const token = await client.json("PUT", "/v1/acl/bootstrap", request);
-      if (isJsonObject(token))
-        printAclResource(token, TOKEN_RESOURCE_KIND.layout, { flags, terminal });
-      return 0;
-    }),
+  run: runWithClient("Failed ACL bootstrapping", async (client, flags, terminal) => {
+    const [file] = flags.rest;
+    const secret =
+      file === undefined
+        ? undefined
+        : await readSecretArgument(file === "-" ? file : `@${file}`, terminal);
+    if (secret === "") return failCommand(terminal, "The bootstrap secret is empty");
+    const request = secret === undefined ? {} : { body: writeJson({ BootstrapSecret: secret }) };
+    const token = await client.json("PUT", "/v1/acl/bootstrap", request);
+    return printAclResource(token, TOKEN_RESOURCE_KIND.layout, { flags, terminal });
+  }),
 };
 
 /** Maps each token type to its name in the API. Older agents know only `agent_master`. */
@@ -131,10 +128,8 @@ export const loginCommand: Command = {
     },
   ],
   async run(flags, terminal) {
-    for (const name of ["method", "token-sink-file", "bearer-token-file"]) {
-      if (flags.string(name) === "")
-        return failCommand(terminal, `Missing required '-${name}' flag`);
-    }
+    const error = findMissingFlag(flags, "method", "token-sink-file", "bearer-token-file");
+    if (error !== undefined) return failCommand(terminal, error);
     return withApiClient({ flags, terminal, errorPrefix: "Error logging in" }, async (client) => {
       const bearer = (
         await readTextArgument(`@${flags.string("bearer-token-file")}`, terminal)
@@ -161,9 +156,8 @@ export const logoutCommand: Command = {
   usage: "logout [options]",
   help: "Deletes the token used for the request. The token must have been created by login.\n\n    $ kvorum logout -token-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  run: (flags, terminal) =>
-    withApiClient({ flags, terminal, errorPrefix: "Error destroying token" }, async (client) => {
-      await client.ask("POST", "/v1/acl/logout");
-      return 0;
-    }),
+  run: runWithClient("Error destroying token", async (client) => {
+    await client.ask("POST", "/v1/acl/logout");
+    return 0;
+  }),
 };

@@ -1,23 +1,31 @@
 import { type Client, StatusError } from "../../../api/client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
+  asJsonObject,
   asJsonObjects,
   isJsonObject,
   type JsonObject,
-  type JsonValue,
   writeJson,
 } from "../../../lib/util/json.ts";
 import { ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../../api-flags.ts";
-import type { Command } from "../../command.ts";
-import { failCommand, reportCommandError, withApiClient } from "../../command-helpers.ts";
+import type { Command, Terminal } from "../../command.ts";
+import {
+  type CommandContext,
+  failAs,
+  failCommand,
+  printResult,
+  reportCommandError,
+  runWithClient,
+  withApiClient,
+} from "../../command-helpers.ts";
+import { capitalize } from "../../docker/display.ts";
 import type { FlagSet, FlagSpec } from "../../flags.ts";
 import {
-  type AclOutputContext,
   type AclResourceLayout,
+  formatAclResourceList,
   OUTPUT_FLAGS,
   printAclResource,
-  printAclResourceList,
   toDisplayText,
 } from "./format.ts";
 
@@ -34,31 +42,25 @@ export interface AclResourceKind {
   /** Field that identifies the resource in API paths. */
   readonly key: "ID" | "AccessorID" | "Name";
   /** Field used as the heading of each entry in list output. */
-  readonly listedBy: "ID" | "Name";
+  readonly listedBy?: "ID" | "Name";
   readonly layout: AclResourceLayout;
 }
 
-export const createIdFlag = (kind: AclResourceKind): FlagSpec => ({
-  name: "id",
-  kind: "string",
-  help: `${kind.key} of the ${kind.name}, or a unique prefix of it.`,
-});
-/**
- * Returns the definition of the `-id` flag. For tokens, also returns its newer alias
- * `-accessor-id`.
- */
-export const createIdFlags = (kind: AclResourceKind): readonly FlagSpec[] =>
-  kind.key === "AccessorID"
-    ? [
-        createIdFlag(kind),
-        { name: "accessor-id", into: "id", kind: "string", help: "Same as -id." },
-      ]
-    : [createIdFlag(kind)];
 export const createNameFlag = (kind: AclResourceKind): FlagSpec => ({
   name: "name",
   kind: "string",
   help: `Name of the ${kind.name}.`,
 });
+
+/** Returns the flags that select one resource. */
+function createSelectorFlags(kind: AclResourceKind): readonly FlagSpec[] {
+  if (kind.key === "Name") return [createNameFlag(kind)];
+  const help = `${kind.key} of the ${kind.name}, or a unique prefix of it.`;
+  const id: FlagSpec = { name: "id", kind: "string", help };
+  if (kind.key === "AccessorID")
+    return [id, { name: "accessor-id", into: "id", kind: "string", help: "Same as -id." }];
+  return kind.listedBy === "Name" ? [id, createNameFlag(kind)] : [id];
+}
 
 /** Aliases that Consul's commands accept for built-in IDs. */
 const BUILT_IN: Readonly<Record<string, string>> = {
@@ -82,39 +84,33 @@ async function resolveAclResourceKey(
   const builtIn = BUILT_IN[`${kind.name} ${id}`];
   if (builtIn !== undefined) return builtIn;
   const rows = asJsonObjects(await client.json("GET", kind.listPath));
-  const withResourceKey = rows.filter((row) =>
+  const matches = rows.filter((row) =>
     id === "" ? toDisplayText(row["Name"]) === name : toDisplayText(row[kind.key]).startsWith(id),
   );
-  const [only] = withResourceKey;
-  if (only !== undefined && withResourceKey.length === 1) return toDisplayText(only[kind.key]);
+  const [only] = matches;
+  if (only !== undefined && matches.length === 1) return toDisplayText(only[kind.key]);
   const what = id === "" ? `with name ${name}` : `ID with prefix: ${id}`;
   const why =
-    withResourceKey.length > 1
+    matches.length > 1
       ? `multiple ${kind.name} IDs with prefix: ${id}`
       : `No such ${kind.name} ${what}`;
   throw new KvorumError("not-found", why);
 }
 
-export function createAclListCommand(
-  kind: AclResourceKind,
-  printAll: (rows: readonly JsonObject[], output: AclOutputContext) => void = (rows, output) =>
-    printAclResourceList(rows, kind.listedBy, kind.layout, output),
-): Command {
+export function createAclListCommand(kind: AclResourceKind): Command {
   return {
     usage: `acl ${kind.subcommand} list [options]`,
-    help: `Lists the ${kind.name} rows of the cluster.`
-      .replace("policy rows", "policies")
-      .replace(/ rows/, "s"),
+    help: `Lists the ${kind.name.replace(/y$/, "ie")}s of the cluster.`,
     api: ACL_API_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG],
-    run: (flags, terminal) =>
-      withApiClient(
-        { flags, terminal, errorPrefix: `Failed to retrieve the ${kind.name} list` },
-        async (client) => {
-          printAll(asJsonObjects(await client.json("GET", kind.listPath)), { flags, terminal });
-          return 0;
-        },
-      ),
+    run: runWithClient(
+      `Failed to retrieve the ${kind.name} list`,
+      async (client, flags, terminal) => {
+        const rows = asJsonObjects(await client.json("GET", kind.listPath));
+        const lines = formatAclResourceList(rows, kind.listedBy, kind.layout, flags.bool("meta"));
+        return printResult({ flags, terminal }, rows, lines);
+      },
+    ),
   };
 }
 
@@ -123,29 +119,17 @@ export function createAclReadCommand(
   extraFlags: readonly FlagSpec[] = [],
   getPath?: (flags: FlagSet) => string | undefined,
 ): Command {
-  const byId = kind.key === "Name" ? [] : createIdFlags(kind);
-  const byName = kind.listedBy === "Name" ? [createNameFlag(kind)] : [];
   return {
     usage: `acl ${kind.subcommand} read [options]`,
     help: `Prints one ${kind.name}.`,
     api: ACL_API_FLAGS,
-    flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...byId, ...byName, ...extraFlags],
-    async run(flags, terminal) {
-      const path = getPath?.(flags);
-      const error = path === undefined ? validateSelector(kind, flags) : undefined;
+    flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...createSelectorFlags(kind), ...extraFlags],
+    run: runWithClient(`Error reading ${kind.name}`, async (client, flags, terminal) => {
+      const error = validateSelector(kind, flags);
       if (error !== undefined) return failCommand(terminal, error);
-      if (path !== undefined)
-        return withApiClient(
-          { flags, terminal, errorPrefix: `Error reading ${kind.name}` },
-          (client) => readAclResource(client, kind, path, { flags, terminal }),
-        );
-      return withResourceKey({ flags, terminal }, kind, (client, key) =>
-        readAclResource(client, kind, `${kind.itemPath}/${encodeURIComponent(key)}`, {
-          flags,
-          terminal,
-        }),
-      );
-    },
+      const path = getPath?.(flags) ?? (await findResource(client, kind, flags)).path;
+      return readAclResource(client, kind, path, { flags, terminal });
+    }),
   };
 }
 
@@ -153,7 +137,7 @@ async function readAclResource(
   client: Client,
   kind: AclResourceKind,
   path: string,
-  { flags, terminal }: AclOutputContext,
+  { flags, terminal }: CommandContext,
 ): Promise<number> {
   try {
     let row = await client.json("GET", path);
@@ -162,8 +146,7 @@ async function readAclResource(
       const itemPath = `${kind.itemPath}/${toDisplayText(row[kind.key])}`;
       row = await client.json("GET", itemPath, { query: { expanded: "true" } });
     }
-    if (isJsonObject(row)) printAclResource(row, kind.layout, { flags, terminal });
-    return 0;
+    return printAclResource(row, kind.layout, { flags, terminal });
   } catch (error) {
     if (error instanceof StatusError && error.status === 404)
       return failCommand(
@@ -183,60 +166,92 @@ export function createAclDeleteCommand(kind: AclResourceKind): Command {
     usage: `acl ${kind.subcommand} delete [options]`,
     help: `Removes one ${kind.name}.`,
     api: ACL_API_FLAGS,
-    flags: [
-      NAMESPACE_FLAG,
-      ...(kind.key === "Name" ? [] : createIdFlags(kind)),
-      ...(kind.listedBy === "Name" ? [createNameFlag(kind)] : []),
-    ],
-    async run(flags, terminal) {
+    flags: [NAMESPACE_FLAG, ...createSelectorFlags(kind)],
+    run: runWithClient(`Error reading ${kind.name}`, async (client, flags, terminal) => {
       const error = validateSelector(kind, flags);
       if (error !== undefined) return failCommand(terminal, error);
-      return withResourceKey({ flags, terminal }, kind, async (client, key) => {
-        await client.ask("DELETE", `${kind.itemPath}/${encodeURIComponent(key)}`);
-        terminal.print(`${capitalize(kind.name)} "${key}" deleted successfully`);
-        return 0;
+      const { key, path } = await findResource(client, kind, flags);
+      await client.ask("DELETE", path);
+      terminal.print(`${capitalize(kind.name)} "${key}" deleted successfully`);
+      return 0;
+    }),
+  };
+}
+
+interface AclWriteCommand extends Required<Pick<Command, "usage" | "help" | "flags">> {
+  /** Returns Consul's message if a required flag is missing. */
+  validate(flags: FlagSet): string | undefined;
+  /** Builds the request. `kept` has the stored fields that apply unless a flag replaces them. */
+  buildBody(flags: FlagSet, kept: JsonObject, terminal: Terminal): JsonObject | Promise<JsonObject>;
+}
+
+export function createAclCreateCommand(kind: AclResourceKind, spec: AclWriteCommand): Command {
+  return {
+    ...spec,
+    api: ACL_API_FLAGS,
+    flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...spec.flags],
+    async run(flags, terminal) {
+      const error = spec.validate(flags);
+      if (error !== undefined) return failCommand(terminal, error);
+      const context = { flags, terminal, errorPrefix: `Failed to create new ${kind.name}` };
+      return withApiClient(context, async (client) => {
+        const body = writeJson(await spec.buildBody(flags, {}, terminal));
+        const row = await client.json("PUT", kind.itemPath, { body });
+        return printAclResource(row, kind.layout, context);
       });
     },
   };
 }
 
-/** Writes a resource and prints the stored result. */
-export async function writeAclResource(
+/** Builds a command that replaces a resource, or that calls an `action` below its path. */
+export function createAclUpdateCommand(
+  kind: AclResourceKind,
+  { action = "", ...spec }: AclWriteCommand & { readonly action?: string },
+): Command {
+  return {
+    ...spec,
+    api: ACL_API_FLAGS,
+    flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...createSelectorFlags(kind), ...spec.flags],
+    run: runWithClient(`Error reading ${kind.name}`, async (client, flags, terminal) => {
+      const error = spec.validate(flags);
+      if (error !== undefined) return failCommand(terminal, error);
+      const { path } = await findResource(client, kind, flags);
+      const stored = action === "" ? asJsonObject(await client.json("GET", path)) : {};
+      const kept = flags.bool("no-merge") ? { Name: stored["Name"], Type: stored["Type"] } : stored;
+      const body = writeJson(await spec.buildBody(flags, kept, terminal));
+      const row = await client.json("PUT", path + action, { body });
+      return printAclResource(row, kind.layout, { flags, terminal });
+    }),
+  };
+}
+
+/** Returns a `validate` function for a flag without which a command cannot do its `task`. */
+export function requireFlag(name: string, task: string): AclWriteCommand["validate"] {
+  return (flags) =>
+    flags.string(name) ? undefined : `Cannot ${task} without specifying the -${name} parameter`;
+}
+
+/** Returns Consul's message for the first of the flags that is empty. */
+export function findMissingFlag(flags: FlagSet, ...names: readonly string[]): string | undefined {
+  const missing = names.find((name) => flags.string(name) === "");
+  return missing && `Missing required '-${missing}' flag`;
+}
+
+async function findResource(
   client: Client,
   kind: AclResourceKind,
-  { path, body }: { readonly path: string; readonly body: JsonObject },
-  output: AclOutputContext,
-): Promise<number> {
-  const row: JsonValue = await client.json("PUT", path, { body: writeJson(body) });
-  if (isJsonObject(row)) printAclResource(row, kind.layout, output);
-  return 0;
-}
-
-/** Finds the ACL resource that the flags specify, and calls `task` with the resource's key. */
-export function withResourceKey(
-  { flags, terminal }: AclOutputContext,
-  kind: AclResourceKind,
-  task: (client: Client, key: string) => Promise<number>,
-): Promise<number> {
-  return withApiClient(
-    { flags, terminal, errorPrefix: `Error reading ${kind.name}` },
-    async (client) => {
-      let key: string;
-      try {
-        key = await resolveAclResourceKey(client, kind, flags);
-      } catch (error) {
-        return reportCommandError(error, `Error determining ${kind.name} ID`, terminal);
-      }
-      return task(client, key);
-    },
+  flags: FlagSet,
+): Promise<{ readonly key: string; readonly path: string }> {
+  const key = await resolveAclResourceKey(client, kind, flags).catch(
+    failAs(`Error determining ${kind.name} ID`),
   );
+  return { key, path: `${kind.itemPath}/${encodeURIComponent(key)}` };
 }
 
-const capitalize = (text: string): string => `${text[0]?.toUpperCase()}${text.slice(1)}`;
 const describeSelector = (flags: FlagSet): string =>
   flags.string("id") === "" ? `name "${flags.string("name")}"` : `ID "${flags.string("id")}"`;
 
-function validateSelector(kind: AclResourceKind, flags: FlagSet): string | undefined {
+export function validateSelector(kind: AclResourceKind, flags: FlagSet): string | undefined {
   if (flags.string("id") !== "" || flags.string("name") !== "" || flags.bool("self"))
     return undefined;
   if (kind.key === "Name") return "Must specify the -name parameter";

@@ -1,16 +1,9 @@
-import { isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
+import { asJsonObject, writeJson } from "../../../lib/util/json.ts";
 import type { Command } from "../../command.ts";
-import { failCommand, withApiClient } from "../../command-helpers.ts";
+import { failCommand, printResult, runWithClient, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec } from "../../flags.ts";
-import {
-  type AclResourceLayout,
-  FORMAT_FLAG,
-  isJsonFormat,
-  OUTPUT_FLAGS,
-  printAclResource,
-  printJson,
-  toDisplayText,
-} from "./format.ts";
+import { LENIENT_FORMAT_FLAG } from "../../json-format.ts";
+import { type AclResourceLayout, OUTPUT_FLAGS, printAclResource, toDisplayText } from "./format.ts";
 import { parseTemplateVariables, TEMPLATE_VARIABLE_FLAG } from "./grants.ts";
 import { ACL_API_FLAGS } from "./resources.ts";
 
@@ -40,18 +33,14 @@ export const templatedPolicyListCommand: Command = {
   usage: "acl templated-policy list [options]",
   help: "Lists the policy templates.",
   api: ACL_API_FLAGS,
-  flags: [FORMAT_FLAG],
-  run: (flags, terminal) =>
-    withApiClient(
-      { flags, terminal, errorPrefix: "Failed to retrieve the templated policies list" },
-      async (client) => {
-        const response = await client.json("GET", "/v1/acl/templated-policies");
-        const templates: JsonObject = isJsonObject(response) ? response : {};
-        if (isJsonFormat(flags)) printJson(templates, terminal);
-        else for (const name of Object.keys(templates)) terminal.print(name);
-        return 0;
-      },
-    ),
+  flags: [LENIENT_FORMAT_FLAG],
+  run: runWithClient(
+    "Failed to retrieve the templated policies list",
+    async (client, flags, terminal) => {
+      const templates = asJsonObject(await client.json("GET", "/v1/acl/templated-policies"));
+      return printResult({ flags, terminal }, templates, Object.keys(templates));
+    },
+  ),
 };
 
 export const templatedPolicyReadCommand: Command = {
@@ -66,8 +55,7 @@ export const templatedPolicyReadCommand: Command = {
       async (client) => {
         const path = `/v1/acl/templated-policy/name/${encodeURIComponent(flags.string("name"))}`;
         const row = await client.json("GET", path);
-        if (isJsonObject(row)) printAclResource(row, TEMPLATE_LAYOUT, { flags, terminal });
-        return 0;
+        return printAclResource(row, TEMPLATE_LAYOUT, { flags, terminal });
       },
     );
   },
@@ -77,7 +65,7 @@ export const templatedPolicyPreviewCommand: Command = {
   usage: "acl templated-policy preview -name NAME [options]",
   help: "Prints the policy that a template generates.\n\n    $ kvorum acl templated-policy preview -name builtin/service -var name:web",
   api: ACL_API_FLAGS,
-  flags: [NAME_FLAG, TEMPLATE_VARIABLE_FLAG, FORMAT_FLAG],
+  flags: [NAME_FLAG, TEMPLATE_VARIABLE_FLAG, LENIENT_FORMAT_FLAG],
   async run(flags, terminal) {
     if (flags.string("name") === "") return failCommand(terminal, MISSING_NAME);
     return withApiClient(
@@ -86,8 +74,7 @@ export const templatedPolicyPreviewCommand: Command = {
         const path = `/v1/acl/templated-policy/preview/${encodeURIComponent(flags.string("name"))}`;
         const body = writeJson(parseTemplateVariables(flags));
         const row = await client.json("POST", path, { body });
-        if (isJsonObject(row)) printAclResource(row, PREVIEW_LAYOUT, { flags, terminal });
-        return 0;
+        return printAclResource(row, PREVIEW_LAYOUT, { flags, terminal });
       },
     );
   },

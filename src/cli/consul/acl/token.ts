@@ -1,18 +1,11 @@
 import { parseJsonTime } from "../../../lib/platform/index.ts";
-import { asJsonObjects, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
-import { NAMESPACE_FLAG } from "../../api-flags.ts";
-import type { Command } from "../../command.ts";
-import { failCommand, withApiClient } from "../../command-helpers.ts";
+import { asJsonObjects, type JsonObject } from "../../../lib/util/json.ts";
 import type { FlagSet, FlagSpec } from "../../flags.ts";
 import { readSecretArgument } from "../../input.ts";
 import {
   type AclFieldLine,
   formatAclGrantLines,
   formatAclMetadataLines,
-  isJsonFormat,
-  OUTPUT_FLAGS,
-  printAclResource,
-  printJson,
   toDisplayText,
 } from "./format.ts";
 import {
@@ -24,14 +17,13 @@ import {
   TEMPLATE_VARIABLE_FLAG,
 } from "./grants.ts";
 import {
-  ACL_API_FLAGS,
   type AclResourceKind,
+  createAclCreateCommand,
   createAclDeleteCommand,
   createAclListCommand,
   createAclReadCommand,
-  createIdFlags,
-  withResourceKey,
-  writeAclResource,
+  createAclUpdateCommand,
+  requireFlag,
 } from "./resources.ts";
 
 /** Formats a timestamp as Go does, such as `2026-12-21 05:09:09.922077038 +0000 UTC`. */
@@ -52,7 +44,6 @@ export const TOKEN_RESOURCE_KIND: AclResourceKind = {
   itemPath: "/v1/acl/token",
   listPath: "/v1/acl/tokens",
   key: "AccessorID",
-  listedBy: "ID",
   layout: {
     width: 18,
     lines: (row, { meta, listed }) => {
@@ -82,23 +73,12 @@ export const TOKEN_RESOURCE_KIND: AclResourceKind = {
 };
 
 const TOKEN_FLAGS: readonly FlagSpec[] = [
-  ...OUTPUT_FLAGS,
-  NAMESPACE_FLAG,
   ...ACL_GRANT_FLAGS,
   ...ROLE_FLAGS,
   { name: "description", kind: "string", help: "Description of the token." },
 ];
 
-/** Tokens have no names, so the list separates them with blank lines instead of headings. */
-export const tokenListCommand = createAclListCommand(TOKEN_RESOURCE_KIND, (rows, output) => {
-  if (isJsonFormat(output.flags)) return printJson([...rows], output.terminal);
-  const listed = {
-    ...TOKEN_RESOURCE_KIND.layout,
-    lines: (row: JsonObject) =>
-      TOKEN_RESOURCE_KIND.layout.lines(row, { meta: output.flags.bool("meta"), listed: true }),
-  };
-  for (const row of rows) printAclResource(row, listed, output);
-});
+export const tokenListCommand = createAclListCommand(TOKEN_RESOURCE_KIND);
 export const tokenReadCommand = createAclReadCommand(
   TOKEN_RESOURCE_KIND,
   [
@@ -109,13 +89,12 @@ export const tokenReadCommand = createAclReadCommand(
 );
 export const tokenDeleteCommand = createAclDeleteCommand(TOKEN_RESOURCE_KIND);
 
-export const tokenCreateCommand: Command = {
+export const tokenCreateCommand = createAclCreateCommand(TOKEN_RESOURCE_KIND, {
   usage: "acl token create [options]",
   help: `Creates a token.
 
     $ kvorum acl token create -description "for web" -policy-name web
     $ kvorum acl token create -service-identity web -expires-ttl 2h`,
-  api: ACL_API_FLAGS,
   flags: [
     ...TOKEN_FLAGS,
     {
@@ -136,36 +115,21 @@ export const tokenCreateCommand: Command = {
       help: "Lifetime of the token, at least 1m. By default, the token does not expire.",
     },
   ],
-  async run(flags, terminal) {
-    const grants = buildAclGrants(flags);
-    if (areGrantsEmpty(grants)) {
-      return failCommand(
-        terminal,
-        "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once",
-      );
-    }
-    const body = async (): Promise<JsonObject> => ({
-      ...(flags.has("accessor") ? { AccessorID: flags.string("accessor") } : {}),
-      ...(flags.has("secret")
-        ? { SecretID: await readSecretArgument(flags.string("secret"), terminal) }
-        : {}),
-      ...(flags.has("expires-ttl") ? { ExpirationTTL: flags.string("expires-ttl") } : {}),
-      Description: flags.string("description"),
-      Local: flags.bool("local"),
-      ...grants,
-    });
-    return withApiClient(
-      { flags, terminal, errorPrefix: "Failed to create new token" },
-      async (client) =>
-        writeAclResource(
-          client,
-          TOKEN_RESOURCE_KIND,
-          { path: TOKEN_RESOURCE_KIND.itemPath, body: await body() },
-          { flags, terminal },
-        ),
-    );
-  },
-};
+  validate: (flags) =>
+    areGrantsEmpty(buildAclGrants(flags))
+      ? "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once"
+      : undefined,
+  buildBody: async (flags, _kept, terminal) => ({
+    ...(flags.has("accessor") ? { AccessorID: flags.string("accessor") } : {}),
+    ...(flags.has("secret")
+      ? { SecretID: await readSecretArgument(flags.string("secret"), terminal) }
+      : {}),
+    ...(flags.has("expires-ttl") ? { ExpirationTTL: flags.string("expires-ttl") } : {}),
+    Description: flags.string("description"),
+    Local: flags.bool("local"),
+    ...buildAclGrants(flags),
+  }),
+});
 
 /** Maps each list field to the flag that merges it with the token's existing values. */
 const MERGE_FLAGS = {
@@ -204,13 +168,11 @@ function buildUpdatedGrants(before: JsonObject, flags: FlagSet): JsonObject {
   return Object.fromEntries(lists);
 }
 
-export const tokenUpdateCommand: Command = {
+export const tokenUpdateCommand = createAclUpdateCommand(TOKEN_RESOURCE_KIND, {
   usage: "acl token update -id ID [options]",
   help: "Updates a token. Its policies, roles and identities are replaced with the specified ones unless a -merge or -append flag is set.\n\n    $ kvorum acl token update -id 2ca6a8ee -merge-policies -policy-name readers",
-  api: ACL_API_FLAGS,
   flags: [
     ...TOKEN_FLAGS,
-    ...createIdFlags(TOKEN_RESOURCE_KIND),
     ...APPEND_FLAGS,
     ...Object.values(MERGE_FLAGS).map(
       (name): FlagSpec => ({
@@ -220,51 +182,26 @@ export const tokenUpdateCommand: Command = {
       }),
     ),
   ],
-  async run(flags, terminal) {
-    if (flags.string("id") === "")
-      return failCommand(terminal, "Cannot update a token without specifying the -id parameter");
-    return withResourceKey({ flags, terminal }, TOKEN_RESOURCE_KIND, async (client, key) => {
-      const path = `${TOKEN_RESOURCE_KIND.itemPath}/${key}`;
-      const current = await client.json("GET", path);
-      const before: JsonObject = isJsonObject(current) ? current : {};
-      const body = {
-        Description: flags.string("description", toDisplayText(before["Description"])),
-        Local: before["Local"] ?? false,
-        ...getTemplatedPolicies(before),
-        ...buildUpdatedGrants(before, flags),
-      };
-      return writeAclResource(client, TOKEN_RESOURCE_KIND, { path, body }, { flags, terminal });
-    });
-  },
-};
+  validate: requireFlag("id", "update a token"),
+  buildBody: (flags, kept) => ({
+    Description: flags.string("description", toDisplayText(kept["Description"])),
+    Local: kept["Local"] ?? false,
+    ...getTemplatedPolicies(kept),
+    ...buildUpdatedGrants(kept, flags),
+  }),
+});
 
-export const tokenCloneCommand: Command = {
+export const tokenCloneCommand = createAclUpdateCommand(TOKEN_RESOURCE_KIND, {
   usage: "acl token clone -id ID [options]",
   help: "Creates a token with the same permissions as an existing token.",
-  api: ACL_API_FLAGS,
   flags: [
-    ...OUTPUT_FLAGS,
-    NAMESPACE_FLAG,
-    ...createIdFlags(TOKEN_RESOURCE_KIND),
     {
       name: "description",
       kind: "string",
       help: "Description of the new token. Defaults to that of the original.",
     },
   ],
-  async run(flags, terminal) {
-    if (flags.string("id") === "")
-      return failCommand(terminal, "Cannot clone a token without specifying the -id parameter");
-    return withResourceKey({ flags, terminal }, TOKEN_RESOURCE_KIND, (client, key) =>
-      writeAclResource(
-        client,
-        TOKEN_RESOURCE_KIND,
-        {
-          path: `${TOKEN_RESOURCE_KIND.itemPath}/${key}/clone`,
-          body: { Description: flags.string("description") },
-        },
-        { flags, terminal },
-      ),
-    );
-  },
-};
+  action: "/clone",
+  validate: requireFlag("id", "clone a token"),
+  buildBody: (flags) => ({ Description: flags.string("description") }),
+});

@@ -1,4 +1,5 @@
 // The foreground mode of `compose up`.
+
 import { sleepUnlessAborted } from "../../../api/client/index.ts";
 import {
   type ComposeProject,
@@ -14,6 +15,7 @@ import type {
   ServiceRow,
   TaskRow,
 } from "../../../model/workload/index.ts";
+import { failCommand } from "../../command-helpers.ts";
 import type { FlagSet } from "../../flags.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { printProjectLogs } from "./logs.ts";
@@ -114,10 +116,8 @@ function getExitCode(
     return code;
   }
   const failed = states.find((each) => hasServiceFailed(each, states, "started"));
-  if (failed !== undefined) {
-    terminal.error(`Service ${failed.row.spec.Name} failed: ${failed.detail}`);
-    return 1;
-  }
+  if (failed !== undefined)
+    return failCommand(terminal, `Service ${failed.row.spec.Name} failed: ${failed.detail}`);
   return watched.every(({ state }) => state === "completed" || state === "failed") ? 0 : undefined;
 }
 

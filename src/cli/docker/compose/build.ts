@@ -29,8 +29,7 @@ export const composeBuildCommand: DockerCommand = {
     { name: "quiet", short: "q", kind: "bool", help: "Suppress the build output" },
     { name: "with-dependencies", kind: "bool", help: "Also build the services' dependencies" },
   ],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { flags, terminal, args } = call;
     const project = await loadProjectFromFlags(call);
     const skipsDependencies = !flags.bool("with-dependencies");

@@ -46,8 +46,7 @@ export const composeConfigCommand: DockerCommand = {
       help: `List the project's ${name}`,
     })),
   ],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { args, flags, terminal } = call;
     const format = flags.string("format", "yaml");
     if (format !== "yaml" && format !== "json")

@@ -36,9 +36,7 @@ export const composeCpCommand: DockerCommand = {
     { name: "follow-link", short: "L", kind: "bool", help: "Follow a symbolic link in SOURCE" },
   ],
   hasRawOutput: true,
-  minArgs: 2,
-  maxArgs: 2,
-  async run(call) {
+  async execute(call) {
     const [source, destination] = [parseLocation(call.args[0]), parseLocation(call.args[1])];
     if ((source.key === "") === (destination.key === ""))
       throw new BadRequestError("Exactly one of the two paths must begin with SERVICE:");

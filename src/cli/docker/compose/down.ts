@@ -43,8 +43,7 @@ export const composeDownCommand: DockerCommand = {
       help: "Seconds before a container is killed, instead of its stop_grace_period",
     },
   ],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { api, args, flags, terminal } = call;
     if (flags.has("rmi"))
       throw new BadRequestError(

@@ -25,8 +25,7 @@ export const composeExecCommand: DockerCommand = {
   flags: [...PROJECT_FLAGS, ...PROGRAM_FLAGS, INDEX_FLAG],
   hasRawOutput: true,
   runsProgram: true,
-  minArgs: 2,
-  async run(call) {
+  async execute(call) {
     const { api, flags, terminal } = call;
     const [key = "", ...command] = call.args;
     const { task } = await findRunningReplica(call, key);

@@ -1,5 +1,9 @@
-import { type CommandGroup, createLeafCommand } from "../../tree.ts";
+import { type CommandGroup, createLeafCommand, fromModule } from "../../tree.ts";
 import { UNSUPPORTED_COMMANDS } from "./unsupported.ts";
+
+const fromLists = fromModule(() => import("./lists.ts"));
+const fromRunState = fromModule(() => import("./run-state.ts"));
+const fromUp = fromModule(() => import("./up.ts"));
 
 /** Flags without a value that can precede the command's name. */
 const SWITCHES = /^--?(dry-run|h|help|all-resources|compatibility)$/;
@@ -32,26 +36,14 @@ export const composeCommandGroup: CommandGroup = {
       "Run a command in a running service",
       async () => (await import("./exec.ts")).composeExecCommand,
     ),
-    images: createLeafCommand(
-      "List the images of a project",
-      async () => (await import("./lists.ts")).composeImagesCommand,
-    ),
-    kill: createLeafCommand(
-      "Kill services, or send them a signal",
-      async () => (await import("./run-state.ts")).composeKillCommand,
-    ),
+    images: fromLists("composeImagesCommand", "List the images of a project"),
+    kill: fromRunState("composeKillCommand", "Kill services, or send them a signal"),
     logs: createLeafCommand(
       "Print the logs of a project",
       async () => (await import("./logs.ts")).composeLogsCommand,
     ),
-    ls: createLeafCommand(
-      "List projects",
-      async () => (await import("./lists.ts")).composeLsCommand,
-    ),
-    port: createLeafCommand(
-      "Print the published address of a port",
-      async () => (await import("./lists.ts")).composePortCommand,
-    ),
+    ls: fromLists("composeLsCommand", "List projects"),
+    port: fromLists("composePortCommand", "Print the published address of a port"),
     ps: createLeafCommand(
       "List the tasks of a project",
       async () => (await import("./ps.ts")).composePsCommand,
@@ -60,38 +52,17 @@ export const composeCommandGroup: CommandGroup = {
       "Pull the images of services",
       async () => (await import("./pull.ts")).composePullCommand,
     ),
-    restart: createLeafCommand(
-      "Restart services",
-      async () => (await import("./run-state.ts")).composeRestartCommand,
-    ),
-    rm: createLeafCommand(
-      "Remove stopped services",
-      async () => (await import("./run-state.ts")).composeRmCommand,
-    ),
+    restart: fromRunState("composeRestartCommand", "Restart services"),
+    rm: fromRunState("composeRmCommand", "Remove stopped services"),
     run: createLeafCommand(
       "Run a one-off command of a service",
       async () => (await import("./run.ts")).composeRunCommand,
     ),
-    scale: createLeafCommand(
-      "Set the number of replicas of services",
-      async () => (await import("./up.ts")).composeScaleCommand,
-    ),
-    start: createLeafCommand(
-      "Start stopped services",
-      async () => (await import("./run-state.ts")).composeStartCommand,
-    ),
-    stop: createLeafCommand(
-      "Stop services",
-      async () => (await import("./run-state.ts")).composeStopCommand,
-    ),
-    top: createLeafCommand(
-      "List the processes of a project",
-      async () => (await import("./lists.ts")).composeTopCommand,
-    ),
-    up: createLeafCommand(
-      "Create or update the services of a project",
-      async () => (await import("./up.ts")).composeUpCommand,
-    ),
+    scale: fromUp("composeScaleCommand", "Set the number of replicas of services"),
+    start: fromRunState("composeStartCommand", "Start stopped services"),
+    stop: fromRunState("composeStopCommand", "Stop services"),
+    top: fromLists("composeTopCommand", "List the processes of a project"),
+    up: fromUp("composeUpCommand", "Create or update the services of a project"),
   },
 };
 

@@ -41,9 +41,7 @@ export const composeLsCommand: DockerCommand = {
     { name: "filter", kind: "string", help: "Filter by name=TEXT" },
     { name: "quiet", short: "q", kind: "bool", help: "Only display project names" },
   ],
-  minArgs: 0,
-  maxArgs: 0,
-  async run({ api, flags, terminal }) {
+  async execute({ api, flags, terminal }) {
     const [, part] = /^name=(.*)$/s.exec(flags.string("filter", "name=")) ?? [];
     if (part === undefined) throw new BadRequestError("--filter supports only name=TEXT");
     const isJson = wantsJson(flags);
@@ -70,8 +68,7 @@ export const composeTopCommand: DockerCommand = {
   usage: "compose top [OPTIONS] [SERVICE...]",
   help: "List the processes of a project on all nodes",
   flags: [...PROJECT_FLAGS, JSON_FORMAT_FLAG],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const isJson = wantsJson(call.flags);
     const { answers, exitCode } = await askReplicas<ProcessList>(call, "top");
     const rows = answers.flatMap(({ service, task, value }) =>
@@ -98,8 +95,7 @@ export const composeImagesCommand: DockerCommand = {
     JSON_FORMAT_FLAG,
     { name: "quiet", short: "q", kind: "bool", help: "Only display image IDs" },
   ],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { flags, terminal } = call;
     const isJson = wantsJson(flags);
     const { answers, exitCode } = await askReplicas<ImageSummary>(call, "image");
@@ -146,9 +142,7 @@ export const composePortCommand: DockerCommand = {
     INDEX_FLAG,
     { name: "protocol", kind: "string", help: '"tcp" (default) or "udp"' },
   ],
-  minArgs: 2,
-  maxArgs: 2,
-  async run(call) {
+  async execute(call) {
     const [key = "", number = ""] = call.args;
     const wanted = `${number}/${call.flags.string("protocol", "tcp").toLowerCase()}`;
     const { service, task } = await findRunningReplica(call, key);

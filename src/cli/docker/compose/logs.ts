@@ -44,8 +44,7 @@ export const composeLogsCommand: DockerCommand = {
     ...LOG_FORMAT_FLAGS,
   ],
   hasRawOutput: true,
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { flags } = call;
     const since = parseLogTime("since", flags.string("since"));
     const until = parseLogTime("until", flags.string("until"));

@@ -60,8 +60,7 @@ export const composePsCommand: DockerCommand = {
     { name: "quiet", short: "q", kind: "bool", help: "Only display task IDs" },
     { name: "services", kind: "bool", help: "Only display service names" },
   ],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { api, flags, terminal } = call;
     const filter = flags.string("filter");
     if (filter !== "" && !filter.startsWith("status="))

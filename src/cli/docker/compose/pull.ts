@@ -19,8 +19,7 @@ export const composePullCommand: DockerCommand = {
     { name: "policy", kind: "string", help: '"always", or "missing" to skip existing images' },
     { name: "quiet", short: "q", kind: "bool", help: "Print only errors" },
   ],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { args, flags, terminal } = call;
     if (!["always", "missing"].includes(flags.string("policy", "always")))
       throw new BadRequestError("--policy must be always or missing");

@@ -50,8 +50,7 @@ export const composeStopCommand: DockerCommand = {
   usage: "compose stop [OPTIONS] [SERVICE...]",
   help: "Stop services\n\nThey keep their files, and stay stopped until start, restart or up.",
   flags: [...PROJECT_FLAGS, DRY_RUN_FLAG, TIMEOUT_FLAG],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     await stopServices(call, await selectServices(call), getGraceMs(call));
     return 0;
   },
@@ -66,8 +65,7 @@ export const composeStartCommand: DockerCommand = {
     { name: "wait", kind: "bool", help: "Return once every service is healthy" },
     { name: "wait-timeout", kind: "int", help: "Fail after waiting this many seconds" },
   ],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const selection = await selectServices(call);
     const deployed = selection.services.map(getComposeServiceName);
     const missing = call.args.find((key) => !deployed.includes(key));
@@ -97,8 +95,7 @@ export const composeRestartCommand: DockerCommand = {
     TIMEOUT_FLAG,
     { name: "no-deps", kind: "bool", help: "Do not restart services that set depends_on.restart" },
   ],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const selection = await selectServices(call);
     const isFollowedBy = (row: ServiceRow, other: ServiceRow): boolean => {
       const follower = selection.project?.allServices[getComposeServiceName(other)];
@@ -123,8 +120,7 @@ export const composeKillCommand: DockerCommand = {
     { name: "signal", short: "s", kind: "string", help: "Signal to send (default SIGKILL)" },
     { name: "remove-orphans", kind: "bool", help: "Include services that the files do not define" },
   ],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { api, args, flags } = call;
     const { name, contents, all, project, services: enabled } = await selectServices(call);
     const signal = flags.string("signal", "SIGKILL");
@@ -162,8 +158,7 @@ export const composeRmCommand: DockerCommand = {
     { name: "stop", short: "s", kind: "bool", help: "Stop the services first" },
     { name: "volumes", short: "v", kind: "bool", help: "Also delete their anonymous volumes" },
   ],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { api, flags, terminal } = call;
     const selection = await selectServices(call);
     const { name, contents } = selection;

@@ -73,8 +73,7 @@ export const composeRunCommand: DockerCommand = {
   flags: [...listProjectFlagsWithout("p"), DRY_RUN_FLAG, ...PROGRAM_FLAGS, ...FLAGS],
   hasRawOutput: true,
   runsProgram: true,
-  minArgs: 1,
-  async run(call) {
+  async execute(call) {
     const { args, flags } = call;
     const [key = ""] = args;
     if (flags.strings("file").includes("-"))
@@ -134,7 +133,7 @@ async function startDependencies(
     "detach",
   );
   const before = await readNamespace(call.api, name);
-  const code = await composeUpCommand.run(deployment);
+  const code = await composeUpCommand.execute(deployment);
   if (code !== 0 || call.flags.bool("dry-run")) return code;
   const awaited = dependencies
     .filter(({ condition, isRequired }) => isRequired && condition !== "service_started")

@@ -139,8 +139,7 @@ export const composeUpCommand: DockerCommand = {
   usage: "compose up [OPTIONS] [SERVICE...]",
   help: "Create or update the services of a project\n\nWithout --detach, the command follows the logs, and an interrupt stops the services.",
   flags: [...PROJECT_FLAGS, DRY_RUN_FLAG, ...FLAGS, ...LOG_FORMAT_FLAGS],
-  minArgs: 0,
-  async run(call) {
+  async execute(call) {
     const { api, flags } = call;
     const conflict = CONFLICTING_FLAGS.find((names) => names.every((name) => flags.has(name)));
     if (conflict !== undefined)
@@ -194,11 +193,10 @@ export const composeScaleCommand: DockerCommand = {
   usage: "compose scale [OPTIONS] SERVICE=NUMBER...",
   help: "Set the number of replicas of services\n\nThis runs up --detach --scale for the services, so it also applies changes to their files.",
   flags: [...PROJECT_FLAGS, DRY_RUN_FLAG, ...FLAGS.filter(({ name }) => name === "no-deps")],
-  minArgs: 1,
-  run(call) {
+  execute(call) {
     const args = call.args.map((text) => parseScaleEntry(text)[0]);
     const values = new Map(call.flags.values).set("scale", call.args).set("detach", true);
-    return composeUpCommand.run({ ...call, args, flags: new FlagSet({ values, rest: args }) });
+    return composeUpCommand.execute({ ...call, args, flags: new FlagSet({ values, rest: args }) });
   },
 };
 

@@ -1,3 +1,4 @@
+import { formatDuration } from "../../../lib/util/duration.ts";
 import type {
   ContainerSpec,
   EngineService,
@@ -8,12 +9,7 @@ import type {
   ServiceMode,
   UpdateConfig,
 } from "../../../model/workload/index.ts";
-import {
-  formatBinaryBytes,
-  formatGoDuration,
-  formatLabelLines,
-  formatOptionalLine,
-} from "./values.ts";
+import { formatBinaryBytes, formatLabelLines, formatOptionalLine } from "./values.ts";
 
 /**
  * Formats a service like `docker service inspect --pretty`. `networks` maps network IDs to names.
@@ -93,9 +89,9 @@ function policyLines(
   return [
     `${title}:`,
     ` Parallelism:\t${config.Parallelism}`,
-    ...(Delay ? [` Delay:\t\t${formatGoDuration(Number(Delay))}`] : []),
+    ...(Delay ? [` Delay:\t\t${formatDuration(BigInt(Delay))}`] : []),
     ` On failure:\t${config.FailureAction ?? ""}`,
-    ...(Monitor ? [` Monitoring Period: ${formatGoDuration(Number(Monitor))}`] : []),
+    ...(Monitor ? [` Monitoring Period: ${formatDuration(BigInt(Monitor))}`] : []),
     ` Max failure ratio: ${config.MaxFailureRatio}`,
     ` ${order}${config.Order}`,
   ];

@@ -25,16 +25,3 @@ export function formatBinaryBytes(bytes: number): string {
 export function formatDockerTimestamp(json: string): string {
   return `${json.replace("T", " ").replace(/Z$/, "")} +0000 utc`;
 }
-
-/** Formats nanoseconds as a Go duration, such as `5s` or `1m30s`. */
-export function formatGoDuration(nanoseconds: number): string {
-  const seconds = nanoseconds / 1e9;
-  if (seconds !== 0 && seconds < 1)
-    return seconds >= 1e-3 ? `${seconds * 1e3}ms` : `${nanoseconds}ns`;
-  const [hours, minutes, rest] = [
-    Math.trunc(seconds / 3600),
-    Math.trunc((seconds % 3600) / 60),
-    seconds % 60,
-  ];
-  return `${hours > 0 ? `${hours}h` : ""}${hours > 0 || minutes > 0 ? `${minutes}m` : ""}${rest}s`;
-}

@@ -1,4 +1,9 @@
-import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import {
+  asJsonObject,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../../lib/util/json.ts";
 import type { ServiceSpec } from "../../../model/workload/index.ts";
 
 /** The dotted path of a field of `T`, such as `Mode.Replicated.Replicas`. */
@@ -28,7 +33,7 @@ export function getValueAtPath<T extends object>(
  */
 export function setValueAtPath<T extends object>(object: T, path: FieldPath<T>, value: unknown): T {
   const set = (parent: JsonValue | undefined, [name = "", ...rest]: readonly string[]): object => {
-    const fields = isJsonObject(parent) ? parent : {};
+    const fields = asJsonObject(parent);
     if (rest.length > 0) return { ...fields, [name]: set(fields[name], rest) };
     const { [name]: _before, ...others } = fields;
     return value === undefined ? others : { ...others, [name]: value };
@@ -79,8 +84,6 @@ export function editSpecMap<T extends object>(
 ): T {
   if (Object.keys(add).length === 0 && remove.length === 0) return spec;
   const before = getValueAtPath(spec, path);
-  const remaining = Object.entries(isJsonObject(before) ? before : {}).filter(
-    ([name]) => !remove.includes(name),
-  );
+  const remaining = Object.entries(asJsonObject(before)).filter(([name]) => !remove.includes(name));
   return setValueAtPath(spec, path, { ...Object.fromEntries(remaining), ...add });
 }

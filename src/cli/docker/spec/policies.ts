@@ -3,12 +3,6 @@ import type { JsonObject } from "../../../lib/util/json.ts";
 import { omitUndefined } from "../../../lib/util/objects.ts";
 import type { FlagSet } from "../../flags.ts";
 
-/** Returns a duration flag in nanoseconds, as a JSON number. */
-export function getDurationFlagNs(flags: FlagSet, name: string): number | undefined {
-  const value = flags.big(name);
-  return value === undefined ? undefined : Number(value);
-}
-
 /**
  * Applies the `--update-*` or `--rollback-*` flags to a configuration. Returns `before` if none is
  * set.
@@ -20,12 +14,11 @@ export function buildUpdateConfig(
 ): JsonObject | undefined {
   const text = (name: string): string | undefined =>
     flags.has(`${prefix}-${name}`) ? flags.string(`${prefix}-${name}`) : undefined;
-  const parallelism = flags.big(`${prefix}-parallelism`);
   const ratio = text("max-failure-ratio");
   const changes = omitUndefined({
-    Parallelism: parallelism === undefined ? undefined : Number(parallelism),
-    Delay: getDurationFlagNs(flags, `${prefix}-delay`),
-    Monitor: getDurationFlagNs(flags, `${prefix}-monitor`),
+    Parallelism: flags.number(`${prefix}-parallelism`),
+    Delay: flags.number(`${prefix}-delay`),
+    Monitor: flags.number(`${prefix}-monitor`),
     FailureAction: text("failure-action"),
     MaxFailureRatio: ratio === undefined ? undefined : Number(ratio),
     Order: text("order"),
@@ -47,12 +40,11 @@ const UPDATE_DEFAULTS = {
 } as const;
 
 export function buildRestartPolicy(flags: FlagSet, before?: JsonObject): JsonObject | undefined {
-  const attempts = flags.big("restart-max-attempts");
   const changes = omitUndefined({
     Condition: flags.has("restart-condition") ? flags.string("restart-condition") : undefined,
-    Delay: getDurationFlagNs(flags, "restart-delay"),
-    MaxAttempts: attempts === undefined ? undefined : Number(attempts),
-    Window: getDurationFlagNs(flags, "restart-window"),
+    Delay: flags.number("restart-delay"),
+    MaxAttempts: flags.number("restart-max-attempts"),
+    Window: flags.number("restart-window"),
   });
   if (Object.keys(changes).length === 0) return before;
   return { ...(before ?? { Condition: "any", Delay: 5_000_000_000, MaxAttempts: 0 }), ...changes };
@@ -66,10 +58,10 @@ export function buildHealthcheck(flags: FlagSet, before?: JsonObject): JsonObjec
   const command = flags.has("health-cmd") ? flags.string("health-cmd") : undefined;
   const changes = omitUndefined({
     Test: command === undefined ? undefined : command === "" ? [] : ["CMD-SHELL", command],
-    Interval: getDurationFlagNs(flags, "health-interval"),
-    Timeout: getDurationFlagNs(flags, "health-timeout"),
-    StartPeriod: getDurationFlagNs(flags, "health-start-period"),
-    Retries: flags.has("health-retries") ? flags.int("health-retries", 0) : undefined,
+    Interval: flags.number("health-interval"),
+    Timeout: flags.number("health-timeout"),
+    StartPeriod: flags.number("health-start-period"),
+    Retries: flags.number("health-retries"),
   });
   if (flags.bool("no-healthcheck")) {
     if (Object.keys(changes).length > 0)

@@ -18,10 +18,6 @@ export const MEMBER_RESCAN_MIN_INTERVAL_MS = 100;
 export const MAX_REPORT_ATTEMPTS = 8;
 /** Maximum statuses per log entry, at a few hundred bytes each. A single report may exceed this. */
 export const MAX_TASK_STATUSES_PER_ENTRY = 1_000;
-/**
- * Maximum queued reports. Each node sends one at a time, so this is the node count plus headroom.
- */
-export const MAX_QUEUED_NODE_REPORTS = 16_384;
 /** Idle timeout of a task log session. Readers poll about once per second. */
 export const LOG_SESSION_IDLE_TIMEOUT_MS = 20_000;
 /** Maximum number of concurrent task log readers. */

@@ -11,17 +11,18 @@ import {
 } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
-import {
-  MAX_QUEUED_NODE_REPORTS,
-  MAX_REPORT_ATTEMPTS,
-  MAX_TASK_STATUSES_PER_ENTRY,
-} from "./limits.ts";
+import { MAX_REPORT_ATTEMPTS, MAX_TASK_STATUSES_PER_ENTRY } from "./limits.ts";
 import {
   buildNodeStatus,
   getNodeStatusCode,
   getTaskStateRank,
   omitStoreMetadata,
 } from "./plan/index.ts";
+
+/**
+ * Maximum queued reports. Each node sends one at a time, so this is the node count plus headroom.
+ */
+const MAX_QUEUED_NODE_REPORTS = 16_384;
 
 interface Outcome {
   /** `false` if the node is not in the cluster. */

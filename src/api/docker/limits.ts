@@ -9,8 +9,6 @@ export const MAX_REQUEST_HEADER_BYTES = 64 * 1024;
 export const READ_HEADER_TIMEOUT_MS = 60_000;
 /** Timeout for engine ping and version requests, to which a healthy engine responds immediately. */
 export const ENGINE_PROBE_TIMEOUT_MS = 5_000;
-/** Grace period for in-flight requests at shutdown. */
-export const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
 /**
  * The newest and oldest supported API versions, which match Docker 20.10. If the engine reports its
  * own versions, those are used instead.

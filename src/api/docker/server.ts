@@ -22,15 +22,14 @@ import {
 } from "./host-access.ts";
 import type { EngineApiContext } from "./info.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
-import {
-  MAX_REQUEST_HEADER_BYTES,
-  READ_HEADER_TIMEOUT_MS,
-  SHUTDOWN_GRACE_PERIOD_MS,
-} from "./limits.ts";
+import { MAX_REQUEST_HEADER_BYTES, READ_HEADER_TIMEOUT_MS } from "./limits.ts";
 import { LocalDockerEngine } from "./node-engine.ts";
 import { isHandledByAgent, serveEngineRequest } from "./serve.ts";
 import { parseEngineRequestTarget } from "./target.ts";
 import { rejectUpgrade, tunnelToEngine } from "./tunnel.ts";
+
+/** Grace period for in-flight requests at shutdown. */
+const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
 
 export interface EngineApiOptions {
   /** Where the API is served: `unix:///PATH` or `tcp://HOST:PORT`. */

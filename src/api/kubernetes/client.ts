@@ -29,8 +29,15 @@ import {
   type UnstructuredObject,
 } from "../../model/kubernetes/schema/index.ts";
 import { findServiceDetails, type ServiceDetails } from "../../model/workload/index.ts";
-import { MAX_WATCH_STALENESS_MS, WATCH_BOOKMARK_INTERVAL_MS } from "./limits.ts";
 import type { ObjectSelector } from "./selection.ts";
+
+/** An idle watch checks its token again and sends a bookmark at this interval. */
+const WATCH_BOOKMARK_INTERVAL_MS = 60_000;
+/**
+ * A server serves watches from its local state only if its last contact with the leader was within
+ * this time.
+ */
+const MAX_WATCH_STALENESS_MS = 5_000;
 
 /** An object as clients see it, with its `resourceVersion`. */
 export type VersionedObject = AnyKubeObject & UnstructuredObject;

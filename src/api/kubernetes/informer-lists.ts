@@ -1,9 +1,11 @@
 import { type Clock, waitForTimeSlice } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { ObjectList } from "./client.ts";
-import { MAX_INFORMER_TURN_MS } from "./limits.ts";
 import type { ApiRequest } from "./request.ts";
 import type { ObjectSelector } from "./selection.ts";
+
+/** Maximum time that an informer's list delays the next one, for example while there is no leader. */
+const MAX_INFORMER_TURN_MS = 50;
 
 /** The end of the last queued turn on each server. A request queues at most one turn. */
 const lastTurns = new WeakMap<Clock, Promise<void>>();

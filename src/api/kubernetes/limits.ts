@@ -45,20 +45,11 @@ export const MAX_WATCH_BLOCKED_MS = 2_000;
 export const WATCH_ROOM_POLL_MS = 20;
 /** Maximum duration of a watch. The client must then start a new watch. */
 export const MAX_WATCH_DURATION_MS = 30 * 60_000;
-/** An idle watch checks its token again and sends a bookmark at this interval. */
-export const WATCH_BOOKMARK_INTERVAL_MS = 60_000;
 /** A busy watch sends at most one bookmark in this time. */
 export const MIN_BOOKMARK_INTERVAL_MS = 5_000;
 /** Timeout for the whole response of a node's kubelet port. */
 export const NODE_PROXY_TIMEOUT_MS = 30_000;
 export const WATCH_RETRY_MS = 250;
-/** Maximum time that an informer's list delays the next one, for example while there is no leader. */
-export const MAX_INFORMER_TURN_MS = 50;
-/**
- * A server serves watches from its local state only if its last contact with the leader was within
- * this time.
- */
-export const MAX_WATCH_STALENESS_MS = 5_000;
 /** Timeouts for a client to complete the TLS handshake and to send a request. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 export const REQUEST_TIMEOUT_MS = 60_000;

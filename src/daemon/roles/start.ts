@@ -353,7 +353,7 @@ async function startRaftNode(
     tailEntries: config.raft.trailingLogs,
     heapLimitBytes: platform.memory?.heapBytes,
     onDiskFailure: (error) => {
-      logger.error("The disk failed, stopping this server", { error: getErrorMessage(error) });
+      logger.error("The disk failed, stopping this server", { error });
       stopping.begin("disk");
     },
   });

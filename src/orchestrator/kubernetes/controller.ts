@@ -3,26 +3,26 @@ import {
   sleepUnlessAborted,
   TimeSlicer,
   WallClockMonitor,
+  waitForTimeSlice,
 } from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { isQuotaError } from "../../lib/util/errors.ts";
-import { WORKLOAD_TABLES } from "../../model/workload/index.ts";
+import { estimateSize } from "../../lib/util/estimate-size.ts";
+import type { BatchWriteConflict } from "../../model/index.ts";
+import { WORKLOAD_TABLES, type WorkloadChange } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { QuotaWaits } from "../plan/index.ts";
 import { ChangeBatch } from "./change-batch.ts";
 import { CLUSTER_ID } from "./cluster.ts";
-import { type CommitResult, commitChanges } from "./commit.ts";
 import {
-  COOLDOWN_FACTOR,
   MAX_BATCH_DURATION_MS,
+  MAX_BYTES_PER_WRITE,
   MAX_CHANGES_PER_BATCH,
-  MAX_COOLDOWN_MS,
+  MAX_CHANGES_PER_WRITE,
   MAX_PASSES_PER_BATCH,
   MAX_RETRY_DELAY_MS,
-  MAX_SLEEP_MS,
-  MIN_COOLDOWN_PASS_MS,
   MIN_RETRY_DELAY_MS,
 } from "./limits.ts";
 import { MultiMap } from "./multi-map.ts";
@@ -36,6 +36,17 @@ import { INDEXES, TOPICS } from "./topics.ts";
 import type { WebhookContext } from "./webhooks/client.ts";
 import { ReviewQueue } from "./webhooks/review-queue.ts";
 import { WorkQueue } from "./work-queue.ts";
+import { labelControllerChange } from "./write-labels.ts";
+
+/** Longest wait for a deadline, so that deadlines take effect soon after the clock is corrected. */
+const MAX_SLEEP_MS = 60_000;
+/**
+ * Delay before reconciling an object again after a pass that took `MIN_COOLDOWN_PASS_MS` or
+ * longer, as a multiple of that pass's duration. It is capped at `MAX_COOLDOWN_MS`.
+ */
+const COOLDOWN_FACTOR = 10;
+const MAX_COOLDOWN_MS = 200;
+const MIN_COOLDOWN_PASS_MS = 5;
 
 /** A finished pass whose changes have not been committed yet. */
 interface PassResult {
@@ -281,4 +292,51 @@ class Subscriptions {
   listSubscribers(topic: string): Iterable<string> {
     return this.#subscribers.get(topic);
   }
+}
+
+/** The reasons for which some changes of a batch were not applied. */
+interface CommitResult {
+  readonly conflicts: ReadonlySet<BatchWriteConflict["why"]>;
+  /** The error of a write that failed, or that the store quota refused in part. */
+  readonly error?: unknown;
+}
+
+/** Writes changes in pieces of bounded size. Stops at the first error, unless it is the quota's. */
+async function commitChanges(
+  context: OrchestratorContext,
+  batch: ChangeBatch,
+  signal: AbortSignal,
+): Promise<CommitResult> {
+  const conflicts = new Set<BatchWriteConflict["why"]>();
+  let error: unknown;
+  for (const piece of splitChanges(batch.listChanges())) {
+    await waitForTimeSlice(context.platform.clock);
+    // If this server was re-elected meanwhile, Raft would accept the outdated changes.
+    if (signal.aborted) break;
+    try {
+      const result = await context.write(piece, {
+        atomic: false,
+        label: (change) => labelControllerChange(batch, change),
+      });
+      for (const { why } of result.conflicts) conflicts.add(why);
+    } catch (caught) {
+      error = caught;
+      if (!isQuotaError(caught)) break;
+    }
+  }
+  return { conflicts, error };
+}
+
+function* splitChanges(changes: readonly WorkloadChange[]): Generator<readonly WorkloadChange[]> {
+  let piece: WorkloadChange[] = [];
+  let bytes = 0;
+  for (const change of changes) {
+    piece.push(change);
+    bytes += estimateSize(change);
+    if (piece.length < MAX_CHANGES_PER_WRITE && bytes < MAX_BYTES_PER_WRITE) continue;
+    yield piece;
+    piece = [];
+    bytes = 0;
+  }
+  if (piece.length > 0) yield piece;
 }

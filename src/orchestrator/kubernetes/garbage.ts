@@ -13,13 +13,15 @@ import {
   splitApiVersion,
 } from "../../model/kubernetes/index.ts";
 import { admitDeletion } from "./admitted-deletions.ts";
-import { MAX_OWNER_CYCLE_LENGTH } from "./limits.ts";
 import { findController, isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
 import { isDeploymentRevision } from "./orphans.ts";
 import { hasOperatorPolicy } from "./pod-security/policy.ts";
 import { isControllerCreatedPod } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES, ROW_INDEXES, TOPICS } from "./topics.ts";
+
+/** Bounds the search for a cycle of owners, which does not yield. */
+const MAX_OWNER_CYCLE_LENGTH = 100;
 
 export const PROPAGATION_FINALIZERS = ["orphan", "foregroundDeletion"];
 const OWN_FINALIZERS = [...PROPAGATION_FINALIZERS, CLAIM_FINALIZER, CLAIM_RETENTION_FINALIZER];

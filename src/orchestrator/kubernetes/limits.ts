@@ -13,10 +13,6 @@ export const MAX_PASSES_PER_OWNER = 8;
 /** Bounds of the delay before an object whose pass or commit failed is reconciled again. */
 export const MIN_RETRY_DELAY_MS = 1000;
 export const MAX_RETRY_DELAY_MS = 30_000;
-/** Longest wait for a deadline, so that deadlines take effect soon after the clock is corrected. */
-export const MAX_SLEEP_MS = 60_000;
-/** How long a new pod may wait for its claims before it is reported as unschedulable. */
-export const CLAIM_BINDING_GRACE_MS = 10_000;
 /** Events expire after an hour, as in Kubernetes. */
 export const EVENT_TTL_MS = 3_600_000;
 /** The oldest events of a namespace are deleted when it has more than this many. */
@@ -25,8 +21,6 @@ export const MAX_EVENTS_PER_NAMESPACE = 1000;
 export const MAX_LOAD_BALANCER_ADDRESSES = 10;
 /** Maximum number of addresses in an EndpointSlice. This limit does not affect routing. */
 export const MAX_ENDPOINTS_PER_SLICE = 1000;
-/** Maximum number of service link variables that are copied into a workload's spec. */
-export const MAX_INLINE_SERVICE_LINKS = 100;
 /** How far back the controller searches for a CronJob's most recent missed run. */
 export const MAX_CRON_LOOKBACK_MS = 366 * 86_400_000;
 /** Maximum length of a host name or service name, each of which must be a valid DNS label. */
@@ -37,16 +31,5 @@ export const MAX_LABEL_LENGTH = 63;
  */
 export const MAX_TERMINATION_GRACE_SECONDS = 20 * 86_400;
 
-/**
- * Delay before reconciling an object again after a pass that took `MIN_COOLDOWN_PASS_MS` or
- * longer, as a multiple of that pass's duration. It is capped at `MAX_COOLDOWN_MS`.
- */
-export const COOLDOWN_FACTOR = 10;
-export const MAX_COOLDOWN_MS = 200;
-export const MIN_COOLDOWN_PASS_MS = 5;
 /** The TCP ports that a load balancer cannot have while the ingress proxy serves routes. */
 export const INGRESS_PORTS: readonly number[] = [80, 443];
-/** Size up to which `managedFields` may grow when a workload is scaled in a full store. */
-export const MAX_NEUTRAL_MANAGED_FIELDS_BYTES = 32 * 1024;
-/** Bounds the search for a cycle of owners, which does not yield. */
-export const MAX_OWNER_CYCLE_LENGTH = 100;

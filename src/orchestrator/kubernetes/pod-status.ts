@@ -21,10 +21,12 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import { isTaskTerminal, needsScheduling } from "../plan/index.ts";
-import { CLAIM_BINDING_GRACE_MS } from "./limits.ts";
 import { findCondition, mergeConditions, toConditionStatus } from "./objects.ts";
 import { getTaskImage } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+
+/** How long a new pod may wait for its claims before it is reported as unschedulable. */
+const CLAIM_BINDING_GRACE_MS = 10_000;
 
 const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
   creating: "ContainerCreating",

@@ -10,8 +10,10 @@ import {
 } from "../../server/state/index.ts";
 import { fitsInPlace, isScaling } from "../plan/index.ts";
 import type { ChangeBatch } from "./change-batch.ts";
-import { MAX_NEUTRAL_MANAGED_FIELDS_BYTES } from "./limits.ts";
 import { isTerminating } from "./objects.ts";
+
+/** Size up to which `managedFields` may grow when a workload is scaled in a full store. */
+const MAX_NEUTRAL_MANAGED_FIELDS_BYTES = 32 * 1024;
 
 const SCALED_KINDS: readonly string[] = [
   "CronJob",

@@ -1,12 +1,5 @@
-/** Default number of tasks retained per slot, including the running one. Matches Swarm. */
-export const DEFAULT_TASK_HISTORY_LIMIT = 5;
 /** Delay before checking whether more replacements can start. */
 export const FAILOVER_RECHECK_DELAY_MS = 250;
-/**
- * Delay before replaced tasks on lost nodes are marked for shutdown, so that the writes are
- * batched. The shutdown is not urgent, because the nodes are unreachable.
- */
-export const LOST_TASK_SHUTDOWN_DELAY_MS = 500;
 /**
  * While this many failovers are in progress, the planner defers stopping the old tasks, which would
  * double the number of writes. Each stop is deferred for at most `MAX_LOST_TASK_SHUTDOWN_DELAY_MS`.
@@ -25,11 +18,6 @@ export const NODE_FAILURE_WINDOW_MS = 300_000;
  */
 export const MAX_NEW_TASKS_PER_PLAN = 500;
 /**
- * Maximum number of tasks per plan that are placed one at a time. Affinity rules require this, and
- * each such placement evaluates every node.
- */
-export const MAX_AFFINITY_TASKS_PER_PLAN = 50;
-/**
  * Number of volume bindings after which a plan places no further task. The bindings are written in
  * one atomic log entry, which cannot be split.
  */
@@ -44,12 +32,6 @@ export const DYNAMIC_PORT_RANGE_START = 30_000;
 export const DYNAMIC_PORT_RANGE_END = 32_767;
 /** Maximum number of nodes that an explanation lists by name. */
 export const MAX_NODES_IN_EXPLANATION = 3;
-
-/**
- * Interval at which a pod is planned again while no node can enforce its network policies. The
- * planner does not watch Kubernetes objects, so it would miss the removal of a policy.
- */
-export const POLICY_RECHECK_INTERVAL_MS = 5_000;
 
 /** Maximum number of deleted volumes whose names the leader remembers, in order to warn of them. */
 export const MAX_REMEMBERED_DELETIONS = 1_000;

@@ -18,12 +18,7 @@ import { findUnmetDependency } from "./dependencies.ts";
 import { type PlanContext, ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
 import { countContainerRestarts, getFailureLimit } from "./job-failures.ts";
-import {
-  DEFAULT_TASK_HISTORY_LIMIT,
-  LOST_TASK_SHUTDOWN_DELAY_MS,
-  MAX_LOST_TASK_SHUTDOWN_DELAY_MS,
-  POLICY_RECHECK_INTERVAL_MS,
-} from "./limits.ts";
+import { MAX_LOST_TASK_SHUTDOWN_DELAY_MS } from "./limits.ts";
 import { allocateNetwork } from "./network/allocate-network.ts";
 import type { NetworkAllocator } from "./network/networks.ts";
 import { listAwaitedLabels, listChangedLabels } from "./placement/awaited-labels.ts";
@@ -42,6 +37,19 @@ import { isUpdating } from "./updates/update-status.ts";
 import { mayReplaceDeletedVolume, planVolumeUpkeep } from "./volumes/volume-upkeep.ts";
 import { usesVolumes } from "./volumes/volumes.ts";
 import { labelPlannedChange } from "./write-labels.ts";
+
+/** Default number of tasks retained per slot, including the running one. Matches Swarm. */
+const DEFAULT_TASK_HISTORY_LIMIT = 5;
+/**
+ * Delay before replaced tasks on lost nodes are marked for shutdown, so that the writes are
+ * batched. The shutdown is not urgent, because the nodes are unreachable.
+ */
+const LOST_TASK_SHUTDOWN_DELAY_MS = 500;
+/**
+ * Interval at which a pod is planned again while no node can enforce its network policies. The
+ * planner does not watch Kubernetes objects, so it would miss the removal of a policy.
+ */
+const POLICY_RECHECK_INTERVAL_MS = 5_000;
 
 type PlannerOptions = Pick<PlanContext, "newId" | "newVolumeId" | "nextRun" | "silentAgents">;
 

@@ -4,14 +4,20 @@ import {
   HEAP_BYTES_PER_STATE_BYTE,
   HEAP_OVERHEAD_BYTES,
   INHERITED_GROWTH_RATIO,
-  MAX_INHERITED_SHARES,
-  MEMORY_BYTES_PER_STATE_BYTE,
   MEMORY_OVERHEAD_BYTES,
   MIN_DEFAULT_QUOTA_BYTES,
   MIN_RESERVE_BYTES,
   NEARLY_FULL_RATIO,
   RESERVE_RATIO,
 } from "./limits.ts";
+
+/**
+ * Memory per byte of state. In addition to the heap, buffers hold the Raft log (up to half of the
+ * state) and the chunks of a restore, and freed memory is not returned to the system at once.
+ */
+const MEMORY_BYTES_PER_STATE_BYTE = 5;
+/** The fractions of the heap and of the memory that such a store and a restore may fill together. */
+const MAX_INHERITED_SHARES = { heap: 0.8, memory: 0.5 } as const;
 
 /** Returns the largest quota that a server with this much memory can safely have. */
 export function getDefaultQuotaBytes(memory: Platform["memory"]): number {

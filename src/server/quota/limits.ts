@@ -5,11 +5,6 @@ const MIB = 1024 * 1024;
  * state. The rest is for the reserve, open streams and the garbage collector.
  */
 export const HEAP_BYTES_PER_STATE_BYTE = 3;
-/**
- * Memory per byte of state. In addition to the heap, buffers hold the Raft log (up to half of the
- * state) and the chunks of a restore, and freed memory is not returned to the system at once.
- */
-export const MEMORY_BYTES_PER_STATE_BYTE = 5;
 /** Heap that does not depend on the state: code, the journal and the watch history. */
 export const HEAP_OVERHEAD_BYTES = 64 * MIB;
 /**
@@ -20,8 +15,6 @@ export const MEMORY_OVERHEAD_BYTES = 256 * MIB;
 export const MIN_DEFAULT_QUOTA_BYTES = 16 * MIB;
 /** The default quota of a store from before quotas existed, as a multiple of its size then. */
 export const INHERITED_GROWTH_RATIO = 1.5;
-/** The fractions of the heap and of the memory that such a store and a restore may fill together. */
-export const MAX_INHERITED_SHARES = { heap: 0.8, memory: 0.5 } as const;
 
 /**
  * Size of the reserve above a limit, as a fraction of the limit. Two states with full reserves take

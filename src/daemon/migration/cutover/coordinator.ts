@@ -4,7 +4,6 @@ import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
   CONFIRMATION_POLL_MS,
-  CONFIRMATION_TIMEOUT_MS,
   HOLD_GRACE_MS,
   QUIET_PERIOD_MS,
   RECORD_LEASE_MS,
@@ -27,6 +26,9 @@ import {
   STORE_TITLES,
   type StoreName,
 } from "./store.ts";
+
+/** How long agents have to finish their writes and confirm a hold. */
+const CONFIRMATION_TIMEOUT_MS = 3_000;
 
 /** Both stores and their agents, as one agent sees them with the operator's token. */
 export interface Site {

@@ -12,8 +12,6 @@ export const RECORD_WAIT_MS = 5_000;
 export const RECORD_LEASE_MS = 3 * RECORD_WAIT_MS;
 /** The delay before a failed request for the record is repeated. */
 export const RECORD_RETRY_MS = 200;
-/** How long agents have to finish their writes and confirm a hold. */
-export const CONFIRMATION_TIMEOUT_MS = 3_000;
 /** The interval of the checks for finished writes and for confirmations. */
 export const CONFIRMATION_POLL_MS = 25;
 /** How long the source must stay unchanged, so that a fast copy also reveals direct writers. */

@@ -2,9 +2,5 @@
 export const RECORD_TIMEOUT_MS = 5_000;
 /** The timeout for saving, restoring or listing a whole store. */
 export const COPY_TIMEOUT_MS = 600_000;
-/** The largest response that is decoded at once. It fits the catalog of a large datacenter. */
-export const MAX_DECODED_RESPONSE_BYTES = 256 * 1024 * 1024;
-/** The timeout for connecting to the Consul agent on this host. */
-export const LOCAL_CONNECT_TIMEOUT_MS = 1_000;
 /** The wait time of a blocking query that does not specify one. */
 export const DEFAULT_WAIT_MS = 300_000;

@@ -1,10 +1,12 @@
 import type { InternalRequest, RouteResponse } from "../../../api/consul/index.ts";
 import { collectBytes } from "../../../lib/util/byte-collector.ts";
 import { parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
-import { type ErrorCode, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { type ErrorCode, KvorumError, wrapError } from "../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
 import { toAsyncIterable } from "../../../lib/util/page-stream.ts";
-import { MAX_DECODED_RESPONSE_BYTES } from "./limits.ts";
+
+/** The largest response that is decoded at once. It fits the catalog of a large datacenter. */
+const MAX_DECODED_RESPONSE_BYTES = 256 * 1024 * 1024;
 
 /** The HTTP API of one store, regardless of whether that store is active. */
 export interface StoreApi {
@@ -28,9 +30,7 @@ export async function* readChunks({ body }: RouteResponse): AsyncGenerator<Buffe
     else if ("next" in body) yield* toAsyncIterable(body);
     else if ("chunks" in body) for await (const chunk of body.chunks) yield Buffer.from(chunk);
   } catch (error) {
-    throw new KvorumError("timeout", `Incomplete response: ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("timeout", "Incomplete response", error);
   }
 }
 

@@ -5,7 +5,9 @@ import type { RuntimeConfig } from "../../config/index.ts";
 import { STORE_TITLES } from "../cutover/store.ts";
 import { ConsulServers } from "./consul-servers.ts";
 import { HttpStore } from "./http-store.ts";
-import { LOCAL_CONNECT_TIMEOUT_MS } from "./limits.ts";
+
+/** The timeout for connecting to the Consul agent on this host. */
+const LOCAL_CONNECT_TIMEOUT_MS = 1_000;
 
 export interface SwapOptions {
   readonly config: RuntimeConfig;

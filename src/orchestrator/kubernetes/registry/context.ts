@@ -13,7 +13,12 @@ import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { planCharges } from "../quotas/resource-quotas.ts";
 import type { WebhookContext } from "../webhooks/client.ts";
 import { labelClientChange } from "../write-labels.ts";
-import { MAX_WRITE_ATTEMPTS } from "./limits.ts";
+
+/**
+ * Maximum attempts for a write that conflicts with concurrent writes. After that, the client
+ * receives a conflict error.
+ */
+const MAX_WRITE_ATTEMPTS = 16;
 
 export type RegistryContext = WebhookContext & Pick<OrchestratorContext, "write" | "logVersion">;
 

@@ -7,11 +7,6 @@ export const MAX_OBJECT_BYTES = 1.5 * 1024 * 1024;
 export const MAX_DATA_BYTES = 1024 * 1024;
 export const MAX_ANNOTATION_BYTES = 256 * 1024;
 /**
- * Maximum attempts for a write that conflicts with concurrent writes. After that, the client
- * receives a conflict error.
- */
-export const MAX_WRITE_ATTEMPTS = 16;
-/**
  * Maximum cost of one CEL expression, and of all rules for one object. A unit is about one node of
  * an expression. An expression cannot yield, and reaches its limit in about 30 ms.
  */

@@ -6,11 +6,13 @@ import {
   generateSwarmId,
   type TaskSpec,
 } from "../../../model/workload/index.ts";
-import { MAX_INLINE_SERVICE_LINKS } from "../limits.ts";
 import { qualifyName, toObjectOwner } from "../objects.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
 import { INDEXES } from "../topics.ts";
+
+/** Maximum number of service link variables that are copied into a workload's spec. */
+const MAX_INLINE_SERVICE_LINKS = 100;
 
 type ServiceLinks = Required<Pick<ContainerSpec, "Env" | "EnvSources">>;
 

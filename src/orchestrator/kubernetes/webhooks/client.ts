@@ -28,12 +28,13 @@ import {
 import { exceedsDepth, MAX_BODY_DEPTH } from "../../../model/kubernetes/schema/index.ts";
 import type { StreamRequest, TaskStream } from "../../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../../server/index.ts";
-import {
-  IDLE_CONNECTION_TIMEOUT_MS,
-  MAX_IDLE_CONNECTIONS_PER_WEBHOOK,
-  MAX_RESPONSE_BYTES,
-  MAX_WEBHOOK_CALLS,
-} from "./limits.ts";
+import { MAX_RESPONSE_BYTES } from "./limits.ts";
+
+/** Maximum number of concurrent calls to webhooks. A further call fails like any other error. */
+const MAX_WEBHOOK_CALLS = 128;
+/** An idle connection to a pod occupies one of the leader's streams, so few are kept, briefly. */
+const MAX_IDLE_CONNECTIONS_PER_WEBHOOK = 4;
+const IDLE_CONNECTION_TIMEOUT_MS = 60_000;
 
 export interface WebhookContext extends Pick<OrchestratorContext, "platform" | "view" | "logger"> {
   /** Opens a stream to a task with the leader's own authority. */

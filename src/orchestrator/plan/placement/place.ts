@@ -17,7 +17,6 @@ import {
   type VolumeNodeRef,
 } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
-import { MAX_AFFINITY_TASKS_PER_PLAN } from "../limits.ts";
 import { allocateTaskAddresses } from "../network/endpoint.ts";
 import {
   findOwnerTask,
@@ -54,6 +53,12 @@ import { claimGenericResources } from "./generic-resources.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import { getNodeRanking } from "./strategy.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
+
+/**
+ * Maximum number of tasks per plan that are placed one at a time. Affinity rules require this, and
+ * each such placement evaluates every node.
+ */
+const MAX_AFFINITY_TASKS_PER_PLAN = 50;
 
 const UNUSABLE_COPIES = joinExplanations([explain("copies-unusable"), explain("see-volumes")]);
 

@@ -76,7 +76,7 @@ export class DeliveredFileStore implements DeliveryStore {
   async remove(name: string): Promise<void> {
     const filters = JSON.stringify({ label: [`${VOLUME_LABEL}=${name}`] });
     const query = new URLSearchParams({ filters });
-    const listed = await this.#engine?.object({ method: "GET", path: `/volumes?${query}` });
+    const listed = await this.#engine?.inspect(`/volumes?${query}`);
     const volumes = listed?.["Volumes"];
     for (const { Name } of asJsonObjects(volumes)) {
       const response = await this.#engine?.call({ method: "DELETE", path: `/volumes/${Name}` });

@@ -2,7 +2,7 @@ import { confineImageArchive } from "../../lib/archive/index.ts";
 import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { assert } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
+import { asStrings } from "../../lib/util/json.ts";
 import { DELIVERED_IMAGE_HOST, parseDeliveredImage } from "../../model/workload/index.ts";
 import { DELIVERY_IDLE_TIMEOUT_MS, IMAGE_LOAD_TIMEOUT_MS } from "./limits.ts";
 import type { DeliveryArchive, DeliveryStore } from "./store.ts";
@@ -23,9 +23,8 @@ export class DeliveredImageStore implements DeliveryStore {
   async list(): Promise<readonly string[]> {
     const filters = JSON.stringify({ reference: [`${DELIVERED_IMAGE_HOST}/*`] });
     const path = `/images/json?${new URLSearchParams({ filters })}`;
-    return (await this.#engine.list({ method: "GET", path }))
-      .filter(isJsonObject)
-      .flatMap(({ RepoTags }) => (isJsonArray(RepoTags) ? RepoTags.map(String) : []))
+    return (await this.#engine.list(path))
+      .flatMap(({ RepoTags }) => asStrings(RepoTags))
       .filter((tag) => parseDeliveredImage(tag) !== undefined);
   }
 
@@ -40,7 +39,7 @@ export class DeliveredImageStore implements DeliveryStore {
   }
 
   async read(name: string, signal: AbortSignal): Promise<DeliveryArchive> {
-    const { Size } = await this.#engine.object({ method: "GET", path: `/images/${name}/json` });
+    const { Size } = await this.#engine.inspect(`/images/${name}/json`);
     const chunks = await this.#engine.stream({
       method: "GET",
       path: `/images/${name}/get`,

@@ -36,7 +36,7 @@ import {
 import { LocalState, type RemovalTarget } from "./local-state.ts";
 import { MaintenanceManager } from "./maintenance.ts";
 import type { LocalAgentOptions, ServiceAndCheckDefinitions } from "./options.ts";
-import { CriticalServiceReaper } from "./reaper.ts";
+import { startCriticalServiceReaper } from "./reaper.ts";
 import { ServiceRegistrar } from "./registrar.ts";
 import { RegistrationFileStore } from "./registration-files.ts";
 import { RunningChecks } from "./running-checks.ts";
@@ -58,41 +58,25 @@ export class LocalAgent implements AsyncDisposable {
 
   private constructor(options: LocalAgentOptions) {
     const { node, settings, backend, platform, logger } = options;
+    const { clock } = platform;
     this.#scope = new Scope();
     this.#logger = logger;
-    const local = this.#scope.use(
-      new LocalState({
-        ...platform,
-        checkUpdateIntervalMs: settings.checkUpdateIntervalMs,
-        discardCheckOutput: settings.discardCheckOutput,
-      }),
-    );
+    const local = this.#scope.use(new LocalState({ ...platform, ...settings }));
     const registrationFiles = this.#scope.use(
       new RegistrationFileStore({ directory: options.directory, files: platform.files, logger }),
     );
+    const createSlots = (count: number): ConcurrencyLimiter =>
+      new ConcurrencyLimiter({ count, maxWaitMs: CHECK_SLOT_TIMEOUT_MS, clock });
     const dependencies = {
-      clock: platform.clock,
-      lost: this.#scope.use(new ProcessPauseTracker(platform.clock)),
-      random: platform.random,
-      network: platform.network,
-      web: platform.web,
-      processes: platform.processes,
-      grpc: platform.grpc,
+      ...platform,
+      lost: this.#scope.use(new ProcessPauseTracker(clock)),
       identity: options.identity,
       logger,
       local,
       backend,
       nodeName: node.node,
-      networkSlots: new ConcurrencyLimiter({
-        count: NETWORK_CHECK_CONCURRENCY,
-        maxWaitMs: CHECK_SLOT_TIMEOUT_MS,
-        clock: platform.clock,
-      }),
-      programSlots: new ConcurrencyLimiter({
-        count: SCRIPT_CHECK_CONCURRENCY,
-        maxWaitMs: CHECK_SLOT_TIMEOUT_MS,
-        clock: platform.clock,
-      }),
+      networkSlots: createSlots(NETWORK_CHECK_CONCURRENCY),
+      programSlots: createSlots(SCRIPT_CHECK_CONCURRENCY),
       dockerHost: options.dockerHost ?? "",
     };
     this.#runs = this.#scope.use(
@@ -101,36 +85,22 @@ export class LocalAgent implements AsyncDisposable {
         deregisterMinMs: settings.deregisterMinMs,
       }),
     );
-    this.#maintenance = new MaintenanceManager({
-      nodeName: node.node,
-      local,
-      registrationFiles,
-      wall: () => platform.clock.wall(),
-    });
-    const reports = this.#scope.use(
-      new TtlCheckStateStore({ clock: platform.clock, registrationFiles, logger }),
-    );
+    const shared = { nodeName: node.node, local, registrationFiles, wall: () => clock.wall() };
+    this.#maintenance = new MaintenanceManager(shared);
     this.#registrar = new ServiceRegistrar({
-      reports,
-      nodeName: node.node,
+      ...shared,
+      reports: this.#scope.use(new TtlCheckStateStore({ clock, registrationFiles, logger })),
       maintenance: this.#maintenance,
-      local,
       runs: this.#runs,
-      registrationFiles,
-      wall: () => platform.clock.wall(),
       sidecarPorts: settings.sidecarPorts,
       programs: { config: settings.localPrograms, remote: settings.remotePrograms },
     });
     this.#sync = this.#scope.use(
       new AntiEntropy({
+        ...options,
         isTask: (id) => this.isTask(id),
-        node,
         local,
-        backend,
-        platform,
         logger: logger.named("anti_entropy"),
-        members: options.members,
-        isTakeover: options.isTakeover,
         intervalMs:
           settings.fullSyncIntervalMs > 0 ? settings.fullSyncIntervalMs : FULL_SYNC_INTERVAL_MS,
         serviceToken: (target) =>
@@ -143,8 +113,8 @@ export class LocalAgent implements AsyncDisposable {
     );
     const deregister = (id: string): Promise<void> => this.#registrar.deregisterService(id);
     this.#scope.use(
-      new CriticalServiceReaper({
-        clock: platform.clock,
+      startCriticalServiceReaper({
+        clock,
         logger,
         local,
         runs: this.#runs,
@@ -161,9 +131,7 @@ export class LocalAgent implements AsyncDisposable {
    */
   static async start(options: LocalAgentOptions): Promise<LocalAgent> {
     const agent = new LocalAgent(options);
-    const fatal = (await agent.configure(options.definitions)).find(
-      ({ isFatal: endsStart }) => endsStart,
-    );
+    const fatal = (await agent.configure(options.definitions)).find(({ isFatal }) => isFatal);
     if (fatal !== undefined) {
       await agent[Symbol.asyncDispose]();
       throw new KvorumError("config", fatal.message);
@@ -177,24 +145,11 @@ export class LocalAgent implements AsyncDisposable {
    * Replaces the definitions from the previous configuration. Logs and skips invalid definitions,
    * and returns their errors.
    */
-  async configure({
-    services,
-    checks,
-  }: ServiceAndCheckDefinitions): Promise<readonly InvalidDefinitionInfo[]> {
+  async configure(raw: ServiceAndCheckDefinitions): Promise<readonly InvalidDefinitionInfo[]> {
     const errors: InvalidDefinitionInfo[] = [];
-    const decoded = {
-      services: decodeAll<ServiceDefinition>(
-        services,
-        (each) => decodeServiceDefinition(toApiDefinition(each, "service")),
-        errors,
-      ),
-      checks: decodeAll<CheckDefinition>(
-        checks,
-        (each) => decodeCheckDefinition(toApiDefinition(each, "check")),
-        errors,
-      ),
-    };
-    errors.push(...(await this.#registrar.configure(decoded.services, decoded.checks)));
+    const services = decodeAll(raw.services, "service", decodeServiceDefinition, errors);
+    const checks = decodeAll(raw.checks, "check", decodeCheckDefinition, errors);
+    errors.push(...(await this.#registrar.configure(services, checks)));
     for (const error of errors)
       this.#logger.error("Ignoring a definition from the configuration", { error: error.message });
     return errors;
@@ -204,15 +159,12 @@ export class LocalAgent implements AsyncDisposable {
    * Applies the reloadable node settings: the node metadata, which is synced to the catalog, and
    * whether to discard check output.
    */
-  updateNodeSettings({
-    meta,
-    discardCheckOutput,
-  }: {
+  updateNodeSettings(settings: {
     readonly meta: Readonly<Record<string, string>>;
     readonly discardCheckOutput: boolean;
   }): void {
-    this.#local.discardOutput = discardCheckOutput;
-    this.#sync.updateMeta(meta);
+    this.#local.discardOutput = settings.discardCheckOutput;
+    this.#sync.updateMeta(settings.meta);
   }
 
   /**
@@ -405,12 +357,13 @@ function withZeroIndexes<T extends object>(
 
 function decodeAll<T>(
   inputs: readonly JsonValue[],
+  kind: "service" | "check",
   decode: (value: JsonValue) => T,
   errors: InvalidDefinitionInfo[],
 ): readonly T[] {
   return inputs.flatMap((each) => {
     try {
-      return [decode(each)];
+      return [decode(toApiDefinition(each, kind))];
     } catch (error) {
       errors.push({ message: getErrorMessage(error), isFatal: false });
       return [];

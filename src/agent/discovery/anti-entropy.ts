@@ -4,8 +4,14 @@ import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { groupBy } from "../../lib/util/collections/maps.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { getErrorMessage, isQuotaError, KvorumError } from "../../lib/util/errors.ts";
-import type { LocalCheck, ReadOptions, RemovedCatalogIds, RpcBackend } from "../../model/index.ts";
+import { isQuotaError, KvorumError } from "../../lib/util/errors.ts";
+import {
+  DEFAULT_READ_OPTIONS,
+  type LocalCheck,
+  type ReadOptions,
+  type RemovedCatalogIds,
+  type RpcBackend,
+} from "../../model/index.ts";
 import {
   adoptCatalogStatuses,
   isMarkedFailed,
@@ -160,7 +166,7 @@ export class AntiEntropy implements Disposable {
       if (!this.#stopped)
         this.#options.logger[level]("Failed to sync with the catalog", {
           state: this.#state,
-          error: getErrorMessage(error),
+          error,
         });
       this.#failed(error);
     });
@@ -211,7 +217,7 @@ export class AntiEntropy implements Disposable {
       await this.#register({ service: undefined, checks: [], token: "" });
     } catch (error) {
       crashOnBug(error);
-      this.#options.logger.debug("Failed to report the sync", { error: getErrorMessage(error) });
+      this.#options.logger.debug("Failed to report the sync", { error });
     }
   }
 
@@ -284,7 +290,10 @@ export class AntiEntropy implements Disposable {
   async #compare(): Promise<{ readonly isFailed: boolean }> {
     const { backend, local } = this.#options;
     const node = this.#node;
-    const options = this.#readOptions(this.#readFromLeader ? "default" : "stale");
+    // With `stale` consistency, any server that is not far behind the leader may respond. This
+    // spreads the load of the agents' periodic full syncs.
+    const consistency = this.#readFromLeader ? "default" : "stale";
+    const options: ReadOptions = { ...DEFAULT_READ_OPTIONS, consistency, maxStaleMs: 2_000 };
     this.#readFromLeader = false;
     const found = await backend.call("Catalog.NodeServices", { node: node.node, options });
     const { value: checks } = await backend.call("Health.Node", { node: node.node, options });
@@ -300,55 +309,27 @@ export class AntiEntropy implements Disposable {
     return { isFailed: isMarkedFailed(checks) };
   }
 
-  /**
-   * Builds the read options. With `stale` consistency, any server that is not far behind the leader
-   * may respond. This spreads the load of the agents' periodic full syncs.
-   */
-  #readOptions(consistency: "default" | "stale"): ReadOptions {
-    return {
-      datacenter: "",
-      token: "",
-      consistency,
-      maxStaleMs: 2_000,
-      minIndex: 0,
-      maxWaitMs: 0,
-      filter: "",
-    };
-  }
-
   async #write(): Promise<void> {
     const { local } = this.#options;
     const { services, checks, goneServices } = local.pending();
     const byService = groupBy(checks, ({ value }) => value.serviceId);
     const errors: unknown[] = [];
     const includesNode = !this.#nodeInSync;
-    const attempt = (items: readonly (() => Promise<void>)[]): Promise<unknown> =>
-      mapConcurrently(items, CATALOG_SYNC_CONCURRENCY, async (write) => {
+    const writeEach = <T>(items: readonly T[], write: (item: T) => Promise<void>) =>
+      mapConcurrently(items, CATALOG_SYNC_CONCURRENCY, async (item) => {
         try {
-          await write();
+          await write(item);
         } catch (error) {
           errors.push(error); // A failure does not stop the other writes.
         }
       });
-    await attempt(
-      goneServices.map(
-        ([id, token]) =>
-          () =>
-            this.#removeService(id, token),
-      ),
-    );
-    await attempt(
-      services.map((entry) => () => this.#writeService(entry, byService.get(entry.value.id) ?? [])),
+    await writeEach(goneServices, ([id, token]) => this.#removeService(id, token));
+    await writeEach(services, (entry) =>
+      this.#writeService(entry, byService.get(entry.value.id) ?? []),
     );
     // Re-read the pending checks, because some were written together with their service.
-    await attempt(local.pending().checks.map((entry) => () => this.#writeCheck(entry)));
-    await attempt(
-      local.pending().goneChecks.map(
-        ([id, token]) =>
-          () =>
-            this.#removeCheck(id, token),
-      ),
-    );
+    await writeEach(local.pending().checks, (entry) => this.#writeCheck(entry));
+    await writeEach(local.pending().goneChecks, ([id, token]) => this.#removeCheck(id, token));
     if (!this.#nodeInSync && errors.every(isDenial))
       await this.#register({ service: undefined, checks: [], token: "" });
     // A service's token may lack permission to write the node, which its next write omits.
@@ -399,7 +380,7 @@ export class AntiEntropy implements Disposable {
         this.#register({ service: undefined, checks: [entry], token }),
       ).catch((error: unknown) => {
         crashOnBug(error);
-        logger.debug("Failed to sync check", { check: checkId, error: getErrorMessage(error) });
+        logger.debug("Failed to sync check", { check: checkId, error });
       });
     }
   }
@@ -414,12 +395,8 @@ export class AntiEntropy implements Disposable {
       this.#register({ service: undefined, checks: [entry], token });
     const token = entry.token || this.#options.serviceToken({ checkId: value.checkId });
     const removed = await withAgentTokenFallback(token, send).catch((error: unknown) => {
-      if (
-        service === undefined ||
-        !(error instanceof KvorumError) ||
-        error.code !== "unknown-service"
-      )
-        throw error;
+      const isUnknownService = error instanceof KvorumError && error.code === "unknown-service";
+      if (service === undefined || !isUnknownService) throw error;
       return undefined;
     });
     if (removed === undefined) return this.#rewriteLostService(value.serviceId);

@@ -9,6 +9,7 @@ import {
 import type { Logger, RandomSource } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
+import { formatUuid } from "../../lib/util/uuid.ts";
 import {
   type AgentEvent,
   type FireEventRequest,
@@ -60,7 +61,8 @@ export class UserEventManager {
   async fire({ datacenter, token, ...event }: FireEventRequest): Promise<AgentEvent> {
     if (event.name === "") throw new BadRequestError("User event missing name");
     validateFilters(event);
-    const id = generateUuid(this.#options.random);
+    // As in Consul, the version bits of the ID are not set.
+    const id = formatUuid(this.#options.random.bytes(16));
     await this.#options.backend.call("Event.Fire", {
       ...encodeUserEvent({ ...event, id }),
       options: { datacenter, token },
@@ -75,13 +77,8 @@ export class UserEventManager {
     const body = decodeUserEvent(event);
     if (body === undefined) return;
     const { nodeName, services, logger, remoteExec } = this.#options;
-    if (
-      !matchesUserEventFilters(body, {
-        node: nodeName,
-        services: body.serviceFilter === "" ? [] : services(),
-      })
-    )
-      return;
+    const agent = { node: nodeName, services: body.serviceFilter === "" ? [] : services() };
+    if (!matchesUserEventFilters(body, agent)) return;
     if (body.name === REMOTE_EXEC_EVENT) {
       if (remoteExec === undefined)
         logger.info("Ignoring remote exec event, disabled", { id: body.id });
@@ -110,33 +107,14 @@ export class UserEventManager {
   }
 }
 
-function validateFilters({
-  nodeFilter,
-  serviceFilter,
-  tagFilter,
-}: FireEventRequest | Omit<FireEventRequest, "datacenter" | "token">): void {
-  if (tagFilter !== "" && serviceFilter === "")
+function validateFilters(event: Omit<FireEventRequest, "datacenter" | "token">): void {
+  const { nodeFilter: node, serviceFilter: service, tagFilter: tag } = event;
+  if (tag !== "" && service === "")
     throw new KvorumError("internal", "Cannot provide tag filter without service filter");
-  for (const [what, filter] of Object.entries({
-    node: nodeFilter,
-    service: serviceFilter,
-    tag: tagFilter,
-  })) {
+  for (const [what, filter] of Object.entries({ node, service, tag })) {
     const error = filter === "" ? undefined : Re2Pattern.validate(filter);
     if (error !== undefined) throw new KvorumError("internal", `Invalid ${what} filter: ${error}`);
   }
-}
-
-/** Formats 16 random bytes as a UUID. As in Consul, the version bits are not set. */
-function generateUuid(random: RandomSource): string {
-  const hex = Buffer.from(random.bytes(16)).toString("hex");
-  return [
-    hex.slice(0, 8),
-    hex.slice(8, 12),
-    hex.slice(12, 16),
-    hex.slice(16, 20),
-    hex.slice(20),
-  ].join("-");
 }
 
 /**

@@ -1,6 +1,5 @@
 import type { GossipService, KeyQueryResult } from "../../cluster/gossip/index.ts";
-import { assertNever } from "../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { KeyringOperation, KeyringPoolResponse } from "../../model/index.ts";
 
 const KEY_SIZES = [16, 24, 32];
@@ -25,19 +24,13 @@ export async function queryKeyring(
   const { wan, datacenter, operation, key } = query;
   const poolInfo = { wan, datacenter, segment: "" };
   const nodes = pool.members().filter(({ status }) => status === "alive");
+  const empty = { ...poolInfo, messages: {}, keys: {}, primaryKeys: {}, nodes: nodes.length };
   if (pool.encrypted && operation !== "list" && !KEY_SIZES.includes(key.length)) {
     // The key is invalid, so build the error that every member would return.
     const messages = Object.fromEntries(
       nodes.map(({ name }) => [name, "key size must be 16, 24 or 32 bytes"]),
     );
-    return {
-      ...poolInfo,
-      messages,
-      keys: {},
-      primaryKeys: {},
-      nodes: nodes.length,
-      error: `${nodes.length}/${nodes.length} nodes reported failure`,
-    };
+    return { ...empty, messages, error: `${nodes.length}/${nodes.length} nodes reported failure` };
   }
   try {
     const result = await run(pool, query);
@@ -52,14 +45,7 @@ export async function queryKeyring(
     };
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    return {
-      ...poolInfo,
-      messages: {},
-      keys: {},
-      primaryKeys: {},
-      nodes: nodes.length,
-      error: getErrorMessage(error),
-    };
+    return { ...empty, error: error.message };
   }
 }
 
@@ -71,18 +57,7 @@ function run(
   // If gossip encryption is off, members return the same error for every key. A key of invalid size
   // cannot be sent, so send a placeholder to obtain that error.
   const sent = encrypted || KEY_SIZES.includes(key.length) ? key : new Uint8Array(16);
-  switch (operation) {
-    case "list":
-      return keys.list(options);
-    case "install":
-      return keys.install(sent, options);
-    case "use":
-      return keys.use(sent, options);
-    case "remove":
-      return keys.remove(sent, options);
-    default:
-      return assertNever(operation);
-  }
+  return operation === "list" ? keys.list(options) : keys[operation](sent, options);
 }
 
 function summarizeFailures({ nodes, responseCount, errors }: KeyQueryResult): string {

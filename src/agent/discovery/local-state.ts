@@ -129,35 +129,22 @@ export class LocalState {
    * time: the agent ignores catalog deregistrations before that time.
    */
   setService(service: LocalService, token: string, removalCutoff?: number): void {
-    const registeredAt = removalCutoff ?? this.#options.clock.wall();
     const old = this.#services.get(service.id);
     const isUnchanged = old !== undefined && old.token === token && deepEqual(old.value, service);
-    this.#services.set(service.id, {
-      value: service,
-      token,
-      inSync: false,
-      removalCutoff: removalCutoff ?? IGNORE_TOMBSTONES_TIMESTAMP,
-      registeredAt,
-    });
+    this.#services.set(service.id, this.#createEntry(service, token, removalCutoff));
     this.#removedServices.delete(service.id);
     this.#dirtyServices.add(service.id);
     if (!isUnchanged) this.#notify(this.#serviceWatchers, service.id);
-    this.#changed();
+    this.#listeners.emit();
   }
 
   /** Adds or replaces a check, under the same rules as `setService`. */
   setCheck(check: LocalCheck, token: string, removalCutoff?: number): void {
-    const registeredAt = removalCutoff ?? this.#options.clock.wall();
     const old = this.#checks.get(check.checkId);
     const value = this.discardOutput ? { ...check, output: "" } : check;
+    const entry = this.#createEntry(value, token, removalCutoff);
     if (old !== undefined && old.token === token && deepEqual(old.value, value)) {
-      this.#checks.set(check.checkId, {
-        ...old,
-        value,
-        inSync: false,
-        removalCutoff: removalCutoff ?? IGNORE_TOMBSTONES_TIMESTAMP,
-        registeredAt,
-      });
+      this.#checks.set(check.checkId, { ...old, ...entry });
       this.#markCheck(check.checkId);
       return;
     }
@@ -165,15 +152,7 @@ export class LocalState {
     if (old !== undefined && old.value.serviceId !== value.serviceId)
       this.#checkIds.delete(old.value.serviceId, value.checkId);
     const transitions = old?.transitions ?? [];
-    this.#checks.set(check.checkId, {
-      value,
-      token,
-      inSync: false,
-      removalCutoff: removalCutoff ?? IGNORE_TOMBSTONES_TIMESTAMP,
-      registeredAt,
-      criticalSince,
-      transitions,
-    });
+    this.#checks.set(check.checkId, { ...entry, criticalSince, transitions });
     this.#checkIds.add(value.serviceId, value.checkId);
     this.#removedChecks.delete(check.checkId);
     this.#markCheck(check.checkId);
@@ -193,7 +172,7 @@ export class LocalState {
     this.#dirtyServices.delete(id);
     this.#removedServices.set(id, old.token);
     this.#notify(this.#serviceWatchers, id);
-    this.#changed();
+    this.#listeners.emit();
   }
 
   removeCheck(id: string): void {
@@ -205,7 +184,7 @@ export class LocalState {
     this.#cancelDeferredSync(id);
     this.#removedChecks.set(id, { token: old.token, serviceId: old.value.serviceId });
     this.#notify(this.#checkWatchers, old.value.serviceId);
-    this.#changed();
+    this.#listeners.emit();
   }
 
   /** Clears a check's `criticalSince` timestamp. Called when the check is restarted. */
@@ -349,7 +328,7 @@ export class LocalState {
     if (serviceId !== "" && this.#services.has(serviceId)) this.markServiceOutOfSync(serviceId);
     else if (serviceId === "" && this.#checks.has(checkId)) this.markCheckOutOfSync(checkId);
     else return;
-    this.#changed();
+    this.#listeners.emit();
   }
 
   /** Adopts the tags from the catalog, for a service with `enable_tag_override`. */
@@ -389,9 +368,15 @@ export class LocalState {
     this.#deferred.clear();
   }
 
+  #createEntry<T>(value: T, token: string, restoredAt: number | undefined): Entry<T> {
+    const removalCutoff = restoredAt ?? IGNORE_TOMBSTONES_TIMESTAMP;
+    const registeredAt = restoredAt ?? this.#options.clock.wall();
+    return { value, token, inSync: false, removalCutoff, registeredAt };
+  }
+
   #markCheck(id: string): void {
     this.#dirtyChecks.add(id);
-    this.#changed();
+    this.#listeners.emit();
   }
 
   #defer(id: string, maxDelayMs: number): void {
@@ -412,10 +397,6 @@ export class LocalState {
   #cancelDeferredSync(id: string): void {
     this.#deferred.get(id)?.[Symbol.dispose]();
     this.#deferred.delete(id);
-  }
-
-  #changed(): void {
-    this.#listeners.emit();
   }
 
   #notify(watchers: SetMap<string, () => void>, id: string): void {

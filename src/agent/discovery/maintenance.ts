@@ -8,7 +8,7 @@ import {
   SERVICE_MAINTENANCE_PREFIX,
 } from "../../model/index.ts";
 import type { LocalState } from "./local-state.ts";
-import type { RegistrationFileStore } from "./registration-files.ts";
+import type { PersistedCheck, RegistrationFileStore } from "./registration-files.ts";
 
 function serviceMaintenanceId(serviceId: string): string {
   return `${SERVICE_MAINTENANCE_PREFIX}${serviceId}`;
@@ -76,12 +76,7 @@ export class MaintenanceManager {
     await this.#change(NODE_MAINTENANCE_ID, undefined, request);
   }
 
-  async restore(stored: {
-    readonly serviceId: string;
-    readonly reason: string;
-    readonly token: string;
-    readonly at: number;
-  }): Promise<void> {
+  async restore(stored: Extract<PersistedCheck, { readonly kind: "maintenance" }>): Promise<void> {
     const { local, registrationFiles, nodeName } = this.#deps;
     const service = local.service(stored.serviceId);
     if (stored.serviceId !== "" && service === undefined)

@@ -23,47 +23,35 @@ export interface CriticalServiceReaperOptions {
  * Deregisters services whose check has been critical for longer than
  * `deregister_critical_service_after`.
  */
-export class CriticalServiceReaper implements Disposable {
-  readonly #options: CriticalServiceReaperOptions;
-  #timer: Disposable | undefined;
-
-  constructor(options: CriticalServiceReaperOptions) {
-    this.#options = options;
-    this.#scheduleNext();
-  }
-
-  [Symbol.dispose](): void {
-    this.#timer?.[Symbol.dispose]();
-  }
-
-  #scheduleNext(): void {
-    const { clock, intervalMs } = this.#options;
-    this.#timer = clock.after(intervalMs > 0 ? intervalMs : REAP_INTERVAL_MS, () => {
-      this.#reap();
-      this.#scheduleNext();
+export function startCriticalServiceReaper(options: CriticalServiceReaperOptions): Disposable {
+  const { clock, intervalMs } = options;
+  const schedule = (): Disposable =>
+    clock.after(intervalMs > 0 ? intervalMs : REAP_INTERVAL_MS, () => {
+      reap(options);
+      timer = schedule();
     });
-  }
+  let timer = schedule();
+  return { [Symbol.dispose]: () => timer[Symbol.dispose]() };
+}
 
-  #reap(): void {
-    const { runs, local, clock, logger, deregister } = this.#options;
-    for (const { id, afterMs } of runs.reapable()) {
-      const entry = local.checkEntry(id);
-      if (
-        entry?.criticalSince === undefined ||
-        entry.value.serviceId === "" ||
-        clock.now() - entry.criticalSince <= afterMs
-      )
-        continue;
-      const service = entry.value.serviceId;
-      logger.info("Check has been critical for too long, deregistering its service", {
-        check: id,
-        service,
-        afterMs,
-      });
-      deregister(service).catch((error: unknown) => {
-        crashOnBug(error);
-        logger.error("Failed to deregister service", { service, error });
-      });
-    }
+function reap({ runs, local, clock, logger, deregister }: CriticalServiceReaperOptions): void {
+  for (const { id, afterMs } of runs.reapable()) {
+    const entry = local.checkEntry(id);
+    if (
+      entry?.criticalSince === undefined ||
+      entry.value.serviceId === "" ||
+      clock.now() - entry.criticalSince <= afterMs
+    )
+      continue;
+    const service = entry.value.serviceId;
+    logger.info("Check has been critical for too long, deregistering its service", {
+      check: id,
+      service,
+      afterMs,
+    });
+    deregister(service).catch((error: unknown) => {
+      crashOnBug(error);
+      logger.error("Failed to deregister service", { service, error });
+    });
   }
 }

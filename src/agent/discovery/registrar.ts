@@ -180,14 +180,8 @@ export class ServiceRegistrar {
         restored: { at, report: reports.get(definition.id) },
       });
     };
-    for (const {
-      definition,
-      checks,
-      sidecar,
-      isTask,
-      at,
-      checksAt,
-    } of await registrationFiles.services()) {
+    for (const stored of await registrationFiles.services()) {
+      const { definition, checks, sidecar, isTask, at, checksAt } = stored;
       const id = definition.id || definition.name;
       if (this.#services.get(id)?.source === "config") {
         await registrationFiles.deleteService(id);
@@ -253,17 +247,15 @@ export class ServiceRegistrar {
       );
       stored.checks.add(check.id || check.name);
     }
-    const isStillConfigured = (registration: Pick<Registration, "source"> | undefined): boolean =>
-      // A client may have re-registered the entry through the API in the meantime.
-      registration?.source === "config";
+    // A client may have re-registered an entry through the API in the meantime.
     for (const id of before.services)
-      if (!stored.services.has(id) && isStillConfigured(this.#services.get(id)))
+      if (!stored.services.has(id) && this.isConfigured({ serviceId: id }))
         await this.#removeService(id);
     for (const id of before.checks) {
       const parent = this.#options.local.check(id)?.serviceId ?? "";
       if (
         !stored.checks.has(id) &&
-        isStillConfigured(this.#checks.get(id)) &&
+        this.isConfigured({ checkId: id }) &&
         this.#services.get(parent)?.sidecar !== true
       )
         await this.#removeCheck(id);

@@ -88,13 +88,10 @@ export class RegistrationFileStore {
     id: string,
     { definition, checks, sidecar, isTask, at, checksAt }: PersistedService,
   ): Promise<void> {
-    const fields = {
+    return this.#save("services", id, {
       Service: encodeServiceDefinition(definition),
       Checks: checks.map(encodeCheckDefinition),
       Sidecar: sidecar,
-    };
-    return this.#save("services", id, {
-      ...fields,
       Task: isTask ?? null,
       Registered: at,
       ChecksRegistered: checksAt,

@@ -4,11 +4,9 @@ import {
   IGNORE_TOMBSTONES_TIMESTAMP,
   type RemovedCatalogIds,
 } from "../../model/index.ts";
+import type { ServiceEntry } from "./local-state.ts";
 
-interface CutoffEntry {
-  readonly removalCutoff: number;
-  readonly registeredAt: number;
-}
+type CutoffEntry = Pick<ServiceEntry, "removalCutoff" | "registeredAt">;
 
 /**
  * An empty list of removed services and checks. It is the default when a registration response does

@@ -1,5 +1,6 @@
 import { formatAddress } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { asString } from "../../lib/util/json.ts";
 import {
   type CheckDefinition,
   getSidecarServiceId,
@@ -31,7 +32,7 @@ export function buildSidecarDefinition(
   const parentId = parent.id || parent.name;
   const id = getSidecarServiceId(parentId);
   const proxy = sidecar.proxy ?? {};
-  const host = textOr(proxy["LocalServiceAddress"], "127.0.0.1");
+  const host = asString(proxy["LocalServiceAddress"]) || "127.0.0.1";
   const port = sidecar.port > 0 ? sidecar.port : allocatePort(id, services, ports);
   const address = sidecar.address || parent.address;
   const {
@@ -55,8 +56,8 @@ export function buildSidecarDefinition(
     token: sidecar.token || parent.token,
     connect: sidecar.connect && { native: sidecar.connect.native, sidecar: undefined },
     proxy: {
-      DestinationServiceName: textOr(DestinationServiceName, parent.name),
-      DestinationServiceID: textOr(DestinationServiceID, parentId),
+      DestinationServiceName: asString(DestinationServiceName) || parent.name,
+      DestinationServiceID: asString(DestinationServiceID) || parentId,
       LocalServiceAddress: host,
       ...(localPort > 0 ? { LocalServicePort: localPort } : {}),
       ...rest,
@@ -66,20 +67,14 @@ export function buildSidecarDefinition(
     checks:
       sidecar.checks.length > 0
         ? sidecar.checks
-        : buildDefaultChecks({ parentId, target: formatAddress(address || host, port) }),
+        : buildDefaultChecks(parentId, formatAddress(address || host, port)),
   };
 }
 
 /**
  * Returns the default sidecar checks: a TCP check of the proxy and an alias of the parent service.
  */
-function buildDefaultChecks({
-  parentId,
-  target,
-}: {
-  readonly parentId: string;
-  readonly target: string;
-}): readonly CheckDefinition[] {
+function buildDefaultChecks(parentId: string, target: string): readonly CheckDefinition[] {
   return [
     {
       ...EMPTY_CHECK_DEFINITION,
@@ -142,8 +137,4 @@ function allocatePort(
     "internal",
     `Bad request: Invalid SidecarService: No ports left for sidecars in the configured range [${min}, ${max}]`,
   );
-}
-
-function textOr(value: unknown, fallback: string): string {
-  return typeof value === "string" && value !== "" ? value : fallback;
 }

@@ -30,6 +30,12 @@ interface LastReport extends Report {
   readonly writtenAt: MonotonicMs;
 }
 
+interface TtlCheckStateStoreOptions {
+  readonly clock: Clock;
+  readonly registrationFiles: RegistrationFileStore;
+  readonly logger: Logger;
+}
+
 /**
  * Persists the last update of each TTL check, so that the update stays valid for its full TTL
  * across an agent restart. If a check's status does not change, its file is rewritten only
@@ -41,15 +47,7 @@ export class TtlCheckStateStore implements AsyncDisposable {
   readonly #logger: Logger;
   readonly #last = new Map<string, LastReport>();
 
-  constructor({
-    clock,
-    registrationFiles,
-    logger,
-  }: {
-    readonly clock: Clock;
-    readonly registrationFiles: RegistrationFileStore;
-    readonly logger: Logger;
-  }) {
+  constructor({ clock, registrationFiles, logger }: TtlCheckStateStoreOptions) {
     this.#clock = clock;
     this.#registrationFiles = registrationFiles;
     this.#logger = logger;
@@ -98,12 +96,7 @@ export class TtlCheckStateStore implements AsyncDisposable {
     const stored = await this.#registrationFiles.reports();
     return stored
       .filter(({ expires }) => expires > now)
-      .map(({ checkId, status, output, expires }) => ({
-        checkId,
-        status,
-        output,
-        remainingMs: expires - now,
-      }));
+      .map(({ expires, ...report }) => ({ ...report, remainingMs: expires - now }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

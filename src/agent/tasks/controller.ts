@@ -379,10 +379,7 @@ export class TaskController {
     const { registrations, clock, logger } = this.#options;
     const deregistered = registrations.deregister(this.#work.task.id).catch((error: unknown) => {
       crashOnBug(error);
-      logger.warn("Failed to deregister a task; will retry", {
-        task: this.#work.task.id,
-        error: getErrorMessage(error),
-      });
+      logger.warn("Failed to deregister a task; will retry", { task: this.#work.task.id, error });
     });
     await waitAtMost(clock, DEREGISTER_TIMEOUT_MS, deregistered);
   }
@@ -398,11 +395,7 @@ export class TaskController {
 
   async #fail(error: unknown): Promise<void> {
     const { state } = this.#status;
-    this.#options.logger.warn("Task failed", {
-      task: this.#work.task.id,
-      state,
-      error: getErrorMessage(error),
-    });
+    this.#options.logger.warn("Task failed", { task: this.#work.task.id, state, error });
     await this.#deregister();
     this.#transition(state === "starting" || state === "running" ? "failed" : "rejected", {
       error: explainError(error),
@@ -429,7 +422,7 @@ export class TaskController {
     this.#options.logger.debug("Retrying a task step", {
       task: this.#work.task.id,
       state: this.#status.state,
-      error: getErrorMessage(error),
+      error,
     });
     await sleepUnlessAborted(this.#options.clock, this.#backoff.nextMs(), signal);
   }

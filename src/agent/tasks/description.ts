@@ -6,8 +6,14 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import {
+  asStrings,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../lib/util/json.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { encodeReason } from "../../model/index.ts";
 import type {
@@ -97,9 +103,7 @@ export class NodeDescriber {
       return true;
     } catch (error) {
       crashOnBug(error);
-      this.#options.logger.warn("Failed to describe this node; retrying", {
-        error: getErrorMessage(error),
-      });
+      this.#options.logger.warn("Failed to describe this node; retrying", { error });
       return false;
     }
   }
@@ -162,13 +166,11 @@ function listPlugins({
   const enabled = plugins.filter(({ Enabled }) => Enabled === true);
   return [...PLUGIN_TYPES].flatMap(([capability, Type]) => {
     const managed = enabled.filter((plugin) => {
-      const interfaces = toStringArray(
-        getObjectField(getObjectField(plugin, "Config"), "Interface")["Types"],
-      );
+      const interfaces = asStrings(getObjectField(plugin, "Config", "Interface")["Types"]);
       return interfaces.some((name) => name.startsWith(`docker.${capability}/`));
     });
     const names = new Set([
-      ...toStringArray(getObjectField(info, "Plugins")[Type]),
+      ...asStrings(getObjectField(info, "Plugins")[Type]),
       ...managed.map(({ Name }) => String(Name)),
     ]);
     return [...names].sort().map((Name) => ({ Type, Name }));
@@ -177,7 +179,7 @@ function listPlugins({
 
 function describeFromEngine(engine: EngineInfo): NodeDescription {
   const { info } = engine;
-  const labels = toStringArray(info["Labels"]);
+  const labels = asStrings(info["Labels"]);
   const generic = info["GenericResources"];
   return {
     Hostname: String(info["Name"] ?? ""),
@@ -202,13 +204,12 @@ function describeFromMachine(
   report: JsonObject,
   runtime: Readonly<Record<string, string>>,
 ): NodeDescription {
-  const [host, memory] = [report["Host"], report["Memory"]];
   return {
-    Hostname: isJsonObject(host) ? String(host["hostname"] ?? "") : "",
+    Hostname: String(getObjectField(report, "Host")["hostname"] ?? ""),
     Platform: { Architecture: runtime["arch"] ?? "", OS: runtime["os"] ?? "" },
     Resources: {
       NanoCPUs: Number(runtime["cpu_count"] ?? 0) * 1e9,
-      MemoryBytes: isJsonObject(memory) ? Number(memory["total"] ?? 0) : 0,
+      MemoryBytes: Number(getObjectField(report, "Memory")["total"] ?? 0),
     },
     Engine: { EngineVersion: "" },
   };
@@ -222,10 +223,6 @@ function parseGenericResource(value: JsonValue): readonly GenericResource[] {
   return isJsonObject(amount)
     ? [{ DiscreteResourceSpec: { Kind: String(amount["Kind"]), Value: Number(amount["Value"]) } }]
     : [];
-}
-
-function toStringArray(value: JsonValue | undefined): readonly string[] {
-  return isJsonArray(value) ? value.map(String) : [];
 }
 
 function parseLabels(lines: readonly string[]): Labels {

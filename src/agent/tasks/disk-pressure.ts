@@ -8,7 +8,6 @@ import {
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
   DISK_CHECK_INTERVAL_MS,
@@ -97,8 +96,7 @@ export class DiskPressureMonitor {
       await this.#options.removeImages(async () => !signal.aborted && this.#isEngineDiskFilling());
     } catch (error) {
       crashOnBug(error);
-      if (!signal.aborted)
-        this.#options.logger.warn("Cannot remove unused images", { error: getErrorMessage(error) });
+      if (!signal.aborted) this.#options.logger.warn("Cannot remove unused images", { error });
     }
   }
 }

@@ -146,6 +146,12 @@ export interface ContainerAttempt {
 
 export type ContainerAttemptId = Pick<ContainerAttempt, "name" | "number">;
 
+/** A task and, if it is supervised, one run of one of its containers. */
+export interface TaskAttempt {
+  readonly task: TaskRow;
+  readonly run?: ContainerAttemptId | undefined;
+}
+
 export interface ContainerAttemptLogOptions extends TaskLogOptions {
   readonly run?: ContainerAttemptId | undefined;
 }

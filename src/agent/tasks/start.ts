@@ -50,7 +50,7 @@ import type {
   TaskRegistrar,
 } from "./interfaces.ts";
 import { TaskOutcomeLog } from "./outcomes.ts";
-import { ProcessDriver } from "./process/driver.ts";
+import { ProcessDriver, type ProcessDriverOptions } from "./process/driver.ts";
 import { TaskStatusReporter } from "./reporter.ts";
 import { serveTaskStream } from "./streams/serve.ts";
 import { createStreamTarget, type TargetContainer } from "./streams/target.ts";
@@ -114,14 +114,7 @@ export interface TaskRunnerOptions {
   /** Defaults to the probe for this machine. */
   readonly hostProbe?: HostProbe | undefined;
   /** Options for process tasks, or `undefined` to disable them. */
-  readonly processes:
-    | {
-        /** The default working directory. */
-        readonly workingDirectory: string;
-        /** The agent's own environment. */
-        readonly env: Readonly<Record<string, string | undefined>>;
-      }
-    | undefined;
+  readonly processes: Pick<ProcessDriverOptions, "workingDirectory" | "env"> | undefined;
 }
 
 export interface TaskOutput {
@@ -204,17 +197,14 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
         (await port.report({ nodeId, statuses: [], unhealthyTask })).verdict ?? "replace",
     });
   const processDirectory = `${options.directory}/processes`;
+  const processOptions = options.processes && {
+    ...platform,
+    ...options.processes,
+    taskFiles,
+    node,
+  };
   const processes =
-    options.processes === undefined
-      ? undefined
-      : new ProcessDriver({
-          ...platform,
-          ...options.processes,
-          logger,
-          taskFiles,
-          node,
-          directory: processDirectory,
-        });
+    processOptions && new ProcessDriver({ ...processOptions, logger, directory: processDirectory });
   const processDriver: TaskDriver = processes ?? unavailableDriver("processes", PROCESSES_OFF);
   const containerDriver: TaskDriver =
     containers ?? unavailableDriver("containers", engineError ?? NO_ENGINE);
@@ -263,7 +253,11 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     const run = selectContainerAttempt(task, (tasks.find(task.id) ?? task).status, logOptions);
     yield* getDriver(task).logs(task, { ...logOptions, run }, signal);
   };
-  const targetOptions = buildTargetOptions(options, engine, { processDriver, taskFiles, node });
+  const targetOptions = {
+    node: options.node,
+    engine,
+    processes: processOptions && { ...processOptions, sandboxes: processDriver.sandboxes },
+  };
   return {
     get idle() {
       return tasks.idle;
@@ -298,25 +292,6 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       logger.warn("Cannot remove the containers of this node while its engine is unavailable");
       await orphanCleaner?.recordOwner();
     },
-  };
-}
-
-function buildTargetOptions(
-  { node: identity, processes, platform: { accounts } }: TaskRunnerOptions,
-  engine: DockerClient | undefined,
-  {
-    processDriver: { sandboxes },
-    ...shared
-  }: {
-    readonly processDriver: TaskDriver;
-    readonly taskFiles: TaskFileStore;
-    readonly node: () => Promise<NodeDescription>;
-  },
-): Parameters<typeof createStreamTarget>[1] {
-  return {
-    node: identity,
-    engine,
-    processes: processes && { ...processes, ...shared, accounts, sandboxes },
   };
 }
 
@@ -402,44 +377,28 @@ function createTaskFileStore(
 function connectEngine(
   scope: Scope,
   address: string,
-  {
-    platform,
-    logger,
-    directory,
-    port,
-    nodeId,
-    isVolumeHidden: isHidden,
-    protectsIdleVolumes,
-    onEngineTraits: onTraits,
-  }: TaskRunnerOptions,
+  options: TaskRunnerOptions,
 ): Pick<DockerTaskDriverOptions, "engine" | "monitor" | "orphanCleaner"> & {
   readonly inventory: VolumeInventoryReporter;
   readonly keeper: VolumeKeeper;
   readonly pulledImages: PulledImageStore;
 } {
+  const { platform, logger, directory, port, nodeId } = options;
   const { clock, files, random } = platform;
   const engine = scope.use(createDockerClient(address, platform));
   const findUnused = async (images: readonly string[]): Promise<readonly string[] | undefined> =>
     (await port.report({ nodeId, statuses: [], images })).unusedImages;
-  const owner = resolve(directory);
-  const isEnabled = protectsIdleVolumes === true;
-  const keeper = new VolumeKeeper(scope, { isEnabled, engine, nodeId, clock, random, logger });
+  const deps = { engine, nodeId, clock, logger, files };
+  const isEnabled = options.protectsIdleVolumes === true;
+  const isHidden = options.isVolumeHidden;
+  const keeper = new VolumeKeeper(scope, { ...deps, isEnabled, random });
   return {
     keeper,
     engine,
-    monitor: new EngineMonitor(scope, { engine, clock, logger, onTraits }),
-    orphanCleaner: new OrphanedContainerCleaner({ engine, logger, nodeId, owner, platform }),
-    inventory: new VolumeInventoryReporter(scope, {
-      engine,
-      nodeId,
-      port,
-      files,
-      clock,
-      logger,
-      isHidden,
-      keeper,
-    }),
-    pulledImages: new PulledImageStore({ engine, logger, files, directory, findUnused }),
+    monitor: new EngineMonitor(scope, { ...deps, onTraits: options.onEngineTraits }),
+    orphanCleaner: new OrphanedContainerCleaner({ ...deps, owner: resolve(directory), platform }),
+    inventory: new VolumeInventoryReporter(scope, { ...deps, port, isHidden, keeper }),
+    pulledImages: new PulledImageStore({ ...deps, directory, findUnused }),
   };
 }
 
@@ -468,6 +427,7 @@ function createTaskServices(
       fetchTokens: async (taskId) => (await port.fetchTokens?.(taskId)) ?? [],
     }),
   );
+  const supervisorDeps = { clock, web, grpc, logger, records, fileVolumes, node, hostShutdown };
   return {
     records,
     outcomes: new TaskOutcomeLog(files, `${directory}/outcomes.json`, logger),
@@ -477,17 +437,7 @@ function createTaskServices(
       // A supervisor would retry forever without a driver. The stub fails the task instead.
       const available = isProcess(work.task) ? processes : drivers.containers;
       return available !== undefined && needsContainerSupervisor(work.task.spec)
-        ? new TaskSupervisor(work, {
-            clock,
-            web,
-            grpc,
-            logger,
-            driver,
-            records,
-            fileVolumes,
-            node,
-            hostShutdown,
-          })
+        ? new TaskSupervisor(work, { ...supervisorDeps, driver })
         : driver;
     },
     volumeRemover: new VolumeRemover({

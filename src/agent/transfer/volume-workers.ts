@@ -7,13 +7,7 @@ import {
 } from "../../lib/docker-client/index.ts";
 import type { RandomSource } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import {
-  asJsonObject,
-  isJsonArray,
-  isJsonObject,
-  type JsonObject,
-  type JsonValue,
-} from "../../lib/util/json.ts";
+import { asJsonObject, isJsonArray, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { Labels, VolumeSpec } from "../../model/workload/index.ts";
 import { findTaskId, LABEL_TASK_ID } from "../tasks/index.ts";
 import {
@@ -276,8 +270,7 @@ export class VolumeWorkerLauncher {
 
   async #listContainers(filters: JsonObject): Promise<readonly JsonObject[]> {
     const query = new URLSearchParams({ all: "1", filters: JSON.stringify(filters) });
-    const request = { method: "GET", path: `/containers/json?${query}` };
-    return (await this.#options.engine.list(request)).filter(isJsonObject);
+    return this.#options.engine.list(`/containers/json?${query}`);
   }
 
   async #removeContainer(id: string): Promise<void> {

@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { pack } from "tar-stream";
 import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
+import { isJsonArray } from "../../lib/util/json.ts";
 import { list, stringSchema } from "../../lib/util/schema.ts";
 
 /** Time allowed for importing the worker's image, which has about 100 MB. */
@@ -100,7 +100,7 @@ async function importImage(
 async function removeWorkerImages(engine: DockerClient): Promise<void> {
   const filters = JSON.stringify({ reference: [REPOSITORY] });
   const path = `/images/json?${new URLSearchParams({ filters })}`;
-  for (const { RepoTags } of (await engine.list({ method: "GET", path })).filter(isJsonObject))
+  for (const { RepoTags } of await engine.list(path))
     for (const name of isJsonArray(RepoTags) ? RepoTags : [])
       await engine.call({ method: "DELETE", path: `/images/${String(name)}` });
 }

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { FileSystem, Logger } from "../../lib/platform/index.ts";
 import { parseJson } from "../../lib/util/encoding/json-parse.ts";
-import { isJsonObject, writeJson } from "../../lib/util/json.ts";
+import { asJsonObject, writeJson } from "../../lib/util/json.ts";
 import type { WatchCheckpoint } from "./core/index.ts";
 
 /**
@@ -14,11 +14,7 @@ export class WatchCheckpointStore {
   readonly #logger: Logger;
   readonly #seen = new Map<string, WatchCheckpoint>();
 
-  private constructor({
-    directory,
-    files,
-    logger,
-  }: { readonly directory: string; readonly files: FileSystem; readonly logger: Logger }) {
+  private constructor(directory: string, files: FileSystem, logger: Logger) {
     this.#directory = directory === "" ? "" : `${directory}/watches`;
     this.#files = files;
     this.#logger = logger;
@@ -33,7 +29,7 @@ export class WatchCheckpointStore {
     readonly files: FileSystem;
     readonly logger: Logger;
   }): Promise<WatchCheckpointStore> {
-    const store = new WatchCheckpointStore(options);
+    const store = new WatchCheckpointStore(options.directory, options.files, options.logger);
     await store.#load();
     return store;
   }
@@ -78,13 +74,10 @@ export class WatchCheckpointStore {
       const path = `${this.#directory}/${name}`;
       try {
         const stored = parseJson((await this.#files.read(path))?.toString("utf8") ?? "");
-        if (
-          !isJsonObject(stored) ||
-          typeof stored["Digest"] !== "string" ||
-          typeof stored["Event"] !== "string"
-        )
+        const { Digest: digest, Event: event } = asJsonObject(stored);
+        if (typeof digest !== "string" || typeof event !== "string")
           throw new Error("invalid watch state format");
-        this.#seen.set(name, { digest: stored["Digest"], event: stored["Event"] });
+        this.#seen.set(name, { digest, event });
       } catch (error) {
         this.#logger.warn("Cannot read the state of a watch: it will fire once more", {
           file: path,

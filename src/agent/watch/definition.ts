@@ -1,4 +1,4 @@
-import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
+import { tryParseDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   isJsonArray,
@@ -182,20 +182,13 @@ function parseHeaders(value: JsonValue | undefined): readonly (readonly [string,
 }
 
 function duration(value: JsonValue | undefined, name: string): number {
-  try {
-    if (typeof value !== "string") throw new WatchConfigError(`Expecting ${name} to be a string`);
-    const ms = durationToMs(parseDuration(value));
-    if (ms <= 0)
-      throw new WatchConfigError(
-        `Failed to parse ${name}: ${JSON.stringify(value)} must be longer than 0`,
-      );
-    return ms;
-  } catch (error) {
-    if (!(error instanceof DurationError)) throw error;
-    throw new WatchConfigError(
-      `Failed to parse ${name}: time: invalid duration ${JSON.stringify(value)}`,
-    );
-  }
+  if (typeof value !== "string") throw new WatchConfigError(`Expecting ${name} to be a string`);
+  const ms = tryParseDurationMs(value);
+  if (ms !== undefined && ms > 0) return ms;
+  const quoted = JSON.stringify(value);
+  const reason =
+    ms === undefined ? `time: invalid duration ${quoted}` : `${quoted} must be longer than 0`;
+  throw new WatchConfigError(`Failed to parse ${name}: ${reason}`);
 }
 
 function pick(definition: JsonObject, wanted: (name: string) => boolean): JsonObject {

@@ -18,6 +18,12 @@ export interface WatchHandlerDeps {
   readonly logger: Logger;
 }
 
+interface Invocation extends WatchHandlerDeps {
+  readonly index: string;
+  readonly body: Buffer;
+  readonly signal: AbortSignal;
+}
+
 /** Runs a handler to completion. Failures are logged and not retried. */
 export async function runWatchHandler(
   handler: WatchHandler,
@@ -26,19 +32,13 @@ export async function runWatchHandler(
   signal: AbortSignal,
 ): Promise<void> {
   const body = Buffer.from(`${change.text}\n`);
-  if (handler.kind === "web")
-    return callHttpHandler(handler, { index: change.index, body, signal }, dependencies);
-  return runProgram(handler, { index: change.index, body, signal }, dependencies);
+  const call = { ...dependencies, index: change.index, body, signal };
+  return handler.kind === "web" ? callHttpHandler(handler, call) : runProgram(handler, call);
 }
 
 async function runProgram(
   { command, timeoutMs }: WatchHandler & { readonly kind: "program" },
-  {
-    index,
-    body,
-    signal,
-  }: { readonly index: string; readonly body: Buffer; readonly signal: AbortSignal },
-  { processes, logger }: WatchHandlerDeps,
+  { index, body, signal, processes, logger }: Invocation,
 ): Promise<void> {
   const name = typeof command === "string" ? command : `[${command.join(", ")}]`;
   const failed = (error: string): void =>
@@ -67,12 +67,7 @@ async function runProgram(
 
 async function callHttpHandler(
   { url, method, headers, timeoutMs, skipVerify }: WatchHandler & { readonly kind: "web" },
-  {
-    index,
-    body,
-    signal,
-  }: { readonly index: string; readonly body: Buffer; readonly signal: AbortSignal },
-  { web, logger }: WatchHandlerDeps,
+  { index, body, signal, web, logger }: Invocation,
 ): Promise<void> {
   if (web === undefined)
     return logger.error("Failed to invoke http watch handler", {

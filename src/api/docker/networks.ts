@@ -125,10 +125,9 @@ async function filterVisible(
 ): Promise<readonly JsonObject[]> {
   const networks = all.filter((network) => !isPredefined(network));
   if (context.port.state().manager) return networks;
-  const localNetworks = await context.engine?.client.list({
-    method: "GET",
-    path: `/networks?filters=${encodeURIComponent(JSON.stringify({ label: [LABEL_NETWORK] }))}`,
-  });
+  const localNetworks = await context.engine?.client.list(
+    `/networks?filters=${encodeURIComponent(JSON.stringify({ label: [LABEL_NETWORK] }))}`,
+  );
   const localIds = new Set(asJsonObjects(localNetworks).map(getSwarmNetworkId));
   return networks.filter(({ Id, Ingress }) => Ingress === true || localIds.has(String(Id)));
 }

@@ -11,7 +11,7 @@ import {
 } from "../platform/index.ts";
 import { parseJson } from "../util/encoding/json-parse.ts";
 import { KvorumError } from "../util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../util/json.ts";
+import { asJsonObjects, isJsonArray, isJsonObject, type JsonObject } from "../util/json.ts";
 import { type EngineAddress, parseDockerHost } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
 import { API_VERSION, DOCKER_REQUEST_TIMEOUT_MS, UNPACED_OUTPUT_BYTES } from "./limits.ts";
@@ -160,15 +160,21 @@ export class DockerClient implements Disposable {
     return value;
   }
 
-  /** Sends a request and parses the response as a JSON array. */
-  async list(call: DockerRequest): Promise<readonly JsonValue[]> {
-    const value = parseJson((await this.request(call)).body.toString("utf8"));
+  /** Fetches the JSON object at `path`. */
+  inspect(path: string, signal?: AbortSignal): Promise<JsonObject> {
+    return this.object({ method: "GET", path, signal });
+  }
+
+  /** Fetches the JSON array at `path`, and returns its objects. */
+  async list(
+    path: string,
+    limits?: Pick<DockerRequest, "signal" | "timeoutMs">,
+  ): Promise<readonly JsonObject[]> {
+    const { body } = await this.request({ ...limits, method: "GET", path });
+    const value = parseJson(body.toString("utf8"));
     if (value !== null && !isJsonArray(value))
-      throw new KvorumError(
-        "internal",
-        `The engine's response to ${call.method} ${call.path} is not a list`,
-      );
-    return value ?? [];
+      throw new KvorumError("internal", `The engine's response to GET ${path} is not a list`);
+    return asJsonObjects(value);
   }
 
   /**

@@ -18,6 +18,6 @@ export {
   encodeDockerFrame,
   stripFrameHeaders,
 } from "./frames.ts";
-export { GATEWAY_NETWORK, getBridgeDevice, inspectOrEmpty } from "./inspect.ts";
+export { GATEWAY_NETWORK, getBridgeDevice, inspectOrEmpty, withFilters } from "./inspect.ts";
 export { type PullRequest, pullImage } from "./pull.ts";
 export { type EngineTraits, readEngineTraits } from "./traits.ts";

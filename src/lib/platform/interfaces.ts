@@ -389,7 +389,6 @@ export interface AuditRecord {
   readonly status: number;
 }
 
-/** A node's only access to time, randomness, network, disk, logging and metrics. */
 /** The memory that this process may use. */
 export interface MemoryLimits {
   /** V8's heap size limit. */
@@ -398,6 +397,7 @@ export interface MemoryLimits {
   readonly totalBytes: number;
 }
 
+/** A node's only access to time, randomness, network, disk, logging and metrics. */
 export interface Platform {
   readonly clock: Clock;
   readonly random: RandomSource;

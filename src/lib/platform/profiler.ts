@@ -37,19 +37,12 @@ export class V8Profiler implements Profiler {
   }
 
   memory(): string {
-    const spaces = getHeapSpaceStatistics().map(
-      ({
-        space_name: name,
-        space_size: size,
-        space_used_size: used,
-        physical_space_size: physical,
-      }) => ({
-        Name: name,
-        SizeBytes: size,
-        UsedBytes: used,
-        PhysicalBytes: physical,
-      }),
-    );
+    const spaces = getHeapSpaceStatistics().map((space) => ({
+      Name: space.space_name,
+      SizeBytes: space.space_size,
+      UsedBytes: space.space_used_size,
+      PhysicalBytes: space.physical_space_size,
+    }));
     return writeJson({
       Process: { ...process.memoryUsage() },
       Heap: { ...getHeapStatistics() },

@@ -119,39 +119,17 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
   let printing = listen(options.log.level);
   scope.defer(() => printing[Symbol.dispose]());
 
-  const metrics = new MetricsRegistry({
-    clock: realClock,
-    prefix: options.metrics?.prefix ?? "consul",
-    hostName: options.metrics?.hostName,
-  });
-  if (options.metrics?.rules !== undefined) metrics.filter(new MetricFilter(options.metrics.rules));
+  const { prefix = "consul", hostName, rules, targets } = options.metrics ?? {};
+  const style = { prefix, hostName };
+  const metrics = new MetricsRegistry({ clock: realClock, ...style });
+  if (rules !== undefined) metrics.filter(new MetricFilter(rules));
   scope.use(registerRuntimeMetrics(metrics));
   registerQueueMetrics(scope, metrics);
   const network = new RealNetwork();
   const loopLag = scope.use(new EventLoopLagProbe(metrics));
-  const { targets } = options.metrics ?? {};
-  if (
-    targets !== undefined &&
-    [targets.statsdAddress, targets.dogstatsdAddress, targets.statsiteAddress].some(
-      (address) => address !== "",
-    )
-  ) {
-    const style = {
-      prefix: options.metrics?.prefix ?? "consul",
-      hostName: options.metrics?.hostName,
-    };
-    metrics.setSink(
-      scope.use(
-        new TelemetryExporter({
-          targets,
-          style,
-          network,
-          clock: realClock,
-          logger: log.logger.named("telemetry"),
-          metrics,
-        }),
-      ),
-    );
+  if (targets?.statsdAddress || targets?.dogstatsdAddress || targets?.statsiteAddress) {
+    const deps = { network, clock: realClock, logger: log.logger.named("telemetry") };
+    metrics.setSink(scope.use(new TelemetryExporter({ ...deps, targets, style, metrics })));
   }
   const { audit } = options;
   return {

@@ -12,13 +12,8 @@ export interface SystemCalls {
   readonly close: (fd: number) => number;
   readonly setns: (fd: number, type: number) => number;
   readonly bind: (fd: number, address: Uint8Array, bytes: number) => number;
-  readonly setsockopt: (
-    fd: number,
-    level: number,
-    name: number,
-    value: Uint8Array,
-    bytes: number,
-  ) => number;
+  /** Calls `setsockopt` for an option whose value is an integer. */
+  readonly setSocketOption: (fd: number, level: number, name: number, value: number) => number;
   readonly getsockopt: (
     fd: number,
     level: number,
@@ -42,7 +37,6 @@ export interface SystemCalls {
     timeout: null,
   ) => number;
   readonly sendmmsg: (fd: number, messages: bigint, count: number, flags: number) => number;
-  readonly recv: (fd: number, data: Uint8Array, bytes: number, flags: number) => number;
   /** Runs on a worker thread because it can block on disk I/O. Does not set `lastError`. */
   readonly fallocate: (fd: number, mode: number, from: number, bytes: number) => Promise<number>;
   /** Returns the errno name of the last failed call, such as `EADDRINUSE`. */
@@ -79,17 +73,21 @@ async function load(): Promise<SystemCalls | undefined> {
   try {
     const { default: koffi } = await import("koffi");
     const libc = koffi.load(null);
+    const setsockopt = libc.func("int setsockopt(int, int, int, const void *, uint32_t)");
+    const option = Buffer.alloc(4);
     return {
       socket: libc.func("int socket(int, int, int)"),
       close: libc.func("int close(int)"),
       setns: libc.func("int setns(int, int)"),
       bind: libc.func("int bind(int, const void *, uint32_t)"),
-      setsockopt: libc.func("int setsockopt(int, int, int, const void *, uint32_t)"),
+      setSocketOption: (fd, level, name, value) => {
+        option.writeInt32LE(value);
+        return setsockopt(fd, level, name, option, option.length);
+      },
       getsockopt: libc.func("int getsockopt(int, int, int, void *, void *)"),
       sendto: libc.func("intptr_t sendto(int, const void *, size_t, int, const void *, uint32_t)"),
       recvmmsg: libc.func("int recvmmsg(int, void *, unsigned int, int, void *)"),
       sendmmsg: libc.func("int sendmmsg(int, void *, unsigned int, int)"),
-      recv: libc.func("intptr_t recv(int, void *, size_t, int)"),
       fallocate: promisify<number, number, number, number, number>(
         libc.func("int fallocate(int, int, int64_t, int64_t)").async,
       ),

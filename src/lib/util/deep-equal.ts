@@ -1,16 +1,13 @@
+import { isRecord } from "./objects.ts";
+
 /**
  * Reports whether two JSON-like values, which may contain bigints, are deeply equal. An `undefined`
  * property counts as absent.
  */
 export function deepEqual(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
-  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
-  if (Array.isArray(a) || Array.isArray(b))
-    return Array.isArray(a) && Array.isArray(b) && areArraysEqual(a, b);
-  return areObjectsEqual(
-    a as Readonly<Record<string, unknown>>,
-    b as Readonly<Record<string, unknown>>,
-  );
+  if (Array.isArray(a)) return Array.isArray(b) && areArraysEqual(a, b);
+  return isRecord(a) && isRecord(b) && areObjectsEqual(a, b);
 }
 
 function areArraysEqual(a: readonly unknown[], b: readonly unknown[]): boolean {

@@ -28,30 +28,24 @@ const LARGEST = (1n << 63n) - 1n;
  * including its error messages.
  */
 export function parseDuration(text: string): Nanoseconds {
-  const match = /^([+-]?)(.*)$/s.exec(text);
-  const sign = match?.[1] ?? "";
-  let rest = match?.[2] ?? "";
+  let rest = text.replace(/^[+-]/, "");
   if (rest === "0") return 0n;
   if (rest === "") throw invalid(text);
   let total = 0n;
   while (rest !== "") {
-    const number = /^(\d*)(?:\.(\d*))?/.exec(rest);
-    const whole = number?.[1] ?? "";
-    const fraction = number?.[2];
-    if (whole === "" && (fraction ?? "") === "") throw invalid(text);
-    rest = rest.slice(number?.[0].length ?? 0);
+    const [number = "", whole = "", fraction = ""] = /^(\d*)(?:\.(\d*))?/.exec(rest) ?? [];
+    if (whole === "" && fraction === "") throw invalid(text);
+    rest = rest.slice(number.length);
     const name = /^[^.\d]*/.exec(rest)?.[0] ?? "";
     if (name === "") throw new DurationError(`time: missing unit in duration ${quote(text)}`);
     const unit = UNITS.get(name);
     if (unit === undefined)
       throw new DurationError(`time: unknown unit ${quote(name)} in duration ${quote(text)}`);
     rest = rest.slice(name.length);
-    total +=
-      parseSaturatingBigInt(whole === "" ? "0" : whole) * unit +
-      fractionToNanoseconds(fraction ?? "", unit);
+    total += parseSaturatingBigInt(whole || "0") * unit + fractionToNanoseconds(fraction, unit);
     if (total > LARGEST) throw invalid(text);
   }
-  return sign === "-" ? -total : total;
+  return text.startsWith("-") ? -total : total;
 }
 
 /** Formats a duration as Go does: `1h30m0s`, `1.5s`, `300ms`, `0s`. */
@@ -74,11 +68,6 @@ export function formatDuration(duration: Nanoseconds): string {
 /** Converts to fractional milliseconds. Loses precision above 2^53 ns. */
 export function durationToMs(duration: Nanoseconds): number {
   return Number(duration) / 1e6;
-}
-
-/** Converts milliseconds to a duration, truncating to whole nanoseconds. */
-function msToDuration(ms: number): Nanoseconds {
-  return BigInt(Math.trunc(ms * 1e6));
 }
 
 /** Parses a Go duration and returns milliseconds. */
@@ -105,9 +94,9 @@ export function requireDuration(text: string, toError: (cause: Error) => Error):
   }
 }
 
-/** Formats milliseconds as a Go duration. */
+/** Formats milliseconds as a Go duration, truncating to whole nanoseconds. */
 export function formatDurationMs(ms: number): string {
-  return formatDuration(msToDuration(ms));
+  return formatDuration(BigInt(Math.trunc(ms * 1e6)));
 }
 
 function fractionToNanoseconds(fraction: string, unit: bigint): bigint {

@@ -110,6 +110,13 @@ export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
+/** Returns the `code` of a thrown value, such as `ENOENT`, or an empty string. */
+export function getSystemErrorCode(error: unknown): string {
+  const code: unknown =
+    typeof error === "object" && error !== null ? Reflect.get(error, "code") : undefined;
+  return typeof code === "string" ? code : "";
+}
+
 /** Returns an error whose message is `context`, a colon and the message of its cause. */
 export function wrapError(code: ErrorCode, context: string, cause: unknown): KvorumError {
   return new KvorumError(code, `${context}: ${getErrorMessage(cause)}`, { cause });

@@ -1,3 +1,5 @@
+import { getErrorMessage, getSystemErrorCode } from "./errors.ts";
+
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: "no such file or directory",
   EACCES: "permission denied",
@@ -14,10 +16,6 @@ export class FileError extends Error {
 
 /** Converts a system error to a `FileError` with Go's wording. */
 export function toFileError(error: unknown, operation: string, path: string): FileError {
-  const code =
-    error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : "";
-  return new FileError(
-    `${operation} ${path}: ${REASONS[code] ?? (error instanceof Error ? error.message : String(error))}`,
-    { cause: error },
-  );
+  const reason = REASONS[getSystemErrorCode(error)] ?? getErrorMessage(error);
+  return new FileError(`${operation} ${path}: ${reason}`, { cause: error });
 }

@@ -207,6 +207,11 @@ export function asJsonObjects(value: JsonValue | undefined): readonly JsonObject
   return isJsonArray(value) ? value.filter(isJsonObject) : [];
 }
 
+/** Converts the items of an array to strings. Returns an empty list for any other value. */
+export function asStrings(value: JsonValue | undefined): string[] {
+  return isJsonArray(value) ? value.map(String) : [];
+}
+
 /** Returns the value if it is a string, and an empty string otherwise. */
 export function asString(value: unknown): string {
   return typeof value === "string" ? value : "";

@@ -1,4 +1,5 @@
 import { assertNever } from "./assert.ts";
+import { getOwnEntry } from "./objects.ts";
 
 export interface LabelRequirement {
   readonly Key: string;
@@ -11,9 +12,7 @@ export function matchesLabelRequirements(
   requirements: readonly LabelRequirement[],
   labels: Readonly<Record<string, string>>,
 ): boolean {
-  return requirements.every((each) =>
-    matchesRequirement(each, Object.hasOwn(labels, each.Key) ? labels[each.Key] : undefined),
-  );
+  return requirements.every((each) => matchesRequirement(each, getOwnEntry(labels, each.Key)));
 }
 
 function matchesRequirement(

@@ -1,7 +1,7 @@
 import type { ByteString } from "./byte-string.ts";
 import { KvorumError } from "./errors.ts";
 import { flattenString } from "./flat-string.ts";
-import { mapValues } from "./objects.ts";
+import { getOwnEntry, isRecord, mapValues } from "./objects.ts";
 
 /**
  * Validates plain data from disk or from another server and returns it typed. Throws `SchemaError`
@@ -137,8 +137,7 @@ export function discriminatedUnion<T extends object>(
 ): Schema<T> {
   return (value, path) => {
     const name = expectObject(value, path)[tag];
-    const schema =
-      typeof name === "string" && Object.hasOwn(schemas, name) ? schemas[name] : undefined;
+    const schema = typeof name === "string" ? getOwnEntry(schemas, name) : undefined;
     return schema === undefined
       ? throwSchemaError(Object.keys(schemas).join(" or "), `${path}.${tag}`)
       : schema(value, path);
@@ -147,14 +146,8 @@ export function discriminatedUnion<T extends object>(
 
 /** Accepts any object, for decoders that inspect it before choosing a schema. */
 export function expectObject(value: unknown, path: string): Readonly<Record<string, unknown>> {
-  const isObject =
-    typeof value === "object" &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !(value instanceof Uint8Array);
-  return isObject
-    ? (value as Readonly<Record<string, unknown>>)
-    : throwSchemaError("an object", path);
+  if (isRecord(value) && !(value instanceof Uint8Array)) return value;
+  return throwSchemaError("an object", path);
 }
 
 export function throwSchemaError(expected: string, path: string): never {

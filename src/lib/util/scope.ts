@@ -44,7 +44,9 @@ export class Scope implements AsyncDisposable {
   /** Calls `release` when the scope closes, or immediately if it is already closed. */
   defer(release: () => void | PromiseLike<void>): void {
     if (this.#closing !== undefined)
-      runInBackground(Promise.resolve(release()), (error) => this.#failed("late release", error));
+      runInBackground(Promise.resolve(release()), (error) =>
+        this.#onFailure?.("late release", error),
+      );
     else this.#releases.push(release);
   }
 
@@ -53,7 +55,7 @@ export class Scope implements AsyncDisposable {
     markActivity("job", name);
     const running = task(this.signal).catch((error: unknown) => {
       crashOnBug(error);
-      if (!this.closed) this.#failed(name, error);
+      if (!this.closed) this.#onFailure?.(name, error);
     });
     this.defer(() => running);
   }
@@ -83,9 +85,5 @@ export class Scope implements AsyncDisposable {
         errors,
         `Cannot close cleanly: ${errors.map(getErrorMessage).join("; ")}`,
       );
-  }
-
-  #failed(name: string, error: unknown): void {
-    this.#onFailure?.(name, error);
   }
 }

@@ -4,6 +4,12 @@ export function isUuid(text: string): boolean {
   return UUID.test(text);
 }
 
+/** Formats the first 16 bytes as a UUID, without setting version bits. */
+export function formatUuid(bytes: Uint8Array): string {
+  const hex = Buffer.from(bytes).toString("hex", 0, 16);
+  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+}
+
 /** Returns a UUID in lower case, the form in which UUIDs are compared. Other text is unchanged. */
 export function normalizeUuid(text: string): string {
   return isUuid(text) ? text.toLowerCase() : text;

@@ -8,14 +8,14 @@ import {
 } from "../../model/workload/index.ts";
 import { type MethodAclChecks, requirePermission, throwPermissionDenied } from "./authorization.ts";
 import { canAccessKubernetesResources } from "./resources.ts";
-import { checkVolumeListAccess } from "./volumes.ts";
+import { checkWorkloadListAccess } from "./volumes.ts";
 
 /** Without the `operator` rule, a token sees the applications within its Kubernetes namespaces. */
 export const APPLICATION_ACL_CHECKS: {
   readonly [M in "Application.List" | "Application.Describe"]: MethodAclChecks<M>;
 } = {
   "Application.List": {
-    authorize: checkVolumeListAccess,
+    authorize: checkWorkloadListAccess,
     filter: ({ authorizer }, result) =>
       mapResult(result, (rows) => rows.filter((row) => canRead(authorizer, row))),
   },

@@ -41,36 +41,32 @@ import {
 } from "./visible.ts";
 import {
   BACKUP_ACL_CHECKS,
-  canReadSomeNamespace,
   checkTransferAccess,
   checkTransferCancel,
   checkTransferStart,
-  checkVolumeListAccess,
+  checkWorkloadListAccess,
   filterVolumeList,
 } from "./volumes.ts";
 
 const OPEN = {};
 /** Requires no permission, but rejects a token that has expired and is not deleted yet. */
 const anyValidToken = { authorize: (): void => undefined };
-const operatorRead = {
+const requireGlobal = (
+  ...rule: Parameters<AuthorizationContext["authorizer"]["allowsGlobal"]>
+) => ({
   authorize: ({ authorizer }: AuthorizationContext) =>
-    requirePermission(authorizer.allowsGlobal("operator", "read")),
-};
+    requirePermission(authorizer.allowsGlobal(...rule)),
+});
+const operatorRead = requireGlobal("operator", "read");
+const operatorWrite = requireGlobal("operator", "write");
+const aclWrite = requireGlobal("acl", "write");
 const workloadDiscovery = {
   authorize: (requester: AuthorizationContext) =>
     requirePermission(canDiscoverWorkloads(requester)),
 };
-const operatorWrite = {
-  authorize: ({ authorizer }: AuthorizationContext) =>
-    requirePermission(authorizer.allowsGlobal("operator", "write")),
-};
-const aclWrite = {
-  authorize: ({ authorizer }: AuthorizationContext) =>
-    requirePermission(authorizer.allowsGlobal("acl", "write")),
-};
-const sessionById = {
-  authorize: (requester: AuthorizationContext, { id }: { readonly id: string }) =>
-    checkSession(requester, id),
+const readsKey = {
+  authorize: ({ authorizer }: AuthorizationContext, { key }: { readonly key: string }) =>
+    requirePermission(authorizer.allows("key", key, "read")),
 };
 const listsKeys = {
   authorize: (
@@ -83,7 +79,7 @@ const readsHistory = {
   authorize: (requester: AuthorizationContext, { key, recurse }: KeySelection) =>
     recurse
       ? listsKeys.authorize(requester, { prefix: key })
-      : requirePermission(requester.authorizer.allows("key", key, "read")),
+      : readsKey.authorize(requester, { key }),
 };
 /** Write access to keys must not be enough to erase the record of who wrote them. */
 function authorizeHistoryChange({ authorizer }: AuthorizationContext, keys: KeySelection): void {
@@ -101,14 +97,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   ...RESOURCE_ACL_CHECKS,
   ...USAGE_ACL_CHECKS,
   "KV.Apply": { authorize: (requester, { write }) => authorizeKvWrite(requester, write) },
-  "KV.Get": {
-    authorize: ({ authorizer }, { key }) =>
-      requirePermission(authorizer.allows("key", key, "read")),
-  },
-  "KV.Lifetime": {
-    authorize: ({ authorizer }, { key }) =>
-      requirePermission(authorizer.allows("key", key, "read")),
-  },
+  "KV.Get": readsKey,
+  "KV.Lifetime": readsKey,
   "KV.List": {
     ...listsKeys,
     filter: ({ authorizer }, entries) =>
@@ -129,8 +119,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     authorize: ({ authorizer }, { session }) =>
       requirePermission(authorizer.allows("session", session.node, "write")),
   },
-  "Session.Destroy": sessionById,
-  "Session.Renew": sessionById,
+  "Session.Destroy": { authorize: checkSession },
+  "Session.Renew": { authorize: checkSession },
   "Session.Get": {
     filter: ({ authorizer }, session) =>
       session !== undefined && authorizer.allows("session", session.node, "read")
@@ -161,8 +151,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Catalog.ServiceNodes": { filter: filterReadableInstances },
   "Catalog.NodeServices": {
-    filter: (requester, found) =>
-      found === undefined ? undefined : filterNodeServices(requester, found),
+    filter: (requester, found) => found && filterNodeServices(requester, found),
   },
   "Health.Node": { filter: filterReadableChecks },
   "Health.Checks": { filter: filterReadableChecks },
@@ -178,9 +167,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     filter: (requester, nodes) =>
       nodes.map((node) => filterNodeDump(requester, node)).filter((node) => node !== undefined),
   },
-  "Internal.Node": {
-    filter: (requester, node) => (node === undefined ? undefined : filterNodeDump(requester, node)),
-  },
+  "Internal.Node": { filter: (requester, node) => node && filterNodeDump(requester, node) },
   "Internal.Services": { filter: filterReadableInstances },
   "Coordinate.Update": {
     authorize: ({ authorizer }, { update }) =>
@@ -195,13 +182,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Coordinate.Datacenters": OPEN,
   "Event.Fire": { authorize: checkEvent },
-  "Operator.Keyring": {
-    authorize: ({ authorizer }, { operation }) =>
-      checkKeyring(
-        authorizer.allowsGlobal("keyring", operation === "list" ? "read" : "write"),
-        operation,
-      ),
-  },
+  "Operator.Keyring": { authorize: checkKeyring },
   "Query.Create": { authorize: (requester, { query }) => checkQuery(requester, query) },
   "Query.Update": { authorize: (requester, { query }) => checkQuery(requester, query, query.id) },
   "Query.Delete": { authorize: (requester, { id }) => checkQuery(requester, undefined, id) },
@@ -210,9 +191,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Query.List": {
     filter: (requester, queries) =>
-      queries
-        .map((query) => filterPreparedQuery(requester, query))
-        .filter((query) => query !== undefined),
+      queries.flatMap((query) => filterPreparedQuery(requester, query) ?? []),
   },
   "Query.Resolve": {
     filter: (requester, found, { explain }) =>
@@ -246,10 +225,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     authorize: (requester, entry) =>
       requirePermission(canAccessConfigEntry(requester, entry, "write")),
   },
-  "Acl.Read": {
-    authorize: ({ authorizer }) => requirePermission(authorizer.allowsGlobal("acl", "read")),
-    filter: redactTokenSecrets,
-  },
+  "Acl.Read": { ...requireGlobal("acl", "read"), filter: redactTokenSecrets },
   "Acl.Self": OPEN, // a caller may read its own token
   "Acl.Resolve": anyValidToken,
   "Acl.Write": aclWrite,
@@ -276,8 +252,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Workload.ExplainPort": operatorRead,
   "Cluster.Inventory": operatorRead,
   "Project.List": operatorRead,
-  "Volume.List": { authorize: checkVolumeListAccess, filter: filterVolumeList },
-  "Workload.Summarize": { authorize: checkVolumeListAccess, filter: filterObjectSummaries },
+  "Volume.List": { authorize: checkWorkloadListAccess, filter: filterVolumeList },
+  "Workload.Summarize": { authorize: checkWorkloadListAccess, filter: filterObjectSummaries },
   "Network.Describe": workloadDiscovery,
   "Network.List": workloadDiscovery,
   "Swarm.Request": {
@@ -290,24 +266,15 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
       ),
     filter: redactJoinTokens,
   },
-  "Swarm.Report": {
-    authorize: (requester, { report }) => checkSwarmNode(requester, report.nodeId, "write"),
-  },
+  "Swarm.Report": { authorize: (requester, { report }) => checkSwarmNode(requester, report) },
   "Swarm.Admit": OPEN, // authenticated by the join token
-  "Swarm.JoinVersion": {
-    authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
-  },
+  "Swarm.JoinVersion": { authorize: checkSwarmNode },
   "Swarm.Authorities": OPEN, // the CA certificates are already public through the TLS handshake
   "Swarm.Active": OPEN,
   "Swarm.Restricted": OPEN,
   "Swarm.RenewToken": { authorize: checkTokenRenewal },
-  "Swarm.Assignments": {
-    authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
-    outlivesToken: true,
-  },
-  "Swarm.Networks": {
-    authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
-  },
+  "Swarm.Assignments": { authorize: checkSwarmNode, outlivesToken: true },
+  "Swarm.Networks": { authorize: checkSwarmNode },
   "Swarm.Attach": { authorize: checkKnownNode },
   "Swarm.NameAttached": { authorize: checkKnownNode },
   "Swarm.Detach": { authorize: checkKnownNode },
@@ -332,9 +299,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Delivery.Keep": { authorize: checkKnownNode },
   "Swarm.Traffic": { authorize: checkKnownNode },
   "Swarm.StaleNodes": { authorize: checkKnownNode },
-  "Swarm.Policies": {
-    authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
-  },
+  "Swarm.Policies": { authorize: checkSwarmNode },
   "Kubelet.Enabled": OPEN,
   "Kubelet.Pods": { authorize: checkKnownNode },
   "Kubelet.Authorize": { authorize: checkKnownNode },
@@ -370,10 +335,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Notify.DeleteSilence": operatorWrite,
   "Operator.Usage": operatorRead,
   "Internal.LeaderProblems": {
-    authorize: (requester) =>
-      requirePermission(
-        requester.authorizer.allowsGlobal("operator", "read") || canReadSomeNamespace(requester),
-      ),
+    authorize: checkWorkloadListAccess,
     filter: ({ authorizer }, problems) => filterLeaderProblems(authorizer, problems),
   },
   "Operator.RaftServers": operatorRead,
@@ -388,7 +350,10 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
 };
 
 /** Requires write access to the session's node. The handler deals with unknown sessions. */
-function checkSession({ authorizer, state }: AuthorizationContext, id: string): void {
+function checkSession(
+  { authorizer, state }: AuthorizationContext,
+  { id }: { readonly id: string },
+): void {
   const session = state.sessions.get(id).value;
   if (session !== undefined) requirePermission(authorizer.allows("session", session.node, "write"));
 }
@@ -404,14 +369,16 @@ function checkEvent(
   if (event === REMOTE_EXEC_EVENT) requirePermission(authorizer.allowsGlobal("host", "write"));
 }
 
-function checkKeyring(isAllowed: boolean, operation: string): void {
-  if (!isAllowed)
-    throw new KvorumError(
-      "internal",
-      operation === "list"
-        ? "Reading keyring denied by ACLs"
-        : "Modifying keyring denied due to ACLs",
-    );
+function checkKeyring(
+  { authorizer }: AuthorizationContext,
+  { operation }: { readonly operation: string },
+): void {
+  const isRead = operation === "list";
+  if (authorizer.allowsGlobal("keyring", isRead ? "read" : "write")) return;
+  const message = isRead
+    ? "Reading keyring denied by ACLs"
+    : "Modifying keyring denied due to ACLs";
+  throw new KvorumError("internal", message);
 }
 
 /**
@@ -481,11 +448,10 @@ function checkKnownNode(
  */
 function checkSwarmNode(
   { authorizer, state }: AuthorizationContext,
-  nodeId: string,
-  access: "read" | "write",
+  { nodeId }: { readonly nodeId: string },
 ): void {
   const name = state.workloads.view().nodes.get(nodeId)?.agentName;
-  if (name !== undefined) requirePermission(authorizer.allows("node", name, access));
+  if (name !== undefined) requirePermission(authorizer.allows("node", name, "write"));
 }
 
 /** Reports whether the requester may access an entry. Unknown kinds require the `mesh` rule. */

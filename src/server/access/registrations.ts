@@ -34,11 +34,7 @@ export function authorizeRegistration(
   for (const { checkId, name, serviceId } of checks) {
     const replaced = state.health.findCheck(node.node, checkId || name);
     if (replaced === undefined || replaced.serviceId === serviceId) continue;
-    authorizeDeregistration(requester, {
-      node: node.node,
-      serviceId: "",
-      checkId: replaced.checkId,
-    });
+    authorizeDeregistration(requester, { node: node.node, checkId: replaced.checkId });
   }
 }
 
@@ -60,17 +56,19 @@ function canRegisterTask(
   );
 }
 
+interface Deregistration {
+  readonly node: string;
+  readonly serviceId?: string;
+  readonly checkId?: string;
+}
+
 /**
  * Authorizes a deregistration. Node write access permits removing anything from the node. Throws an
  * error with code `permission-denied`.
  */
 export function authorizeDeregistration(
   requester: AuthorizationContext,
-  {
-    node,
-    serviceId,
-    checkId,
-  }: { readonly node: string; readonly serviceId: string; readonly checkId: string },
+  { node, serviceId = "", checkId = "" }: Deregistration,
 ): void {
   const { authorizer, state } = requester;
   if (authorizer.allows("node", node, "write")) return;

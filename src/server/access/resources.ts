@@ -24,14 +24,9 @@ export function canAccessKubernetesResources(
   const scope = kind === "Namespace" ? name : namespace;
   // Allow reads across all namespaces, because the results are later filtered to the namespaces
   // that the token may read.
-  if (
-    scope === "" &&
-    access === "read" &&
-    (kind === "Namespace" || getResourceInfo(kind).namespaced)
-  )
-    return true;
-  if (kind !== "Namespace" && !getResourceInfo(kind).namespaced)
-    return access === "read" && PUBLIC_KINDS.includes(kind);
+  const isScoped = kind === "Namespace" || getResourceInfo(kind).namespaced;
+  if (isScoped && scope === "" && access === "read") return true;
+  if (!isScoped) return access === "read" && PUBLIC_KINDS.includes(kind);
   return scope !== "" && authorizer.allows("kubernetes_namespace", scope, needed);
 }
 

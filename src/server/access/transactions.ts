@@ -71,14 +71,12 @@ function checkOp(requester: AuthorizationContext, op: TxnOp): void {
         return authorizeDeregistration(requester, {
           node: op.service.node,
           serviceId: op.service.id,
-          checkId: "",
         });
       return op.verb === "get" ? undefined : checkServiceWrite(requester, op.service);
     case "check":
       if (isDelete(op.verb))
         return authorizeDeregistration(requester, {
           node: op.check.node,
-          serviceId: "",
           checkId: op.check.checkId,
         });
       return op.verb === "get" ? undefined : checkCheckWrite(requester, op.check);

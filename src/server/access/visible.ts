@@ -90,12 +90,9 @@ export function filterNodeServices<
   T extends { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] },
 >(requester: AuthorizationContext, found: T): T | undefined {
   const filtered = filterReadableNode(requester, found);
-  return filtered === undefined
-    ? undefined
-    : {
-        ...filtered,
-        services: filterVisibleRows(filtered.services, ({ id }) => canReadService(requester, id)),
-      };
+  if (filtered === undefined) return undefined;
+  const services = filterVisibleRows(filtered.services, ({ id }) => canReadService(requester, id));
+  return { ...filtered, services };
 }
 
 export function filterNodeDump(
@@ -103,9 +100,7 @@ export function filterNodeDump(
   found: CatalogNodeDetails,
 ): CatalogNodeDetails | undefined {
   const filtered = filterReadableNode(requester, found);
-  return filtered === undefined
-    ? undefined
-    : { ...filtered, checks: filterReadableChecks(requester, filtered.checks) };
+  return filtered && { ...filtered, checks: filterReadableChecks(requester, filtered.checks) };
 }
 
 /**

@@ -45,7 +45,7 @@ function checkVolumeDataAccess(authorizer: Authorizer, row: VolumeRow | undefine
 }
 
 /** Throws unless a token has the `operator` rule, or may read a Kubernetes namespace. */
-export function checkVolumeListAccess({ authorizer, state }: AuthorizationContext): void {
+export function checkWorkloadListAccess({ authorizer, state }: AuthorizationContext): void {
   if (authorizer.allowsGlobal("operator", "read")) return;
   requirePermission(canReadSomeNamespace({ authorizer, state }));
 }

@@ -92,19 +92,14 @@ function watchRemote(job: CheckJob, dependencies: CheckDependencies): CheckRunne
       );
     return meta.index < minIndex ? 0 : meta.index;
   };
+  const { clock, random } = dependencies;
+  const schedule = (delayMs: number, minIndex: number): void => {
+    if (!stopped) timer = clock.after(delayMs, () => loop(minIndex));
+  };
   const loop = (minIndex: number): void => {
-    if (stopped) return;
     query(minIndex).then(
-      (index) => {
-        if (!stopped) timer = dependencies.clock.after(0, () => loop(index));
-      },
-      () => {
-        if (!stopped)
-          timer = dependencies.clock.after(
-            ALIAS_CHECK_RETRY_DELAY_MS + dependencies.random.int(ALIAS_CHECK_RETRY_DELAY_MS),
-            () => loop(0),
-          );
-      },
+      (index) => schedule(0, index),
+      () => schedule(ALIAS_CHECK_RETRY_DELAY_MS + random.int(ALIAS_CHECK_RETRY_DELAY_MS), 0),
     );
   };
   loop(0);

@@ -1,7 +1,7 @@
 import type { GrpcClient, GrpcRequest } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
-import type { CheckDependencies, CheckJob, CheckResult } from "./types.ts";
+import type { CheckProbe } from "./types.ts";
 
 const METHOD = "/grpc.health.v1.Health/Check";
 const SERVING = 1;
@@ -13,11 +13,7 @@ const CODES =
   );
 
 /** Runs a gRPC check, which uses version 1 of the gRPC health checking protocol. */
-export async function runGrpcCheck(
-  { definition }: CheckJob,
-  { grpc, identity }: CheckDependencies,
-  signal: AbortSignal,
-): Promise<CheckResult> {
+export const runGrpcCheck: CheckProbe = async ({ definition }, { grpc, identity }, signal) => {
   if (grpc === undefined)
     throw new KvorumError("unavailable", "gRPC checks are not supported on this agent");
   const [target = "", ...service] = definition.grpc.split("/");
@@ -31,7 +27,7 @@ export async function runGrpcCheck(
   });
   if (failure !== undefined) return { status: "critical", output: failure };
   return { status: "passing", output: `gRPC check ${definition.grpc}: success` };
-}
+};
 
 /** Returns why a gRPC service is unhealthy, or `undefined` if it is serving. */
 export async function checkGrpcHealth(
@@ -61,14 +57,9 @@ export function encodeHealthCheckRequest(service: string): Uint8Array {
   const name = Buffer.from(service);
   if (name.length === 0) return new Uint8Array();
   const length: number[] = [];
-  for (let rest = name.length; ; rest >>>= 7) {
-    if (rest < 0x80) {
-      length.push(rest);
-      break;
-    }
-    length.push((rest & 0x7f) | 0x80);
-  }
-  return Buffer.concat([Buffer.from([0x0a, ...length]), name]);
+  let rest = name.length;
+  for (; rest >= 0x80; rest >>>= 7) length.push((rest & 0x7f) | 0x80);
+  return Buffer.concat([Buffer.from([0x0a, ...length, rest]), name]);
 }
 
 /**

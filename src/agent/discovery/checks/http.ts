@@ -1,14 +1,11 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { redactUrl } from "../../../lib/util/net/redact-url.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
-import type { CheckDependencies, CheckJob, CheckResult } from "./types.ts";
+import type { CheckProbe } from "./types.ts";
 
 /** Runs an HTTP check. A 2xx status is passing, 429 is warning, and anything else is critical. */
-export async function runHttpCheck(
-  { definition, outputMaxBytes }: CheckJob,
-  { web, identity }: CheckDependencies,
-  signal: AbortSignal,
-): Promise<CheckResult> {
+export const runHttpCheck: CheckProbe = async (job, { web, identity }, signal) => {
+  const { definition, outputMaxBytes } = job;
   if (web === undefined)
     throw new KvorumError("unavailable", "HTTP checks are not supported on this agent");
   const method = definition.method === "" ? "GET" : definition.method;
@@ -27,7 +24,7 @@ export async function runHttpCheck(
   const output = `HTTP ${method} ${redactUrl(definition.http)}: ${status} ${statusText} Output: ${body.retained.toString("utf8")}`;
   if (status >= 200 && status < 300) return { status: "passing", output };
   return { status: status === 429 ? "warning" : "critical", output };
-}
+};
 
 /**
  * HTTP methods for which a request without a body omits Content-Length. For all other methods, many

@@ -4,12 +4,12 @@ import { startDockerCheck } from "./docker.ts";
 import { runGrpcCheck } from "./grpc.ts";
 import { runHttpCheck } from "./http.ts";
 import type { CheckKind } from "./kind.ts";
-import { startH2PingCheck, startTlsCheck, startUdpCheck } from "./probes.ts";
+import { runH2PingCheck, runTlsCheck, runUdpCheck } from "./probes.ts";
 import { schedulePeriodicCheck } from "./schedule.ts";
 import { runScriptCheck } from "./script.ts";
 import { runTcpCheck } from "./tcp.ts";
 import { TtlCheck } from "./ttl.ts";
-import type { CheckDependencies, CheckJob, CheckRunner } from "./types.ts";
+import type { CheckDependencies, CheckJob, CheckProbe, CheckRunner } from "./types.ts";
 
 /** Starts a check of the specified kind. */
 export function startCheck(
@@ -17,7 +17,7 @@ export function startCheck(
   job: CheckJob,
   dependencies: CheckDependencies,
 ): CheckRunner {
-  const schedule = (run: typeof runHttpCheck, slots = dependencies.networkSlots): CheckRunner =>
+  const schedule = (run: CheckProbe, slots = dependencies.networkSlots): CheckRunner =>
     schedulePeriodicCheck(job, dependencies, {
       slots,
       run: (signal) => run(job, dependencies, signal),
@@ -28,11 +28,11 @@ export function startCheck(
     case "http":
       return schedule(runHttpCheck);
     case "tcp":
-      return job.definition.tcpUseTls ? startTlsCheck(job, dependencies) : schedule(runTcpCheck);
+      return schedule(job.definition.tcpUseTls ? runTlsCheck : runTcpCheck);
     case "udp":
-      return startUdpCheck(job, dependencies);
+      return schedule(runUdpCheck);
     case "h2ping":
-      return startH2PingCheck(job, dependencies);
+      return schedule(runH2PingCheck);
     case "grpc":
       return schedule(runGrpcCheck);
     case "docker":

@@ -1,58 +1,30 @@
 import { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "../../../lib/platform/index.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { schedulePeriodicCheck } from "./schedule.ts";
-import type { CheckDependencies, CheckJob, CheckRunner } from "./types.ts";
+import type { CheckJob, CheckProbe } from "./types.ts";
 
-/** Starts a TCP check that also completes a TLS handshake. */
-export function startTlsCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  const { tcp } = job.definition;
-  return scheduleProbe(job, dependencies, {
-    target: tcp,
-    probe: probeTls,
-    success: `TCP+TLS connect ${tcp}: Success`,
-  });
-}
+/** Runs a TCP check that also completes a TLS handshake. */
+export const runTlsCheck: CheckProbe = async ({ definition }, { identity }, signal) => {
+  await probeTls({ ...getSettings(definition), target: definition.tcp, identity, signal });
+  return { status: "passing", output: `TCP+TLS connect ${definition.tcp}: Success` };
+};
 
-/** Starts a UDP check. As in Consul, it passes unless the target rejects the datagram. */
-export function startUdpCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  const { udp = "" } = job.definition;
-  return scheduleProbe(job, dependencies, {
-    target: udp,
-    probe: probeUdp,
-    success: `UDP connect ${udp}: Success`,
-  });
-}
+/** Runs a UDP check. As in Consul, it passes unless the target rejects the datagram. */
+export const runUdpCheck: CheckProbe = async ({ definition }, { identity }, signal) => {
+  const { udp: target = "" } = definition;
+  await probeUdp({ ...getSettings(definition), target, identity, signal });
+  return { status: "passing", output: `UDP connect ${target}: Success` };
+};
 
-/** Starts a check that sends an HTTP/2 PING frame. */
-export function startH2PingCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  const { h2ping = "", h2pingUseTls = true } = job.definition;
-  return scheduleProbe(job, dependencies, {
-    target: h2ping,
-    probe: (request) => probeHttp2(request, h2pingUseTls),
-    success: "HTTP2 ping was successful",
-  });
-}
+/** Runs a check that sends an HTTP/2 PING frame. */
+export const runH2PingCheck: CheckProbe = async ({ definition }, { identity }, signal) => {
+  const { h2ping: target = "", h2pingUseTls = true } = definition;
+  await probeHttp2({ ...getSettings(definition), target, identity, signal }, h2pingUseTls);
+  return { status: "passing", output: "HTTP2 ping was successful" };
+};
 
-interface Probe {
-  readonly target: string;
-  readonly probe: (request: ProbeRequest) => Promise<void>;
-  /** The output of a passing run. */
-  readonly success: string;
-}
-
-function scheduleProbe(
-  job: CheckJob,
-  dependencies: CheckDependencies,
-  { target, probe, success }: Probe,
-): CheckRunner {
-  const { tlsSkipVerify: skipVerify } = job.definition;
-  const timeoutMs =
-    job.definition.timeoutMs > 0 ? job.definition.timeoutMs : NETWORK_CHECK_TIMEOUT_MS;
-  return schedulePeriodicCheck(job, dependencies, {
-    slots: dependencies.networkSlots,
-    async run(signal) {
-      await probe({ target, identity: dependencies.identity, skipVerify, timeoutMs, signal });
-      return { status: "passing", output: success };
-    },
-  });
+function getSettings(
+  check: CheckJob["definition"],
+): Pick<ProbeRequest, "skipVerify" | "timeoutMs"> {
+  const timeoutMs = check.timeoutMs > 0 ? check.timeoutMs : NETWORK_CHECK_TIMEOUT_MS;
+  return { skipVerify: check.tlsSkipVerify, timeoutMs };
 }

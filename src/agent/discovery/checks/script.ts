@@ -2,14 +2,11 @@ import { formatCommandOutput } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { SCRIPT_CHECK_TIMEOUT_MS } from "../limits.ts";
-import type { CheckDependencies, CheckJob, CheckResult } from "./types.ts";
+import type { CheckProbe, CheckResult } from "./types.ts";
 
 /** Runs a script check. Exit code 0 is passing, 1 is warning, and anything else is critical. */
-export async function runScriptCheck(
-  { definition, outputMaxBytes }: CheckJob,
-  { processes }: CheckDependencies,
-  signal: AbortSignal,
-): Promise<CheckResult> {
+export const runScriptCheck: CheckProbe = async (job, { processes }, signal) => {
+  const { definition, outputMaxBytes } = job;
   if (processes === undefined)
     throw new KvorumError("unavailable", "Script checks are not supported on this agent");
   const timeoutMs = definition.timeoutMs > 0 ? definition.timeoutMs : SCRIPT_CHECK_TIMEOUT_MS;
@@ -28,7 +25,7 @@ export async function runScriptCheck(
     };
   }
   return { status: exitCodeToStatus(exitCode), output: text };
-}
+};
 
 /** Maps an exit code to a check status. The code is `undefined` if a signal killed the process. */
 export function exitCodeToStatus(exitCode: number | undefined): CheckResult["status"] {

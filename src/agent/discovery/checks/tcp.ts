@@ -1,14 +1,10 @@
 import { describeDialError, formatAddress, parseGoAddress } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
-import type { CheckDependencies, CheckJob, CheckResult } from "./types.ts";
+import type { CheckProbe } from "./types.ts";
 
 /** Runs a TCP check, which opens a connection and closes it immediately. */
-export async function runTcpCheck(
-  { definition }: CheckJob,
-  { network }: CheckDependencies,
-  signal: AbortSignal,
-): Promise<CheckResult> {
+export const runTcpCheck: CheckProbe = async ({ definition }, { network }, signal) => {
   const { tcp } = definition;
   const address = parseGoAddress(tcp);
   if (typeof address === "string") throw new KvorumError("unavailable", address);
@@ -25,4 +21,4 @@ export async function runTcpCheck(
     throw new KvorumError("unavailable", describeDialError(error, tcp), { cause: error });
   }
   return { status: "passing", output: `TCP connect ${tcp}: Success` };
-}
+};

@@ -19,6 +19,13 @@ export interface CheckResult {
   readonly output: string;
 }
 
+/** Performs one run of a periodic check. A rejection makes the check critical. */
+export type CheckProbe = (
+  job: CheckJob,
+  dependencies: CheckDependencies,
+  signal: AbortSignal,
+) => Promise<CheckResult>;
+
 /** A check that runs until it is disposed. */
 export type CheckRunner = Disposable;
 
@@ -31,9 +38,9 @@ export interface CheckDependencies {
   readonly lost: ProcessPauseTracker;
   readonly random: RandomSource;
   readonly network: Network;
-  readonly web: OutboundHttpClient | undefined;
-  readonly processes: ProcessRunner | undefined;
-  readonly grpc: GrpcClient | undefined;
+  readonly web?: OutboundHttpClient | undefined;
+  readonly processes?: ProcessRunner | undefined;
+  readonly grpc?: GrpcClient | undefined;
   /**
    * TLS identity for HTTPS and gRPC checks (`enable_agent_tls_for_checks`). If `undefined`, checks
    * trust the system CAs and present no client certificate.

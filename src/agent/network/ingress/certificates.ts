@@ -8,7 +8,6 @@ import {
 } from "node:tls";
 import { type CertificateKeyPair, createSelfSigned } from "../../../lib/pki/index.ts";
 import type { Logger } from "../../../lib/platform/index.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { IngressCertificate, IngressProxyConfig } from "../../../model/workload/index.ts";
 import { listHostPatterns } from "./route-matcher.ts";
 
@@ -121,7 +120,7 @@ export class CertificateStore {
     } catch (error) {
       this.#logger.warn("Ignoring a secret with an invalid certificate or key", {
         secret: entry.name,
-        error: getErrorMessage(error),
+        error,
       });
       return undefined;
     }

@@ -172,10 +172,7 @@ export class IngressListener implements Disposable {
       logger.info("Opened an ingress port", { port });
     } catch (error) {
       if (this.#error === undefined)
-        logger.warn("Cannot open an ingress port on this node; trying again", {
-          port,
-          error: getErrorMessage(error),
-        });
+        logger.warn("Cannot open an ingress port on this node; trying again", { port, error });
       this.#error = getErrorMessage(error);
       this.#retryTimer = clock.after(LISTEN_RETRY_MS, () => void this.#enqueue());
     }

@@ -325,31 +325,13 @@ export class OverlayDeviceManager {
     const usesTunnel = encrypted || this.#options.encryptsAll() === true;
     if (usesTunnel) await this.#kernel.ensureNamespace(TUNNEL_NAMESPACE);
     const from = usesTunnel ? ["-n", TUNNEL_NAMESPACE] : [];
-    const options = [
-      "id",
-      String(vxlanId),
-      "dstport",
-      String(port),
-      ...(local === "" ? [] : ["local", local]),
-      "nolearning",
-      "proxy",
-    ];
-    await this.#kernel.run(
-      "ip",
-      ...from,
-      "link",
-      "add",
-      getVxlanName(vxlanId),
-      "netns",
-      OVERLAY_NAMESPACE,
-      "type",
-      "vxlan",
-      ...options,
-    );
+    const name = getVxlanName(vxlanId);
+    const device = ["link", "add", name, "netns", OVERLAY_NAMESPACE, "type", "vxlan"];
+    const options = ["id", String(vxlanId), "dstport", String(port)];
+    if (local !== "") options.push("local", local);
+    await this.#kernel.run("ip", ...from, ...device, ...options, "nolearning", "proxy");
     if (usesTunnel && !encrypted)
-      await this.#kernel.runBatch("ip", [
-        `link set ${getVxlanName(vxlanId)} alias ${TUNNEL_ALIAS}`,
-      ]);
+      await this.#kernel.runBatch("ip", [`link set ${name} alias ${TUNNEL_ALIAS}`]);
   }
 
   async #setForwardingTable(

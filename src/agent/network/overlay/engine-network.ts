@@ -2,10 +2,11 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   asJsonObject,
   asJsonObjects,
-  isJsonArray,
+  asString,
   isJsonObject,
   type JsonObject,
 } from "../../../lib/util/json.ts";
+import { isRecord, omitUndefined } from "../../../lib/util/objects.ts";
 import {
   ENDPOINT_NETWORK,
   ENDPOINT_SUBNET,
@@ -63,10 +64,7 @@ export function buildDockerNetworkSettings(
   const { id, spec, ipam, driverOptions } = network;
   const [vxlanId = ""] = (driverOptions[OVERLAY_OPTIONS.vxlanIds] ?? "").split(",");
   if (vxlanId === "") throw new KvorumError("config", `network ${spec.Name} has no VXLAN id yet`);
-  const configs = ipam.Config.map(({ Subnet, Gateway }) => ({
-    ...(Subnet === undefined ? {} : { Subnet }),
-    ...(Gateway === undefined ? {} : { Gateway }),
-  }));
+  const configs = ipam.Config.map(({ Subnet, Gateway }) => omitUndefined({ Subnet, Gateway }));
   return {
     Driver: OVERLAY_DRIVER,
     Options: {
@@ -103,9 +101,7 @@ export function parseEngineNetwork(request: JsonObject): EngineNetwork {
     mtu: Number(text("mtu")),
     local: text("local"),
     subnets: pools.map(({ Pool }) => String(Pool)),
-    gateways: pools.flatMap(({ Gateway }) =>
-      typeof Gateway === "string" && Gateway !== "" ? [Gateway] : [],
-    ),
+    gateways: pools.flatMap(({ Gateway }) => asString(Gateway) || []),
     ...(text("routes") !== "" && { routes: text("routes").split(",") }),
     internal: options[INTERNAL] === true,
     encrypted: text("encrypted") === "true",
@@ -124,8 +120,7 @@ export function decodeDockerNetworkListItem({
 }: JsonObject): EngineNetwork | undefined {
   if (Driver !== OVERLAY_DRIVER || !isJsonObject(Options) || Options["id"] === undefined)
     return undefined;
-  const configs =
-    isJsonObject(IPAM) && isJsonArray(IPAM["Config"]) ? IPAM["Config"].filter(isJsonObject) : [];
+  const configs = asJsonObjects(asJsonObject(IPAM)["Config"]);
   const pools = configs.map(({ Subnet = "", Gateway = "" }) => {
     const [address = ""] = String(Gateway).split("/");
     const [, bits] = String(Subnet).split("/");
@@ -139,16 +134,8 @@ export function decodeDockerNetworkListItem({
 
 /** Reports whether a value loaded from disk is a valid `EngineNetwork`. */
 export function isEngineNetwork(value: unknown): value is EngineNetwork {
-  if (typeof value !== "object" || value === null) return false;
-  const {
-    id,
-    local,
-    vxlanId,
-    port,
-    mtu,
-    subnets,
-    gateways,
-  }: Partial<Record<keyof EngineNetwork, unknown>> = value;
+  if (!isRecord(value)) return false;
+  const { id, local, vxlanId, port, mtu, subnets, gateways } = value;
   const isText = (field: unknown): boolean => typeof field === "string";
   const isTextList = (field: unknown): boolean => Array.isArray(field) && field.every(isText);
   return (

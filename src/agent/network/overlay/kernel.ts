@@ -86,15 +86,8 @@ export class KernelNetworkClient {
       return;
     }
     await this.run("ip", "netns", "add", name);
-    await this.run(
-      "ip",
-      "netns",
-      "exec",
-      name,
-      "sh",
-      "-c",
-      "ip link set lo up && echo 0 > /proc/sys/net/ipv4/ip_forward",
-    );
+    const script = "ip link set lo up && echo 0 > /proc/sys/net/ipv4/ip_forward";
+    await this.run("ip", "netns", "exec", name, "sh", "-c", script);
   }
 
   /** Holds a namespace open, so that `ensureNamespace` can undo an `ip netns delete`. */
@@ -174,15 +167,8 @@ export class KernelNetworkClient {
       forwarding.map(({ ifname, mac, dst }) => [`${ifname} ${mac}`, String(dst)]),
     );
     const devices = new Map<string, Map<string, ForwardingEntry>>();
-    for (const { dev, dst, lladdr } of await this.#list(
-      "ip",
-      "-n",
-      OVERLAY_NAMESPACE,
-      "neigh",
-      "show",
-      "nud",
-      "permanent",
-    )) {
+    const listNeighbors = ["-n", OVERLAY_NAMESPACE, "neigh", "show", "nud", "permanent"];
+    for (const { dev, dst, lladdr } of await this.#list("ip", ...listNeighbors)) {
       const table = devices.get(String(dev)) ?? new Map<string, ForwardingEntry>();
       table.set(String(dst), {
         mac: String(lladdr),

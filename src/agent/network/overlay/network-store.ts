@@ -16,14 +16,13 @@ const ENCRYPTS_ALL_KEY = "encryptsAll";
 export class OverlayNetworkStore {
   readonly #files: FileSystem;
   readonly #directory: string;
-  readonly #networks: Map<string, EngineNetwork>;
+  readonly #networks = new Map<string, EngineNetwork>();
   #encryptsAll: boolean | undefined;
   readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
 
-  private constructor(files: FileSystem, directory: string, networks: Map<string, EngineNetwork>) {
+  private constructor(files: FileSystem, directory: string) {
     this.#files = files;
     this.#directory = directory;
-    this.#networks = networks;
   }
 
   /**
@@ -36,12 +35,11 @@ export class OverlayNetworkStore {
     logger: Logger,
   ): Promise<OverlayNetworkStore> {
     const path = `${directory}/${FILE}`;
-    const networks = new Map<string, EngineNetwork>();
-    const store = new OverlayNetworkStore(files, directory, networks);
+    const store = new OverlayNetworkStore(files, directory);
     try {
       const saved: object = JSON.parse((await files.read(path))?.toString("utf8") ?? "{}");
       for (const [key, value] of Object.entries(saved)) {
-        if (isEngineNetwork(value)) networks.set(key, value);
+        if (isEngineNetwork(value)) store.#networks.set(key, value);
         else if (key === ENCRYPTS_ALL_KEY) store.#encryptsAll = value === true;
       }
     } catch (error) {
@@ -106,15 +104,11 @@ export class OverlayNetworkStore {
   #write(): Promise<void> {
     return this.#queue.run(async () => {
       await this.#files.makeDirectory(this.#directory);
-      await this.#files.replace(
-        `${this.#directory}/${FILE}`,
-        Buffer.from(
-          JSON.stringify({
-            ...Object.fromEntries(this.#networks),
-            [ENCRYPTS_ALL_KEY]: this.#encryptsAll,
-          }),
-        ),
-      );
+      const saved = {
+        ...Object.fromEntries(this.#networks),
+        [ENCRYPTS_ALL_KEY]: this.#encryptsAll,
+      };
+      await this.#files.replace(`${this.#directory}/${FILE}`, Buffer.from(JSON.stringify(saved)));
     });
   }
 }

@@ -8,6 +8,7 @@ import {
   parseAddress,
 } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
+import { addToCount } from "../../../lib/util/collections/maps.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { API_RELAY_PORT } from "../../../model/workload/index.ts";
 
@@ -75,18 +76,13 @@ export class ApiRelay implements AsyncDisposable {
 
   #accept(client: Connection): ConnectionHandlers {
     const source = parseAddress(client.remote).host;
-    const count = (change: number): number => {
-      const open = (this.#clients.get(source) ?? 0) + change;
-      if (open === 0) this.#clients.delete(source);
-      else this.#clients.set(source, open);
-      return open;
-    };
     let upstream: Connection | undefined;
     let isClosed = false;
     const relay = async (): Promise<void> => {
       // The listener also receives connections to this port of other virtual IPs.
       const isForApi = parseAddress(client.local).host === this.#route?.address;
-      const isAdmitted = count(1) <= MAX_API_CONNECTIONS_PER_CLIENT && isForApi;
+      const open = addToCount(this.#clients, source, 1);
+      const isAdmitted = open <= MAX_API_CONNECTIONS_PER_CLIENT && isForApi;
       client.pause();
       upstream = isAdmitted ? await this.#connect(client) : undefined;
       if (upstream === undefined) client.destroy();
@@ -99,7 +95,7 @@ export class ApiRelay implements AsyncDisposable {
       onDrain: () => upstream?.resume(),
       onClose: () => {
         isClosed = true;
-        count(-1);
+        addToCount(this.#clients, source, -1);
         upstream?.destroy();
       },
     };

@@ -1,7 +1,7 @@
 import { SetMap } from "../../../lib/util/collections/set-map.ts";
 import type { ProxyBackend, RoundRobinBalancer } from "./balancer.ts";
 import type { LostTaskDetector, WatchedConnection } from "./lost-task-detector.ts";
-import type { ProxiedConnection } from "./relay.ts";
+import type { ProxiedConnection } from "./node-relay.ts";
 
 /**
  * Maximum number of concurrent proxied connections per process. Each uses two file descriptors and
@@ -9,12 +9,14 @@ import type { ProxiedConnection } from "./relay.ts";
  */
 const MAX_PROXIED_CONNECTIONS = 16_384;
 
+type Relay = Pick<ProxiedConnection, "isBusy" | "isClosed" | "reset">;
+
 /** Tracks the connections that this process is proxying, and their tasks. */
 export class ProxiedConnectionTracker {
   /** Task ID of each relay, or `undefined` if no task is assigned yet. */
-  readonly #tasks = new Map<ProxiedConnection, string | undefined>();
-  readonly #byTask = new SetMap<string, ProxiedConnection>();
-  readonly #watched = new Map<ProxiedConnection, WatchedConnection>();
+  readonly #tasks = new Map<Relay, string | undefined>();
+  readonly #byTask = new SetMap<string, Relay>();
+  readonly #watched = new Map<Relay, WatchedConnection>();
   readonly #lostTasks: LostTaskDetector;
 
   constructor(lostTasks: LostTaskDetector) {
@@ -22,14 +24,14 @@ export class ProxiedConnectionTracker {
   }
 
   /** Registers a relay. Returns `false` if the connection limit is reached. */
-  add(relay: ProxiedConnection): boolean {
+  add(relay: Relay): boolean {
     if (this.#tasks.size >= MAX_PROXIED_CONNECTIONS) return false;
     this.#tasks.set(relay, undefined);
     return true;
   }
 
   /** Assigns a relay to the task that it is about to connect to. */
-  assign(relay: ProxiedConnection, taskId: string): void {
+  assign(relay: Relay, taskId: string): void {
     if (!this.#tasks.has(relay)) return;
     this.#unassign(relay);
     this.#tasks.set(relay, taskId);
@@ -37,11 +39,7 @@ export class ProxiedConnectionTracker {
   }
 
   /** Resets a connected relay once its task has left the balancer and is unreachable. */
-  watch(
-    relay: ProxiedConnection,
-    backend: ProxyBackend,
-    balancer: Pick<RoundRobinBalancer, "backends">,
-  ): void {
+  watch(relay: Relay, backend: ProxyBackend, balancer: Pick<RoundRobinBalancer, "backends">): void {
     if (relay.isClosed) return;
     const socket = { destroy: () => relay.reset() };
     const watched = { socket, backend, getBalancer: () => balancer };
@@ -49,7 +47,7 @@ export class ProxiedConnectionTracker {
     this.#lostTasks.add(watched);
   }
 
-  remove(relay: ProxiedConnection): void {
+  remove(relay: Relay): void {
     const watched = this.#watched.get(relay);
     if (watched !== undefined) this.#lostTasks.delete(watched);
     this.#watched.delete(relay);
@@ -73,7 +71,7 @@ export class ProxiedConnectionTracker {
     for (const relay of [...this.#tasks.keys()]) relay.reset();
   }
 
-  #unassign(relay: ProxiedConnection): void {
+  #unassign(relay: Relay): void {
     const taskId = this.#tasks.get(relay);
     if (taskId !== undefined) this.#byTask.delete(taskId, relay);
   }

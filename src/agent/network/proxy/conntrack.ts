@@ -32,10 +32,10 @@ export class Conntrack {
 
   /** Returns `undefined` if the tool is not installed or the kernel does not support it. */
   static async open(processes: ProcessRunner): Promise<Conntrack | undefined> {
-    return (await runNetworkCommand(processes, ["conntrack", "-C"]).catch(ignoreCommandFailure)) ===
-      ""
-      ? undefined
-      : new Conntrack(processes);
+    const count = await runNetworkCommand(processes, ["conntrack", "-C"]).catch(
+      ignoreCommandFailure,
+    );
+    return count === "" ? undefined : new Conntrack(processes);
   }
 
   /** Lists the active flows. Rejects with code `unavailable` if the tool fails. */
@@ -50,43 +50,24 @@ export class Conntrack {
    * Deletes the conntrack entries of UDP flows or unanswered TCP connections to a task, so that
    * each client's next packet is load-balanced again.
    */
-  async release({ version }: IpFamily, { protocol, port, to }: PortDestination): Promise<void> {
-    const ends = [
-      "--orig-port-dst",
-      String(port),
-      "--reply-src",
-      to.host,
-      "--reply-port-src",
-      String(to.port),
-    ];
+  release(family: IpFamily, { protocol, port, to }: PortDestination): Promise<void> {
+    const original = ["-p", protocol, "--orig-port-dst", String(port)];
+    const reply = ["--reply-src", to.host, "--reply-port-src", String(to.port)];
     const state = protocol === "tcp" ? ["--state", "SYN_SENT"] : [];
-    await runNetworkCommand(this.#processes, [
-      "conntrack",
-      "-D",
-      "-f",
-      `ipv${version}`,
-      "-p",
-      protocol,
-      ...ends,
-      ...state,
-    ]).catch(ignoreCommandFailure);
+    return this.#delete(family, [...original, ...reply, ...state]);
   }
 
   /**
    * Deletes the entries of all UDP clients, which would otherwise stay pinned to their tasks after
    * the rules are removed.
    */
-  async releaseUdp({ version }: IpFamily): Promise<void> {
-    await runNetworkCommand(this.#processes, [
-      "conntrack",
-      "-D",
-      "-f",
-      `ipv${version}`,
-      "-p",
-      "udp",
-      "--mark",
-      CONNECTION_MARKS.any,
-    ]).catch(ignoreCommandFailure);
+  releaseUdp(family: IpFamily): Promise<void> {
+    return this.#delete(family, ["-p", "udp", "--mark", CONNECTION_MARKS.any]);
+  }
+
+  async #delete({ version }: IpFamily, filter: readonly string[]): Promise<void> {
+    const command = ["conntrack", "-D", "-f", `ipv${version}`, ...filter];
+    await runNetworkCommand(this.#processes, command).catch(ignoreCommandFailure);
   }
 }
 

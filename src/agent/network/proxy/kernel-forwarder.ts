@@ -190,10 +190,7 @@ class PublishedPortRules {
   readonly #network: Network;
   readonly #firewall: Firewall;
 
-  constructor(
-    family: IpFamily,
-    { processes, network }: { readonly processes: ProcessRunner; readonly network: Network },
-  ) {
+  constructor(family: IpFamily, { processes, network }: KernelForwarderOptions) {
     this.family = family;
     this.#processes = processes;
     this.#network = network;
@@ -220,19 +217,11 @@ class PublishedPortRules {
     const ignoreData = () => ({ onData: () => undefined, onClose: () => undefined });
     await using listener = await this.#network.listen(formatAddress(loopback, 0), ignoreData);
     try {
-      await firewall.apply(
-        buildLoopbackProbeRules(this.family, {
-          from: PROBE_PORT,
-          to: parseAddress(listener.address).port,
-        }),
-      );
-      (
-        await this.#network.connect(
-          formatAddress(loopback, PROBE_PORT),
-          ignoreData,
-          PROBE_TIMEOUT_MS,
-        )
-      ).destroy();
+      const ports = { from: PROBE_PORT, to: parseAddress(listener.address).port };
+      await firewall.apply(buildLoopbackProbeRules(this.family, ports));
+      const address = formatAddress(loopback, PROBE_PORT);
+      const connection = await this.#network.connect(address, ignoreData, PROBE_TIMEOUT_MS);
+      connection.destroy();
     } catch (error) {
       throw error instanceof KvorumError
         ? wrapError("unavailable", `a trial with IPv${version} failed`, error)
@@ -251,13 +240,8 @@ class PublishedPortRules {
   ): Promise<{ readonly written: RoutesByIptablesChain; readonly changed: boolean }> {
     const actual = await this.#firewall.read();
     const written = resolveContainerBackends(chains, actual["nat"]?.get("DOCKER") ?? []);
-    return {
-      written,
-      changed: await this.#firewall.apply(
-        buildPublishedPortRules(written, this.family.version),
-        actual,
-      ),
-    };
+    const rules = buildPublishedPortRules(written, this.family.version);
+    return { written, changed: await this.#firewall.apply(rules, actual) };
   }
 
   /** Removes all rules, including those of a previous run. Resolves with whether there were any. */

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import type { Server } from "node:net";
 import { formatAddress, type HostPort } from "../../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { wrapError } from "../../../lib/util/errors.ts";
 
 /** Listen backlog of each port. The kernel applies its own limit as well. */
 const ACCEPT_BACKLOG = 4_096;
@@ -20,7 +20,6 @@ export async function listenOnPort(
     else server.listen(shared, ACCEPT_BACKLOG);
     await once(server, "listening");
   } catch (error) {
-    const message = `Cannot listen on ${formatAddress(host, port)}: ${getErrorMessage(error)}`;
-    throw new KvorumError("unavailable", message, { cause: error });
+    throw wrapError("unavailable", `Cannot listen on ${formatAddress(host, port)}`, error);
   }
 }

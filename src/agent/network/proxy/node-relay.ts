@@ -1,71 +1,38 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
-import {
-  type Clock,
-  enableTcpKeepAlive,
-  formatAddress,
-  type HostPort,
-} from "../../../lib/platform/index.ts";
+import { type Clock, enableTcpKeepAlive, type HostPort } from "../../../lib/platform/index.ts";
 import { CONNECT_TIMEOUT_MS, CONNECTION_IDLE_MS } from "./limits.ts";
-import type { ListenFunction } from "./listen.ts";
 import type { ConnectionEndpoints } from "./proxy-header.ts";
-import type {
-  ProxiedConnection,
-  RelayByteCounter,
-  RelayListener,
-  RelayListenerOptions,
-} from "./relay.ts";
 
-export interface TcpRelayOptions extends RelayListenerOptions {
-  readonly clock: Clock;
-  readonly listen: ListenFunction;
+/** Byte counters of a relay. */
+export interface RelayByteCounter {
+  /** Bytes from the client to the task. */
+  received(bytes: number): void;
+  sent(bytes: number): void;
 }
 
-/** Listens on a published TCP port and creates a relay for each connection. */
-export class TcpRelayListener implements RelayListener {
-  readonly #server: Server;
-
-  private constructor(options: TcpRelayOptions) {
-    this.#server = createServer(
-      { allowHalfOpen: true, pauseOnConnect: true, noDelay: true },
-      (client) => options.onClient(new TcpRelay(client, options)),
-    );
-  }
-
-  /** Rejects with code `unavailable` if the port is in use. */
-  static async open(at: HostPort, options: TcpRelayOptions): Promise<TcpRelayListener> {
-    const opened = new TcpRelayListener(options);
-    const server = opened.#server;
-    await options.listen(server, at);
-    server.on("error", () => undefined); // a failed accept affects only that client
-    return opened;
-  }
-
-  get address(): string {
-    const bound = this.#server.address();
-    return typeof bound === "object" && bound !== null
-      ? formatAddress(bound.address, bound.port)
-      : "";
-  }
-
-  [Symbol.dispose](): void {
-    this.#server.close();
-  }
+/** Creates a server for a published TCP port, whose sockets suit a `ProxiedConnection`. */
+export function createRelayServer(onClient: (client: Socket) => void): Server {
+  return createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, onClient);
 }
 
-class TcpRelay implements ProxiedConnection {
+/**
+ * A client connection and, after `join`, its connection to a task. Data flows in both directions
+ * with backpressure, and half-close is supported. If either connection fails, the other is reset.
+ */
+export class ProxiedConnection {
   readonly #clock: Clock;
   readonly #client: Socket;
   #task: Socket | undefined;
   #awaitingResponse = false;
   #lastActivityAt = 0;
 
-  constructor(client: Socket, { clock, onClosed }: TcpRelayOptions) {
+  constructor(client: Socket, clock: Clock) {
     this.#clock = clock;
     this.#client = client;
     client.on("error", () => undefined); // handled by the close event
-    client.once("close", () => onClosed(this));
   }
 
+  /** Addresses of the client's connection. */
   get ends(): ConnectionEndpoints {
     const { remoteAddress = "", remotePort = 0, localAddress = "", localPort = 0 } = this.#client;
     return {
@@ -78,10 +45,16 @@ class TcpRelay implements ProxiedConnection {
     return this.#client.destroyed;
   }
 
+  /** Whether the client is waiting for a response or still receiving one. */
   get isBusy(): boolean {
     return this.#awaitingResponse || this.#clock.now() - this.#lastActivityAt < CONNECTION_IDLE_MS;
   }
 
+  /**
+   * Connects to a task and sends `first` before any client data. Resolves with `false` if the task
+   * does not accept. No client data has been read at that point, so the caller can try another
+   * task.
+   */
   async join(
     to: HostPort,
     { first, counts }: { readonly first: Buffer | undefined; readonly counts: RelayByteCounter },
@@ -109,6 +82,7 @@ class TcpRelay implements ProxiedConnection {
     return true;
   }
 
+  /** Aborts both connections. */
   reset(): void {
     resetSocket(this.#client);
     this.#task?.destroy();

@@ -1,4 +1,5 @@
 import { isIPv4, isIPv6 } from "node:net";
+import { parseIpBytes } from "../../../lib/util/net/ip.ts";
 
 export type ProxyProtocol = "v1" | "v2";
 
@@ -50,17 +51,7 @@ function normalizeHost(host: string): string {
 }
 
 function ipv6Bytes(host: string): Buffer {
-  const bytes = Buffer.alloc(16);
-  if (!isIPv6(host)) {
-    bytes.writeUInt16BE(0xffff, 10);
-    Buffer.from(host.split(".").map(Number)).copy(bytes, 12);
-    return bytes;
-  }
-  const [before = "", after] = host.split("::");
-  const head = before === "" ? [] : before.split(":");
-  const tail = after === undefined || after === "" ? [] : after.split(":");
-  for (const [at, group] of head.entries()) bytes.writeUInt16BE(Number.parseInt(group, 16), 2 * at);
-  for (const [at, group] of tail.entries())
-    bytes.writeUInt16BE(Number.parseInt(group, 16), 16 - 2 * (tail.length - at));
-  return bytes;
+  // A socket that has closed reports no address.
+  const text = isIPv6(host) ? host : `::ffff:${host || "0.0.0.0"}`;
+  return parseIpBytes(text) ?? Buffer.alloc(16);
 }

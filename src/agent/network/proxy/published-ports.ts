@@ -1,14 +1,15 @@
 import type { Logger } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import type {
-  PortConfig,
-  RestrictedPortConfig,
-  RoutingTableUpdate,
-  ServiceRoutingInfo,
+import {
+  getServiceOptions,
+  type PortConfig,
+  type RestrictedPortConfig,
+  type RoutingTableUpdate,
+  type ServiceRoutingInfo,
 } from "../../../model/workload/index.ts";
 import type { ProxyStatus, PublishedPort } from "./interfaces.ts";
 import type { KernelRoute } from "./kernel-rules.ts";
-import { getDrainTimeoutMs, getProxyProtocol, isPublishedLocally } from "./labels.ts";
+import { getDrainTimeoutMs } from "./labels.ts";
 import { getBackends } from "./table.ts";
 
 export interface PublishedPortPlannerOptions {
@@ -153,7 +154,8 @@ export class PublishedPortPlanner {
   ): void {
     const { labels, endpoint } = service;
     const wanted = new Set<string>();
-    const local = endpoint?.isLocalOnly ?? isPublishedLocally(labels);
+    const { publishLocally = false, proxyProtocol } = getServiceOptions(labels);
+    const local = endpoint?.isLocalOnly ?? publishLocally;
     for (const port of ports) {
       const backends = getBackends(service, port, nodeId).filter(
         ({ isLocal }) => isLocal || !local,
@@ -167,7 +169,7 @@ export class PublishedPortPlanner {
         serviceId: service.id,
         isEndpoint,
         isLocal: local,
-        isDirect: isEndpoint && local && isPublishedLocally(labels),
+        isDirect: isEndpoint && local && publishLocally,
         drainMs: getDrainTimeoutMs(labels),
         isReserved: this.#isReserved(port, isEndpoint),
         published: {
@@ -178,7 +180,7 @@ export class PublishedPortPlanner {
           backends,
           isSticky: endpoint?.isSticky ?? false,
           ...("Allow" in port && { allow: port.Allow }),
-          proxyProtocol: getProxyProtocol(labels),
+          proxyProtocol,
         },
       });
     }

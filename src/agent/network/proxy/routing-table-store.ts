@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import type { IngressRoute, ServiceRoutingInfo } from "../../../model/workload/index.ts";
 
 /**
@@ -40,7 +41,9 @@ interface FileHeader extends Omit<RoutingSnapshot, "services"> {
 export class RoutingTableStore {
   readonly #options: RoutingTableStoreOptions;
   /** Cache of encoded services, since most do not change between saves. */
-  readonly #lines = new WeakMap<ServiceRoutingInfo, Buffer>();
+  readonly #encodeService = memoizeByObject((service: ServiceRoutingInfo) =>
+    Buffer.from(`${JSON.stringify(service)}\n`),
+  );
   #next: (() => RoutingSnapshot) | undefined;
   #timer: Disposable | undefined;
   #writing: Promise<void> = Promise.resolve();
@@ -98,15 +101,9 @@ export class RoutingTableStore {
   }
 
   #encode({ services, ...rest }: RoutingSnapshot): Buffer {
-    const body = Buffer.concat(services.map((service) => this.#encodeService(service)));
+    const body = Buffer.concat(services.map(this.#encodeService));
     const header: FileHeader = { version: VERSION, ...rest, checksum: crc32(body) };
     return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), body]);
-  }
-
-  #encodeService(service: ServiceRoutingInfo): Buffer {
-    const line = this.#lines.get(service) ?? Buffer.from(`${JSON.stringify(service)}\n`);
-    this.#lines.set(service, line);
-    return line;
   }
 }
 

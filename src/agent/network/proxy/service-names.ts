@@ -1,4 +1,5 @@
 import { isIPv4 } from "node:net";
+import { addToCount, appendToGroup } from "../../../lib/util/collections/maps.ts";
 import { containsAddress, parseSubnet, stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import {
   ENDPOINT_DOMAIN,
@@ -120,7 +121,7 @@ export class ServiceNameResolver {
     for (const { id, containers = [] } of networks) {
       for (const { address, names = [] } of containers) {
         for (const name of new Set(names.map((one) => one.toLowerCase())))
-          attached.set(name, [...(attached.get(name) ?? []), { networkId: id, address }]);
+          appendToGroup(attached, name, { networkId: id, address });
       }
     }
     this.#attached = attached;
@@ -210,9 +211,7 @@ export class ServiceNameResolver {
 
   #count(name: string, serviceId: string, change: 1 | -1): void {
     const counts = this.#byName.get(name) ?? new Map<string, number>();
-    const count = (counts.get(serviceId) ?? 0) + change;
-    if (count === 0) counts.delete(serviceId);
-    else counts.set(serviceId, count);
+    addToCount(counts, serviceId, change);
     if (counts.size === 0) this.#byName.delete(name);
     else this.#byName.set(name, counts);
   }

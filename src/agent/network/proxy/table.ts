@@ -1,3 +1,4 @@
+import { addToCount } from "../../../lib/util/collections/maps.ts";
 import type {
   PortConfig,
   RoutingTableUpdate,
@@ -68,18 +69,12 @@ export class RoutingTable {
   #replace(id: string, service: ServiceRoutingInfo | undefined): void {
     const before = this.#services.get(id);
     const { removed, added } = diffTasks(before, service);
-    for (const task of removed) this.#count(task.id, -1);
-    for (const task of added) this.#count(task.id, 1);
+    for (const task of removed) addToCount(this.#tasks, task.id, -1);
+    for (const task of added) addToCount(this.#tasks, task.id, 1);
     if (service === undefined) this.#services.delete(id);
     else this.#services.set(id, service);
     if ((before ?? service)?.endpoint === undefined) this.names.update(id, service);
     else this.endpointNames.update(before, service);
-  }
-
-  #count(taskId: string, change: 1 | -1): void {
-    const count = (this.#tasks.get(taskId) ?? 0) + change;
-    if (count === 0) this.#tasks.delete(taskId);
-    else this.#tasks.set(taskId, count);
   }
 }
 

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Clock, Logger, ProcessRunner } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { splitRows } from "../../../lib/util/page-stream.ts";
 import {
   listTaskBackendPorts,
   type NodeAddresses,
@@ -267,10 +268,8 @@ function buildRemoteRules(
   const rules: string[] = [];
   for (const [match, ports] of portsByMatch) {
     const sorted = [...ports].sort((a, b) => a - b);
-    for (let at = 0; at < sorted.length; at += MAX_PORTS_PER_RULE) {
-      const list = sorted.slice(at, at + MAX_PORTS_PER_RULE).join();
-      rules.push(`${match} -m multiport --dports ${list} -j ${SOURCES_CHAIN}`);
-    }
+    for (const group of splitRows(sorted, MAX_PORTS_PER_RULE))
+      rules.push(`${match} -m multiport --dports ${group.join()} -j ${SOURCES_CHAIN}`);
   }
   return rules;
 }

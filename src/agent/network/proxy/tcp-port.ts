@@ -1,6 +1,6 @@
 import {
   type Clock,
-  type Counter,
+  formatAddress,
   type HostPort,
   type Logger,
   sleepUnlessAborted,
@@ -9,9 +9,8 @@ import { runInBackground } from "../../../lib/util/async/background.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { ListenFunction } from "./listen.ts";
 import type { TrafficMetrics } from "./metrics.ts";
-import { TcpRelayListener } from "./node-relay.ts";
+import { createRelayServer, ProxiedConnection, type RelayByteCounter } from "./node-relay.ts";
 import { buildProxyHeader } from "./proxy-header.ts";
-import type { ProxiedConnection, RelayByteCounter, RelayListener } from "./relay.ts";
 import { isClientAllowed, type PublishedPortRoute } from "./route.ts";
 
 /**
@@ -40,32 +39,32 @@ export interface TcpPortProxyOptions {
 export class TcpPortProxy implements AsyncDisposable {
   readonly #options: TcpPortProxyOptions;
   readonly #counts: BatchedByteCounter;
-  #port: RelayListener | undefined;
+  readonly #server = createRelayServer((client) => {
+    const relay = new ProxiedConnection(client, this.#options.clock);
+    client.once("close", () => this.#options.relays.remove(relay));
+    this.#accept(relay);
+  });
+  readonly #address: string;
   #closed = false;
 
-  private constructor(options: TcpPortProxyOptions) {
+  private constructor({ host, port }: HostPort, options: TcpPortProxyOptions) {
+    this.#address = formatAddress(host, port);
     this.#options = options;
     this.#counts = new BatchedByteCounter(options.clock, options.route.metrics);
   }
 
   /** Rejects with code `unavailable` if the port is in use. */
   static async open(at: HostPort, options: TcpPortProxyOptions): Promise<TcpPortProxy> {
-    const opened = new TcpPortProxy(options);
-    const { clock, listen, relays } = options;
-    const handlers = {
-      clock,
-      listen,
-      onClient: (relay: ProxiedConnection) => opened.#accept(relay),
-      onClosed: (relay: ProxiedConnection) => relays.remove(relay),
-    };
-    opened.#port = await TcpRelayListener.open(at, handlers);
+    const opened = new TcpPortProxy(at, options);
+    await options.listen(opened.#server, at);
+    opened.#server.on("error", () => undefined); // a failed accept affects only that client
     return opened;
   }
 
   /** Stops accepting connections. Existing connections stay open. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed = true;
-    this.#port?.[Symbol.dispose]();
+    this.#server.close();
   }
 
   #accept(relay: ProxiedConnection): void {
@@ -100,7 +99,7 @@ export class TcpPortProxy implements AsyncDisposable {
       const backend = route.balancer.nextFor(client, tried);
       if (backend === undefined) {
         if (this.#closed || clock.now() - startedAt >= BACKEND_WAIT_TIMEOUT_MS) {
-          logger.debug("No task accepted the connection", { address: this.#port?.address });
+          logger.debug("No task accepted the connection", { address: this.#address });
           break;
         }
         tried.clear();
@@ -155,14 +154,10 @@ class BatchedByteCounter implements RelayByteCounter {
     this.#armed = true;
     this.#clock.after(TRAFFIC_METRICS_FLUSH_INTERVAL_MS, () => {
       this.#armed = false;
-      addIfPositive(this.#metrics.received, this.#received);
-      addIfPositive(this.#metrics.sent, this.#sent);
+      if (this.#received > 0) this.#metrics.received.add(this.#received);
+      if (this.#sent > 0) this.#metrics.sent.add(this.#sent);
       this.#received = 0;
       this.#sent = 0;
     });
   }
-}
-
-function addIfPositive(counter: Counter, bytes: number): void {
-  if (bytes > 0) counter.add(bytes);
 }

@@ -9,7 +9,6 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { NetworkRow, RoutingTableUpdate, TaskRow } from "../../../model/workload/index.ts";
 import { ApiRelay } from "./api-relay.ts";
 import type { EndpointDnsResolver } from "./endpoint-dns.ts";
@@ -354,9 +353,7 @@ export class TrafficRouter implements AsyncDisposable {
       } catch (error) {
         crashOnBug(error);
         if (signal.aborted) return;
-        logger.debug("Failed to fetch the routing table; retrying", {
-          error: getErrorMessage(error),
-        });
+        logger.debug("Failed to fetch the routing table; retrying", { error });
         await sleepUnlessAborted(clock, backoff.nextMs(), signal);
       }
     }
@@ -430,9 +427,7 @@ export class TrafficRouter implements AsyncDisposable {
   }
 
   readonly #logError = (error: unknown): void =>
-    this.#options.logger.error("Failed to update traffic routing", {
-      error: getErrorMessage(error),
-    });
+    this.#options.logger.error("Failed to update traffic routing", { error });
 
   /** Passes the routing table to the proxy, and then to the kernel. */
   async #updateDataPaths(source: "leader" | "disk"): Promise<void> {

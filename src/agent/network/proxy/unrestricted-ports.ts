@@ -1,10 +1,10 @@
 import {
+  getServiceOptions,
   type IngressRoute,
   type PortConfig,
   restrictsAccess,
   type ServiceRoutingInfo,
 } from "../../../model/workload/index.ts";
-import { getProxyProtocol } from "./labels.ts";
 
 const LOOPBACK_ADDRESS = /^((::ffff:)?127\.|\[?[0:]+:0*1\]?$)/i;
 
@@ -30,7 +30,8 @@ export function listUnrestrictedTargets(
   for (const { id, labels, ports } of services)
     for (const port of ports) {
       const isRestricted =
-        LOOPBACK_ADDRESS.test(port.HostIp ?? "") || getProxyProtocol(labels) !== undefined;
+        LOOPBACK_ADDRESS.test(port.HostIp ?? "") ||
+        getServiceOptions(labels).proxyProtocol !== undefined;
       (isRestricted ? restricted : published).add(getTargetKey(id, port));
     }
   for (const { backend, options } of routes) {

@@ -37,7 +37,7 @@ export async function readInterfaces(
     inspectOrEmpty(engine, `/containers/${name}/json`),
     inspectOrEmpty(engine, `/networks/${GATEWAY_NETWORK}`),
   ]);
-  const endpoints = getObjectField(getObjectField(container, "NetworkSettings"), "Networks");
+  const endpoints = getObjectField(container, "NetworkSettings", "Networks");
   const overlays = networks.flatMap((network) => {
     const endpoint = getObjectField(endpoints, network);
     const own = decodeInterface(endpoint, ["IPAddress", "GlobalIPv6Address"]);

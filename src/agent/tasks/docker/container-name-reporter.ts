@@ -1,8 +1,12 @@
-import { type DockerClient, followDockerEvents } from "../../../lib/docker-client/index.ts";
+import {
+  type DockerClient,
+  followDockerEvents,
+  withFilters,
+} from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import { asJsonObject, asStrings, type JsonValue } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { OverlayNetworkProvider } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
@@ -104,39 +108,28 @@ export class ContainerNameReporter {
 
   async #listAttached(): Promise<readonly Attachment[]> {
     const { engine } = this.#options;
-    const filters = encodeURIComponent(JSON.stringify({ label: [LABEL_NETWORK] }));
+    const networks = await engine.list(withFilters("/networks", { label: [LABEL_NETWORK] }));
     const ids = new Map(
-      (await engine.list({ method: "GET", path: `/networks?filters=${filters}` }))
-        .filter(isJsonObject)
-        .map((network) => [
-          String(network["Name"]),
-          String(getObjectField(network, "Labels")[LABEL_NETWORK]),
-        ]),
+      networks.map((one) => [
+        String(one["Name"]),
+        String(getObjectField(one, "Labels")[LABEL_NETWORK]),
+      ]),
     );
     if (ids.size === 0) return [];
-    const containers = (await engine.list({ method: "GET", path: "/containers/json" })).filter(
-      isJsonObject,
-    );
-    return containers
-      .filter((container) => getObjectField(container, "Labels")[LABEL_TASK_ID] === undefined)
-      .flatMap((container) =>
-        Object.entries(
-          getObjectField(getObjectField(container, "NetworkSettings"), "Networks"),
-        ).flatMap(([network, endpoint]) => {
-          const networkId = ids.get(network);
-          const address = isJsonObject(endpoint) ? String(endpoint["IPAddress"] ?? "") : "";
-          if (networkId === undefined || address === "") return [];
-          return [
-            {
-              container: String(container["Id"]),
-              network,
-              networkId,
-              address,
-              name: getContainerName(container["Names"]),
-            },
-          ];
-        }),
-      );
+    const attachments: Attachment[] = [];
+    for (const listed of await engine.list("/containers/json")) {
+      if (getObjectField(listed, "Labels")[LABEL_TASK_ID] !== undefined) continue;
+      const container = String(listed["Id"]);
+      const name = getContainerName(listed["Names"]);
+      const endpoints = getObjectField(listed, "NetworkSettings", "Networks");
+      for (const [network, endpoint] of Object.entries(endpoints)) {
+        const networkId = ids.get(network);
+        const address = String(asJsonObject(endpoint)["IPAddress"] ?? "");
+        if (networkId !== undefined && address !== "")
+          attachments.push({ container, network, networkId, address, name });
+      }
+    }
+    return attachments;
   }
 
   /**
@@ -149,12 +142,7 @@ export class ContainerNameReporter {
       path: `/containers/${container}/json`,
     });
     const found = status === 200 ? parseJson(body.toString("utf8")) : undefined;
-    if (!isJsonObject(found)) return [];
-    const aliases = getObjectField(
-      getObjectField(getObjectField(found, "NetworkSettings"), "Networks"),
-      network,
-    )["Aliases"];
-    return isJsonArray(aliases) ? aliases.map(String) : [];
+    return asStrings(getObjectField(found, "NetworkSettings", "Networks", network)["Aliases"]);
   }
 }
 
@@ -167,6 +155,6 @@ function attachmentKey({ container, networkId, address, name }: Attachment): str
  * slash.
  */
 function getContainerName(names: JsonValue | undefined): string {
-  const all = isJsonArray(names) ? names.map((name) => String(name).slice(1)) : [];
+  const all = asStrings(names).map((name) => name.slice(1));
   return all.find((name) => !name.includes("/")) ?? "";
 }

@@ -1,6 +1,7 @@
 import { parseJsonTime } from "../../../lib/platform/index.ts";
 import {
   asJsonObject,
+  asJsonObjects,
   isJsonArray,
   isJsonObject,
   type JsonObject,
@@ -113,8 +114,7 @@ function listAddresses(network: JsonObject): readonly string[] {
 function parsePortBindings(ports: JsonObject): readonly PortConfig[] {
   return Object.entries(ports).flatMap(([name, bound]) => {
     const [target, protocol = "tcp"] = name.split("/");
-    if (!isJsonArray(bound)) return [];
-    return bound.filter(isJsonObject).map((one) => ({
+    return asJsonObjects(bound).map((one) => ({
       Protocol: protocol === "udp" || protocol === "sctp" ? protocol : "tcp",
       TargetPort: Number(target),
       PublishedPort: Number(one["HostPort"]),
@@ -123,8 +123,7 @@ function parsePortBindings(ports: JsonObject): readonly PortConfig[] {
   });
 }
 
-/** Returns a field's value if it is an object, or else an empty object. */
-export function getObjectField(parent: JsonObject, name: string): JsonObject {
-  const value: JsonValue | undefined = parent[name];
-  return asJsonObject(value);
+/** Returns the object at a path of field names, or an empty object if there is none. */
+export function getObjectField(root: JsonValue | undefined, ...path: string[]): JsonObject {
+  return path.reduce((parent, name) => asJsonObject(parent[name]), asJsonObject(root));
 }

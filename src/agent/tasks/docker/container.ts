@@ -25,26 +25,29 @@ import { buildSecurityOptions } from "./security-options.ts";
 /** Part of the body of `POST /containers/create`. */
 type ConfigPart = JsonObject & { readonly HostConfig: JsonObject };
 
+interface ContainerParts {
+  /** The container whose network a sidecar joins. */
+  readonly networkContainer?: string | undefined;
+  readonly spec: ContainerSpec;
+  readonly logConfig?: JsonObject | undefined;
+  readonly mounts: HostConfigMounts;
+  readonly attachments: ContainerNetworkConfig | undefined;
+}
+
+interface SandboxParts {
+  readonly base: JsonObject;
+  readonly spec: ContainerSpec | undefined;
+  readonly mounts: readonly JsonObject[];
+  readonly attachments: ContainerNetworkConfig;
+}
+
 /**
  * Builds the body of `POST /containers/create` for a container of a task. The spec must already be
  * expanded. Without `attachments`, the container joins the task's own sandbox.
  */
 export function buildContainerConfig(
   { task, run }: TaskAssignment,
-  {
-    spec,
-    mounts,
-    attachments,
-    logConfig,
-    networkContainer,
-  }: {
-    /** The container whose network a sidecar joins. */
-    readonly networkContainer?: string | undefined;
-    readonly spec: ContainerSpec;
-    readonly logConfig?: JsonObject | undefined;
-    readonly mounts: HostConfigMounts;
-    readonly attachments: ContainerNetworkConfig | undefined;
-  },
+  { spec, mounts, attachments, logConfig, networkContainer }: ContainerParts,
 ): JsonObject {
   const { Command: command = [], Args: args = [] } = spec;
   const namespaces =
@@ -88,17 +91,7 @@ export function buildContainerConfig(
  */
 export function buildTaskSandboxConfig(
   task: TaskRow,
-  {
-    base,
-    spec,
-    mounts,
-    attachments,
-  }: {
-    readonly base: JsonObject;
-    readonly spec: ContainerSpec | undefined;
-    readonly mounts: readonly JsonObject[];
-    readonly attachments: ContainerNetworkConfig;
-  },
+  { base, spec, mounts, attachments }: SandboxParts,
 ): JsonObject {
   const containers = listContainers(task.spec);
   const shared = {
@@ -246,11 +239,8 @@ function formatDockerPort({ TargetPort, Protocol }: PortConfig): string {
 function buildPortBindings(ports: readonly PortConfig[]): JsonObject {
   const byTarget = new Map<string, JsonObject[]>();
   for (const port of ports) {
-    const name = formatDockerPort(port);
-    byTarget.set(name, [
-      ...(byTarget.get(name) ?? []),
-      { HostIp: port.HostIp ?? "", HostPort: port.PublishedPort ? String(port.PublishedPort) : "" },
-    ]);
+    const HostPort = port.PublishedPort ? String(port.PublishedPort) : "";
+    appendToGroup(byTarget, formatDockerPort(port), { HostIp: port.HostIp ?? "", HostPort });
   }
   return Object.fromEntries(byTarget);
 }

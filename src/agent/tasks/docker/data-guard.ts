@@ -124,8 +124,8 @@ export class VolumeDataGuard {
     const isMain = getContainerName(spec) === getContainerName(getTaskView(task.spec).main);
     if (task.keepsAnonymousVolumes !== true || !isMain) return [];
     const path = `/images/${encodeURIComponent(spec.Image ?? "")}/json`;
-    const image = await wrapDockerErrors(() => this.#engine.object({ method: "GET", path }));
-    const declared = Object.keys(getObjectField(getObjectField(image ?? {}, "Config"), "Volumes"));
+    const image = await wrapDockerErrors(() => this.#engine.inspect(path));
+    const declared = Object.keys(getObjectField(image, "Config", "Volumes"));
     return listUncoveredTargets(task.spec, declared)
       .map((Target) => ({ Type: "volume", Target }))
       .filter((mount) => !isMountExempt(task.serviceLabels, mount));

@@ -509,13 +509,13 @@ export class DockerTaskDriver implements TaskDriver {
     }
     if (!hasHostsFile) return;
     const path = `/containers/${joinsSandbox ? getSandboxName(work.task) : name}/json`;
-    const owner = await this.#engine.object({ method: "GET", path, signal });
+    const owner = await this.#engine.inspect(path, signal);
     await files.writeHosts(work.task, name, buildHostsFile(work.task, owner));
   }
 
   async #getEngineInfo(): Promise<JsonObject> {
     const { info } = this.#options.monitor;
-    return info?.info ?? (await this.#engine.object({ method: "GET", path: "/info" }));
+    return info?.info ?? (await this.#engine.inspect("/info"));
   }
 
   /**
@@ -525,9 +525,9 @@ export class DockerTaskDriver implements TaskDriver {
   async #withUser(spec: ContainerSpec): Promise<ContainerSpec> {
     const path = `/images/${encodeURIComponent(spec.Image ?? "")}/json`;
     const image = needsImageUser(spec)
-      ? await wrapDockerErrors(() => this.#engine.object({ method: "GET", path }))
+      ? await wrapDockerErrors(() => this.#engine.inspect(path))
       : undefined;
-    const user = resolveUser(spec, String(getObjectField(image ?? {}, "Config")["User"] ?? ""));
+    const user = resolveUser(spec, String(getObjectField(image, "Config")["User"] ?? ""));
     return user === "" ? spec : { ...spec, User: user };
   }
 
@@ -568,7 +568,7 @@ export class DockerTaskDriver implements TaskDriver {
 
   async #inspect(work: TaskAssignment, signal: AbortSignal | undefined): Promise<ContainerState> {
     const path = `/containers/${getDockerContainerName(work)}/json`;
-    return parseContainerState(await this.#engine.object({ method: "GET", path, signal }));
+    return parseContainerState(await this.#engine.inspect(path, signal));
   }
 
   async #writePayloads(work: TaskAssignment, expansion: ExpandedSpec): Promise<void> {
@@ -585,19 +585,7 @@ export class DockerTaskDriver implements TaskDriver {
   }
 }
 
-type ExitState = Pick<
-  ContainerState,
-  | "running"
-  | "paused"
-  | "health"
-  | "healthOutput"
-  | "healthFailures"
-  | "startedAt"
-  | "finishedAt"
-  | "error"
-  | "sandbox"
-  | "info"
->;
+type ExitState = Omit<ContainerState, "id" | "started" | "addresses">;
 
 const START_FAILED = "starting container failed: ";
 

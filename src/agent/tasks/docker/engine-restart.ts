@@ -59,7 +59,7 @@ async function hasEngineRestartedSince(
   using client = engine.clone();
   try {
     // The API does not report the engine's start time, but each start recreates this network.
-    const bridge = await client.object({ method: "GET", path: "/networks/bridge", signal });
+    const bridge = await client.inspect("/networks/bridge", signal);
     return parseJsonTime(String(bridge["Created"])) > finishedAt;
   } catch (error) {
     crashOnBug(error);

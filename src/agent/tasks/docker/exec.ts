@@ -1,6 +1,6 @@
 import { type DockerClient, DockerFrameReader } from "../../../lib/docker-client/index.ts";
 import { TailBuffer } from "../../../lib/platform/index.ts";
-import { KvorumError } from "../../../lib/util/errors.ts";
+import { isTimeout } from "../../../lib/util/errors.ts";
 import { TaskError } from "../errors.ts";
 import type { ActionTimeoutOptions } from "../interfaces.ts";
 import { HEALTH_CHECK_OUTPUT_MAX_BYTES } from "../limits.ts";
@@ -72,13 +72,13 @@ export class ContainerCommandRunner {
       for (const { payload } of frames.take(chunk)) output.add(payload);
     };
     const response = await engine.request({ ...start, onData }).catch((error: unknown) => {
-      if (!(error instanceof KvorumError && error.code === "timeout")) throw error;
+      if (!isTimeout(error)) throw error;
     });
     if (response === undefined) {
       this.#timedOut.set(key, String(id));
       return timeoutMessage;
     }
-    const { ExitCode } = await engine.object({ method: "GET", path: `/exec/${id}/json`, signal });
+    const { ExitCode } = await engine.inspect(`/exec/${id}/json`, signal);
     if (ExitCode === 0) return undefined;
     const text = Buffer.from(output.take().retained).toString("utf8").trim();
     if (text === "") return `exit code ${ExitCode}`;
@@ -86,7 +86,7 @@ export class ContainerCommandRunner {
   }
 
   async #isRunning(id: string): Promise<boolean> {
-    const inspect = () => this.#engine.object({ method: "GET", path: `/exec/${id}/json` });
+    const inspect = () => this.#engine.inspect(`/exec/${id}/json`);
     return (await wrapDockerErrors(inspect, { ignoredStatuses: [404] }))?.["Running"] === true;
   }
 }

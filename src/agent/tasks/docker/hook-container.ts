@@ -35,10 +35,7 @@ export async function runInContainerCopy(
 ): Promise<string | undefined> {
   const { engine } = original;
   const run = async (): Promise<string | undefined> => {
-    const source = await engine.object({
-      method: "GET",
-      path: `/containers/${original.name}/json`,
-    });
+    const source = await engine.inspect(`/containers/${original.name}/json`);
     const body = buildIsolatedCopyConfig(source, ["sh", "-c", WRAPPER, "restore-hook"], command);
     await engine.request({ method: "POST", path: `/containers/create?name=${name}`, body });
     const path = `/containers/${name}/attach?stream=1&stdin=1&stdout=1&stderr=1`;

@@ -1,6 +1,6 @@
 // Docker Engine 28 writes an IPv4 address from an IPAM plugin to `/etc/hosts` as `::ffff:10.0.0.2`,
 // so a container's own name resolves to an IPv6 address. Such a container gets the agent's file.
-import { isJsonArray, type JsonObject } from "../../../lib/util/json.ts";
+import { asStrings, type JsonObject } from "../../../lib/util/json.ts";
 import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import { type ContainerSpec, listContainers, type TaskRow } from "../../../model/workload/index.ts";
 import { getObjectField } from "./container-state.ts";
@@ -38,9 +38,7 @@ export function buildHostsFile(task: TaskRow, owner: JsonObject): string {
   const { ExtraHosts } = getObjectField(owner, "HostConfig");
   const fullName = [Hostname, Domainname].filter(Boolean).join(".");
   const names = [...new Set([fullName, fullName.split(".")[0]])].join(" ");
-  const extra = (isJsonArray(ExtraHosts) ? ExtraHosts : []).map((entry) =>
-    String(entry).replace(/^([^:]*):(.*)$/, "$2\t$1"),
-  );
+  const extra = asStrings(ExtraHosts).map((entry) => entry.replace(/^([^:]*):(.*)$/, "$2\t$1"));
   const own = task.networks
     .flatMap(({ addresses }) => addresses)
     .map((address) => `${stripPrefixLength(address)}\t${names}`);

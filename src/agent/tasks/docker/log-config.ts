@@ -68,10 +68,10 @@ export class LogConfigBuilder {
     await removeContainer(engine, name);
     const container = await wrapDockerErrors(async () => {
       await engine.request({ method: "POST", path: `/containers/create?name=${name}`, body });
-      return engine.object({ method: "GET", path: `/containers/${name}/json` });
+      return engine.inspect(`/containers/${name}/json`);
     });
     await removeContainer(engine, name);
-    const config = getObjectField(getObjectField(container ?? {}, "HostConfig"), "LogConfig");
+    const config = getObjectField(container, "HostConfig", "LogConfig");
     return getObjectField(config, "Config");
   }
 }

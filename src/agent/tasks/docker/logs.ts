@@ -39,12 +39,10 @@ export async function* streamContainerLogs({
   signal,
 }: ContainerLogsOptions): AsyncGenerator<readonly LogLine[]> {
   const query = new URLSearchParams({
-    ...{
-      timestamps: "1",
-      stdout: options.stdout ? "1" : "0",
-      stderr: options.stderr ? "1" : "0",
-      follow: options.follow ? "1" : "0",
-    },
+    timestamps: "1",
+    stdout: options.stdout ? "1" : "0",
+    stderr: options.stderr ? "1" : "0",
+    follow: options.follow ? "1" : "0",
     tail: options.tail < 0 ? "all" : String(options.tail),
     ...(options.sinceMs > 0 ? { since: String(options.sinceMs / 1000) } : {}),
     ...(options.untilMs > 0 ? { until: String(options.untilMs / 1000) } : {}),

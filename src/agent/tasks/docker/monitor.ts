@@ -13,8 +13,8 @@ import {
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import { getErrorMessage, isTimeout, KvorumError } from "../../../lib/util/errors.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { type Explanation, explain, joinExplanations, quote } from "../../../model/index.ts";
 import {
@@ -157,14 +157,12 @@ export class EngineMonitor {
     const [traits, plugins] = await Promise.all([
       readEngineTraits(this.#client, request),
       // Some engines and socket proxies run containers but do not serve the list of plugins.
-      this.#client
-        .list({ ...request, path: "/plugins" })
-        .catch((error: unknown): readonly JsonValue[] => {
-          if (error instanceof DockerApiError) return [];
-          throw error;
-        }),
+      this.#client.list("/plugins", request).catch((error: unknown) => {
+        if (error instanceof DockerApiError) return [];
+        throw error;
+      }),
     ]);
-    this.#info = { ...traits, plugins: plugins.filter(isJsonObject) };
+    this.#info = { ...traits, plugins };
     this.#options.onTraits?.(traits);
     this.#infoExpiresAt = this.#options.clock.now() + NODE_DESCRIPTION_REFRESH_MS;
   }
@@ -198,7 +196,7 @@ export class EngineMonitor {
   #explain(error: unknown): Explanation {
     const path = this.#location;
     const engine = `Docker Engine at ${path}`;
-    if (error instanceof KvorumError && error.code === "timeout")
+    if (isTimeout(error))
       return joinExplanations([explain("engine-silent", { path }), explain("restart-it")]);
     const cause = error instanceof Error ? error.cause : undefined;
     const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";

@@ -136,7 +136,7 @@ export class ContainerMountBuilder {
   async #locate(mount: Mount): Promise<SubpathBindMount & { readonly isAlwaysMounted: boolean }> {
     const { Source: name = "" } = mount;
     const path = `/volumes/${encodeURIComponent(name)}`;
-    const volume = await this.#options.engine.object({ method: "GET", path });
+    const volume = await this.#options.engine.inspect(path);
     const { Mountpoint, Driver } = volume;
     if (typeof Mountpoint !== "string" || Mountpoint === "")
       throw new TaskError(`cannot mount a subpath of volume ${name}: it has no path on the host`);

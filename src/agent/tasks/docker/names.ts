@@ -1,14 +1,8 @@
 import { buildTaskName, type TaskRow } from "../../../model/workload/index.ts";
-import type { ContainerAttemptId } from "../interfaces.ts";
+import type { TaskAttempt } from "../interfaces.ts";
 
 /** Returns a container's name. It ends with the task ID, which `findTaskId` relies on. */
-export function getDockerContainerName({
-  task,
-  run,
-}: {
-  readonly task: TaskRow;
-  readonly run?: ContainerAttemptId | undefined;
-}): string {
+export function getDockerContainerName({ task, run }: TaskAttempt): string {
   return run === undefined ? buildTaskName(task) : insertName(task, `${run.name}.${run.number}`);
 }
 

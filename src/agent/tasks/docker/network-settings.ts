@@ -1,6 +1,7 @@
 import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { omitUndefined } from "../../../lib/util/objects.ts";
 import { type NetworkRow, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider } from "../interfaces.ts";
@@ -39,10 +40,9 @@ export async function buildNetworkDriverSettings(
  */
 function bridgeSettings(network: NetworkRow): JsonObject {
   const mtu = parseMtuOption(network.spec.Options);
-  const configs = network.ipam.Config.map(({ Subnet, Gateway }) => ({
-    ...(Subnet === undefined ? {} : { Subnet }),
-    ...(Gateway === undefined ? {} : { Gateway }),
-  }));
+  const configs = network.ipam.Config.map(({ Subnet, Gateway }) =>
+    omitUndefined({ Subnet, Gateway }),
+  );
   const options =
     typeof mtu === "number" ? { [OVERLAY_OPTIONS.mtu]: String(mtu - VXLAN_OVERHEAD_BYTES) } : {};
   return { Driver: "bridge", Options: options, IPAM: { Config: configs } };
@@ -59,11 +59,8 @@ async function localDriverSettings(
   // Copy the settings of the config-only network instead of passing `ConfigFrom`. With
   // `ConfigFrom`, Docker rejects the labels that identify the agent's networks.
   try {
-    const {
-      Options,
-      IPAM = {},
-      EnableIPv6 = false,
-    } = await engine.object({ method: "GET", path: `/networks/${encodeURIComponent(ConfigFrom)}` });
+    const path = `/networks/${encodeURIComponent(ConfigFrom)}`;
+    const { Options, IPAM = {}, EnableIPv6 = false } = await engine.inspect(path);
     return {
       ...own,
       Options: { ...asJsonObject(Options), ...spec.Options },

@@ -2,10 +2,11 @@ import {
   DockerApiError,
   type DockerClient,
   inspectOrEmpty,
+  withFilters,
 } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
@@ -108,9 +109,7 @@ export class DockerNetworkManager {
       this.#wake();
     });
     if (sharedNetworks !== undefined)
-      scope.spawn("attachable networks", (signal) =>
-        this.#syncAttachable({ logger, clock }, signal),
-      );
+      scope.spawn("attachable networks", (signal) => this.#syncAttachable(clock, signal));
   }
 
   /** An engine that cannot join overlays uses local bridges, like a node without overlays. */
@@ -169,12 +168,10 @@ export class DockerNetworkManager {
           : [...new Set([...aliases, task.serviceName].flatMap((one) => [one, `tasks.${one}`]))];
       const settings = {
         Aliases: names,
-        ...(driverOptions === undefined ? {} : { DriverOpts: driverOptions }),
+        ...(driverOptions && { DriverOpts: driverOptions }),
+        ...(bare.length > 0 && { IPAMConfig: toIpamConfig(bare) }),
       };
-      endpoints.push([
-        name,
-        { ...settings, ...(bare.length === 0 ? {} : { IPAMConfig: toIpamConfig(bare) }) },
-      ]);
+      endpoints.push([name, settings]);
     }
     return {
       mode,
@@ -283,10 +280,7 @@ export class DockerNetworkManager {
    * Keeps the attachable networks present on the engine for standalone containers, even if no local
    * task uses them. Retries, since the engine may start after the agent.
    */
-  async #syncAttachable(
-    { logger, clock }: Pick<DockerNetworkManagerOptions, "logger" | "clock">,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async #syncAttachable(clock: Clock, signal: AbortSignal): Promise<void> {
     signal.addEventListener("abort", () => this.#wake(), { once: true });
     for (let done: readonly NetworkRow[] | undefined; !signal.aborted; ) {
       const networks = this.#attachableRows;
@@ -312,9 +306,7 @@ export class DockerNetworkManager {
         done = networks;
       } catch (error) {
         crashOnBug(error);
-        logger.debug("Failed to create an attachable network; retrying", {
-          error: getErrorMessage(error),
-        });
+        this.#logger.debug("Failed to create an attachable network; retrying", { error });
         await sleepUnlessAborted(clock, ATTACHABLE_NETWORK_RETRY_MS, signal);
       }
     }
@@ -323,7 +315,7 @@ export class DockerNetworkManager {
   /** Returns the addresses of the running containers on a network. */
   async #listAddresses(networkId: string): Promise<ReadonlySet<string>> {
     const name = encodeURIComponent(this.#localNames.get(networkId) ?? networkId);
-    const { Containers } = await this.#engine.object({ method: "GET", path: `/networks/${name}` });
+    const { Containers } = await this.#engine.inspect(`/networks/${name}`);
     const containers = Object.values(asJsonObject(Containers)).filter(isJsonObject);
     return new Set(containers.map(({ IPv4Address }) => String(IPv4Address).split("/")[0] ?? ""));
   }
@@ -345,10 +337,7 @@ export class DockerNetworkManager {
   }
 
   async #list(label: string): Promise<readonly JsonObject[]> {
-    const filters = encodeURIComponent(JSON.stringify({ label: [label] }));
-    const listed = (
-      await this.#engine.list({ method: "GET", path: `/networks?filters=${filters}` })
-    ).filter(isJsonObject);
+    const listed = await this.#engine.list(withFilters("/networks", { label: [label] }));
     await this.#shared?.adopt(listed);
     return listed;
   }
@@ -386,11 +375,8 @@ export class DockerNetworkManager {
         ? this.#shared !== undefined
         : spec.Driver !== "" && spec.Driver !== "bridge";
     if (isBridge && needsOtherDriver) {
-      if (
-        (await this.#engine.call({ method: "DELETE", path: `/networks/${String(found["Id"])}` }))
-          .status < 300
-      )
-        return undefined;
+      const path = `/networks/${String(found["Id"])}`;
+      if ((await this.#engine.call({ method: "DELETE", path })).status < 300) return undefined;
       this.#logger.warn(
         "A network is still a local bridge on this node; drain the node once to replace it",
         { network: spec.Name, driver: spec.Driver },
@@ -432,9 +418,8 @@ export class DockerNetworkManager {
     const previous = (await this.#list(LABEL_NETWORK)).find(({ Name }) => Name === name);
     // `keepOnly` retains a deleted network for as long as a task in the history refers to it.
     if (previous === undefined || (await this.#remove(previous))) return;
-    const filters = encodeURIComponent(JSON.stringify({ network: [name], label: [LABEL_TASK_ID] }));
-    const path = `/containers/json?all=1&filters=${filters}`;
-    if ((await this.#engine.list({ method: "GET", path })).length > 0)
+    const path = withFilters("/containers/json?all=1", { network: [name], label: [LABEL_TASK_ID] });
+    if ((await this.#engine.list(path)).length > 0)
       throw new KvorumError("unavailable", `tasks of an earlier network ${name} are stopping`);
   }
 

@@ -44,9 +44,7 @@ export async function inspectContainer(
   container: string,
 ): Promise<ContainerState | undefined> {
   try {
-    return parseContainerState(
-      await engine.object({ method: "GET", path: `/containers/${container}/json` }),
-    );
+    return parseContainerState(await engine.inspect(`/containers/${container}/json`));
   } catch (error) {
     if (isDockerErrorWithStatus(error, 404)) return undefined;
     throw error;

@@ -1,7 +1,7 @@
-import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { type DockerClient, withFilters } from "../../../lib/docker-client/index.ts";
 import type { FileSystem, Logger, PrivateFileWriter } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
 import { isSwarmId } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID } from "../labels.ts";
@@ -69,18 +69,12 @@ export class OrphanedContainerCleaner {
 
   async #removeAll(): Promise<void> {
     const { engine, logger, nodeId, owner, platform } = this.#options;
-    const filters = encodeURIComponent(JSON.stringify({ label: [LABEL_NODE_ID] }));
-    const listed = await engine.list({
-      method: "GET",
-      path: `/containers/json?all=1&filters=${filters}`,
-    });
+    const path = withFilters("/containers/json?all=1", { label: [LABEL_NODE_ID] });
+    const containers = await engine.list(path);
     await this.recordOwner();
-    const containers = listed.filter(isJsonObject);
     for (const previousId of new Set(containers.map(getNodeId))) {
-      const directory =
-        previousId === nodeId || !isSwarmId(previousId)
-          ? undefined
-          : await this.#getNodeDirectory(previousId);
+      if (previousId === nodeId || !isSwarmId(previousId)) continue;
+      const directory = await this.#getNodeDirectory(previousId);
       if (
         directory === undefined ||
         (await platform.files.read(`${directory}/owner`))?.toString() !== owner

@@ -1,5 +1,5 @@
 import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
-import { isJsonArray, type JsonObject } from "../../../lib/util/json.ts";
+import { asStrings, type JsonObject } from "../../../lib/util/json.ts";
 import { LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
 
@@ -9,13 +9,11 @@ import { getObjectField } from "./container-state.ts";
  */
 export function isTaskSandbox(container: JsonObject): boolean {
   const labels = getObjectField(container, "Labels");
-  const { Names } = container;
-  const suffix = `.sandbox.${String(labels[LABEL_TASK_ID])}`;
-  return (
-    LABEL_SANDBOX in labels &&
-    isJsonArray(Names) &&
-    Names.some((name) => String(name).endsWith(suffix))
-  );
+  return LABEL_SANDBOX in labels && hasNameSuffix(container, `.sandbox.${labels[LABEL_TASK_ID]}`);
+}
+
+function hasNameSuffix({ Names }: JsonObject, suffix: string): boolean {
+  return asStrings(Names).some((name) => name.endsWith(suffix));
 }
 
 /**
@@ -29,17 +27,12 @@ export async function findTaskId(
 ): Promise<string | undefined> {
   const taskId = getObjectField(container, "Labels")[LABEL_TASK_ID];
   if (typeof taskId !== "string") return undefined;
-  const names = container["Names"];
-  if (isJsonArray(names) && names.some((name) => String(name).endsWith(`.${taskId}`)))
-    return taskId;
+  if (hasNameSuffix(container, `.${taskId}`)) return taskId;
   try {
-    const image = await engine.object({
-      method: "GET",
-      path: `/images/${encodeURIComponent(String(container["ImageID"]))}/json`,
-    });
-    return getObjectField(getObjectField(image, "Config"), "Labels")[LABEL_TASK_ID] === taskId
-      ? undefined
-      : taskId;
+    const image = await engine.inspect(
+      `/images/${encodeURIComponent(String(container["ImageID"]))}/json`,
+    );
+    return getObjectField(image, "Config", "Labels")[LABEL_TASK_ID] === taskId ? undefined : taskId;
   } catch (error) {
     // If the image was deleted, there is no way to tell whether the task label came from the image.
     // Ignore the container.

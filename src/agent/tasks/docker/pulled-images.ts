@@ -3,7 +3,7 @@ import type { FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import { asStrings, isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import { MAX_PULLED_IMAGES } from "../limits.ts";
 
 export interface PulledImageStoreOptions {
@@ -30,7 +30,7 @@ export function parseLocalImage(response: {
 }): LocalImage | undefined {
   const image = response.status === 200 ? parseJson(response.body.toString("utf8")) : undefined;
   if (!isJsonObject(image) || typeof image["Id"] !== "string") return undefined;
-  const tags = isJsonArray(image["RepoTags"]) ? image["RepoTags"].map(String) : [];
+  const tags = asStrings(image["RepoTags"]);
   // The containerd image store also lists digests as tags.
   return { id: image["Id"], tags: tags.filter((tag) => !tag.includes("@")) };
 }
@@ -79,8 +79,8 @@ export class PulledImageStore {
     const answer = await findUnused(candidates.flatMap(([, references]) => references));
     if (answer === undefined) return;
     const unused = new Set(answer);
-    const containers = await engine.list({ method: "GET", path: "/containers/json?all=1" });
-    const inUse = new Set(containers.filter(isJsonObject).map(({ ImageID }) => ImageID));
+    const containers = await engine.list("/containers/json?all=1");
+    const inUse = new Set(containers.map(({ ImageID }) => ImageID));
     for (const [id, references] of candidates) {
       if (inUse.has(id) || !references.every((reference) => unused.has(reference))) continue;
       if (!(await isNeeded())) break;

@@ -4,7 +4,7 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { Logger } from "../../../lib/platform/index.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { asJsonObjects, isJsonArray } from "../../../lib/util/json.ts";
+import { asJsonObjects, asStrings, isJsonArray } from "../../../lib/util/json.ts";
 import { getContainerName, getTaskView } from "../../../model/workload/index.ts";
 import type { TaskAssignment } from "../interfaces.ts";
 import { LABEL_CONTAINER, LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
@@ -52,8 +52,8 @@ export async function commitResumedContainer(
     void logger.warn("Cannot keep the files of a stopped container", { task: task.id, reason });
   if (container === undefined) return warn("it was removed");
   const path = `/images/${String(container["ImageID"])}/json`;
-  const base = await wrapDockerErrors(() => engine.object({ method: "GET", path, signal }));
-  const layers = getObjectField(base ?? {}, "RootFS")["Layers"];
+  const base = await wrapDockerErrors(() => engine.inspect(path, signal));
+  const layers = getObjectField(base, "RootFS")["Layers"];
   if (isJsonArray(layers) && layers.length >= MAX_LAYERS) return warn("it has too many layers");
   const query = `container=${String(container["Id"])}&repo=${REPOSITORY}&tag=${task.id}`;
   const commit = { method: "POST", path: `/commit?${query}`, timeoutMs: COMMIT_TIMEOUT_MS, signal };
@@ -77,7 +77,7 @@ export async function listResumedTaskIds(
   const images = status === 200 ? parseJson(String(body)) : [];
   const prefix = getResumedImageName("");
   return asJsonObjects(images)
-    .flatMap(({ RepoTags }) => (isJsonArray(RepoTags) ? RepoTags.map(String) : []))
+    .flatMap(({ RepoTags }) => asStrings(RepoTags))
     .filter((tag) => tag.startsWith(prefix))
     .map((tag) => tag.slice(prefix.length));
 }

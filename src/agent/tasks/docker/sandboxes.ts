@@ -23,9 +23,7 @@ export function buildBaseSandboxConfig(nodeId: string): JsonObject {
 export async function ensureSandboxImage(engine: DockerClient): Promise<void> {
   const path = `/images/${IMAGE.repo}:${IMAGE.tag}/json`;
   if ((await engine.call({ method: "GET", path })).status !== 404) return;
-  const architecture = String(
-    (await engine.object({ method: "GET", path: "/info" }))["Architecture"],
-  );
+  const architecture = String((await engine.inspect("/info"))["Architecture"]);
   const body = await (await import("./pause-image.ts")).buildPauseImage(architecture);
   if (body === undefined)
     throw new DockerApiError(501, `there is no sandbox image for ${architecture}`);

@@ -1,4 +1,4 @@
-import { isJsonArray, type JsonObject } from "../../../lib/util/json.ts";
+import { asStrings, type JsonObject } from "../../../lib/util/json.ts";
 import {
   type ContainerSpec,
   listContainers,
@@ -12,7 +12,7 @@ import { TaskError } from "../errors.ts";
  * response to `GET /info`.
  */
 export function checkSecurityOptionsSupported(task: TaskSpec, info: JsonObject): void {
-  const options = isJsonArray(info["SecurityOptions"]) ? info["SecurityOptions"].map(String) : [];
+  const options = asStrings(info["SecurityOptions"]);
   const findOption = (name: string): string | undefined =>
     options.find((option) => option.split(",").includes(`name=${name}`));
   const seccomp = findOption("seccomp");

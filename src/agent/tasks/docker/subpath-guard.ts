@@ -67,9 +67,8 @@ export class SubpathGuard {
     start: () => Promise<unknown>,
   ): Promise<void> {
     await this.#resume();
-    const running = await this.#engine.list({ method: "GET", path: "/containers/json" });
+    const running = await this.#engine.list("/containers/json");
     const writers = running
-      .filter(isJsonObject)
       .filter((container) => container["State"] === "running" && canModify(container, subpaths))
       .map(({ Id }) => String(Id));
     try {

@@ -23,10 +23,7 @@ export async function writeTaskFilesViaDocker(
   { container, directory, payloads }: PayloadWrite,
 ): Promise<void> {
   const name = writerName(container);
-  const { Image: image = "" } = await engine.object({
-    method: "GET",
-    path: `/containers/${container}/json`,
-  });
+  const { Image: image = "" } = await engine.inspect(`/containers/${container}/json`);
   const mounts = [{ Type: "bind", Source: directory, Target: MOUNT_POINT }];
   const body = {
     Image: image,

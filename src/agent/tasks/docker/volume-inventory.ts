@@ -1,9 +1,13 @@
-import { type DockerClient, followDockerEvents } from "../../../lib/docker-client/index.ts";
+import {
+  type DockerClient,
+  followDockerEvents,
+  withFilters,
+} from "../../../lib/docker-client/index.ts";
 import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { asJsonObjects, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObjects, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
   ENGINE_VOLUME_LABELS,
@@ -214,8 +218,8 @@ export class VolumeInventoryReporter {
     const unknown = volumes.filter((volume) => !known.has(identify(volume)) && !hasOptions(volume));
     const empty = new Set<string>();
     if (unknown.length === 0) return empty;
-    const filters = encodeURIComponent(JSON.stringify({ dangling: ["true"] }));
-    const unused = new Set((await this.#listVolumes(`/volumes?filters=${filters}`))?.map(getName));
+    const path = withFilters("/volumes", { dangling: ["true"] });
+    const unused = new Set((await this.#listVolumes(path))?.map(getName));
     for (const volume of unknown.filter((one) => unused.has(getName(one)))) {
       const state = await this.#inspectPath(String(volume["Mountpoint"]));
       if (state === "empty") empty.add(getName(volume));
@@ -224,9 +228,8 @@ export class VolumeInventoryReporter {
     return empty;
   }
 
-  async #listContainers(): Promise<readonly JsonObject[]> {
-    const call = { method: "GET", path: "/containers/json?all=1", signal: this.#signal };
-    return (await this.#options.engine.list(call)).filter(isJsonObject);
+  #listContainers(): Promise<readonly JsonObject[]> {
+    return this.#options.engine.list("/containers/json?all=1", { signal: this.#signal });
   }
 
   /** Returns `undefined` if a socket proxy forbids the request. */

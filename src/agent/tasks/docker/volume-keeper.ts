@@ -3,7 +3,7 @@ import type { Clock, Logger, RandomSource } from "../../../lib/platform/index.ts
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { asJsonObjects, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObjects, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
   generateSwarmId,
@@ -136,7 +136,7 @@ export class VolumeKeeper {
     const { engine, nodeId } = this.#options;
     const filters = encodeURIComponent(JSON.stringify({ label: [`${LABEL_NODE_ID}=${nodeId}`] }));
     const path = `/containers/json?all=1&filters=${filters}`;
-    return (await engine.list({ method: "GET", path, signal: this.#signal })).filter(isJsonObject);
+    return await engine.list(path, { signal: this.#signal });
   }
 
   async #filterExisting(names: readonly string[]): Promise<readonly string[]> {

@@ -67,7 +67,7 @@ async function shareFiles(
 ): Promise<void> {
   const volume = row.spec.Name;
   const path = `/volumes/${encodeURIComponent(getVolumeLocalName(row))}`;
-  const { Mountpoint } = await engine.object({ method: "GET", path, signal });
+  const { Mountpoint } = await engine.inspect(path, signal);
   const directory = row.spec.Driver?.Options?.["device"] ?? String(Mountpoint);
   const gid = group + monitor.idOffset.gid;
   try {

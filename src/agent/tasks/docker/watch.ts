@@ -1,7 +1,7 @@
 import { type DockerClient, followDockerEvents } from "../../../lib/docker-client/index.ts";
 import { type Clock, InterruptibleSleeper, type Logger } from "../../../lib/platform/index.ts";
 import { SetMap } from "../../../lib/util/collections/set-map.ts";
-import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
 import { findTaskId } from "./ownership.ts";
@@ -121,8 +121,8 @@ export class ContainerWatcher {
     const { engine, nodeId } = this.#options;
     const filters = JSON.stringify({ label: [`${LABEL_NODE_ID}=${nodeId}`, ...labels] });
     const path = `/containers/json?all=1&filters=${encodeURIComponent(filters)}`;
-    const containers = await engine.list({ method: "GET", path });
-    return (engine.isPodman ? containers.toReversed() : containers).filter(isJsonObject);
+    const containers = await engine.list(path);
+    return engine.isPodman ? containers.toReversed() : containers;
   }
 }
 

@@ -1,15 +1,9 @@
-import type {
-  CgroupManager,
-  Clock,
-  DetachedProcessRunner,
-  FileSystem,
-  LogFileAccessor,
-  Logger,
-  Network,
-  ProcessRunner,
-  RandomSource,
-  SupervisedTask,
-  SuspendedProcess,
+import {
+  Deadline,
+  type Logger,
+  type RealPlatform,
+  type SupervisedTask,
+  type SuspendedProcess,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { createChildAbortController } from "../../../lib/util/async/abort.ts";
@@ -56,16 +50,11 @@ import {
 import { listMainProcessPorts, ProcessSandboxDriver } from "./sandboxes.ts";
 import { applyCgroupLimits, writeSecretsAndConfigs } from "./setup.ts";
 
-export interface ProcessDriverOptions extends ExecContextOptions {
-  readonly clock: Clock;
-  readonly random: RandomSource;
+export interface ProcessDriverOptions
+  extends ExecContextOptions,
+    Pick<RealPlatform, "clock" | "random" | "files" | "network">,
+    Pick<RealPlatform, "detached" | "processes" | "limitedGroups" | "growingFiles"> {
   readonly logger: Logger;
-  readonly files: FileSystem;
-  readonly network: Network;
-  readonly detached: DetachedProcessRunner;
-  readonly processes: ProcessRunner;
-  readonly limitedGroups: CgroupManager;
-  readonly growingFiles: LogFileAccessor;
   /** Parent of the per-task directories. */
   readonly directory: string;
 }
@@ -105,15 +94,11 @@ export class ProcessDriver implements TaskDriver {
   }
 
   async prepare(work: TaskAssignment): Promise<void> {
-    const {
-      Command: command = [],
-      Args: args = [],
-      StopSignal: stopSignal,
-    } = getContainerSpec(work);
-    if (command.length + args.length === 0)
+    const { Command = [], Args = [], StopSignal } = getContainerSpec(work);
+    if (Command.length + Args.length === 0)
       throw new TaskError("No command specified: add one after the image name `process`");
-    if (stopSignal && !this.#options.detached.isSignal(stopSignal))
-      throw new TaskError(`Invalid signal: ${stopSignal}`);
+    if (StopSignal && !this.#options.detached.isSignal(StopSignal))
+      throw new TaskError(`Invalid signal: ${StopSignal}`);
     if (work.run === undefined) await this.validate(work.task);
     // Build the execution context early to detect a missing secret or config. A supervised process
     // then waits for the data instead of failing at start.
@@ -269,17 +254,12 @@ export class ProcessDriver implements TaskDriver {
       if (work.run === undefined)
         ports = await this.#ports.take(listMainProcessPorts(work.task), getContainerSpec(work));
       const { context, expansion } = await buildExecContext(work, ports, this.#options);
-      await writeSecretsAndConfigs(work, expansion, { taskFiles, user: context.user });
+      await writeSecretsAndConfigs(work, expansion, taskFiles, context.user);
       const command = [...(expansion.spec.Command ?? []), ...(expansion.spec.Args ?? [])];
       held = await detached.start({ ...context, command, directory: directory.path });
       await applyCgroupLimits(work, held.mainPid, this.#options);
-      const record = {
-        pid: held.pid,
-        identity: held.identity,
-        logWriters: held.logWriters,
-        ports,
-        fault: "",
-      };
+      const { pid, identity, logWriters } = held;
+      const record = { pid, identity, logWriters, ports, fault: "" };
       await directory.write(record);
       await held.release();
       return record;
@@ -328,13 +308,9 @@ export class ProcessDriver implements TaskDriver {
     const keeping = this.#maintainOutput(id, over.signal);
     try {
       const running = run(over.signal);
-      const result =
-        running === undefined
-          ? undefined
-          : await Promise.race([
-              running,
-              this.#options.detached.ended(record, over.signal).then(() => undefined),
-            ]);
+      const waitForExit = (): Promise<undefined> =>
+        this.#options.detached.ended(record, over.signal).then(() => undefined);
+      const result = running && (await Promise.race([running, waitForExit()]));
       if (signal.aborted)
         throw new KvorumError("unavailable", "The wait for the process was canceled");
       return result;
@@ -366,8 +342,7 @@ export class ProcessDriver implements TaskDriver {
     const { detached, clock } = this.#options;
     const { signal, graceMs } = getStopPolicy(getContainerSpec(work));
     if (record.fault !== "") await this.#taskDirectory(id).write(record);
-    const deadline = new AbortController();
-    using _timer = clock.after(graceMs, () => deadline.abort());
+    using deadline = new Deadline(clock, graceMs, undefined);
     const keeping = this.#maintainOutput(id, deadline.signal);
     try {
       await detached.stop(this.#supervised(id, record), signal, deadline.signal);

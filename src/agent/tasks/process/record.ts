@@ -1,8 +1,14 @@
 import type { DetachedProcess, FileSystem } from "../../../lib/platform/index.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
-import type { PortConfig, TaskRow } from "../../../model/workload/index.ts";
-import type { ContainerAttemptId } from "../interfaces.ts";
+import {
+  asStrings,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  writeJson,
+} from "../../../lib/util/json.ts";
+import type { PortConfig } from "../../../model/workload/index.ts";
+import type { TaskAttempt } from "../interfaces.ts";
 
 /** The persisted state of a process, which the agent needs after a restart. */
 export interface ProcessRecord extends DetachedProcess {
@@ -12,13 +18,7 @@ export interface ProcessRecord extends DetachedProcess {
 }
 
 /** Returns the name of a process's directory and cgroup. It starts with the task ID. */
-export function getProcessId({
-  task,
-  run,
-}: {
-  readonly task: TaskRow;
-  readonly run?: ContainerAttemptId | undefined;
-}): string {
+export function getProcessId({ task, run }: TaskAttempt): string {
   return run === undefined ? task.id : `${task.id}.${encodeURIComponent(run.name)}.${run.number}`;
 }
 
@@ -64,7 +64,7 @@ export class TaskDirectory {
     return {
       pid: Number(value["pid"]),
       identity: String(value["identity"]),
-      logWriters: isJsonArray(logWriters) ? logWriters.map(String) : [],
+      logWriters: asStrings(logWriters),
       ports: isJsonArray(ports) ? (ports as unknown as readonly PortConfig[]) : [],
       fault: String(value["fault"] ?? ""),
     };

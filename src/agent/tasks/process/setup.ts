@@ -15,10 +15,8 @@ import { getProcessId } from "./record.ts";
 export async function writeSecretsAndConfigs(
   work: TaskAssignment,
   expansion: ExpandedSpec,
-  {
-    taskFiles,
-    user,
-  }: { readonly taskFiles: TaskFileStore; readonly user: UserAccount | undefined },
+  taskFiles: TaskFileStore,
+  user: UserAccount | undefined,
 ): Promise<void> {
   if (listSecretAndConfigFiles(expansion.spec).length === 0) return;
   const id = getProcessId(work);

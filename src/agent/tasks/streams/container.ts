@@ -29,11 +29,7 @@ export async function execInContainer(
     async run(send) {
       await forwardOutput(connection, send, createDecoder(tty));
       for (;;) {
-        const { Running, ExitCode } = await engine.object({
-          method: "GET",
-          path: `${path}/json`,
-          signal,
-        });
+        const { Running, ExitCode } = await engine.inspect(`${path}/json`, signal);
         if (Running !== true && typeof ExitCode === "number") return ExitCode;
         await sleepUnlessAborted(clock, EXIT_POLL_MS, signal);
       }
@@ -79,9 +75,7 @@ export async function attachToContainer(
   const query = `stream=1&stdout=1&stderr=1&stdin=${Number(stdin)}`;
   const connection = await hijack(engine, { path: `${path}/attach?${query}` }, signal);
   // The engine accepts an attachment to an exited container, and waits for its next start.
-  const state = parseContainerState(
-    await engine.object({ method: "GET", path: `${path}/json`, signal }),
-  );
+  const state = parseContainerState(await engine.inspect(`${path}/json`, signal));
   if (state.started && !state.running) {
     connection.destroy();
     throw new BadRequestError("Cannot attach: the container has exited");
@@ -92,9 +86,7 @@ export async function attachToContainer(
     async run(send) {
       await forwardOutput(connection, send, createDecoder(tty));
       // The container may have been removed already.
-      const container = await engine
-        .object({ method: "GET", path: `${path}/json`, signal })
-        .catch(() => undefined);
+      const container = await engine.inspect(`${path}/json`, signal).catch(() => undefined);
       return container === undefined ? 0 : (parseContainerState(container).info.exitCode ?? 0);
     },
   };

@@ -67,17 +67,17 @@ export async function startEngineAction(
       return respond();
     }
     case "top": {
-      const list = await engine.object({ method: "GET", path: `${path}/top`, signal });
+      const list = await engine.inspect(`${path}/top`, signal);
       const toStrings = (row: unknown): string[] => (Array.isArray(row) ? row.map(String) : []);
       const processes = isJsonArray(list["Processes"]) ? list["Processes"].map(toStrings) : [];
       return respond({ titles: toStrings(list["Titles"]), processes });
     }
     case "image": {
-      const container = await engine.object({ method: "GET", path: `${path}/json`, signal });
+      const container = await engine.inspect(`${path}/json`, signal);
       // The container of a resumed task has an image of its own, which users do not know.
       const isResumed = task.resumes !== undefined;
       const name = encodeURIComponent(String(isResumed ? spec.Image : container["Image"]));
-      const image = await engine.object({ method: "GET", path: `/images/${name}/json`, signal });
+      const image = await engine.inspect(`/images/${name}/json`, signal);
       return respond({
         id: String(image["Id"]),
         platform: [image["Os"], image["Architecture"], image["Variant"]].filter(Boolean).join("/"),

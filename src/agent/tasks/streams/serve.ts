@@ -225,7 +225,7 @@ async function inspectNetworkOwner(
   signal: AbortSignal,
 ): Promise<JsonObject> {
   const inspect = (id: string): Promise<JsonObject> =>
-    engine.object({ method: "GET", path: `/containers/${encodeURIComponent(id)}/json`, signal });
+    engine.inspect(`/containers/${encodeURIComponent(id)}/json`, signal);
   const container = await inspect(name);
   const mode = getNetworkMode(container);
   return mode.startsWith(SHARED_NETWORK_PREFIX)

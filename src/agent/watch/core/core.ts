@@ -104,13 +104,8 @@ export class WatchStateMachine {
   #failed(): readonly WatchEffect[] {
     this.#failures += 1;
     this.#index = undefined;
-    return [
-      {
-        kind: "wait",
-        ms: Math.min(RETRY_BASE_MS * this.#failures * this.#failures, RETRY_MAX_MS),
-        failed: true,
-      },
-    ];
+    const ms = Math.min(RETRY_BASE_MS * this.#failures ** 2, RETRY_MAX_MS);
+    return [{ kind: "wait", ms, failed: true }];
   }
 
   /**

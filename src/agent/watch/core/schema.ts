@@ -1,5 +1,11 @@
 import { assertNever } from "../../../lib/util/assert.ts";
-import { asJsonObject, isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import {
+  asJsonObject,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../../lib/util/json.ts";
 
 /**
  * Describes how to re-encode a response so that handlers see the same fields, in the same order, as
@@ -49,13 +55,11 @@ export function applyOutputSchema(
     }
     case "struct": {
       const from = asJsonObject(value);
-      const fields = schema.fields.map(
-        ({ name, schema: inner, optional }) => [name, from[name], inner, optional] as const,
+      const fields = schema.fields.filter(
+        ({ name, optional }) => !optional || !isEmpty(from[name]),
       );
       return Object.fromEntries(
-        fields
-          .filter(([, raw, , optional]) => !optional || !isEmpty(raw))
-          .map(([name, raw, inner]) => [name, applyOutputSchema(raw, inner)]),
+        fields.map((field) => [field.name, applyOutputSchema(from[field.name], field.schema)]),
       );
     }
     default:
@@ -76,9 +80,7 @@ function sortKeys(value: JsonValue): JsonValue {
     : value;
 }
 
-function sortedEntries(value: {
-  readonly [name: string]: JsonValue | undefined;
-}): readonly (readonly [string, JsonValue])[] {
+function sortedEntries(value: JsonObject): readonly (readonly [string, JsonValue])[] {
   return Object.entries(value)
     .map(([key, each]) => [key, each ?? null] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1));

@@ -1,8 +1,8 @@
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { checkServerIdentity, type TLSSocket } from "node:tls";
-import { getErrorMessage } from "../../util/errors.ts";
-import { describeHandshakeError, getSystemErrorCode, UNKNOWN_CA_MESSAGE } from "./go-errors.ts";
+import { getErrorMessage, getSystemErrorCode } from "../../util/errors.ts";
+import { describeHandshakeError, UNKNOWN_CA_MESSAGE } from "./go-errors.ts";
 
 /**
  * Returns the first error that Go would report for the peer's certificate, or `undefined` if it is

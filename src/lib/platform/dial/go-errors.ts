@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { getErrorMessage } from "../../util/errors.ts";
+import { getErrorMessage, getSystemErrorCode } from "../../util/errors.ts";
 import { formatAddress } from "./address.ts";
 import { LookupError } from "./names/lookup-error.ts";
 
@@ -113,13 +113,6 @@ function findLookupError(error: unknown): LookupError | undefined {
   return error instanceof Error && error.cause !== undefined
     ? findLookupError(error.cause)
     : undefined;
-}
-
-/** Returns an error's `code` property, or an empty string if it has none. */
-export function getSystemErrorCode(error: unknown): string {
-  const code: unknown =
-    typeof error === "object" && error !== null ? Reflect.get(error, "code") : undefined;
-  return typeof code === "string" ? code : "";
 }
 
 /** Returns the root cause of an error. For an `AggregateError`, follows the first error. */

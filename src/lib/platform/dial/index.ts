@@ -1,3 +1,4 @@
+export { getSystemErrorCode } from "../../util/errors.ts";
 export { formatAddress, type HostPort, parseAddress } from "./address.ts";
 export { checkCertificateTrust } from "./certificate-errors.ts";
 export { connectToHost } from "./connect.ts";
@@ -8,7 +9,6 @@ export {
   describeHandshakeError,
   describeTlsError,
   getRootCause,
-  getSystemErrorCode,
 } from "./go-errors.ts";
 export { systemResolver } from "./names/resolver.ts";
 export { buildProxyAuthorization, getProxyForUrl } from "./proxy.ts";

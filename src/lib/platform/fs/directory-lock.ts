@@ -1,10 +1,11 @@
 import { link, open, rename, rm, stat, writeFile } from "node:fs/promises";
-import { createConnection, createServer, type Server } from "node:net";
+import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvorumError } from "../../util/errors.ts";
 import { getSystemErrorCode } from "../dial/index.ts";
 import { SOCKET_PATH_MAX_BYTES } from "../limits.ts";
+import { probeUnixSocket } from "../net/unix-socket.ts";
 import { getProcessIdentity, isProcessAlive } from "../process/process-table.ts";
 import { tryReadText } from "./read-text.ts";
 
@@ -38,6 +39,8 @@ export async function lockDataDirectory(directory: string): Promise<AsyncDisposa
   const path = join(directory, LOCK_NAME);
   const directoryId = await getDirectoryId(directory);
   const own = await getProcessIdentity(process.pid);
+  const lockError = (reason: string): KvorumError =>
+    new KvorumError("disk", `Cannot lock data directory "${directory}": ${reason}`);
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     let held = await tryReadText(path);
     if (held === "") {
@@ -52,24 +55,13 @@ export async function lockDataDirectory(directory: string): Promise<AsyncDisposa
     }
     const isCopy =
       ((await tryReadText(join(directory, DIRECTORY_ID_NAME))) ?? directoryId) !== directoryId;
-    if (!isCopy && (held === own || (await staysAlive(held)))) {
-      throw new KvorumError(
-        "disk",
-        `Cannot lock data directory "${directory}": process ${Number.parseInt(held, 10)} uses it`,
-      );
-    }
-    if (await isHolderListening(directory)) {
-      throw new KvorumError(
-        "disk",
-        `Cannot lock data directory "${directory}": process ${Number.parseInt(held, 10)} of another container uses it`,
-      );
-    }
+    const holder = `process ${Number.parseInt(held, 10)}`;
+    if (!isCopy && (held === own || (await staysAlive(held)))) throw lockError(`${holder} uses it`);
+    if (await isHolderListening(directory))
+      throw lockError(`${holder} of another container uses it`);
     await removeStaleLock(path, held);
   }
-  throw new KvorumError(
-    "disk",
-    `Cannot lock data directory "${directory}": other processes keep taking it`,
-  );
+  throw lockError("other processes keep taking it");
 }
 
 async function hold(directory: string, path: string, own: string): Promise<AsyncDisposable> {
@@ -166,22 +158,10 @@ async function listenOnLockSocket(directory: string): Promise<Server | undefined
   );
 }
 
-function isHolderListening(directory: string): Promise<boolean> {
-  return withShortPath(
-    directory,
-    (path) =>
-      new Promise((resolve) => {
-        const socket = createConnection(path);
-        const end = (alive: boolean): void => {
-          socket.destroy();
-          resolve(alive);
-        };
-        // EAGAIN means that the listen queue is full.
-        socket
-          .once("connect", () => end(true))
-          .once("error", (error) => end(getSystemErrorCode(error) === "EAGAIN"));
-      }),
-  );
+async function isHolderListening(directory: string): Promise<boolean> {
+  const failure = await withShortPath(directory, probeUnixSocket);
+  // EAGAIN means that the listen queue is full.
+  return failure === undefined || failure === "EAGAIN";
 }
 
 /**
@@ -191,10 +171,6 @@ function isHolderListening(directory: string): Promise<boolean> {
 async function withShortPath<T>(directory: string, use: (path: string) => Promise<T>): Promise<T> {
   const path = join(directory, SOCKET_NAME);
   if (Buffer.byteLength(path) <= SOCKET_PATH_MAX_BYTES) return use(path);
-  const handle = await open(directory);
-  try {
-    return await use(`/proc/self/fd/${handle.fd}/${SOCKET_NAME}`);
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(directory);
+  return await use(`/proc/self/fd/${handle.fd}/${SOCKET_NAME}`);
 }

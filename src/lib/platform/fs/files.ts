@@ -11,7 +11,7 @@ import {
   statfs,
 } from "node:fs/promises";
 import { dirname } from "node:path";
-import { KvorumError, wrapError } from "../../util/errors.ts";
+import { getSystemErrorCode, KvorumError, wrapError } from "../../util/errors.ts";
 import type { DiskSpace, FileSystem, FileWriter } from "../interfaces.ts";
 import { lockDataDirectory } from "./directory-lock.ts";
 
@@ -29,12 +29,8 @@ export class LocalFileSystem implements FileSystem {
 
   async readAt(path: string, offset: number, length: number): Promise<Buffer> {
     return withDiskError("read", path, async () => {
-      const file = await open(path, "r");
-      try {
-        return await readFully(file, offset, length);
-      } finally {
-        await file.close();
-      }
+      await using file = await open(path, "r");
+      return await readFully(file, offset, length);
     });
   }
 
@@ -47,11 +43,12 @@ export class LocalFileSystem implements FileSystem {
   }
 
   async create(path: string): Promise<FileWriter> {
-    return withDiskError(
-      "create",
-      path,
-      async () => new RealFileWriter(path, await open(path, "w", PRIVATE_FILE_MODE)),
-    );
+    const file = await withDiskError("create", path, () => open(path, "w", PRIVATE_FILE_MODE));
+    return {
+      write: (bytes) => withDiskError("write", path, () => writeFully(file, bytes)),
+      sync: () => withDiskError("sync", path, () => file.sync()),
+      close: () => withDiskError("close", path, () => file.close()),
+    };
   }
 
   async replace(path: string, content: Uint8Array): Promise<void> {
@@ -114,30 +111,10 @@ export async function measureDiskSpace(path: string): Promise<DiskSpace | undefi
     : { device: dev, capacityBytes: blocks * bsize, freeBytes: bavail * bsize };
 }
 
-class RealFileWriter implements FileWriter {
-  readonly #path: string;
-  readonly #file: FileHandle;
-
-  constructor(path: string, file: FileHandle) {
-    this.#path = path;
-    this.#file = file;
-  }
-
-  async write(bytes: Uint8Array): Promise<void> {
-    await withDiskError("write", this.#path, async () => {
-      for (let at = 0; at < bytes.length; ) {
-        const { bytesWritten } = await this.#file.write(bytes, at, bytes.length - at);
-        at += bytesWritten;
-      }
-    });
-  }
-
-  async sync(): Promise<void> {
-    await withDiskError("sync", this.#path, () => this.#file.sync());
-  }
-
-  async close(): Promise<void> {
-    await withDiskError("close", this.#path, () => this.#file.close());
+async function writeFully(file: FileHandle, bytes: Uint8Array): Promise<void> {
+  for (let at = 0; at < bytes.length; ) {
+    const { bytesWritten } = await file.write(bytes, at, bytes.length - at);
+    at += bytesWritten;
   }
 }
 
@@ -153,12 +130,8 @@ async function restrictToOwner(path: string): Promise<void> {
 
 /** Syncs a directory to make its entries durable. */
 async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
+  await using directory = await open(path, "r");
+  await directory.sync();
 }
 
 async function readFully(file: FileHandle, offset: number, length: number): Promise<Buffer> {
@@ -172,11 +145,12 @@ async function readFully(file: FileHandle, offset: number, length: number): Prom
   return bytes.subarray(0, filled);
 }
 
-async function unlessMissing<T>(work: Promise<T>): Promise<T | undefined> {
+/** Resolves with `undefined` if a file operation fails because its path does not exist. */
+export async function unlessMissing<T>(work: Promise<T>): Promise<T | undefined> {
   try {
     return await work;
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
+    if (getSystemErrorCode(error) === "ENOENT") return undefined;
     throw error;
   }
 }

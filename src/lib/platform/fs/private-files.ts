@@ -1,6 +1,5 @@
 import type { Stats } from "node:fs";
 import {
-  access,
   chmod,
   chown,
   constants,
@@ -19,6 +18,8 @@ import { TimeSlicer } from "../event-loop/time-slicer.ts";
 import type { Clock } from "../interfaces.ts";
 import type { DirectoryContent, FileRoom, PrivateFileWriter } from "../net/host-interfaces.ts";
 import { hasDirectoryContent, replaceDirectoryAtomically } from "./atomic-directory.ts";
+import { unlessMissing } from "./files.ts";
+import { canAccess } from "./read-text.ts";
 import { removeTree } from "./remove-tree.ts";
 
 /** Linux `statfs` types of the in-memory file systems tmpfs and ramfs. */
@@ -62,7 +63,9 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
       // progress.
       const found = await lstat(directory).catch(() => undefined);
       const isUsable =
-        found === undefined ? await isWritable(parent) : found.isDirectory() && found.uid === uid;
+        found === undefined
+          ? await canAccess(parent, constants.W_OK)
+          : found.isDirectory() && found.uid === uid;
       if (isUsable) return directory;
     }
     return undefined;
@@ -154,13 +157,6 @@ async function withDiskError(path: string, run: () => Promise<void>): Promise<vo
   }
 }
 
-function isWritable(path: string): Promise<boolean> {
-  return access(path, constants.W_OK).then(
-    () => true,
-    () => false,
-  );
-}
-
 /**
  * Gives a group read and write access to everything below a directory, on Linux. It follows no
  * symbolic link and enters no other mount, even if a container changes the tree meanwhile, because
@@ -186,11 +182,7 @@ async function shareEntries(fd: number, walk: Walk): Promise<void> {
   // A file name need not be valid UTF-8.
   for (const name of await readdir(parent, { encoding: "buffer" })) {
     walk.signal.throwIfAborted();
-    try {
-      await shareEntry(Buffer.concat([parent, name]), walk);
-    } catch (error) {
-      if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error;
-    }
+    await unlessMissing(shareEntry(Buffer.concat([parent, name]), walk));
   }
 }
 

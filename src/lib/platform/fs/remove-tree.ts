@@ -1,5 +1,6 @@
 import { lstatSync, rmdirSync, unlinkSync } from "node:fs";
 import { readdir } from "node:fs/promises";
+import { getSystemErrorCode } from "../../util/errors.ts";
 import type { TimeSlicer } from "../event-loop/time-slicer.ts";
 
 /**
@@ -17,6 +18,6 @@ export async function removeTree(path: string | Buffer, slicer: TimeSlicer): Pro
       await removeTree(Buffer.concat([prefix, Buffer.from(name, "latin1")]), slicer);
     rmdirSync(path);
   } catch (error) {
-    if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error;
+    if (getSystemErrorCode(error) !== "ENOENT") throw error;
   }
 }

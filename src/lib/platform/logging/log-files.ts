@@ -62,7 +62,7 @@ export class LocalLogFileAccessor implements LogFileAccessor {
       (await (await this.#calls())?.fallocate(file.fd, FALLOC_FL_COLLAPSE_RANGE, 0, to)) === 0;
     return {
       from: from + begin,
-      to: isMoved ? to : copyAndTruncate(file.fd, { from: to, older, maxBytes }),
+      to: isMoved ? to : copyAndTruncate(file.fd, to, older, maxBytes),
     };
   }
 
@@ -86,14 +86,7 @@ async function readRange(file: FileHandle, from: number, to: number): Promise<Bu
  * Copies the rest of a file and truncates it, for file systems that cannot collapse a range. Data
  * written in the short window between the last read and the truncation is lost.
  */
-function copyAndTruncate(
-  fd: number,
-  {
-    from,
-    older,
-    maxBytes,
-  }: { readonly from: number; readonly older: string; readonly maxBytes: number },
-): number {
+function copyAndTruncate(fd: number, from: number, older: string, maxBytes: number): number {
   const to = openSync(older, "a");
   try {
     const buffer = Buffer.allocUnsafe(BLOCKS_BYTES);

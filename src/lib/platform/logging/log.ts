@@ -34,7 +34,7 @@ export class ProcessLogBroadcaster implements LogBroadcaster {
   }
 
   publish(level: LogLevel, name: string, message: string, fields: LogInput | undefined): void {
-    if (this.#minLevel === undefined || !isLevelAtLeast(level, this.#minLevel)) return;
+    if (!this.wants(level)) return;
     const line: LogLine = {
       at: this.#clock.wall(),
       level,

@@ -1,7 +1,14 @@
 import { assert } from "../../util/assert.ts";
-import type { Counter, Gauge, Histogram, MetricLabels, MetricsSeries } from "../interfaces.ts";
+import type {
+  Clock,
+  Counter,
+  Gauge,
+  Histogram,
+  MetricLabels,
+  MetricsSeries,
+} from "../interfaces.ts";
 import type { TelemetrySink } from "../telemetry/sink.ts";
-import type { SummarySeries } from "./summary.ts";
+import { SummarySeries } from "./summary.ts";
 
 /** Count, sum, minimum, maximum and standard deviation of one interval, for the JSON metrics. */
 class MetricAggregate {
@@ -65,7 +72,9 @@ export interface MetricFamily {
   readonly series: AnyMetricSeries[];
 }
 
-interface SeriesOptions {
+export interface SeriesOptions {
+  readonly clock: Clock;
+  readonly name: string;
   readonly labels: MetricLabels;
   readonly sink: TelemetrySinkHolder;
 }
@@ -73,21 +82,30 @@ interface SeriesOptions {
 abstract class Series {
   readonly name: string;
   readonly labels: MetricLabels;
+  /** Whether a filter excludes this series. It then forwards nothing, and only a gauge records. */
+  muted = false;
   protected readonly sinkHolder: TelemetrySinkHolder;
 
-  constructor(name: string, { labels, sink }: SeriesOptions) {
+  constructor({ name, labels, sink }: SeriesOptions) {
     this.name = name;
     this.labels = labels;
     this.sinkHolder = sink;
   }
 }
 
-/** One counter under one set of labels. */
-export class CounterSeries extends Series implements Counter {
+/** A series whose values are aggregated per interval. A gauge keeps its value instead. */
+export abstract class AggregatedSeries extends Series {
   open = new MetricAggregate();
   closed = new MetricAggregate();
-  /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
-  muted = false;
+
+  rotateInterval(): void {
+    this.closed = this.open;
+    this.open = new MetricAggregate();
+  }
+}
+
+/** One counter under one set of labels. */
+export class CounterSeries extends AggregatedSeries implements Counter {
   /** Total since the process started. */
   total = 0;
 
@@ -98,41 +116,26 @@ export class CounterSeries extends Series implements Counter {
     this.total += amount;
     this.sinkHolder.sink?.counter(this, amount);
   }
-
-  rotateInterval(): void {
-    this.closed = this.open;
-    this.open = new MetricAggregate();
-  }
 }
 
 /** One gauge under one set of labels. */
 export class GaugeSeries extends Series implements Gauge {
   value = 0;
-  /** Whether a filter excludes this series. The value is then recorded but not forwarded. */
-  muted = false;
 
   /** Sets the value. Non-finite values are stored as 0, so that they do not reach dashboards. */
   set(value: number): void {
     this.value = Number.isFinite(value) ? value : 0;
     if (!this.muted) this.sinkHolder.sink?.gauge(this, this.value);
   }
-
-  rotateInterval(): void {
-    // A gauge keeps its value across intervals.
-  }
 }
 
 /** One histogram under one set of labels. */
-export class HistogramSeries extends Series implements Histogram {
-  open = new MetricAggregate();
-  closed = new MetricAggregate();
-  /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
-  muted = false;
+export class HistogramSeries extends AggregatedSeries implements Histogram {
   readonly summary: SummarySeries;
 
-  constructor(name: string, options: SeriesOptions & { readonly summary: SummarySeries }) {
-    super(name, options);
-    this.summary = options.summary;
+  constructor(options: SeriesOptions) {
+    super(options);
+    this.summary = new SummarySeries(options.labels, options.clock);
   }
 
   observe(value: number): void {
@@ -140,10 +143,5 @@ export class HistogramSeries extends Series implements Histogram {
     this.open.add(value);
     this.summary.observe(value);
     this.sinkHolder.sink?.sample(this, value);
-  }
-
-  rotateInterval(): void {
-    this.closed = this.open;
-    this.open = new MetricAggregate();
   }
 }

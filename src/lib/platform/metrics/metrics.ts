@@ -1,9 +1,12 @@
 import { assert } from "../../util/assert.ts";
+import { Listeners } from "../../util/listeners.ts";
+import { compareStrings } from "../../util/sort-steps.ts";
 import type {
   Clock,
   Counter,
   Gauge,
   GaugeCollector,
+  GaugeReading,
   Histogram,
   MetricLabels,
   Metrics,
@@ -15,15 +18,16 @@ import type { TelemetrySink } from "../telemetry/sink.ts";
 import { formatGoTime } from "../time/go-time.ts";
 import { MetricFilter } from "./metric-filter.ts";
 import {
+  AggregatedSeries,
   type AnyMetricSeries,
   CounterSeries,
   GaugeSeries,
   HistogramSeries,
   type MetricFamily,
   type MetricKind,
+  type SeriesOptions,
   type TelemetrySinkHolder,
 } from "./metric-series.ts";
-import { SummarySeries } from "./summary.ts";
 
 export interface MetricsOptions {
   readonly clock: Clock;
@@ -39,7 +43,7 @@ export class MetricsRegistry implements Metrics, MetricsReader {
   readonly #options: MetricsOptions;
   readonly #families = new Map<string, MetricFamily>();
   readonly #series = new Map<string, AnyMetricSeries>();
-  readonly #beforeReading = new Set<() => void>();
+  readonly #beforeReading = new Listeners<void>();
   readonly #collectors = new Set<GaugeCollector>();
   readonly #sinkHolder: TelemetrySinkHolder = { sink: undefined };
   #filter = new MetricFilter({ passByDefault: true, rules: [] });
@@ -53,29 +57,15 @@ export class MetricsRegistry implements Metrics, MetricsReader {
   }
 
   counter(name: string, help: string, labels: MetricLabels = {}): Counter {
-    return this.#declare(
-      "counter",
-      { name, help, labels },
-      () => new CounterSeries(name, { labels, sink: this.#sinkHolder }),
-    );
+    return this.#declare("counter", { name, help, labels }, CounterSeries);
   }
 
   gauge(name: string, help: string, labels: MetricLabels = {}): Gauge {
-    return this.#declare(
-      "gauge",
-      { name, help, labels },
-      () => new GaugeSeries(name, { labels, sink: this.#sinkHolder }),
-    );
+    return this.#declare("gauge", { name, help, labels }, GaugeSeries);
   }
 
   histogram(name: string, help: string, labels: MetricLabels = {}): Histogram {
-    const make = (): HistogramSeries =>
-      new HistogramSeries(name, {
-        labels,
-        summary: new SummarySeries(labels, this.#options.clock),
-        sink: this.#sinkHolder,
-      });
-    return this.#declare("histogram", { name, help, labels }, make);
+    return this.#declare("histogram", { name, help, labels }, HistogramSeries);
   }
 
   /**
@@ -83,8 +73,7 @@ export class MetricsRegistry implements Metrics, MetricsReader {
    * on demand.
    */
   beforeReading(refresh: () => void): Disposable {
-    this.#beforeReading.add(refresh);
-    return { [Symbol.dispose]: () => void this.#beforeReading.delete(refresh) };
+    return this.#beforeReading.add(refresh);
   }
 
   collect(list: GaugeCollector): Disposable {
@@ -102,29 +91,25 @@ export class MetricsRegistry implements Metrics, MetricsReader {
    * this explicitly, because they never trigger a read.
    */
   refresh(): void {
-    for (const refresh of this.#beforeReading) refresh();
+    this.#beforeReading.emit();
   }
 
   /** Replaces the filter and applies it to the existing series. */
   filter(filter: MetricFilter): void {
     this.#filter = filter;
-    for (const series of this.#series.values())
-      series.muted = !this.#passes(
-        series.name,
-        series instanceof GaugeSeries ? "gauge" : "counter",
-      );
+    for (const series of this.#series.values()) series.muted = !this.#passes(series);
   }
 
   /**
    * Reports whether the filter allows a metric. A gauge's name is matched both with and without the
    * host name.
    */
-  #passes(name: string, kind: MetricKind): boolean {
+  #passes(series: AnyMetricSeries): boolean {
     const { prefix, hostName } = this.#options;
-    return this.#filter.passes([
-      `${prefix}.${name}`,
-      ...(hostName === undefined || kind !== "gauge" ? [] : [`${prefix}.${hostName}.${name}`]),
-    ]);
+    const names = [`${prefix}.${series.name}`];
+    if (hostName !== undefined && series instanceof GaugeSeries)
+      names.push(`${prefix}.${hostName}.${series.name}`);
+    return this.#filter.passes(names);
   }
 
   #promName(name: string): string {
@@ -138,7 +123,8 @@ export class MetricsRegistry implements Metrics, MetricsReader {
   rotateInterval(): void {
     const interval = this.#intervalNow();
     if (interval === this.#interval) return;
-    for (const series of this.#series.values()) series.rotateInterval();
+    for (const series of this.#series.values())
+      if (series instanceof AggregatedSeries) series.rotateInterval();
     this.#reportedInterval = this.#interval;
     this.#interval = interval;
   }
@@ -148,7 +134,7 @@ export class MetricsRegistry implements Metrics, MetricsReader {
     const { prefix, hostName } = this.#options;
     const all = [...this.#series.values()]
       .filter(({ muted, labels }) => !muted && isVisible(labels))
-      .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+      .sort((a, b) => compareStrings(a.name, b.name));
     const closed = this.#reportedInterval !== this.#interval;
     const gaugePrefix = hostName === undefined ? prefix : `${prefix}.${hostName}`;
     const show = (series: CounterSeries | HistogramSeries) =>
@@ -200,15 +186,16 @@ export class MetricsRegistry implements Metrics, MetricsReader {
   /** Returns the series with this name and labels, creating it if necessary. */
   #declare<T extends AnyMetricSeries>(
     kind: MetricKind,
-    { name, help, labels }: Declaration,
-    make: () => T,
+    { name, help, labels }: Omit<GaugeReading, "value">,
+    SeriesClass: new (options: SeriesOptions) => T,
   ): T {
     const key = `${kind} ${name} ${JSON.stringify(labels)}`;
     const known = this.#series.get(key);
     // the cast is safe because the key includes the metric kind
     if (known !== undefined) return known as T;
-    const series = make();
-    series.muted = !this.#passes(name, kind);
+    const { clock } = this.#options;
+    const series = new SeriesClass({ name, labels, clock, sink: this.#sinkHolder });
+    series.muted = !this.#passes(series);
     const promName = this.#promName(name);
     const family = this.#families.get(promName) ?? { kind, name: promName, help, series: [] };
     assert(family.kind === kind, `${name} is already registered as a different kind of metric`);
@@ -221,10 +208,4 @@ export class MetricsRegistry implements Metrics, MetricsReader {
   #intervalNow(): number {
     return Math.floor(this.#options.clock.wall() / METRICS_INTERVAL_MS);
   }
-}
-
-interface Declaration {
-  readonly name: string;
-  readonly help: string;
-  readonly labels: MetricLabels;
 }

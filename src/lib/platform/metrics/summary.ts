@@ -10,17 +10,12 @@ const EMPTY = new Float64Array(0);
 
 /** A fixed-size uniform random sample of a stream of numbers (reservoir sampling). */
 class Reservoir {
-  readonly #size: number;
   /** Allocated lazily, because most series never receive a value. */
   #samples = EMPTY;
   #seen = 0;
 
-  constructor(size: number) {
-    this.#size = size;
-  }
-
   add(value: number): void {
-    if (this.#samples === EMPTY) this.#samples = new Float64Array(this.#size);
+    if (this.#samples === EMPTY) this.#samples = new Float64Array(MAX_QUANTILE_SAMPLES);
     const at =
       this.#seen < this.#samples.length ? this.#seen : Math.floor(Math.random() * (this.#seen + 1));
     this.#seen++;
@@ -53,8 +48,8 @@ const QUANTILES = [0.5, 0.9, 0.99] as const; // Same as Consul.
 export class SummarySeries {
   readonly #labels: MetricLabels;
   readonly #clock: Clock;
-  #current = new Reservoir(MAX_QUANTILE_SAMPLES);
-  #previous = new Reservoir(MAX_QUANTILE_SAMPLES);
+  #current = new Reservoir();
+  #previous = new Reservoir();
   #currentSince: number;
   #count = 0;
   #sum = 0;

@@ -1,6 +1,9 @@
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { isIPv4, type Socket, SocketAddress } from "node:net";
 import { endianness, networkInterfaces } from "node:os";
+import { coalesceConcurrentCalls } from "../../util/async/coalesce-runs.ts";
+import { memoizeByObject } from "../../util/memoize.ts";
+import { readTextOrEmpty } from "../fs/read-text.ts";
 import { getAcceptingServer, getSocketFd } from "../internals/socket.ts";
 import { SO_PEERCRED, SOL_SOCKET } from "../linux.ts";
 import { loadSystemCalls } from "../system-calls.ts";
@@ -37,16 +40,12 @@ const OTHERS_MAY_WRITE = 0o002;
 /** Whether this system reports the owners of local TCP connections. */
 export const SUPPORTS_SOCKET_OWNER_LOOKUP: boolean = process.platform === "linux";
 
-const owners = new WeakMap<Socket, Promise<ConnectionOwner>>();
 /** Local endpoints of the connections that health checks have open. */
 const healthChecks = new Set<string>();
 
 /** Identifies the client of an accepted connection. The result is cached per connection. */
-export function getConnectionOwner(socket: Socket): Promise<ConnectionOwner> {
-  const owner = owners.get(socket) ?? identify(socket);
-  owners.set(socket, owner);
-  return owner;
-}
+export const getConnectionOwner: (socket: Socket) => Promise<ConnectionOwner> =
+  memoizeByObject(identify);
 
 /**
  * Marks an outgoing connection as a health check, so that the agent's API does not grant it the
@@ -112,25 +111,11 @@ function isLocalAddress(address: string): boolean {
   );
 }
 
-let lastRead: Promise<unknown> = Promise.resolve();
-let nextRead: Promise<string> | undefined;
-
-/**
- * Reads the kernel's TCP socket tables. A call that arrives during a read waits for the next read,
- * so it never gets stale data. All waiting callers share that next read.
- */
-function readSocketTables(): Promise<string> {
-  nextRead ??= lastRead.then(async () => {
-    nextRead = undefined;
-    // A system without IPv6 has no second table.
-    const tables = ["/proc/net/tcp", "/proc/net/tcp6"].map((path) =>
-      readFile(path, "latin1").catch(() => ""),
-    );
-    return (await Promise.all(tables)).join("\n");
-  });
-  lastRead = nextRead.then(() => undefined);
-  return nextRead;
-}
+/** Reads the kernel's TCP socket tables. A system without IPv6 has no second table. */
+const readSocketTables = coalesceConcurrentCalls(async () => {
+  const tables = await Promise.all(["/proc/net/tcp", "/proc/net/tcp6"].map(readTextOrEmpty));
+  return tables.join("\n");
+});
 
 /**
  * Searches the text of `/proc/net/tcp` or `tcp6` for the socket that connects `client` to `server`

@@ -1,7 +1,7 @@
 import dgram from "node:dgram";
 import { getErrorMessage, KvorumError, wrapError } from "../../util/errors.ts";
 import { formatAddress, parseAddress } from "../dial/index.ts";
-import type { DatagramHandlers, DatagramSocket } from "../interfaces.ts";
+import type { DatagramHandlers, DatagramPeer, DatagramSocket } from "../interfaces.ts";
 import { UDP_RECEIVE_BUFFER_BYTES } from "../limits.ts";
 
 /** Binds a UDP socket with a receive buffer large enough to absorb event-loop stalls. */
@@ -38,46 +38,34 @@ export function wrapDatagramSocket(
   socket.on("message", (bytes, from) =>
     handlers.onMessage(bytes, { host: from.address, port: from.port }),
   );
-  return new RealDatagramSocket(socket, handlers);
+  const bound = socket.address();
+  let isOpen = true;
+  return {
+    address: formatAddress(bound.address, bound.port),
+    send(bytes, to) {
+      if (!isOpen) return;
+      const onSent = (error: unknown): void => {
+        if (error !== null && isOpen) reportSendFailure(handlers, to, getErrorMessage(error));
+      };
+      try {
+        socket.send(bytes, to.port, to.host, onSent);
+      } catch (error) {
+        onSent(error); // Invalid port or address.
+      }
+    },
+    async [Symbol.asyncDispose]() {
+      if (!isOpen) return;
+      isOpen = false;
+      await new Promise<void>((resolve) => socket.close(resolve));
+    },
+  };
 }
 
-class RealDatagramSocket implements DatagramSocket {
-  readonly address: string;
-  readonly #socket: dgram.Socket;
-  readonly #handlers: DatagramHandlers;
-  #open = true;
-
-  constructor(socket: dgram.Socket, handlers: DatagramHandlers) {
-    const bound = socket.address();
-    this.address = formatAddress(bound.address, bound.port);
-    this.#socket = socket;
-    this.#handlers = handlers;
-  }
-
-  send(bytes: Uint8Array, to: { readonly host: string; readonly port: number }): void {
-    if (!this.#open) return;
-    const failed = (error: unknown): void => {
-      if (this.#open)
-        this.#handlers.onSendFailed(
-          to,
-          new KvorumError(
-            "unavailable",
-            `Cannot send to ${formatAddress(to.host, to.port)}: ${getErrorMessage(error)}`,
-          ),
-        );
-    };
-    try {
-      this.#socket.send(bytes, to.port, to.host, (error) => {
-        if (error !== null) failed(error);
-      });
-    } catch (error) {
-      failed(error); // Invalid port or address.
-    }
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.#open) return;
-    this.#open = false;
-    await new Promise<void>((resolve) => this.#socket.close(resolve));
-  }
+export function reportSendFailure(
+  handlers: DatagramHandlers,
+  to: DatagramPeer,
+  reason: string,
+): void {
+  const message = `Cannot send to ${formatAddress(to.host, to.port)}: ${reason}`;
+  handlers.onSendFailed(to, new KvorumError("unavailable", message));
 }

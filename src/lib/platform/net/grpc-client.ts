@@ -218,19 +218,15 @@ function parseGrpcResponse({
 }: RawGrpcResponse): GrpcResponse {
   const type = headers["content-type"];
   if (!/^application\/grpc($|[+;])/i.test(String(type ?? "")))
-    return createGrpcFailure(...describeNonGrpcResponse(Number(headers[":status"] ?? 0), type));
+    return createNonGrpcFailure(Number(headers[":status"] ?? 0), type);
   const message = extractMessage(body);
   if (message !== undefined && "code" in message) return message;
   if (trailers === undefined && !headersOnly)
-    return createGrpcFailure(
-      GRPC_STATUS.internal,
-      "server closed the stream without sending trailers",
-    );
+    return createInternalFailure("server closed the stream without sending trailers");
   const status = { ...headers, ...trailers };
   const statusText = String(status["grpc-status"] ?? GRPC_STATUS.unknown);
   if (!/^[+-]?\d+$/.test(statusText))
-    return createGrpcFailure(
-      GRPC_STATUS.internal,
+    return createInternalFailure(
       `transport: malformed grpc-status: strconv.Atoi: parsing ${quoteGoString(statusText)}: invalid syntax`,
     );
   return {
@@ -253,15 +249,19 @@ function createGrpcFailure(code: number, message: string): GrpcResponse {
   return { code, message, reply: undefined };
 }
 
-function describeNonGrpcResponse(status: number, type: unknown): [code: number, message: string] {
+function createInternalFailure(message: string): GrpcResponse {
+  return createGrpcFailure(GRPC_STATUS.internal, message);
+}
+
+function createNonGrpcFailure(status: number, type: unknown): GrpcResponse {
   const detail =
     type === undefined
       ? "missing content-type field"
       : `received the unexpected content-type ${quoteGoString(String(type))}`;
-  return [
+  return createGrpcFailure(
     BY_HTTP_STATUS[status] ?? GRPC_STATUS.unknown,
     `${STATUS_CODES[status] ?? ""}: HTTP status code ${status}; transport: ${detail}`,
-  ];
+  );
 }
 
 /**
@@ -270,19 +270,16 @@ function describeNonGrpcResponse(status: number, type: unknown): [code: number, 
  */
 function extractMessage(body: Buffer): GrpcResponse | { readonly reply: Buffer } | undefined {
   if (body.length === 0) return undefined;
-  if (body.length < 5) return createGrpcFailure(GRPC_STATUS.internal, "unexpected EOF");
+  if (body.length < 5) return createInternalFailure("unexpected EOF");
   const length = body.readUInt32BE(1);
   if (length > GRPC_REPLY_MAX_BYTES)
     return createGrpcFailure(
       GRPC_STATUS.resourceExhausted,
       `grpc: received message larger than max (${length} vs. ${GRPC_REPLY_MAX_BYTES})`,
     );
-  if (body.length < 5 + length) return createGrpcFailure(GRPC_STATUS.internal, "unexpected EOF");
+  if (body.length < 5 + length) return createInternalFailure("unexpected EOF");
   if (body[0] !== 0)
-    return createGrpcFailure(
-      GRPC_STATUS.internal,
-      "grpc: compressed flag set with identity or empty encoding",
-    );
+    return createInternalFailure("grpc: compressed flag set with identity or empty encoding");
   if (body.length > 5 + length)
     return createGrpcFailure(
       GRPC_STATUS.unknown,

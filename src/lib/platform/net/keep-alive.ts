@@ -45,21 +45,8 @@ export function enableTcpKeepAlive(socket: Socket): void {
     return;
   }
   const seconds = TCP_KEEPALIVE_INTERVAL_MS / 1000;
-  setSocketOption(calls, fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-  setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPIDLE, seconds);
-  setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPINTVL, seconds);
-  setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
-}
-
-const VALUE = Buffer.alloc(4);
-
-function setSocketOption(
-  { setsockopt }: SystemCalls,
-  fd: number,
-  level: number,
-  name: number,
-  value: number,
-): void {
-  VALUE.writeInt32LE(value);
-  setsockopt(fd, level, name, VALUE, VALUE.length);
+  calls.setSocketOption(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+  calls.setSocketOption(fd, IPPROTO_TCP, TCP_KEEPIDLE, seconds);
+  calls.setSocketOption(fd, IPPROTO_TCP, TCP_KEEPINTVL, seconds);
+  calls.setSocketOption(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
 }

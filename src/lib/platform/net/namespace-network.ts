@@ -70,15 +70,8 @@ export class NamespaceNetwork extends RealNetwork {
         reject(
           new KvorumError("unavailable", `Cannot listen on ${address} in ${this.#path}: ${reason}`),
         );
-      const args = [
-        `--net=${this.#path}`,
-        process.execPath,
-        "-e",
-        OPEN_SOCKET_SCRIPT,
-        kind,
-        host,
-        String(port),
-      ];
+      const helper = [process.execPath, "-e", OPEN_SOCKET_SCRIPT, kind, host, String(port)];
+      const args = [`--net=${this.#path}`, ...helper];
       const child = spawn("nsenter", args, { stdio: ["ignore", "ignore", "pipe", "ipc"] });
       let stderr = "";
       child.stderr?.on("data", (chunk: Buffer) => (stderr += chunk.toString()));

@@ -117,7 +117,7 @@ export class RealNetwork implements Network {
       server.listen(target, () => {
         server.removeAllListeners("error");
         server.on("error", () => {}); // A failed accept affects only one client; keep listening.
-        resolve(new RealListener(server, open));
+        resolve(toListener(server, open));
       });
     });
   }
@@ -133,27 +133,18 @@ function selectSourceIp(source: string, peer: string): string | undefined {
   return isLoopback(source) === isLoopback(peer) ? source : undefined;
 }
 
-class RealListener implements Listener {
-  readonly address: string;
-  readonly #server: net.Server;
-  readonly #open: ReadonlySet<net.Socket>;
-
-  constructor(server: net.Server, open: ReadonlySet<net.Socket>) {
-    const bound = server.address();
-    this.address =
-      typeof bound === "object" && bound !== null
-        ? formatAddress(bound.address, bound.port)
-        : "?:0";
-    this.#server = server;
-    this.#open = open;
-  }
-
-  /** Stops listening and closes all accepted connections. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    for (const socket of this.#open) socket.destroy();
-    await closed;
-  }
+/** Wraps a server. Disposal stops listening and closes the accepted connections in `open`. */
+function toListener(server: net.Server, open: ReadonlySet<net.Socket>): Listener {
+  const bound = server.address();
+  const isTcp = typeof bound === "object" && bound !== null;
+  return {
+    address: isTcp ? formatAddress(bound.address, bound.port) : "?:0",
+    async [Symbol.asyncDispose]() {
+      const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+      for (const socket of open) socket.destroy();
+      await closed;
+    },
+  };
 }
 
 function attach(

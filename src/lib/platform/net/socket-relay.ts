@@ -1,9 +1,8 @@
 import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { rm } from "node:fs/promises";
-import { connect } from "node:net";
 import { KvorumError } from "../../util/errors.ts";
 import { moveToHelperCgroup } from "../process/cgroups.ts";
+import { probeUnixSocket } from "./unix-socket.ts";
 
 const RELAY_SCRIPT = `
 const fs = require("node:fs");
@@ -50,7 +49,7 @@ export async function ensureSocketRelay({
   target,
   permissionsFrom,
 }: SocketRelayOptions): Promise<void> {
-  if (await isListening(path)) return;
+  if ((await probeUnixSocket(path)) === undefined) return;
   await rm(path, { force: true });
   const child = spawn(process.execPath, ["-e", RELAY_SCRIPT, path, target, permissionsFrom], {
     detached: true,
@@ -67,14 +66,4 @@ export async function ensureSocketRelay({
   if (!isReady || child.pid === undefined)
     throw new KvorumError("unavailable", `Cannot listen on ${path}`);
   await moveToHelperCgroup(child.pid);
-}
-
-async function isListening(path: string): Promise<boolean> {
-  const probe = connect({ path });
-  const isConnected = await once(probe, "connect").then(
-    () => true,
-    () => false,
-  );
-  probe.destroy();
-  return isConnected;
 }

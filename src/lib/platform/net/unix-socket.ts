@@ -5,6 +5,7 @@ import { connect, type Server } from "node:net";
 import { KvorumError, wrapError } from "../../util/errors.ts";
 import { getSystemErrorCode } from "../dial/index.ts";
 import { PasswdUserDatabase } from "../process/accounts.ts";
+import type { UserAccount } from "./host-interfaces.ts";
 
 /** Ownership and mode of a Unix socket. Empty fields keep the system defaults. */
 export interface UnixSocketPermissions {
@@ -47,14 +48,15 @@ export function isSocketMissing(path: string): boolean {
 
 /** Reports whether the path is a socket without a listener. */
 async function isStaleSocket(path: string): Promise<boolean> {
-  if (!(await lstat(path)).isSocket()) return false;
-  return new Promise((resolve) => {
-    const probe = connect({ path }, () => {
-      probe.destroy();
-      resolve(false);
-    });
-    probe.once("error", (error) => resolve(getSystemErrorCode(error) === "ECONNREFUSED"));
-  });
+  return (await lstat(path)).isSocket() && (await probeUnixSocket(path)) === "ECONNREFUSED";
+}
+
+/** Connects and disconnects. Returns the system's error code, or `undefined` on success. */
+export async function probeUnixSocket(path: string): Promise<string | undefined> {
+  const probe = connect({ path });
+  const failure = await once(probe, "connect").then(() => undefined, getSystemErrorCode);
+  probe.destroy();
+  return failure;
 }
 
 /**
@@ -72,10 +74,7 @@ async function prepareAccess({
       `invalid unix_sockets.mode ${JSON.stringify(mode)}: expected an octal number such as 0660`,
     );
   const accounts = new PasswdUserDatabase();
-  const find = async (
-    key: string,
-    name: string,
-  ): Promise<{ readonly uid: number; readonly gid: number }> =>
+  const find = (key: string, name: string): Promise<UserAccount> =>
     accounts.find(name, []).catch((error: unknown) => {
       throw wrapError("config", `invalid unix_sockets.${key}`, error);
     });

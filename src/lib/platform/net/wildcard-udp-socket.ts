@@ -1,6 +1,7 @@
 import { isIPv6 } from "node:net";
 import { KvorumError } from "../../util/errors.ts";
-import { formatAddress, parseAddress } from "../dial/index.ts";
+import { formatIpBytes, unmapIpv4 } from "../../util/net/ip.ts";
+import { parseAddress } from "../dial/index.ts";
 import type { DatagramHandlers, DatagramPeer, DatagramSocket } from "../interfaces.ts";
 import { UDP_RECEIVE_BUFFER_BYTES } from "../limits.ts";
 import {
@@ -17,6 +18,7 @@ import {
   SOL_SOCKET,
 } from "../linux.ts";
 import type { NativeMemory, SystemCalls } from "../system-calls.ts";
+import { reportSendFailure } from "./datagrams.ts";
 
 /** Maximum number of datagrams per system call. */
 const BATCH = 32;
@@ -53,31 +55,24 @@ export function bindWildcardUdpSocket(
 ): DatagramSocket {
   const { host, port } = parseAddress(address);
   const isV6 = isIPv6(host);
-  const fail = (): never => {
-    throw new KvorumError(
+  const bindError = (): KvorumError =>
+    new KvorumError(
       "unavailable",
       `Cannot bind to ${address}: bind ${calls.lastError()} ${address}`,
     );
-  };
   const fd = calls.socket(isV6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_NONBLOCK_CLOEXEC, 0);
-  if (fd < 0) return fail();
-  const set = (level: number, name: number, value: number): number =>
-    calls.setsockopt(fd, level, name, new Uint8Array(Int32Array.of(value).buffer), 4);
-  set(SOL_SOCKET, SO_RCVBUF, UDP_RECEIVE_BUFFER_BYTES);
-  const packetInfoResult = set(
-    isV6 ? IPPROTO_IPV6 : IPPROTO_IP,
-    isV6 ? IPV6_RECVPKTINFO : IP_PKTINFO,
-    1,
-  );
+  if (fd < 0) throw bindError();
+  calls.setSocketOption(fd, SOL_SOCKET, SO_RCVBUF, UDP_RECEIVE_BUFFER_BYTES);
+  const packetInfoResult = isV6
+    ? calls.setSocketOption(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, 1)
+    : calls.setSocketOption(fd, IPPROTO_IP, IP_PKTINFO, 1);
   const name = Buffer.alloc(isV6 ? 28 : 16);
   name.writeUInt16LE(isV6 ? AF_INET6 : AF_INET, 0);
   name.writeUInt16BE(port, 2);
   if (packetInfoResult < 0 || calls.bind(fd, name, name.length) < 0) {
-    try {
-      return fail();
-    } finally {
-      calls.close(fd);
-    }
+    const error = bindError();
+    calls.close(fd);
+    throw error;
   }
   return new ReplySocket(calls, fd, { address, ...options });
 }
@@ -126,13 +121,7 @@ class ReplySocket implements DatagramSocket {
   send(bytes: Uint8Array, to: DatagramPeer): void {
     if (!this.#open) return;
     if (!isPacketSource(to) || bytes.length > SEND_BUFFER_BYTES) {
-      this.#handlers.onSendFailed(
-        to,
-        new KvorumError(
-          "unavailable",
-          `Cannot send to ${formatAddress(to.host, to.port)}: no request was received from that address`,
-        ),
-      );
+      reportSendFailure(this.#handlers, to, "no request was received from that address");
       return;
     }
     this.#outgoing.put(this.#waiting.length, bytes, to);
@@ -153,13 +142,7 @@ class ReplySocket implements DatagramSocket {
       first += Math.max(0, sent);
       const failed = this.#waiting[first];
       if (sent > 0 || failed === undefined) continue;
-      this.#handlers.onSendFailed(
-        failed,
-        new KvorumError(
-          "unavailable",
-          `Cannot send to ${formatAddress(failed.host, failed.port)}: ${this.#calls.lastError()}`,
-        ),
-      );
+      reportSendFailure(this.#handlers, failed, this.#calls.lastError());
       first++;
     }
     this.#waiting.length = 0;
@@ -236,28 +219,20 @@ class MessageBatch {
     this.#memory.bytes.writeUInt32LE(control, at * HEADER_BYTES + 40);
   }
 
-  /** Returns a copy of the payload, because the buffer is reused. */
+  /** Copies out of the reused memory. `lengthOffset` locates the length in the message's header. */
+  #copy(at: number, start: number, lengthOffset: number): Buffer {
+    const { bytes } = this.#memory;
+    const length = bytes.readUInt32LE(at * HEADER_BYTES + lengthOffset);
+    return Buffer.from(bytes.subarray(start, start + length));
+  }
+
   data(at: number): Buffer {
-    const start = this.#data(at);
-    return Buffer.from(
-      this.#memory.bytes.subarray(
-        start,
-        start + this.#memory.bytes.readUInt32LE(at * HEADER_BYTES + 56),
-      ),
-    );
+    return this.#copy(at, this.#data(at), 56);
   }
 
   from(at: number): PacketSource {
-    const { bytes } = this.#memory;
-    const name = Buffer.from(
-      bytes.subarray(this.#name(at), this.#name(at) + bytes.readUInt32LE(at * HEADER_BYTES + 8)),
-    );
-    const control = Buffer.from(
-      bytes.subarray(
-        this.#control(at),
-        this.#control(at) + bytes.readUInt32LE(at * HEADER_BYTES + 40),
-      ),
-    );
+    const name = this.#copy(at, this.#name(at), 8);
+    const control = this.#copy(at, this.#control(at), 40);
     // Clear the interface index so that the reply follows the routing table.
     if (
       control.length >= 28 &&
@@ -285,10 +260,6 @@ class MessageBatch {
 /** Formats the IP address in a sockaddr_in or sockaddr_in6. */
 function formatSockaddrHost(name: Buffer): string {
   if (name.readUInt16LE(0) === AF_INET) return `${name[4]}.${name[5]}.${name[6]}.${name[7]}`;
-  const groups = Array.from({ length: 8 }, (_, at) => name.readUInt16BE(8 + 2 * at));
-  if (groups.slice(0, 5).every((group) => group === 0) && groups[5] === 0xffff)
-    return `::ffff:${name[20]}.${name[21]}.${name[22]}.${name[23]}`;
-  // Compresses the address (RFC 5952).
-  const url = new URL(`http://[${groups.map((group) => group.toString(16)).join(":")}]`);
-  return url.hostname.slice(1, -1);
+  const ip = unmapIpv4(name.subarray(8, 24));
+  return `${ip.length === 4 ? "::ffff:" : ""}${formatIpBytes(ip)}`;
 }

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { BadRequestError } from "../../util/errors.ts";
+import { formatUuid } from "../../util/uuid.ts";
+import { readTextOrEmpty } from "../fs/read-text.ts";
 import type { UserAccount, UserDatabase } from "../net/host-interfaces.ts";
 
 /** Looks up local users and groups in /etc/passwd and /etc/group. */
@@ -20,21 +21,20 @@ export class PasswdUserDatabase implements UserDatabase {
   }
 
   async find(user: string, groups: readonly string[]): Promise<UserAccount> {
-    const [users, all] = await Promise.all(["/etc/passwd", "/etc/group"].map(readEntries));
+    const [users = [], all = []] = await Promise.all(
+      ["/etc/passwd", "/etc/group"].map(readEntries),
+    );
     const [name = "", groupName] = user.split(/:(.*)/s);
     const known =
-      users?.find((fields) => fields[0] === name) ?? users?.find((fields) => fields[2] === name);
+      users.find((fields) => fields[0] === name) ?? users.find((fields) => fields[2] === name);
     const uid = known === undefined ? parseNumericId(name, "user", "passwd") : Number(known[2]);
     const groupId = (group: string): number => {
-      const found = all?.find((fields) => fields[0] === group);
+      const found = all.find((fields) => fields[0] === group);
       return found === undefined ? parseNumericId(group, "group", "group") : Number(found[2]);
     };
-    const own =
-      all
-        ?.filter(
-          (fields) => known !== undefined && (fields[3] ?? "").split(",").includes(known[0] ?? ""),
-        )
-        .map((fields) => Number(fields[2])) ?? [];
+    const own = all
+      .filter(([, , , members = ""]) => known && members.split(",").includes(known[0] ?? ""))
+      .map((fields) => Number(fields[2]));
     return {
       uid,
       gid: groupName === undefined ? Number(known?.[3] ?? defaultGroup(uid)) : groupId(groupName),
@@ -66,12 +66,11 @@ function parseNumericId(text: string, what: "user" | "group", file: string): num
 
 async function readEntries(path: string): Promise<readonly (readonly string[])[]> {
   // Numeric IDs still work if the file is missing.
-  const text = await readFile(path, "utf8").catch(() => "");
+  const text = await readTextOrEmpty(path);
   return text.split("\n").map((line) => line.split(":"));
 }
 
 /** Returns a UUID that is always the same for the same seed. */
 export function deriveUid(seed: string): string {
-  const hex = createHash("sha256").update(seed).digest("hex");
-  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
+  return formatUuid(createHash("sha256").update(seed).digest());
 }

@@ -1,9 +1,9 @@
 import { access, constants, mkdir, readdir, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { getErrorMessage, wrapError } from "../../util/errors.ts";
+import { wrapError } from "../../util/errors.ts";
 import { getSystemErrorCode } from "../dial/index.ts";
-import { readTextOrEmpty } from "../fs/read-text.ts";
+import { canAccess, readTextOrEmpty } from "../fs/read-text.ts";
 import type {
   CgroupManager,
   ProcessLimits,
@@ -59,7 +59,7 @@ export class LinuxCgroupManager implements CgroupManager {
         if (parent !== DEFAULT_PARENT) await this.#checkMigration(parent);
         working.push(controller);
       } catch (error) {
-        cause ??= getSystemErrorCode(error) ?? getErrorMessage(error);
+        cause ??= getSystemErrorCode(error);
       }
     }
     return cause === undefined ? undefined : { cause, working };
@@ -78,7 +78,7 @@ export class LinuxCgroupManager implements CgroupManager {
       for (const directory of directories) await mkdir(directory, { recursive: true });
       for (const [controller, file, value] of settings) {
         const path = join(getDirectory(controller), file);
-        if (!SWAP_FILES.includes(file) || (await exists(path))) await writeFile(path, value);
+        if (!SWAP_FILES.includes(file) || (await canAccess(path))) await writeFile(path, value);
       }
       for (const directory of directories)
         await writeFile(join(directory, "cgroup.procs"), String(pid));
@@ -101,7 +101,7 @@ export class LinuxCgroupManager implements CgroupManager {
   }
 
   async #layout(): Promise<{ readonly isV2: boolean; readonly parent: string }> {
-    const isV2 = await exists(join(this.#root, "cgroup.controllers"));
+    const isV2 = await canAccess(join(this.#root, "cgroup.controllers"));
     return { isV2, parent: (isV2 ? this.#delegated : undefined) ?? DEFAULT_PARENT };
   }
 
@@ -250,11 +250,4 @@ async function createDirectory(path: string): Promise<void> {
   } catch (error) {
     if (getSystemErrorCode(error) !== "EEXIST") throw error;
   }
-}
-
-function exists(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
-  );
 }

@@ -115,20 +115,14 @@ export class OsDetachedProcessRunner implements DetachedProcessRunner {
     // Remove files left over from a previous start that was interrupted by a crash.
     await removeFiles(directory, [...PIPES, "pid", "exit"]);
     await Promise.all(["output", "errors"].map((file) => appendFile(join(directory, file), "")));
-    const child = spawn(
-      "/bin/sh",
-      buildSupervisorArguments(
-        resolve(directory),
-        computeTaskProcessMarker(directory),
-        launch.argv,
-      ),
-      {
-        detached: true,
-        cwd: workingDirectory,
-        env: launch.env,
-        stdio: ["pipe", "pipe", "ignore"],
-      },
-    );
+    const mark = computeTaskProcessMarker(directory);
+    const supervisor = ["-c", SUPERVISOR, "kvorum-task", MAIN, resolve(directory), mark];
+    const child = spawn("/bin/sh", [...supervisor, ...launch.argv], {
+      detached: true,
+      cwd: workingDirectory,
+      env: launch.env,
+      stdio: ["pipe", "pipe", "ignore"],
+    });
     await once(child, "spawn").catch((error: unknown) => {
       throw wrapError("internal", `Cannot start a process in "${workingDirectory}"`, error);
     });
@@ -348,16 +342,4 @@ async function readNumber(path: string): Promise<number | undefined> {
 
 async function removeFiles(directory: string, names: readonly string[]): Promise<void> {
   await Promise.all(names.map((name) => rm(join(directory, name), { force: true })));
-}
-
-/**
- * Returns the /bin/sh arguments that run `argv` under the supervisor. `mark` is the RLIMIT_LOCKS
- * value that identifies the task's processes, or empty outside Linux.
- */
-function buildSupervisorArguments(
-  directory: string,
-  mark: string,
-  argv: readonly string[],
-): readonly string[] {
-  return ["-c", SUPERVISOR, "kvorum-task", MAIN, directory, mark, ...argv];
 }

@@ -1,6 +1,7 @@
-import { access, constants, stat } from "node:fs/promises";
+import { constants, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { KvorumError } from "../../util/errors.ts";
+import { canAccess } from "../fs/read-text.ts";
 
 /**
  * Rejects with Go's error message if `program` is not found in `path`. Does not check names that
@@ -11,10 +12,7 @@ export async function requireInPath(program: string, path: string): Promise<void
   for (const directory of path.split(":")) {
     if (await isExecutable(`${directory}/${program}`)) return;
   }
-  throw new KvorumError(
-    "unavailable",
-    `exec: ${JSON.stringify(program)}: executable file not found in $PATH`,
-  );
+  throw execError(program, "executable file not found in $PATH");
 }
 
 /** Returns the absolute path of a program as seen from `directory`. Rejects if it cannot be run. */
@@ -22,37 +20,27 @@ export async function resolveExecutable(
   program: string,
   { path, directory }: { readonly path: string; readonly directory: string },
 ): Promise<string> {
-  const isDirectory = await stat(directory).then(
-    (found) => found.isDirectory(),
-    () => false,
-  );
-  if (!isDirectory) throw new KvorumError("unavailable", `chdir ${directory}: no such directory`);
+  const parent = await stat(directory).catch(() => undefined);
+  if (!parent?.isDirectory())
+    throw new KvorumError("unavailable", `chdir ${directory}: no such directory`);
   if (!program.includes("/")) {
     for (const candidate of path.split(":").map((entry) => resolve(directory, entry, program))) {
       if ((await isExecutable(candidate)) && (await stat(candidate)).isFile()) return candidate;
     }
-    throw new KvorumError(
-      "unavailable",
-      `exec: ${JSON.stringify(program)}: executable file not found in $PATH`,
-    );
+    throw execError(program, "executable file not found in $PATH");
   }
   const absolutePath = resolve(directory, program);
   const found = await stat(absolutePath).catch(() => undefined);
-  if (found === undefined)
-    throw new KvorumError(
-      "unavailable",
-      `exec: ${JSON.stringify(program)}: no such file or directory`,
-    );
+  if (found === undefined) throw execError(program, "no such file or directory");
   if (found.isDirectory() || !(await isExecutable(absolutePath)))
-    throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: permission denied`);
+    throw execError(program, "permission denied");
   return absolutePath;
 }
 
-async function isExecutable(path: string): Promise<boolean> {
-  try {
-    await access(path, constants.X_OK);
-    return true;
-  } catch {
-    return false; // Missing or not executable.
-  }
+function isExecutable(path: string): Promise<boolean> {
+  return canAccess(path, constants.X_OK);
+}
+
+function execError(program: string, reason: string): KvorumError {
+  return new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: ${reason}`);
 }

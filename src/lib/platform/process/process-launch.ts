@@ -112,25 +112,13 @@ function unprivilegedOptions(
 ): readonly string[] {
   const uid = process.getuid?.();
   const ownGroups = [process.getgid?.(), ...(process.getgroups?.() ?? [])];
-  if (user !== undefined && (user.uid !== uid || user.gid !== process.getgid?.())) {
-    throw new KvorumError(
-      "unavailable",
-      `Only root can run a program as user ${user.name}; this agent runs as user ${uid}`,
-    );
-  }
+  const needsRoot = (action: string): KvorumError =>
+    new KvorumError("unavailable", `Only root can ${action}; this agent runs as user ${uid}`);
+  if (user !== undefined && (user.uid !== uid || user.gid !== process.getgid?.()))
+    throw needsRoot(`run a program as user ${user.name}`);
   const missingGroup = user?.groups.find((gid) => !ownGroups.includes(gid));
-  if (missingGroup !== undefined) {
-    throw new KvorumError(
-      "unavailable",
-      `Only root can add group ${missingGroup} to a process; this agent runs as user ${uid}`,
-    );
-  }
-  if ((restrictions?.capabilityAdd.length ?? 0) > 0) {
-    throw new KvorumError(
-      "unavailable",
-      `Only root can add capabilities to a process; this agent runs as user ${uid}`,
-    );
-  }
+  if (missingGroup !== undefined) throw needsRoot(`add group ${missingGroup} to a process`);
+  if (restrictions?.capabilityAdd.length) throw needsRoot("add capabilities to a process");
   const dropped = capabilityNames(restrictions?.capabilityDrop);
   const removed = [
     ...dropped,

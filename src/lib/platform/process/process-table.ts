@@ -1,6 +1,8 @@
 import { execFile } from "node:child_process";
 import { readdir, readFile } from "node:fs/promises";
 import { promisify } from "node:util";
+import { coalesceConcurrentCalls } from "../../util/async/coalesce-runs.ts";
+import { mapConcurrently } from "../../util/async/concurrency-limiter.ts";
 import { getSystemErrorCode } from "../dial/index.ts";
 import { tryReadText } from "../fs/read-text.ts";
 import { PROCESS_SCAN_CONCURRENCY } from "../limits.ts";
@@ -22,24 +24,10 @@ export interface ProcessEntry {
   readonly taskId: string;
 }
 
-let running: Promise<unknown> = Promise.resolve();
-let queued: Promise<readonly ProcessEntry[]> | undefined;
-
-/**
- * Lists the machine's processes. The scan always starts after this call, so the result is never
- * stale. Concurrent callers share one scan.
- */
-export function listProcesses(): Promise<readonly ProcessEntry[]> {
-  if (queued === undefined) {
-    queued = running.then(() => {
-      queued = undefined;
-      return process.platform === "linux" ? scanProc() : scanWithPs();
-    });
-    // The error is already reported to the callers waiting for the failed scan.
-    running = queued.catch(() => undefined);
-  }
-  return queued;
-}
+/** Lists the machine's processes. No scan that began before the call is used for its result. */
+export const listProcesses: () => Promise<readonly ProcessEntry[]> = coalesceConcurrentCalls(() =>
+  process.platform === "linux" ? scanProc() : scanWithPs(),
+);
 
 /** Returns the parent of a process, or `undefined` if the process has exited. */
 export async function getParentPid(pid: number): Promise<number | undefined> {
@@ -58,14 +46,8 @@ export function sendSignal(pid: number, signal: number | NodeJS.Signals): boolea
 
 async function scanProc(): Promise<readonly ProcessEntry[]> {
   const pids = (await readdir("/proc")).filter((name) => /^\d+$/.test(name)).map(Number);
-  const entries: ProcessEntry[] = [];
-  for (let start = 0; start < pids.length; start += PROCESS_SCAN_CONCURRENCY) {
-    const batch = await Promise.all(
-      pids.slice(start, start + PROCESS_SCAN_CONCURRENCY).map(readEntry),
-    );
-    entries.push(...batch.filter((entry) => entry !== undefined));
-  }
-  return entries;
+  const entries = await mapConcurrently(pids, PROCESS_SCAN_CONCURRENCY, readEntry);
+  return entries.filter((entry) => entry !== undefined);
 }
 
 async function readEntry(pid: number): Promise<ProcessEntry | undefined> {
@@ -128,16 +110,11 @@ async function scanWithPs(): Promise<readonly ProcessEntry[]> {
  */
 export async function getProcessIdentity(pid: number): Promise<string> {
   const status = await tryReadText(`/proc/${pid}/stat`);
-  const boot = await readBootId();
+  const boot = (await tryReadText(BOOT_ID_PATH))?.trim();
   // The second field is the command name in parentheses and can contain any character. The start
   // time is the 20th field after it.
   const start = status?.slice(status.lastIndexOf(")") + 2).split(" ")[19];
   return `${pid} ${start ?? 0} ${boot || 0}\n`;
-}
-
-/** Returns the ID of the current boot, or an empty string on systems without /proc. */
-async function readBootId(): Promise<string> {
-  return (await tryReadText(BOOT_ID_PATH))?.trim() ?? "";
 }
 
 /** Reports whether the process with this identity is still running. */
@@ -147,7 +124,7 @@ export async function isProcessAlive(identity: string): Promise<boolean> {
   try {
     process.kill(pid, 0);
   } catch (error) {
-    if (!(error instanceof Error && "code" in error && error.code === "EPERM")) return false;
+    if (getSystemErrorCode(error) !== "EPERM") return false;
   }
   return (await getProcessIdentity(pid)) === identity && !(await isZombie(pid));
 }

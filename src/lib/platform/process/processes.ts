@@ -80,11 +80,7 @@ export class OsProcessRunner implements ProcessRunner {
       child.on("error", (error) => {
         timer?.[Symbol.dispose]();
         abortListener[Symbol.dispose]();
-        reject(
-          new KvorumError("unavailable", `fork/exec ${program}: ${describeSpawnError(error)}`, {
-            cause: error,
-          }),
-        );
+        reject(toSpawnError(program, error));
       });
       // Background child processes may keep the pipes open after the program exits. Unless the
       // caller streams the output, close the pipes after a short delay without killing those
@@ -131,7 +127,7 @@ export async function startProcess(
     child.on("exit", (code, name) => resolve(code ?? 128 + constants.signals[name ?? "SIGKILL"])),
   );
   await once(child, "spawn").catch((error: unknown) => {
-    throw new KvorumError("unavailable", `fork/exec ${program}: ${describeSpawnError(error)}`);
+    throw toSpawnError(program, error);
   });
   // Node discards the output of an exited child unless something is already reading it.
   const stdout = child.stdout.pipe(new PassThrough());
@@ -180,6 +176,11 @@ function terminateOnAbort(
       signal?.removeEventListener("abort", end);
     },
   };
+}
+
+function toSpawnError(program: string, cause: unknown): KvorumError {
+  const message = `fork/exec ${program}: ${describeSpawnError(cause)}`;
+  return new KvorumError("unavailable", message, { cause });
 }
 
 function describeSpawnError(error: unknown): string {

@@ -1,6 +1,7 @@
-import type { Clock, Counter, Logger, Metrics, Network } from "../interfaces.ts";
+import { memoizeByObject } from "../../util/memoize.ts";
+import type { Clock, Counter, Metrics } from "../interfaces.ts";
 import { METRICS_INTERVAL_MS, TELEMETRY_SAMPLES_MAX } from "../limits.ts";
-import type { MetricLineSender, TelemetrySeries, TelemetrySink } from "./sink.ts";
+import type { MetricLineSender, MetricSenderDeps, TelemetrySeries, TelemetrySink } from "./sink.ts";
 import { StatsdSender } from "./statsd.ts";
 import { StatsiteSender } from "./statsite.ts";
 import { UnixSocketMetricSender } from "./unix-sender.ts";
@@ -73,12 +74,9 @@ export interface TelemetryTargets {
   readonly statsiteAddress: string;
 }
 
-export interface TelemetryExporterOptions {
+export interface TelemetryExporterOptions extends MetricSenderDeps {
   readonly targets: TelemetryTargets;
   readonly style: Pick<StatsdLineFormat, "prefix" | "hostName">;
-  readonly network: Network;
-  readonly clock: Clock;
-  readonly logger: Logger;
   readonly metrics: Metrics & { refresh(): void };
 }
 
@@ -198,10 +196,7 @@ type StatsdMetricType = "c" | "g" | "ms";
 class StatsdLineFormatter {
   readonly #style: StatsdLineFormat;
   /** Caches the prefix and suffix of each series' StatsD line. */
-  readonly #frames = new WeakMap<
-    TelemetrySeries,
-    { readonly plain: string; readonly gauge: string; readonly after: string }
-  >();
+  readonly #getFrame = memoizeByObject((series: TelemetrySeries) => this.#buildFrame(series));
 
   constructor(style: StatsdLineFormat) {
     this.#style = style;
@@ -220,18 +215,12 @@ class StatsdLineFormatter {
       : value.toFixed(6);
   }
 
-  #getFrame(series: TelemetrySeries): {
-    readonly plain: string;
-    readonly gauge: string;
-    readonly after: string;
-  } {
-    const known = this.#frames.get(series);
-    if (known !== undefined) return known;
+  #buildFrame(series: TelemetrySeries): Record<"plain" | "gauge" | "after", string> {
     const { prefix, hostName, labels, tags } = this.#style;
     const values = Object.entries(series.labels);
     const end = labels === "parts" ? values.map(([, value]) => `.${value}`).join("") : "";
     const all = [...tags, ...values.map(([name, value]) => `${name}:${value}`)];
-    const frame = {
+    return {
       plain: sanitizeName(`${prefix}.${series.name}${end}`),
       // Omit the host name for DogStatsD, which adds its own host tag. Including the host name
       // would create a separate metric for each host.
@@ -245,8 +234,6 @@ class StatsdLineFormatter {
           ? `|#${all.map((tag) => tag.replaceAll(/[,|\n]/g, "_")).join(",")}`
           : "",
     };
-    this.#frames.set(series, frame);
-    return frame;
   }
 }
 

@@ -1,4 +1,10 @@
-import type { MetricLabels } from "../interfaces.ts";
+import type { Clock, Logger, MetricLabels, Network } from "../interfaces.ts";
+
+export interface MetricSenderDeps {
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
 
 /** A transport to one metrics receiver. */
 export interface MetricLineSender extends AsyncDisposable {

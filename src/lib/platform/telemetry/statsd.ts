@@ -1,7 +1,7 @@
 import { formatAddress, parseAddress } from "../dial/index.ts";
-import type { Clock, DatagramSocket, Logger, Network } from "../interfaces.ts";
+import type { DatagramPeer, DatagramSocket } from "../interfaces.ts";
 import { TELEMETRY_DATAGRAM_BYTES, TELEMETRY_RETRY_MS } from "../limits.ts";
-import type { MetricLineSender } from "./sink.ts";
+import type { MetricLineSender, MetricSenderDeps } from "./sink.ts";
 
 /**
  * Sends batched lines over UDP without delivery guarantees, for `telemetry.statsd_address` and
@@ -9,21 +9,13 @@ import type { MetricLineSender } from "./sink.ts";
  */
 export class StatsdSender implements MetricLineSender {
   readonly #address: string;
-  readonly #deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger };
-  #open:
-    | {
-        readonly socket: DatagramSocket;
-        readonly to: { readonly host: string; readonly port: number };
-      }
-    | undefined;
+  readonly #deps: MetricSenderDeps;
+  #open: { readonly socket: DatagramSocket; readonly to: DatagramPeer } | undefined;
   #closed = false;
   #hasWarned = false;
   #retry: Disposable | undefined;
 
-  constructor(
-    address: string,
-    deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger },
-  ) {
+  constructor(address: string, deps: MetricSenderDeps) {
     this.#address = address;
     this.#deps = deps;
     void this.#openSocket();

@@ -1,7 +1,7 @@
 import { getErrorMessage } from "../../util/errors.ts";
-import type { Clock, Connection, Logger, Network } from "../interfaces.ts";
+import type { Connection } from "../interfaces.ts";
 import { TELEMETRY_RETRY_MS } from "../limits.ts";
-import type { MetricLineSender } from "./sink.ts";
+import type { MetricLineSender, MetricSenderDeps } from "./sink.ts";
 
 /** Maximum bytes buffered for a sink that is not reading. */
 const TELEMETRY_BACKLOG_BYTES = 1024 * 1024;
@@ -13,16 +13,13 @@ const TELEMETRY_CONNECT_TIMEOUT_MS = 2_000;
  */
 export class StatsiteSender implements MetricLineSender {
   readonly #address: string;
-  readonly #deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger };
+  readonly #deps: MetricSenderDeps;
   #connection: Connection | undefined;
   #closed = false;
   #hasWarned = false;
   #retry: Disposable | undefined;
 
-  constructor(
-    address: string,
-    deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger },
-  ) {
+  constructor(address: string, deps: MetricSenderDeps) {
     this.#address = address;
     this.#deps = deps;
     void this.#connect();

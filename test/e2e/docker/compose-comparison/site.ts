@@ -81,7 +81,7 @@ export class Site implements AsyncDisposable {
 
   /** Lists the running replicas in the order of their numbers. Rejects while one is starting. */
   async listReplicas(): Promise<Replica[]> {
-    const listed = await this.#engine.list({ method: "GET", path: "/containers/json" });
+    const listed = await this.#engine.list("/containers/json");
     const containers = (listed as readonly { Id: string; Names: string[]; Command: string }[])
       .filter(({ Command }) => Command.includes("trap"))
       .sort((a, b) => String(a.Names).localeCompare(String(b.Names)));

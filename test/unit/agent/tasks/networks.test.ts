@@ -15,7 +15,7 @@ class NetworkEngine {
   networkId: string | undefined = "old";
   isContainerRunning = false;
 
-  async list({ path }: { path: string }): Promise<unknown[]> {
+  async list(path: string): Promise<unknown[]> {
     if (path.startsWith("/containers")) return [{ Id: "container" }];
     const id = this.networkId;
     const [, wanted = id] = /=(\w+)"/.exec(decodeURIComponent(path)) ?? [];
@@ -40,11 +40,11 @@ describe("a task's Docker networks", () => {
   it("include a copy of the pod network for each namespace, while it has pods", async () => {
     const local = new Map<string, { Name: string; Labels: Record<string, string> }>();
     const engine = {
-      list: async ({ path }: { path: string }) => {
+      list: async (path: string) => {
         const [, key] = /id=(.+)"/.exec(decodeURIComponent(path)) ?? [];
         return [...local.values()].filter(({ Labels }) => !key || Labels[LABEL_NETWORK] === key);
       },
-      object: async () => ({}),
+      inspect: async () => ({}),
       request: async ({ body }: { body: { Name: string; Labels: Record<string, string> } }) =>
         local.set(body.Name, body),
       call: async ({ method, path }: { method: string; path: string }) => ({

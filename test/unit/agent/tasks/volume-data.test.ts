@@ -32,7 +32,7 @@ async function prepare(
       status: existing.includes(path.split("/")[2] ?? "") ? 200 : 404,
     }),
     request: async ({ body }: { body: JsonObject }) => created.push(body),
-    object: async () => ({ Config: { Volumes: { "/cache/": {}, "/data": {} } } }),
+    inspect: async () => ({ Config: { Volumes: { "/cache/": {}, "/data": {} } } }),
   };
   const guard = new VolumeDataGuard(engine as unknown as DockerClient, {
     refresh: async () => undefined,

@@ -160,9 +160,9 @@ describe("the rules for network policies", () => {
       },
       gateway: { Containers: { a: { IPv4Address: "172.18.0.2/16" } } as object },
     };
-    const object = async ({ path }: { readonly path: string }) =>
+    const inspect = async (path: string) =>
       path.endsWith("/pods") ? networks.pods : networks.gateway;
-    const engine = { object } as unknown as DockerClient;
+    const engine = { inspect } as unknown as DockerClient;
     const tracker = new GatewayTracker({
       listNetworks: () => ["pods"],
       isAttached: (id) => attached.has(id),

@@ -31,7 +31,7 @@ async function findSystemCas(
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<readonly string[]> {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories, NODE_EXTRA_CA_CERTS: extra } = env;
-  const found = new Set<string>(extra ? await readCertificateFile(extra) : []);
+  const found = new Set<string>();
   const add = (some: readonly string[]): boolean => {
     for (const each of some) found.add(each);
     return some.length > 0;
@@ -39,6 +39,8 @@ async function findSystemCas(
   for (const path of file ? [file] : FILES) if (add(await readCertificateFile(path))) break;
   for (const path of directories ? directories.split(":") : DIRECTORIES)
     if (add(await readCertificateDirectory(path))) break;
+  // Without a trust store, callers use Node's defaults, which already include the extra CAs.
+  if (extra && found.size > 0) add(await readCertificateFile(extra));
   return [...found];
 }
 

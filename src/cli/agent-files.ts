@@ -54,7 +54,7 @@ export class AgentStateFileWriter {
       await create(temporary);
       await rename(temporary, path);
     } catch (error) {
-      this.#logger.warn("Cannot write a file", { path, error: getErrorMessage(error) });
+      this.#logger.warn("Cannot write a file", { path, error });
     }
   }
 }

@@ -10,7 +10,7 @@ import {
   type TlsFiles,
 } from "../api/client/index.ts";
 import { decodeAsciiText } from "../lib/util/encoding/text-file.ts";
-import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
+import { getErrorMessage, KvorumError, wrapError } from "../lib/util/errors.ts";
 import { toFileError } from "../lib/util/file-error.ts";
 import { AdvisingClient } from "./advising-client.ts";
 import type { Terminal } from "./command.ts";
@@ -179,9 +179,7 @@ async function readPemFile(description: string, path: string): Promise<Uint8Arra
   try {
     return Buffer.from(decodeAsciiText(await readFileBytes(path), path));
   } catch (error) {
-    throw new KvorumError("config", `Error loading ${description}: ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("config", `Error loading ${description}`, error);
   }
 }
 
@@ -189,8 +187,6 @@ async function readTokenFile(path: string): Promise<string> {
   try {
     return (await readTextFile(path)).trim();
   } catch (error) {
-    throw new KvorumError("config", `Error loading token file: ${getErrorMessage(error)}`, {
-      cause: error,
-    });
+    throw wrapError("config", "Error loading token file", error);
   }
 }

@@ -2,11 +2,14 @@ import { type Client, StatusError } from "../api/client/index.ts";
 import type { NodeUsage, ServiceUsage, TaskUsage } from "../model/index.ts";
 import { failCommand, reportCommandError } from "./command-helpers.ts";
 import type { DockerCommand, DockerCommandContext } from "./docker/command.ts";
+import { formatBinaryBytes } from "./docker/pretty/values.ts";
+import { formatDockerTable } from "./docker/table.ts";
 import { FlagError, type FlagSet } from "./flags.ts";
 import { explainEmptyList } from "./hidden-by-acls.ts";
-import { formatNodeTable, formatServiceTable, formatTaskTable } from "./top-tables.ts";
 
 const SORT_METRICS = { cpu: "cpuCores", memory: "memoryBytes" } as const;
+
+const UNKNOWN = "-";
 
 interface Query {
   readonly client: Client;
@@ -121,4 +124,54 @@ function parseChoice<T extends string>(
   const choice = choices.find((candidate) => candidate === value.toLowerCase());
   if (choice !== undefined || value === "") return choice;
   throw new FlagError(`invalid --${name} "${value}": expected ${choices.join(" or ")}`);
+}
+
+type Value = number | null | undefined;
+
+function formatNodeTable(nodes: readonly NodeUsage[]): string {
+  const rows = nodes.map(({ name, capacity, usage, missing }) => [
+    name,
+    missing?.replace("-", " ") ?? "ok",
+    formatShare(usage?.cpuCores, capacity?.cpuCores, (cores) => String(Number(cores.toFixed(2)))),
+    formatShare(usage?.memoryBytes, capacity?.memoryBytes, formatBinaryBytes),
+    formatShare(usage?.diskBytes, capacity?.diskBytes, formatBinaryBytes),
+    formatRates(usage?.networkReceiveBytesPerSecond, usage?.networkTransmitBytesPerSecond),
+  ]);
+  return formatDockerTable([["NODE", "STATUS", "CPU", "MEMORY", "DISK", "NET IN / OUT"], ...rows]);
+}
+
+function formatServiceTable(services: readonly ServiceUsage[]): string {
+  const rows = services.map(({ name, runningTasks, measuredTasks, usage }) => [
+    name,
+    measuredTasks < runningTasks
+      ? `${runningTasks} (${measuredTasks} measured)`
+      : `${runningTasks}`,
+    ...formatUsage(usage),
+  ]);
+  return formatDockerTable([["SERVICE", "TASKS", "CPU", "MEMORY"], ...rows]);
+}
+
+function formatTaskTable(tasks: readonly TaskUsage[]): string {
+  const rows = tasks.map(({ name, service, node, usage }) => [
+    name,
+    service,
+    node || UNKNOWN,
+    ...formatUsage(usage),
+  ]);
+  return formatDockerTable([["TASK", "SERVICE", "NODE", "CPU", "MEMORY"], ...rows]);
+}
+
+function formatUsage(usage: ServiceUsage["usage"]): readonly string[] {
+  if (usage === null) return [UNKNOWN, UNKNOWN];
+  return [usage.cpuCores.toFixed(3), formatBinaryBytes(usage.memoryBytes)];
+}
+
+function formatShare(used: Value, total: Value, format: (value: number) => string): string {
+  if (typeof used !== "number" || !total) return UNKNOWN;
+  return `${format(used)} / ${format(total)} (${Math.round((100 * used) / total)}%)`;
+}
+
+function formatRates(inbound: Value, outbound: Value): string {
+  if (typeof inbound !== "number" || typeof outbound !== "number") return UNKNOWN;
+  return `${formatBinaryBytes(inbound)}/s / ${formatBinaryBytes(outbound)}/s`;
 }

@@ -4,7 +4,7 @@ import { listProjectFiles, readProjectFile } from "./files.ts";
 
 /** These files receive text that has no code. The list may only shrink. */
 const PARSER_USERS = [
-  "src/cli/docker/update-outcome.ts",
+  "src/cli/docker/converge.ts",
   "src/model/stored-explanations.ts",
   "src/orchestrator/overview/stuck-objects.ts",
 ];

@@ -116,9 +116,7 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
     return 1;
   }
   const manager = new SystemdNotifier(process.env, (error) =>
-    platform.log.logger.warn("Failed to notify systemd of the agent's status", {
-      error: getErrorMessage(error),
-    }),
+    platform.log.logger.warn("Failed to notify systemd of the agent's status", { error }),
   );
   const onStopping = (): void => {
     deadline.start();

@@ -6,7 +6,7 @@ import {
 } from "../../api/client/index.ts";
 import { realClock } from "../../lib/platform/index.ts";
 import { durationToMs } from "../../lib/util/duration.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
@@ -277,11 +277,7 @@ async function findRemoteServer(client: Client): Promise<string> {
     return node;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new KvorumError(
-      error.code,
-      `Failed to find Consul server in remote datacenter: ${error.message}`,
-      { cause: error },
-    );
+    throw wrapError(error.code, "Failed to find Consul server in remote datacenter", error);
   }
 }
 

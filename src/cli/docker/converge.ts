@@ -1,4 +1,5 @@
 import { sleepUnlessAborted } from "../../api/client/index.ts";
+import { recognizeExplanation } from "../../model/index.ts";
 import {
   type EngineService,
   type EngineTask,
@@ -8,13 +9,16 @@ import type { Terminal } from "../command.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { DockerCommandContext } from "./command.ts";
 import type { EngineApiClient } from "./engine-api.ts";
-import { TaskErrorReporter } from "./task-errors.ts";
-import { checkUpdateStopped } from "./update-outcome.ts";
+import { readLogFrames } from "./service-logs.ts";
 
 /** Polling interval. Matches Docker. */
 const POLL_INTERVAL_MS = 200;
 /** How long tasks must keep running if the service sets no monitor period. Matches Docker. */
 const MONITOR_MS = 5_000;
+
+const LOG_LINES = 5;
+/** A command that waits must not fill the terminal if every failure has another message. */
+const MAX_REPORTED_ERRORS = 10;
 
 interface AwaitOptions {
   /** Whether a rollback was requested, in which case a completed rollback is a success. */
@@ -182,4 +186,88 @@ export async function waitUnlessDetached(
   if (flags.bool("detach")) return 0;
   const progress = flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal;
   return waitForServiceConvergence(api, id, progress, options);
+}
+
+/** Result of an update that stopped before the service converged. */
+interface StoppedUpdateResult {
+  readonly text: string;
+  readonly code: number;
+}
+
+/**
+ * Returns the result of a stopped update, or `undefined` if it is in progress or succeeded. The
+ * messages match Docker's. An update that pauses after its canary tasks has not failed.
+ */
+async function checkUpdateStopped(
+  api: EngineApiClient,
+  service: EngineService,
+  { isRollback }: { readonly isRollback: boolean },
+): Promise<StoppedUpdateResult | undefined> {
+  const message = service.UpdateStatus?.Message ?? "";
+  switch (service.UpdateStatus?.State) {
+    case "paused":
+      if (await awaitsPromotion(api, service))
+        return {
+          text: `update: ${message}\n    $ kvorum service promote ${service.Spec.Name}`,
+          code: 0,
+        };
+      return { text: `service update paused: ${message}`, code: 1 };
+    case "rollback_paused":
+      return { text: `service rollback paused: ${message}`, code: 1 };
+    case "rollback_completed":
+      return isRollback ? undefined : { text: `service rolled back: ${message}`, code: 1 };
+    default:
+      return undefined;
+  }
+}
+
+/**
+ * Reports whether a paused update is waiting for its canary tasks to be promoted. Queries
+ * `/swarm/why`, because Docker's update status has no field for the cause of a pause.
+ */
+async function awaitsPromotion(api: EngineApiClient, service: EngineService): Promise<boolean> {
+  // Earlier versions recorded the cause of the pause only in the status message.
+  if (recognizeExplanation(service.UpdateStatus?.Message ?? "").Code === "canaries") return true;
+  if (getServiceOptions(service.Spec.Labels ?? {}).canaries === undefined) return false;
+  const explanation = await api.get("/swarm/why", {
+    query: { name: service.ID, kind: "service" },
+  });
+  return explanation.awaitsPromotion === true;
+}
+
+/** Prints each distinct error of a service's tasks once, with the task's last log lines. */
+class TaskErrorReporter {
+  readonly #api: EngineApiClient;
+  readonly #terminal: Terminal;
+  readonly #reported = new Set<string>();
+
+  constructor(api: EngineApiClient, terminal: Terminal) {
+    this.#api = api;
+    this.#terminal = terminal;
+  }
+
+  /** Skips the failures of a replica that runs again, because they may be long past. */
+  async report(tasks: readonly EngineTask[]): Promise<void> {
+    const getSlot = ({ Slot, NodeID }: EngineTask) => Slot || NodeID;
+    const running = new Set(tasks.filter(({ Status }) => Status.State === "running").map(getSlot));
+    for (const task of tasks) {
+      const { State, Err = "" } = task.Status;
+      const hasFailed = (State === "failed" || State === "rejected") && Err !== "";
+      if (!hasFailed || running.has(getSlot(task)) || this.#reported.has(Err)) continue;
+      if (this.#reported.size === MAX_REPORTED_ERRORS) return;
+      this.#reported.add(Err);
+      this.#terminal.error(escapeToSingleLine(`task ${State}: ${Err.replace(/^task: /, "")}`));
+      if (State === "failed") await this.#printLogs(task);
+    }
+  }
+
+  async #printLogs({ ID }: EngineTask): Promise<void> {
+    const query = { stdout: 1, stderr: 1, tail: LOG_LINES };
+    const message = await this.#api.open(`/tasks/${ID}/logs`, query);
+    // The error has been printed, and the task's node may be unreachable or keep no logs.
+    if (message.statusCode !== 200) return void message.resume();
+    for await (const frames of readLogFrames(message))
+      for (const { payload } of frames)
+        this.#terminal.error(`  | ${escapeToSingleLine(payload.toString("utf8").trimEnd())}`);
+  }
 }

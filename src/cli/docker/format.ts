@@ -2,7 +2,7 @@ import { TemplateError } from "../../lib/template/errors.ts";
 import { executeTemplate } from "../../lib/template/run.ts";
 import { parseTemplate } from "../../lib/template/syntax.ts";
 import type { TemplateFunction, TemplateValue } from "../../lib/template/values.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { wrapError } from "../../lib/util/errors.ts";
 import {
   indentJson,
   isJsonArray,
@@ -156,9 +156,7 @@ function renderFormatTemplate(text: string, data: JsonValue): string {
     return executeTemplate(parseTemplate("", text), toTemplateValue(data), FUNCTIONS);
   } catch (error) {
     if (error instanceof TemplateError)
-      throw new KvorumError("bad-request", `Template parsing error: ${error.message}`, {
-        cause: error,
-      });
+      throw wrapError("bad-request", "Template parsing error", error);
     throw error;
   }
 }

@@ -5,7 +5,6 @@ import { isOneOff, type ServiceRow, type TaskRow } from "../../../model/workload
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
 import { parseLogTime } from "../log-time.ts";
-import { LogOrderBuffer } from "./log-order.ts";
 import { getComposeServiceName, listProjectFlagsWithout, readDeployedProject } from "./project.ts";
 import { readNamespace, readServiceLogs } from "./workload-api.ts";
 
@@ -16,6 +15,9 @@ export const LOG_FORMAT_FLAGS: readonly DockerFlag[] = [
   { name: "no-log-prefix", kind: "bool", help: "Do not prefix lines with the replica's name" },
   { name: "no-color", kind: "bool", help: "Accepted for compatibility; the output has no color" },
 ];
+
+/** The number of buffered characters above which lines are printed without waiting for others. */
+const MAX_BUFFERED_LENGTH = 16 * 1024 * 1024;
 
 export const composeLogsCommand: DockerCommand = {
   usage: "compose logs [OPTIONS] [SERVICE...]",
@@ -166,4 +168,56 @@ async function* readLogLines(
   }
   if (missingNodes.length > 0)
     throw new Error(missingNodes.map((name) => `node ${name} is not available`).join(", "));
+}
+
+// Orders the log lines of a service. Each restart of a replica is a new task, and the cluster
+// sends the logs of all tasks at once.
+
+interface ReplicaLogLine {
+  readonly replica: string;
+  /** A timestamp of fixed width, which sorts as text. */
+  readonly time: string;
+  readonly output: string;
+  /** Set if the line may have been written after the command began, so `--tail` must keep it. */
+  readonly mayBeNew: boolean;
+}
+
+/** Buffers lines until it is released, and then prints them in time order. */
+class LogOrderBuffer {
+  readonly #tail: number;
+  readonly #write: (text: string) => void;
+  #lines: ReplicaLogLine[] = [];
+  #length = 0;
+  #isReleased = false;
+
+  /** `tail` is the number of existing lines to print for each replica. */
+  constructor(tail: number, write: (text: string) => void) {
+    this.#tail = tail;
+    this.#write = write;
+  }
+
+  add(line: ReplicaLogLine): void {
+    this.#lines.push(line);
+    this.#length += line.time.length + line.output.length;
+    if (this.#isReleased || this.#length > MAX_BUFFERED_LENGTH) this.#flush();
+  }
+
+  /** Prints the buffered lines. Later lines are printed as they arrive. */
+  release(): void {
+    this.#flush();
+    this.#isReleased = true;
+  }
+
+  #flush(): void {
+    const lines = this.#lines.sort((a, b) => Number(a.time > b.time) - Number(a.time < b.time));
+    this.#lines = [];
+    this.#length = 0;
+    const remaining = new Map<string, number>();
+    for (const { replica } of lines) remaining.set(replica, (remaining.get(replica) ?? 0) + 1);
+    for (const { replica, output, mayBeNew } of lines) {
+      const count = remaining.get(replica) ?? 0;
+      remaining.set(replica, count - 1);
+      if (count <= this.#tail || mayBeNew) this.#write(output);
+    }
+  }
 }

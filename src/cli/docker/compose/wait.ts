@@ -9,6 +9,7 @@ import {
 } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
+import { getTraits, readMessage } from "../../../model/index.ts";
 import {
   getServiceOptions,
   getVolumeLocalName,
@@ -19,7 +20,6 @@ import {
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
-import { printDeliveryProgress } from "./delivery-progress.ts";
 import { getComposeServiceName } from "./project.ts";
 import { readNamespace, WorkloadApiMissingError } from "./workload-api.ts";
 
@@ -345,4 +345,18 @@ function isStalled({ row, state }: ServiceState, all: readonly ServiceState[]): 
   if (dependencies.length > 0)
     return dependencies.some((other) => other.state === "blocked" || other.state === "pending");
   return state === "blocked";
+}
+
+/** Prints how far nodes are in receiving images and files. `printed` holds the earlier lines. */
+function printDeliveryProgress(
+  terminal: Terminal,
+  { tasks }: NamespaceContents,
+  printed: Set<string>,
+): void {
+  for (const { serviceName, slot, nodeId, status } of tasks) {
+    if (status.state !== "preparing" || !getTraits(readMessage(status)).isProgress) continue;
+    const line = `Task ${serviceName}.${slot || nodeId} is ${status.message}`;
+    if (!printed.has(line)) terminal.print(line);
+    printed.add(line);
+  }
 }

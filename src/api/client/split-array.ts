@@ -13,6 +13,7 @@ const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 
  */
 export async function* parseArrayInBatches(
   chunks: AsyncIterable<Buffer>,
+  parse: (text: string) => JsonValue = parseSingleJsonValue,
 ): AsyncGenerator<readonly JsonValue[]> {
   const scanner = new ElementScanner();
   const pending = new ByteCollector();
@@ -25,15 +26,14 @@ export async function* parseArrayInBatches(
         `A list element exceeds ${MAX_CLIENT_RESPONSE_BYTES} bytes`,
       );
     if (comma === -1) continue;
-    yield parseElements(`${pending.take().toString()}]`);
+    yield toElements(parse(`${pending.take().toString()}]`));
     pending.add(Buffer.from("["));
     pending.add(chunk.subarray(comma + 1));
   }
-  if (pending.size > 0) yield parseElements(pending.take().toString());
+  if (pending.size > 0) yield toElements(parse(pending.take().toString()));
 }
 
-function parseElements(text: string): readonly JsonValue[] {
-  const value = parseSingleJsonValue(text);
+function toElements(value: JsonValue): readonly JsonValue[] {
   return isJsonArray(value) ? value : [];
 }
 

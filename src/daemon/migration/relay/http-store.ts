@@ -127,7 +127,7 @@ export class HttpStore implements CutoverStore {
     let count = 0;
     await this.#scanKeys(({ Key, Value, Flags, Session, LockIndex, CreateIndex, ModifyIndex }) => {
       count++;
-      hash.update(`${[Key, Value, Flags, Session, LockIndex, CreateIndex, ModifyIndex].join()}\n`);
+      hash.update(`${Key} ${Value ?? ""} ${Flags} ${Session ?? ""} ${LockIndex} ${CreateIndex} ${ModifyIndex}\n`);
     });
     return { count, hash: hash.digest("hex") };
   }
@@ -187,7 +187,8 @@ export class HttpStore implements CutoverStore {
   #scan(path: string, visit: (row: JsonObject) => void): Promise<void> {
     const url = `/v1/${path}${path.includes("?") ? "&" : "?"}consistent`;
     return this.#call({ url }, async (response) => {
-      for await (const rows of parseArrayInBatches(readChunks(response))) {
+      // The native parser shortens the pause. It rounds flags above 2^53 alike for both stores.
+      for await (const rows of parseArrayInBatches(readChunks(response), JSON.parse)) {
         for (const row of asJsonObjects(rows)) visit(row);
         await waitForTimeSlice(this.#options.clock);
       }

@@ -127,7 +127,8 @@ export class HttpStore implements CutoverStore {
     let count = 0;
     await this.#scanKeys(({ Key, Value, Flags, Session, LockIndex, CreateIndex, ModifyIndex }) => {
       count++;
-      hash.update(`${Key} ${Value ?? ""} ${Flags} ${Session ?? ""} ${LockIndex} ${CreateIndex} ${ModifyIndex}\n`);
+      const indexes = `${LockIndex} ${CreateIndex} ${ModifyIndex}`;
+      hash.update(`${Key} ${Value ?? ""} ${Flags} ${Session ?? ""} ${indexes}\n`);
     });
     return { count, hash: hash.digest("hex") };
   }

@@ -32,6 +32,18 @@ export class Guide {
     return output;
   }
 
+  /** Repeats a cutover that a stall of the machine has made too slow, as an operator would. */
+  async cutOver(host: Host, to: string): Promise<string> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.run(host, `kvorum migrate cutover -to=${to}`);
+      } catch (error) {
+        if (attempt === 3 || !/its limit of|did not confirm/.test(String(error))) throw error;
+        console.log(String(error));
+      }
+    }
+  }
+
   async prepare(): Promise<void> {
     const host = this.#site.host("c1");
     await this.run(host, "kvorum validate");

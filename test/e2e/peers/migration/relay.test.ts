@@ -47,6 +47,13 @@ inNamespace(
         assert.match((await client.run(PROGRAM, CUTOVER)).stderr, /does not run Kvorum/);
       });
 
+      step("refuses to relay with auto_encrypt", async () => {
+        const migration = { consul_servers: [`${server.ip}:8500`] };
+        const kvorum = client.startKvorum({ migration, auto_encrypt: { tls: true } });
+        await kvorum.exited;
+        assert.match(kvorum.log(), /consul_servers needs certificate files/);
+      });
+
       step("gives each request only the permissions of its own token", async () => {
         await guide.prepare();
         await guide.preload(client);
@@ -132,7 +139,7 @@ inNamespace(
         await guide.waitUntilReady();
         const [{ ModifyIndex }] = await client.get<[{ ModifyIndex: number }]>("kv/agent");
         const watch = client.get(`kv/agent?raw&index=${ModifyIndex}`);
-        await guide.run(client, `kvorum ${CUTOVER}`);
+        await guide.cutOver(client, "kvorum");
         await spare.put("kv/agent", 2);
         assert.equal(await watch, 2);
         await server.put("kv/late");

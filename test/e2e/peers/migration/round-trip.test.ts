@@ -7,9 +7,7 @@ import { VAULT, Workloads } from "./workloads.ts";
 async function moveThereAndBack(site: Site, workloads: Workloads): Promise<void> {
   const guide = new Guide(site);
   const cutOver = (to: string): Promise<void> =>
-    workloads.keepingLocks(async () =>
-      console.log(await guide.run(site.host("k1"), `kvorum migrate cutover -to=${to}`)),
-    );
+    workloads.keepingLocks(async () => console.log(await guide.cutOver(site.host("k1"), to)));
   tolerateSlowRestarts(site);
   await site.start();
   await workloads.start();

@@ -164,7 +164,6 @@ export class Site implements AsyncDisposable {
     for (const host of this.hosts) host.configure("agent", { ...this.#buildConfig(host), encrypt });
     for (const group of [this.servers, this.clients]) {
       for (const host of group) host.startConsul();
-      for (const host of group) await host.waitUntilServing();
       for (const host of group)
         await until(`${host.name} is in the catalog`, async () => {
           const checks = await host.get<{ CheckID: string }[]>(`health/node/${host.name}`);

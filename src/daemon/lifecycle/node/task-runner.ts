@@ -97,12 +97,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
   const { agent, nodeId, work, platform, logger, environment, engine, overlay, traffic } = options;
   const { config, ownBackend: backend } = agent;
   const { clock } = platform;
-  const directory = getTaskDirectory(config, environment.userId);
-  await platform.files.makeDirectory(directory, { private: true });
-  // The package's uninstall script uses this ID to find the node's containers and secrets.
-  await platform.privateFiles
-    .write(join(directory, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 })
-    .catch(crashOnBug);
+  const directory = await createTaskDirectory(options);
   const registrations = new TaskServiceRegistrar(agent, { clock, logger });
   const fence = await openFence(scope, options, directory);
   const nameServers = await followNetworks(scope, options, fence);
@@ -238,6 +233,17 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       await platform.files.remove(directory);
     },
   };
+}
+
+async function createTaskDirectory(options: RunTasksOptions): Promise<string> {
+  const { agent, environment, nodeId, platform } = options;
+  const directory = getTaskDirectory(agent.config, environment.userId);
+  await platform.files.makeDirectory(directory, { private: true });
+  // The package's uninstall script uses this ID to find the node's containers and secrets.
+  await platform.privateFiles
+    .write(join(directory, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 })
+    .catch(crashOnBug);
+  return directory;
 }
 
 async function listMissingCapabilities({

@@ -106,7 +106,7 @@ describe("openDataDirectory", () => {
 
     await assert.rejects(openDataDirectory(bench), {
       code: "disk",
-      message: /belongs to a Consul server.*snapshot save.*snapshot restore/,
+      message: /belongs to a Consul server.*snapshot save.*migration\.snapshot/,
     });
   });
 

@@ -126,7 +126,11 @@ export class Coordinator {
     const { clock } = this.#site;
     report(`Making a trial copy from ${STORE_TITLES[this.#from]} to ${STORE_TITLES[to]}...`);
     const startedAt = clock.now();
-    const { leftOut } = await this.#copy(version);
+    const before = await this.#source.listObjects();
+    const { leftOut, copied } = await this.#copy(version);
+    // Clients are still writing, so only objects that have not changed must be in the copy.
+    const after = await this.#source.listObjects();
+    refuseIncompleteCopy(subtract(before, copied.objects).filter((object) => after.has(object)));
     const expectedMs = Math.max(QUIET_PERIOD_MS, clock.now() - startedAt);
     this.#acceptLosses(leftOut);
     const sessionLimitMs = getSessionPauseLimitMs(await this.#source.readUsage());
@@ -198,7 +202,7 @@ export class Coordinator {
     const missing = subtract(original.objects, copied.objects);
     const isCurrent = (await this.#target.readRecord()).record?.version === hold.version;
     if (!isCurrent || copied.hash !== original.hash) missing.push("keys");
-    refuseIfAny(describeNames("The copy differs from the original", missing));
+    refuseIncompleteCopy(missing);
     report(`Copied and verified ${original.count} keys and ${objects.size} other objects.`);
     return original.hash;
   }
@@ -277,6 +281,14 @@ function subtract(all: ReadonlySet<string>, omitted: ReadonlySet<string>): strin
 
 function refuseIfAny(reasons: readonly string[]): void {
   if (reasons.length > 0) throw new KvorumError("conflict", reasons.join("\n"));
+}
+
+function refuseIncompleteCopy(missing: readonly string[]): void {
+  if (missing.length === 0) return;
+  refuseIfAny([
+    ...describeNames("The copy differs from the original", missing),
+    "If this repeats, the snapshot omits these objects. Delete them, and create them again later.",
+  ]);
 }
 
 function createBusyError(): KvorumError {

@@ -16,12 +16,16 @@ import {
   type StoreName,
 } from "./store.ts";
 
+const DENIAL_HINT = ". Check migration.token, or remove the settings of a finished migration";
+
 export interface ParticipantOptions {
   readonly name: string;
   readonly stores: Readonly<Record<StoreName, RecordStore>>;
   /** The last record that `save` stored. It only tells the agent which store to ask first. */
   readonly record: MigrationRecord;
   readonly save: (record: MigrationRecord) => Promise<void>;
+  /** Reports whether a Kvorum server runs without the migration settings. */
+  readonly isFinished?: () => boolean;
   readonly clock: Clock;
   readonly logger: Pick<Logger, "info" | "warn">;
 }
@@ -65,12 +69,14 @@ export class Participant {
       } catch (error) {
         crashOnBug(error);
         if (signal.aborted) return;
-        const reason = getErrorMessage(error);
+        const isDenied = error instanceof KvorumError && error.code === "permission-denied";
+        const reason = getErrorMessage(error) + (isDenied ? DENIAL_HINT : "");
         if (!isFailing) logger.warn("Failed to determine the active store", { reason });
         // A revoked token is no reason to stop serving: this agent would block any cutover.
-        const isDenied = error instanceof KvorumError && error.code === "permission-denied";
         const { store } = this.#record;
-        if (isDenied && this.gate.isOpen) this.gate.open(store, clock.now() + RECORD_LEASE_MS);
+        const isFinished = store === "kvorum" && this.#options.isFinished?.() === true;
+        if (isDenied && (this.gate.isOpen || isFinished))
+          this.gate.open(store, clock.now() + RECORD_LEASE_MS);
         else this.gate.close(store, reason, this.#record.holdMs);
         this.#registeredIn = undefined;
         index = 0;

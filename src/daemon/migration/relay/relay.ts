@@ -68,7 +68,11 @@ export class Relay {
         });
     const stores = this.#openStores(token);
     const name = config.nodeName;
-    this.#participant = new Participant({ name, stores, record, save, clock, logger });
+    const isFinished = (): boolean =>
+      options.lan
+        .members()
+        .some(({ tags }) => tags.has(KVORUM_ROLE_TAG) && tags.get("role") === "consul");
+    this.#participant = new Participant({ name, stores, record, save, isFinished, clock, logger });
     const { gate } = this.#participant;
     const consul = this.#consul;
     this.backend = createGatedBackend({ gate, kvorum, consul, migrationToken: token, clock });

@@ -20,7 +20,7 @@ const COMMON_FILES = [
   "serf/local.snapshot",
   "serf/remote.snapshot",
 ];
-/** Holds the hash of Consul's files at the last import. It is empty after an export. */
+/** Holds the hashes of Consul's state at the last import. It is empty after an export. */
 const IMPORT_HASH_FILE = "services/consul-import";
 /** Concurrent writes share disk syncs, which shortens the time in which the host has no agent. */
 const WRITE_CONCURRENCY = 16;
@@ -34,8 +34,8 @@ interface TransferOptions {
 }
 
 /**
- * Replaces the agent's local state with Consul's, unless that has not changed since the last
- * import. Rejects with code `config` or `disk`.
+ * Imports what has changed in Consul's state since the last import. The first import, and the first
+ * after an export, replace the agent's whole state. Rejects with code `config` or `disk`.
  */
 export async function importConsulDirectory(options: TransferOptions): Promise<void> {
   const { platform, directory, consulDirectory } = options;
@@ -46,21 +46,33 @@ export async function importConsulDirectory(options: TransferOptions): Promise<v
   // The operator may delete Consul's directory after the migration.
   if (importedHash !== undefined && (await files.list(consulDirectory)).length === 0) return;
   const source = await readConsulFiles(files, consulDirectory);
-  const hash = hashFiles(source);
-  if (hash === importedHash) return;
+  // The first line keeps the file from being empty, which would mean that an export has run.
+  const hashes = ["imported", ...hashItems(source)];
+  if (hashes.join("\n") === importedHash) return;
   await checkSameNode(options);
   const found = decodeRegistrations(source, Math.floor(platform.clock.wall()));
   for (const file of found.damaged) logger.warn("Ignoring a damaged file of Consul", { file });
   const common = new Map([...source].filter(([path]) => COMMON_FILES.includes(path)));
-  await replaceFiles(files, directory, common);
+  if (!importedHash) await replaceFiles(files, directory, common);
   const store = new RegistrationFileStore({ directory, files, logger });
-  const writes = [
-    ...[...found.services].map((entry) => () => store.saveService(...entry)),
-    ...[...found.checks].map((entry) => () => store.saveCheck(...entry)),
-    ...found.reports.map((report) => () => store.saveReport(report)),
-  ];
-  await mapConcurrently(writes, WRITE_CONCURRENCY, (write) => write());
-  await writeFile(files, directory, [IMPORT_HASH_FILE, Buffer.from(hash)]);
+  // The store deletes only files that it has read.
+  if (importedHash) await Promise.all([store.services(), store.checks(), store.reports()]);
+  const reports = new Map(found.reports.map((report) => [report.checkId, report]));
+  const importItem = async (item: string): Promise<void> => {
+    const [kind, encodedId = ""] = item.split("/");
+    const id = decodeURIComponent(encodedId);
+    const [service, check] = [found.services.get(id), found.checks.get(id)];
+    const [report, content] = [reports.get(id), common.get(id)];
+    if (kind === "service")
+      await (service ? store.saveService(id, service) : store.deleteService(id));
+    if (kind === "check") await (check ? store.saveCheck(id, check) : store.deleteCheck(id));
+    if (kind === "report" && report) await store.saveReport(report);
+    if (kind === "file" && content && importedHash)
+      await writeFile(files, directory, [id, content]);
+  };
+  const changed = findChangedItems(new Set(importedHash?.split("\n")), new Set(hashes));
+  await mapConcurrently(changed, WRITE_CONCURRENCY, importItem);
+  await writeFile(files, directory, [IMPORT_HASH_FILE, Buffer.from(hashes.join("\n"))]);
   logger.info("Imported Consul's data directory", { path: consulDirectory, files: source.size });
 }
 
@@ -110,12 +122,36 @@ async function readConsulFiles(files: FileSystem, directory: string): Promise<Ag
   throw new KvorumError("config", `"${directory}" is not the data directory of a Consul agent`);
 }
 
-/** Ignores the lists of gossip members, which even a failed start of Consul can change. */
-function hashFiles(contents: AgentFiles): string {
-  const hash = createHash("sha256");
-  for (const [path, content] of contents)
-    if (!path.endsWith(".snapshot")) hash.update(path).update(content);
-  return hash.digest("hex");
+/**
+ * Returns a line `kind/id hash` for each item of Consul's state. Ignores the lists of gossip
+ * members, which even a failed start of Consul can change.
+ */
+function hashItems(contents: AgentFiles): readonly string[] {
+  const { services, checks, reports } = decodeRegistrations(contents, 0);
+  const items = {
+    service: [...services],
+    check: [...checks],
+    report: reports.map((report) => [report.checkId, report] as const),
+    file: [...contents].filter(
+      ([path]) => COMMON_FILES.includes(path) && !path.endsWith(".snapshot"),
+    ),
+  };
+  return Object.entries(items).flatMap(([kind, entries]) =>
+    entries.map(([id, value]) => {
+      const hash = createHash("sha256").update(serializeItem(value)).digest("hex");
+      return `${kind}/${encodeURIComponent(id)} ${hash}`;
+    }),
+  );
+}
+
+function serializeItem(item: unknown): string {
+  return JSON.stringify(item, (_, value) => (typeof value === "bigint" ? String(value) : value));
+}
+
+/** Returns `kind/id` for each item that was added, changed or removed. */
+function findChangedItems(before: ReadonlySet<string>, after: ReadonlySet<string>): string[] {
+  const lines = [...before, ...after].filter((line) => !before.has(line) || !after.has(line));
+  return [...new Set(lines.map((line) => line.replace(/ .*/, "")))];
 }
 
 async function listRegistrationFiles(files: FileSystem, directory: string): Promise<string[]> {

@@ -32,13 +32,13 @@ export class Guide {
     return output;
   }
 
-  /** Repeats a cutover that a stall of the machine has made too slow, as an operator would. */
+  /** Repeats a cutover that a stalled machine or an expiring session has aborted. */
   async cutOver(host: Host, to: string): Promise<string> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await this.run(host, `kvorum migrate cutover -to=${to}`);
       } catch (error) {
-        if (attempt === 3 || !/its limit of|did not confirm/.test(String(error))) throw error;
+        if (attempt === 3 || !/its limit of|did not confirm|: session on /.test(String(error))) throw error;
         console.log(String(error));
       }
     }

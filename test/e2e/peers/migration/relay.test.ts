@@ -150,17 +150,32 @@ inNamespace(
       });
 
       step("keeps its locks while the agents restart without the migration settings", async () => {
+        const check = { Name: "rare", TCP: `${client.ip}:8500`, Interval: "500h" };
+        await client.put("agent/check/register", { ...check, Status: "passing" });
+        const create = () => client.put("session/create", { NodeChecks: ["rare"] });
+        const session = await until("a session", create);
         const lock = await client.get("kv/a%20%C3%BC");
         await guide.kill(server, "kill -TERM");
         await guide.run(spare, "kvorum force-leave", server.name);
         for (const host of [...site.spares, client]) {
           await (host === client ? host.kvorum?.kill() : host.kvorum?.terminate());
-          host.startKvorum({ retry_join: site.spares.map(({ ip }) => ip) });
+          const migration = host === client ? { consul_data_dir: host.consulDataDir } : {};
+          host.startKvorum({ migration, retry_join: site.spares.map(({ ip }) => ip) });
           await waitForWrite(host);
           await waitForWrite(client);
         }
         await guide.run(client, "kvorum kv delete");
         assert.deepEqual(await client.get("kv/a%20%C3%BC"), lock);
+
+        // A client that has kept its settings must survive a restart without the token.
+        const { AccessorID } = await client.get<{ AccessorID: string }>(
+          `acl/token/self?token=${guide.token}`,
+        );
+        await client.api.json("DELETE", `/v1/acl/token/${AccessorID}`);
+        await client.kvorum?.kill();
+        guide.startKvorum(client);
+        await waitForWrite(client);
+        await client.put(`session/renew/${session.ID}`);
         const peers = await client.get<string[]>("status/peers");
         assert.deepEqual(
           peers.sort(),

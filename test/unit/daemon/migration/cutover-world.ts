@@ -39,6 +39,8 @@ class ModelStore {
   };
   index = 0;
   downUntil = 0;
+  /** Objects that snapshots omit. */
+  readonly objects = new Set<string>();
   readonly watchers: (() => void)[] = [];
 
   put(key: string): void {
@@ -320,7 +322,7 @@ export class CutoverWorld {
         readUsage: () => step(() => this.usage),
         readKeyIndex: () => step((_, store) => store.index),
         hashKeys: () => step(({ keys }) => ({ count: keys.size, hash: [...keys].join() })),
-        listObjects: () => step(() => new Set<string>()),
+        listObjects: () => step((_, store) => store.objects),
         listKeysWrittenAfter: (index) =>
           step(({ keys }) => [...keys].filter(([, at]) => at > index).map(([key]) => key)),
       };

@@ -166,6 +166,12 @@ describe("a simulated cutover", () => {
     assert.equal(world.stores.consul.content.record?.version, 0);
   });
 
+  it("reports in a dry run that the snapshot omits an object", async () => {
+    const world = await createWorld();
+    world.stores.consul.objects.add("auth method j2");
+    assert.match(await world.cutOver("kvorum", { isDryRun: true }), /differs.*: auth method j2/);
+  });
+
   it("goes back only with -force if that loses data", async () => {
     const world = await createWorld();
     await world.cutOver("kvorum");

@@ -67,6 +67,16 @@ describe("taking over Consul's data directory", () => {
     assert.deepEqual(await host.start(), ["cache"]);
   });
 
+  it("keeps the changes of both agents if Consul has run without an export", async (t) => {
+    const host = await createHost(t);
+    await host.start();
+    const [web = assert.fail()] = await host.store.services();
+    await host.store.saveService("new", { ...web, definition: { ...web.definition, id: "new" } });
+    await host.store.deleteService("web");
+    host.write(`services/${SECOND}`, { Service: { ID: "late /1", Service: "late" } });
+    assert.deepEqual((await host.start()).toSorted(), ["late /1", "new"]);
+  });
+
   it("accepts unset fields of a newer Consul and empty files, but no unsupported check", async (t) => {
     const host = await createHost(t);
     const Check = { CheckID: "ping", Name: "ping", ServiceID: "web" };

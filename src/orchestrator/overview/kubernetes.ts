@@ -7,7 +7,9 @@ import {
   toProblemText,
 } from "../../model/index.ts";
 import {
+  type AnyKubeObject,
   describeInactivePolicy,
+  type Event,
   type Ingress,
   isPolicyEnforced,
   isResourceKind,
@@ -27,6 +29,7 @@ import {
   HANDED_OVER_ANNOTATION,
   INHERITED_CLASS_LABEL,
 } from "../kubernetes/network/known-classes.ts";
+import { findController } from "../kubernetes/objects.ts";
 import { getTaskRevision, getTemplateRevision } from "../kubernetes/workloads/template-revision.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
 import { MAX_OBJECT_WAIT_MS } from "./limits.ts";
@@ -121,10 +124,9 @@ function* listInvalidWorkloads(
     if (event.reason !== "FailedCreate" || !isResourceKind(kind)) continue;
     const object = getResource(view.resources, kind, namespace, name)?.object;
     const service = services.get(uid);
-    // Events outlive the errors that they report. Skip this event if the workload no longer exists
-    // or if its service now runs the current pod template.
-    if (object?.metadata.uid !== uid || (service !== undefined && isApplied(view, object, service)))
-      continue;
+    // Events outlive the errors that they report, so the workload's state must confirm the error.
+    if (object?.metadata.uid !== uid) continue;
+    if (service ? isApplied(view, object, service) : isSettled(object, event)) continue;
     if (updatedAt < (latest.get(uid)?.At ?? 0)) continue;
     latest.set(uid, {
       ...describeObject(object, service),
@@ -135,6 +137,13 @@ function* listInvalidWorkloads(
     });
   }
   return [...latest.values()];
+}
+
+/** Reports whether a refusal of a workload without a service is over, or is reported elsewhere. */
+function isSettled(object: AnyKubeObject, { lastTimestamp = "" }: Event): boolean {
+  if (object.kind === "CronJob") return (object.status?.lastScheduleTime ?? "") > lastTimestamp;
+  // The tasks of the Deployment's service wait for as long as their pods are refused.
+  return object.kind === "ReplicaSet" && findController(object)?.kind === "Deployment";
 }
 
 /** Reports whether a service runs the current pod template of its workload. */

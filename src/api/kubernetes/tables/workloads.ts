@@ -6,6 +6,7 @@ import {
   type KubeObjectOfKind,
   listHpaMetrics,
   parseTime,
+  type ResourceQuota,
 } from "../../../model/kubernetes/index.ts";
 import { getNestedField, toObjectOrEmpty } from "../../../model/kubernetes/schema/index.ts";
 import {
@@ -116,6 +117,12 @@ export const WORKLOAD_COLUMNS: ColumnsByKind = {
     defineColumn("Allowed Disruptions", createFieldCell("status.disruptionsAllowed", 0)),
     AGE_COLUMN,
   ],
+  ResourceQuota: [
+    NAME_COLUMN,
+    defineColumn("Request", ({ status }) => formatQuotaUsage(status, false)),
+    defineColumn("Limit", ({ status }) => formatQuotaUsage(status, true)),
+    AGE_COLUMN,
+  ],
   HorizontalPodAutoscaler: [
     NAME_COLUMN,
     defineColumn("Reference", (object) => {
@@ -168,4 +175,12 @@ function describeMetric(metric: HpaMetric, status: HpaStatus | undefined): strin
     current?.averageUtilization === undefined ? undefined : `${current.averageUtilization}%`;
   const usage = averageUtilization === undefined ? current?.averageValue : percent;
   return `${name === undefined ? "" : `${name}: `}${usage ?? "<unknown>"}/${target}`;
+}
+
+function formatQuotaUsage(status: ResourceQuota["status"], showsLimits: boolean): string {
+  return Object.entries(status?.hard ?? {})
+    .filter(([name]) => name.startsWith("limits.") === showsLimits)
+    .map(([name, hard]) => `${name}: ${status?.used?.[name] ?? 0}/${hard}`)
+    .sort()
+    .join(", ");
 }

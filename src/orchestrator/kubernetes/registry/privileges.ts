@@ -22,7 +22,7 @@ import {
 } from "../../../server/service-accounts/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "../../plan/index.ts";
-import { allowsAnyAddress, markAnyAddress } from "../network/address-trust.ts";
+import { addsDestination, allowsAnyAddress, markAnyAddress } from "../network/address-trust.ts";
 import { withAnnotation, withMetadata } from "../objects.ts";
 import { hasOperatorPolicy, LABEL_PREFIX, relaxesPolicy } from "../pod-security/policy.ts";
 import { findBoundPolicy, findParameterKind } from "../webhooks/matching.ts";
@@ -103,8 +103,8 @@ export function withAddressTrust(
   { allowsHost }: ObjectWritePrivileges,
 ): AnyKubeObject {
   if (object.kind !== "Endpoints" && object.kind !== "EndpointSlice") return object;
-  const isUnchanged = before && deepEqual({ ...object, metadata: before.metadata }, before);
-  return markAnyAddress(object, allowsHost || (!!isUnchanged && allowsAnyAddress(before)));
+  const staysTrusted = !!before && allowsAnyAddress(before) && !addsDestination(before, object);
+  return markAnyAddress(object, allowsHost || staysTrusted);
 }
 
 function findNewHostAccess(

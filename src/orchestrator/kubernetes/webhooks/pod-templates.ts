@@ -17,7 +17,7 @@ import {
   normalizeObject,
 } from "../../../model/kubernetes/schema/index.ts";
 import { getInstanceName, type TaskRow } from "../../../model/workload/index.ts";
-import { toControllerReference, withMetadata } from "../objects.ts";
+import { toCanonicalJson, toControllerReference, withMetadata } from "../objects.ts";
 import type { PodSecurityPolicy } from "../pod-security/policy.ts";
 import { describeViolations } from "../pod-security/standards.ts";
 import { findLimitViolation, withDefaultResources } from "../quotas/limit-ranges.ts";
@@ -149,7 +149,9 @@ async function admitPod(admission: Admission, request: TemplateRequest): Promise
 
 /** Reports whether a task's spec was translated from the same outcome of a review. */
 export function runsTemplate({ spec }: TaskRow, mutated: MutatedTemplate): boolean {
-  return spec.AdmittedTemplate === (mutated && JSON.stringify(mutated));
+  // Earlier releases stored the fields in any order.
+  const stored = spec.AdmittedTemplate && toCanonicalJson(JSON.parse(spec.AdmittedTemplate));
+  return stored === (mutated && toCanonicalJson(mutated));
 }
 
 function decodePod(input: unknown): Pod {

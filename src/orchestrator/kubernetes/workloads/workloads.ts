@@ -22,7 +22,7 @@ import {
 import { admitTemplate, reviewNewPods } from "../admitted-templates.ts";
 import { recordCreationFailure, recordEvent, reportQuotaRefusal } from "../events.ts";
 import { MAX_LABEL_LENGTH } from "../limits.ts";
-import { hashValue, toObjectOwner } from "../objects.ts";
+import { hashValue, toCanonicalJson, toObjectOwner } from "../objects.ts";
 import { findOrphanedService, findService } from "../orphans.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
@@ -175,7 +175,8 @@ function* translateAdmitted(
   const TaskTemplate = {
     ...adjust(translated.TaskTemplate),
     ...REPLACEMENT_FIELDS[replace],
-    ...(mutated && { AdmittedTemplate: JSON.stringify(mutated) }),
+    // A rollback must give the same text, although kubectl reorders the fields.
+    ...(mutated && { AdmittedTemplate: toCanonicalJson(mutated) }),
   };
   return { ...translated, TaskTemplate };
 }

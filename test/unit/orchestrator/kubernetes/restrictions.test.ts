@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { runAllSteps } from "../../../../src/lib/util/steps.ts";
+import { listKubernetesProblems } from "../../../../src/orchestrator/overview/kubernetes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { VersionedRoutingTable } from "../../../../src/orchestrator/routing/routing-table.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
@@ -110,6 +112,7 @@ describe("the restrictions of a namespace [slow]", () => {
     await swarm.run(2_000);
     assert.equal(listRunning(swarm).length, 6);
     assert.deepEqual(swarm.get("ResourceQuota", "q")?.status?.used, { pods: "6" });
+    assert.deepEqual(runAllSteps(listKubernetesProblems(swarm.view)), []);
   });
 
   it("let a Deployment and a StatefulSet roll within a full quota", async () => {
@@ -153,6 +156,20 @@ describe("the restrictions of a namespace [slow]", () => {
     const containers = [{ name: "main", image: "web:2", resources: { limits: { memory: "2Mi" } } }];
     await deploy(swarm, { replicas: 3, template: buildTemplate("", { containers }) });
     assert.match(readEvents(swarm), /maximum memory usage per Container is 1Mi, but limit is 2Mi/);
+  });
+
+  it("keep the running pods when a refused rollout is undone", async () => {
+    await using swarm = await start();
+    const limits = [{ type: "Container", defaultRequest: { cpu: "50m" } }];
+    swarm.apply("LimitRange", "l", { spec: { limits } }, ENFORCED);
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { "requests.cpu": "200m" } } }, ENFORCED);
+    const roll = (container: object) =>
+      deploy(swarm, { replicas: 2, template: buildTemplate("", { containers: [container] }) });
+    await roll({ name: "main", image: "web:1" });
+    const pods = swarm.names("Pod");
+    await roll({ name: "main", image: "web:1", resources: { requests: { cpu: "300m" } } });
+    await roll({ image: "web:1", name: "main" });
+    assert.deepEqual(swarm.names("Pod"), pods);
   });
 
   it("only warn if an earlier release has stored them", async () => {

@@ -114,9 +114,9 @@ describe("a namespace's token", { timeout: 120_000 }, () => {
   });
 
   it("cannot route a Service to any address, or change the addresses of an operator", async () => {
-    const isTrusted = async (token: string, ip: string): Promise<boolean> => {
+    const isTrusted = async (token: string, ip: string, field = "addresses") => {
       const metadata = { generation: 1, annotations: { "kvorum.io/any-address": "true" } };
-      const subsets = [{ addresses: [{ ip }] }];
+      const subsets = [{ [field]: [{ ip }] }];
       assert.equal(await write(token, "Endpoints", "shop/db", { metadata, subsets }), "");
       const row = getResource(node.state.workloads.view().resources, "Endpoints", "shop", "db");
       return allowsAnyAddress(row?.object ?? assert.fail());
@@ -124,6 +124,7 @@ describe("a namespace's token", { timeout: 120_000 }, () => {
     assert.equal(await isTrusted(tenant, "192.0.2.1"), false);
     assert.equal(await isTrusted(ROOT, "192.0.2.1"), true);
     assert.equal(await isTrusted(tenant, "192.0.2.1"), true);
+    assert.equal(await isTrusted(tenant, "192.0.2.1", "notReadyAddresses"), true);
     assert.equal(await isTrusted(tenant, "192.0.2.2"), false);
   });
 

@@ -258,10 +258,10 @@ describe("overlay networks across real hosts", { timeout: 200_000 }, () => {
         "-type=a",
         "web",
       );
-      assert.deepEqual(
-        [...found.matchAll(/^Address: (\S+)$/gm)].map(([, address]) => `${address}/24`).toSorted(),
-        addresses.trim().split(" ").toSorted(),
-      );
+      // A name resolves on one of the networks that the client shares with the service.
+      const answers = [...found.matchAll(/^Address: (\S+)$/gm)].map(([, address]) => address);
+      assert.equal(answers.length, 1, found);
+      assert(addresses.split(" ").includes(`${answers[0]}/24`), found);
       for (const name of ["plain", "hidden"])
         await until(
           "both tasks respond",

@@ -27,7 +27,7 @@ const LATER_DEFINITION_KEY =
  * Sections that only Kvorum supports. Consul reports the whole section as unknown and does not list
  * its keys.
  */
-const OWN_SECTIONS = ["journal", "backup", "acme"];
+const OWN_SECTIONS = ["journal", "backup", "acme", "migration"];
 
 describe("the configuration keys", () => {
   it("are all accepted by Consul 1.8.7, except Kvorum's extensions", (t) => {

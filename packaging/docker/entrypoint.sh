@@ -61,7 +61,7 @@ case "${1:-}" in
     mkdir -p "$data_dir" "$config_dir"
     ;;
   acl | backup | catalog | compose | config | connect | context | debug | event | events | exec | force-leave | info | init | intention | join | keygen | keyring | kubeconfig | kv | \
-    leave | lock | login | logout | maint | members | monitor | network | node | notify | operator | reload | rtt | secret | service | services | snapshot | stack | status | swarm | tls | top | validate | \
+    leave | lock | login | logout | maint | members | migrate | monitor | network | node | notify | operator | reload | rtt | secret | service | services | snapshot | stack | status | swarm | tls | top | validate | \
     version | volume | watch | why)
     set -- "$program" "$@"
     ;;

@@ -38,7 +38,8 @@ export class Guide {
       try {
         return await this.run(host, `kvorum migrate cutover -to=${to}`);
       } catch (error) {
-        if (attempt === 3 || !/its limit of|did not confirm|: session on /.test(String(error))) throw error;
+        if (attempt === 3 || !/its limit of|did not confirm|: session on /.test(String(error)))
+          throw error;
         console.log(String(error));
       }
     }

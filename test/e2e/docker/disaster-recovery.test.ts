@@ -208,8 +208,10 @@ describe("a Compose project and a StatefulSet", { timeout: 900_000 }, () => {
 
   step("are backed up on schedule, and the stopped database comes back", async (cluster) => {
     await deploy(cluster, { ...BACKUP_LABELS, "kvorum.backup": "10s" });
-    const isSaved = async (): Promise<boolean> =>
-      (await site.read("/v1/backup/volumes?volume=shop_data")).includes("savedAt");
+    const isSaved = async (): Promise<boolean> => {
+      const status = await site.read("/v1/backup/volumes?volume=shop_data");
+      return status.includes("savedAt") || assert.fail(status);
+    };
     await until("the database has a backup", isSaved, WAIT_MS, 200);
     await deploy(cluster, BACKUP_LABELS);
     const deployedAt = Date.now();

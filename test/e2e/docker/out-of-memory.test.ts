@@ -94,8 +94,10 @@ describe("a container that runs out of memory", { timeout: 600_000 }, () => {
     const events: readonly Readonly<Record<string, unknown>>[] = JSON.parse(
       await request(host, `agent/journal?kind=task&service=${service}`),
     );
+    // The first task can be created before the node has reported its engine.
+    const failures = events.filter(({ Change }) => Change !== "unschedulable");
     assert.deepEqual(
-      events.map(({ Change, TaskID, Node, Count }) => [Change, TaskID, Node, Count]),
+      failures.map(({ Change, TaskID, Node, Count }) => [Change, TaskID, Node, Count]),
       [["out-of-memory", problem.TaskID, "h1", 1]],
     );
   }

@@ -208,7 +208,7 @@ describe("supervised tasks on a real Docker Engine", { timeout: 600_000 }, () =>
         {
           ContainerRestart: "never",
           Volumes: [{ Name: "data", Persistent: { Name: "db" } }],
-          ContainerSpec: script("main", "echo stored >/part/file; busybox ln -s a /all/link", {
+          ContainerSpec: script("main", "echo stored >/part/file; busybox ln -s / /all/link", {
             Mounts: [mount("data", "/part", "a/b"), mount("data", "/all")],
           }),
         },
@@ -231,7 +231,9 @@ describe("supervised tasks on a real Docker Engine", { timeout: 600_000 }, () =>
         ({ state }) => state === "complete",
       );
       assert.deepEqual([containers, await readLogs(node, reader)], [undefined, ["stored"]]);
-      assert.match((await servers.ended(read("link/b").id)).error, /contains a symbolic link/);
+      // A current engine confines the path itself, and the agent does it for older ones.
+      const { error } = await servers.ended(read("link/etc").id);
+      assert.match(error, /contains a symbolic link|escapes the base directory/);
       assert.match((await servers.ended(read("a/../..").id)).error, /stay in its volume/);
       const binding = { nodeId: NODE, agentId: "", hostname: "node", index: 1 };
       servers.provide({ volumes: [{ ...volume, binding, removing: true }] });

@@ -179,9 +179,12 @@ export function writeAttributes(
     }
     chmodSync(file, mode);
   }
-  // Node passes the time as a double, which can round down into the previous microsecond, so aim
-  // for the middle of one. Only a string may be negative.
-  const seconds = formatSeconds((mtimeNs / 1000n) * 1000n + (mtimeNs < 0n ? 0n : 500n));
+  // Node passes the time as a double, which can round down into the previous microsecond. In that
+  // case, aim for the middle of the microsecond. Node accepts a negative time only as a string.
+  const wantedNs = (mtimeNs / 1000n) * 1000n;
+  const fractionNs = (Number(formatSeconds(wantedNs)) % 1) * 1e9;
+  const roundsDown = wantedNs > 0n && fractionNs < Number(wantedNs % NS_PER_SECOND);
+  const seconds = formatSeconds(wantedNs + (roundsDown ? 500n : 0n));
   lutimesSync(file, seconds, seconds);
 }
 

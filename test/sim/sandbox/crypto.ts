@@ -53,11 +53,17 @@ export function createCrypto(random: ByteSource) {
     digest: async (algorithm: string, data: Bytes) => toArrayBuffer(hash(algorithm, data)),
     sign: async (_: unknown, { key }: CryptoKey, data: Bytes) =>
       toArrayBuffer(sign(key, data, random)),
-    verify: async (_: unknown, { key }: CryptoKey, signature: Bytes, data: Bytes) =>
+    verify: async (
+      _: unknown,
+      key: CryptoKey | crypto.webcrypto.CryptoKey,
+      signature: Bytes,
+      data: Bytes,
+    ) =>
       crypto.verify(
         "sha256",
         toBuffer(data),
-        { key, dsaEncoding: "ieee-p1363" },
+        // After Node 20, jose creates a real key without calling `importKey`.
+        { key: "key" in key ? key.key : crypto.KeyObject.from(key), dsaEncoding: "ieee-p1363" },
         toBuffer(signature),
       ),
   };

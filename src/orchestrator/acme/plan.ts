@@ -127,7 +127,8 @@ export class CertificatePlanner {
     }
     if (this.#outage !== undefined && !this.#hasPassed(this.#outage.retryAt)) {
       const { text } = this.#outage;
-      return withCertificateProblem(state, explain("acme-failed", { name: state.id, text }));
+      const waiting = { ...state, retryAt: Math.max(state.retryAt, this.#outage.retryAt) };
+      return withCertificateProblem(waiting, explain("acme-failed", { name: state.id, text }));
     }
     const candidate = { state, tenant };
     if (this.#next === undefined || this.#compare(candidate, this.#next) < 0)

@@ -121,7 +121,8 @@ describe("a command that lists or inspects [slow]", () => {
     await removeDirectory(directory);
   });
 
-  for (const command of READ_COMMANDS) {
+  // `migrate status` needs a Consul cluster, so `e2e/peers/migration/relay.test.ts` checks it.
+  for (const command of READ_COMMANDS.filter((name) => name !== "migrate status")) {
     it(`prints only JSON with --format json: ${command}`, async () => {
       // A real list of backups would need restic.
       await using backups = await ScriptedAgent.start([

@@ -12,7 +12,6 @@ type Report = (line: string) => void;
 const COMMON = {
   path: "/v1/operator/kvorum/migration",
   parameters: [],
-  responses: { 200: "Lines of JSON with `Message`. The last has `Error`, which may be empty" },
 } as const;
 
 /** Returns the routes behind `kvorum migrate`. The stores authorize them with the caller's token. */
@@ -22,12 +21,14 @@ export function createOperatorRoutes(openSite: (token: string) => Site): readonl
       ...COMMON,
       method: "GET",
       description: "Describe the migration",
-      handle: (call) => streamProgress((report) => reportStatus(openSite(call.token), report)),
+      responses: { 200: "The active store, and what prevents a cutover" },
+      handle: (call) => describeMigration(openSite(call.token)),
     },
     {
       ...COMMON,
       method: "PUT",
       description: "Make the other store active",
+      responses: { 200: "Lines of JSON with `Message`. The last has `Error`, which may be empty" },
       handle: (call) => startCutover(openSite(call.token), call),
     },
   ];
@@ -46,14 +47,12 @@ function startCutover(site: Site, { query }: HttpApiRequest): RouteResponse {
   );
 }
 
-async function reportStatus(site: Site, report: Report): Promise<void> {
+async function describeMigration(site: Site): Promise<RouteResponse> {
   const { record } = await site.stores[site.participant.record.store].readRecord();
   const { store, holdMs } = record ?? site.participant.record;
-  report(`Active store: ${STORE_TITLES[store]}${holdMs > 0 ? " (a cutover is in progress)" : ""}`);
   const members = site.listMembers();
   const agents = members.filter(({ role }) => role !== "consul-server");
   const participants = agents.filter(({ role }) => role === "participant");
-  report(`Migrating agents: ${participants.length} of ${agents.length}`);
   const active = site.stores[store];
   const standby = getOtherStore(store);
   const problems = [
@@ -63,10 +62,15 @@ async function reportStatus(site: Site, report: Report): Promise<void> {
       return [getErrorMessage(error)];
     })),
   ];
-  for (const problem of problems) report(problem);
-  report(
-    `${problems.length === 0 ? "Ready" : "Not ready"} to cut over to ${STORE_TITLES[standby]}.`,
-  );
+  const body = JSON.stringify({
+    Active: STORE_TITLES[store],
+    Standby: STORE_TITLES[standby],
+    InProgress: holdMs > 0,
+    Agents: agents.length,
+    MigratingAgents: participants.length,
+    Problems: problems,
+  });
+  return { status: 200, contentType: "application/json", headers: [], json: true, body };
 }
 
 /** Runs a task while the response is open, and aborts its signal if the client disconnects. */

@@ -99,12 +99,15 @@ export class Guide {
 
   async waitUntilReady(): Promise<void> {
     const { clients, spares } = this.#site;
-    const ready = new RegExp(`agents: ${clients.length + spares.length} of.*"Ready`, "s");
-    const { api } = this.#site.host("k1");
+    const server = this.#site.host("k1");
     const check = async (): Promise<boolean> => {
-      const status = String((await api.request("GET", "/v1/operator/kvorum/migration")).body);
-      assert.match(status, ready);
-      assert.doesNotMatch(status, /in progress/);
+      const { MigratingAgents, InProgress, Problems } = await server.get<Record<string, unknown>>(
+        "operator/kvorum/migration",
+      );
+      assert.deepEqual(
+        [MigratingAgents, InProgress, Problems],
+        [clients.length + spares.length, false, []],
+      );
       return true;
     };
     await until("the site is ready for a cutover", check, undefined, 500);

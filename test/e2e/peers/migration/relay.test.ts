@@ -147,6 +147,10 @@ inNamespace(
           await spare.output(PROGRAM, "migrate status"),
           /after the last cutover: late\n/,
         );
+        const json = await spare.output(PROGRAM, "migrate status --format json");
+        assert.equal(JSON.parse(json).Active, "Kvorum");
+        const denied = await spare.run(PROGRAM, "migrate status -token=anonymous");
+        assert.match(denied.stderr, /KVORUM_HTTP_TOKEN/);
       });
 
       step("keeps its locks while the agents restart without the migration settings", async () => {

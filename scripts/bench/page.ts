@@ -44,6 +44,7 @@ const HEADLINES = [
   "DNS SRV, 3 instances (cached)",
   "DNS SRV, cycling through 10,000 services",
   "Failover, from killing the leader to the next write",
+  "Dev agent startup, to the first response",
   "Dev agent startup, to the first write",
   "Three idle servers: memory",
   "Three idle servers: CPU",

@@ -32,14 +32,14 @@ export class Guide {
     return output;
   }
 
-  /** Repeats a cutover that a stalled machine or an expiring session has aborted. */
+  /** Repeats a cutover that a stall, an expiring session or a failed Consul snapshot has aborted. */
   async cutOver(host: Host, to: string): Promise<string> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await this.run(host, `kvorum migrate cutover -to=${to}`);
       } catch (error) {
-        if (attempt === 3 || !/its limit of|did not confirm|: session on /.test(String(error)))
-          throw error;
+        const transient = /its limit of|did not confirm|: session on |failed to decode response/;
+        if (attempt === 3 || !transient.test(String(error))) throw error;
         console.log(String(error));
       }
     }
@@ -48,8 +48,9 @@ export class Guide {
   async prepare(): Promise<void> {
     const host = this.#site.host("c1");
     await this.run(host, "kvorum validate");
-    await this.run(host, "kvorum migrate check");
-    await this.run(host, "consul snapshot save");
+    // A Consul follower that forwards a snapshot request sometimes gets a connection reset.
+    for (const command of ["kvorum migrate check", "consul snapshot save"])
+      await until(command, () => this.run(host, command));
     writeFileSync(this.#site.path("migration-policy.hcl"), this.#getFile(host, "key_prefix"));
     await this.run(host, "consul acl policy create");
     this.token =

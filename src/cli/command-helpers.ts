@@ -42,7 +42,10 @@ export function runWithClient(
     withApiClient({ flags, terminal, errorPrefix }, (client) => task(client, flags, terminal));
 }
 
-/** Returns a rejection handler that gives an operational error this prefix, not the command's. */
+/**
+ * Returns a rejection handler for one step of a command. An operational error is printed with
+ * `errorPrefix` instead of the command's default prefix.
+ */
 export function failAs(errorPrefix: string): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof KvorumError || error instanceof FileError)) throw error;

@@ -169,7 +169,10 @@ function decodeTime(name: string, encoded: ByteString): Timestamp | undefined {
   };
 }
 
-/** Encodes a time in Go's binary format, or nil for 0. Its `text`, if any, has the nanoseconds. */
+/**
+ * Encodes a Unix time in Go's binary format, or returns `null` for 0. If `text` has the same time
+ * in RFC 3339 format, its fraction supplies the nanoseconds.
+ */
 export function encodeTime(unixMs = 0, text = ""): RawBytes | null {
   if (unixMs === 0) return null;
   const fraction = /\.(\d+)/.exec(text)?.[1]?.padEnd(9, "0");

@@ -2,7 +2,7 @@ import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Clock } from "../../../lib/platform/index.ts";
 
-/** A connection that was used more recently may have its next request on the way. */
+/** Minimum idle time before eviction, so that a request in transit is not lost. */
 const MIN_EVICTION_IDLE_MS = 1_000;
 /** Excess connections that wait for their 429, and for how long. Others are closed at once. */
 const MAX_REFUSED_CONNECTIONS = 512;

@@ -170,7 +170,7 @@ const TRANSLATIONS: { readonly [M in MethodName]?: Translation<M> } = {
     const read = (path: string): Promise<JsonValue> => call.getWithMigrationToken(path);
     return { value: await resolveConsulToken(token, datacenter, read), meta };
   },
-  // Remote execution reads its job and writes its output with these two.
+  // Remote execution reads its job and writes its output with these two methods.
   "KV.Get": ({ key }, call) =>
     call.get(buildKvUrlPath(byteStringToUtf8(key)), (value) => {
       const [entry] = asJsonObjects(value);

@@ -29,7 +29,7 @@ export class ConsulServers implements StoreApi, Disposable {
     this.#clients.push(...this.#clients.splice(0, 1));
   }
 
-  /** Repeats a write only if it was not sent. Rejects with code `timeout` if that is unknown. */
+  /** Retries a write only if it was not sent. Rejects with code `timeout` if it may have been. */
   async send(request: InternalRequest): Promise<RouteResponse> {
     const { method, url, token, body, signal } = request;
     // Without a token, the server would apply its own default token.

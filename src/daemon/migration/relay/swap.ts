@@ -41,7 +41,7 @@ export async function waitForConsulToStop(options: SwapOptions): Promise<void> {
   }
 }
 
-/** Uses the addresses, the certificates and the migration token once. */
+/** Tests the server addresses, the certificates and the migration token. */
 async function checkServers({ config, platform, tls }: SwapOptions): Promise<void> {
   const { consulServers, token } = config.migration;
   using api = new ConsulServers(consulServers, tls, platform.random);

@@ -274,7 +274,7 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
     }
   });
 
-  it("does not let an account create a role that it may escalate only by name", async () => {
+  it("refuses to create a broader role if the escalate permission has resourceNames", async () => {
     const token = await cluster.createAccount("named");
     const apiGroups = ["rbac.authorization.k8s.io"];
     const escalate = allow("escalate", "roles", { apiGroups, resourceNames: ["r"] });

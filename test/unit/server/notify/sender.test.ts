@@ -134,7 +134,7 @@ describe("a message", () => {
     assert.deepEqual(await Promise.all(values.map(getMinutes)), [1, 10, 0, 0]);
   });
 
-  it("passes a local relay with an untrusted certificate, and names a refused recipient", async (t) => {
+  it("delivers through a local relay with an untrusted certificate, and reports a refused recipient", async (t) => {
     const replies = [
       [/^EHLO [\w-]+\./, "250-relay\r\n250 STARTTLS"],
       [/^EHLO/, "421 not a domain"],

@@ -1,9 +1,9 @@
-import { link, open, rename, rm, stat, writeFile } from "node:fs/promises";
+import { randomInt, randomUUID } from "node:crypto";
+import { open, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvorumError } from "../../util/errors.ts";
-import { getSystemErrorCode } from "../dial/index.ts";
 import { SOCKET_PATH_MAX_BYTES } from "../limits.ts";
 import { probeUnixSocket } from "../net/unix-socket.ts";
 import { getProcessIdentity, isProcessAlive } from "../process/process-table.ts";
@@ -25,10 +25,11 @@ const DIRECTORY_ID_NAME = "lock.folder";
  * the holder is alive.
  */
 const SOCKET_NAME = "lock.socket";
-/** Two starting processes can race for the same stale lock. A few retries resolve that. */
-const ATTEMPTS = 5;
-/** Error codes of file systems that do not support hard links. */
-const NO_LINKS = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK"];
+/** Matches the name of a claim file, and captures the identity of its process. */
+const CLAIM_PATTERN = /^lock\.claim\.([^.]+)\./;
+/** How long a claim is respected if its process is not visible, as in another container. */
+const FOREIGN_CLAIM_TIMEOUT_MS = 3_000;
+const MAX_CLAIM_ATTEMPTS = 200;
 
 /**
  * Locks a directory by creating a `lock` file with this process's PID, start time and boot ID. A
@@ -39,29 +40,62 @@ export async function lockDataDirectory(directory: string): Promise<AsyncDisposa
   const path = join(directory, LOCK_NAME);
   const directoryId = await getDirectoryId(directory);
   const own = await getProcessIdentity(process.pid);
-  const lockError = (reason: string): KvorumError =>
-    new KvorumError("disk", `Cannot lock data directory "${directory}": ${reason}`);
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-    let held = await tryReadText(path);
-    if (held === "") {
-      // The process that created the lock file may not have written its content yet.
-      await sleep(LOCK_HOLDER_POLL_INTERVAL_MS);
-      held = await tryReadText(path);
-    }
-    if (held === undefined) {
-      await writeFile(join(directory, DIRECTORY_ID_NAME), directoryId);
-      if (await tryCreate(path, own)) return hold(directory, path, own);
-      continue;
-    }
+  const checkUnlocked = async (isAlive: (held: string) => Promise<boolean>): Promise<void> => {
+    const held = await tryReadText(path);
+    if (!held) return;
     const isCopy =
       ((await tryReadText(join(directory, DIRECTORY_ID_NAME))) ?? directoryId) !== directoryId;
     const holder = `process ${Number.parseInt(held, 10)}`;
-    if (!isCopy && (held === own || (await staysAlive(held)))) throw lockError(`${holder} uses it`);
+    if (!isCopy && (held === own || (await isAlive(held))))
+      throw createLockError(directory, `${holder} uses it`);
     if (await isHolderListening(directory))
-      throw lockError(`${holder} of another container uses it`);
-    await removeStaleLock(path, held);
+      throw createLockError(directory, `${holder} of another container uses it`);
+  };
+
+  // Wait for an exiting holder first, so that the claim is brief.
+  await checkUnlocked(staysAlive);
+  await using _claim = await claimDirectory(directory, own);
+  await checkUnlocked(isProcessAlive);
+  // An unreadable lock may have a live holder, so leave it, and let the exclusive write fail.
+  if ((await tryReadText(path)) !== undefined) await rm(path, { force: true });
+  await writeFile(join(directory, DIRECTORY_ID_NAME), directoryId);
+  await writeFile(path, own, { flag: "wx" });
+  return await hold(directory, path, own);
+}
+
+/**
+ * Waits until the caller is the only one that may inspect and replace the lock file. Each caller
+ * creates a claim file and then looks for others, so of two concurrent callers at least one sees
+ * the other. That caller removes its claim and retries after a random delay.
+ */
+async function claimDirectory(directory: string, own: string): Promise<AsyncDisposable> {
+  let firstFoundAt = new Map<string, number>();
+  for (let attempt = 0; attempt < MAX_CLAIM_ATTEMPTS; attempt++) {
+    const ownName = `lock.claim.${own.trim().replaceAll(" ", "_")}.${randomUUID()}`;
+    const withdraw = (): Promise<void> => rm(join(directory, ownName), { force: true });
+    await writeFile(join(directory, ownName), "");
+    const names = await readdir(directory).catch(async (error: unknown) => {
+      await withdraw();
+      throw error;
+    });
+    const others = names.filter((name) => name !== ownName && CLAIM_PATTERN.test(name));
+    if (others.length === 0) return { [Symbol.asyncDispose]: withdraw };
+    await withdraw();
+
+    const now = performance.now();
+    firstFoundAt = new Map(others.map((name) => [name, firstFoundAt.get(name) ?? now]));
+    for (const [name, since] of firstFoundAt) {
+      const identity = `${CLAIM_PATTERN.exec(name)?.[1]?.replaceAll("_", " ")}\n`;
+      if (now - since > FOREIGN_CLAIM_TIMEOUT_MS && !(await isProcessAlive(identity)))
+        await rm(join(directory, name), { force: true });
+    }
+    await sleep(randomInt(LOCK_HOLDER_POLL_INTERVAL_MS + attempt));
   }
-  throw lockError("other processes keep taking it");
+  throw createLockError(directory, "another process is locking it, and does not finish");
+}
+
+function createLockError(directory: string, reason: string): KvorumError {
+  return new KvorumError("disk", `Cannot lock data directory "${directory}": ${reason}`);
 }
 
 async function hold(directory: string, path: string, own: string): Promise<AsyncDisposable> {
@@ -80,57 +114,6 @@ async function hold(directory: string, path: string, own: string): Promise<Async
 async function getDirectoryId(directory: string): Promise<string> {
   const { dev, ino } = await stat(directory, { bigint: true });
   return `${dev}:${ino}\n`;
-}
-
-/**
- * Creates the lock file atomically by hard-linking a temporary file. Returns false if it already
- * exists.
- */
-async function tryCreate(path: string, own: string): Promise<boolean> {
-  const tempPath = `${path}.${process.pid}`;
-  await writeFile(tempPath, own);
-  try {
-    await link(tempPath, path);
-    return true;
-  } catch (error) {
-    if (getSystemErrorCode(error) === "EEXIST") return false;
-    if (NO_LINKS.includes(getSystemErrorCode(error))) return createInPlace(path, own);
-    throw error;
-  } finally {
-    await rm(tempPath, { force: true });
-  }
-}
-
-/**
- * Creates the lock file on file systems without hard links, such as VM shared directories. The file
- * is briefly empty.
- */
-async function createInPlace(path: string, own: string): Promise<boolean> {
-  try {
-    await writeFile(path, own, { flag: "wx" });
-    return true;
-  } catch (error) {
-    if (getSystemErrorCode(error) === "EEXIST") return false;
-    throw error;
-  }
-}
-
-/**
- * Removes a stale lock file. If another process has just replaced the file with a valid lock, that
- * lock is put back.
- */
-async function removeStaleLock(path: string, stale: string): Promise<void> {
-  const moved = `${path}.stale.${process.pid}`;
-  try {
-    await rename(path, moved);
-  } catch {
-    return; // Another process moved the lock file first, so let the caller retry.
-  }
-  const found = await tryReadText(moved);
-  // If the moved file was another process's valid lock, put it back. This fails if a third process
-  // has created a lock in the meantime.
-  if (found !== undefined && found !== stale) await tryCreate(path, found).catch(() => false);
-  await rm(moved, { force: true });
 }
 
 /**

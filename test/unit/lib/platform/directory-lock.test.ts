@@ -105,13 +105,32 @@ describe("directory lock", () => {
     assert.equal(run.stdout, "held", run.stderr);
   });
 
-  it("is acquired by exactly one of several callers that find a stale lock", async () => {
-    await writeFile(join(directory, "lock"), "999999999 1 x\n");
-    const outcomes = await Promise.allSettled(
-      Array.from({ length: 8 }, () => files.lock(directory)),
-    );
-    const won = outcomes.filter((outcome) => outcome.status === "fulfilled");
-    assert.equal(won.length, 1);
-    for (const outcome of won) await outcome.value[Symbol.asyncDispose]();
+  for (const [rounds, label] of [
+    [1, ""],
+    [100, ", in every round [slow]"],
+  ] as const)
+    it(`is acquired by exactly one of several callers that find a stale lock${label}`, async () => {
+      for (let round = 0; round < rounds; round++) {
+        await writeFile(join(directory, "lock"), "999999999 1 x\n");
+        const outcomes = await Promise.allSettled(
+          Array.from({ length: 8 }, async (_, caller) => {
+            // Stagger the callers, so that each is at a different step of the takeover.
+            for (let step = 0; step < caller * (round % 5); step++) await readdir(directory);
+            return files.lock(directory);
+          }),
+        );
+        const won = outcomes.filter((outcome) => outcome.status === "fulfilled");
+        for (const outcome of won) await outcome.value[Symbol.asyncDispose]();
+        assert.equal(won.length, 1);
+        for (const outcome of outcomes)
+          if (outcome.status === "rejected") assert.match(outcome.reason.message, /uses it/);
+      }
+    });
+
+  it("is acquired after a process was killed while acquiring it [slow]", async () => {
+    const claim = "lock.claim.999999999_1_x.1";
+    await writeFile(join(directory, claim), "");
+    await using _lock = await files.lock(directory);
+    assert.ok(!(await readdir(directory)).includes(claim));
   });
 });

@@ -148,7 +148,12 @@ class LockRun {
     const { pid, ended } = startChildProcess({
       words: this.#words,
       shell: this.#flags.bool("shell", true),
-      env: { ...this.#terminal.env, CONSUL_LOCK_HELD: "true", KVORUM_LOCK_HELD: "true" },
+      env: {
+        ...this.#terminal.env,
+        ...watchdog.env,
+        CONSUL_LOCK_HELD: "true",
+        KVORUM_LOCK_HELD: "true",
+      },
       input: this.#flags.bool("pass-stdin") ? "inherit" : "none",
     });
     if (pid !== undefined)

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
@@ -118,6 +118,25 @@ describe("signals [slow]", { timeout: 120_000 }, () => {
       await holder.exited;
       await until("the grandchild has exited", () => !isAlive(program));
     });
+
+  it("stops the command if lock is killed right after starting it", async () => {
+    const preload = join(directory, "kill-after-spawn.cjs");
+    writeFileSync(
+      preload,
+      `const { prototype } = require("node:child_process").ChildProcess;
+      const { spawn } = prototype;
+      prototype.spawn = function (options) {
+        const result = spawn.call(this, options);
+        if (!options.args.includes("-c")) return result;
+        require("node:fs").writeFileSync(${JSON.stringify(join(directory, "early"))}, this.pid + "\\n");
+        process.kill(process.pid, "SIGKILL");
+      };`,
+    );
+    const environment = [`NODE_OPTIONS=--require=${preload}`];
+    const { holder, program } = await lock("early", environment, () => "exec sleep 100");
+    await holder.exited;
+    await until("the command has exited", () => !isAlive(program), 30_000);
+  });
 
   it("the process list shows the command line with the token redacted", async () => {
     const { holder, program } = await lock("listed");

@@ -26,6 +26,19 @@ export async function stopProcessTree(root: number, graceMs: number): Promise<vo
   }
 }
 
+/** Lists the processes whose environment has a variable, given as `NAME=VALUE`. Needs /proc. */
+export function findProcessesWithVariable(variable: string): readonly number[] {
+  if (variable === "" || !existsSync("/proc/self/stat")) return [];
+  const pids = readdirSync("/proc").map(Number).filter(Number.isInteger);
+  return pids.filter((pid) => {
+    try {
+      return readFileSync(`/proc/${pid}/environ`, "latin1").split("\0").includes(variable);
+    } catch {
+      return false; // The process has exited or belongs to another user.
+    }
+  });
+}
+
 /** Lists the tree's running processes. Those in `known` still belong to it as orphans. */
 function findMembers(root: number, known: readonly number[]): readonly number[] {
   // Without /proc, only the process group or the process itself can be found.

@@ -1,8 +1,9 @@
 // The entry point of the lock's watchdog, which the build bundles as dist/lock-watchdog.mjs. Each
-// line of its input is `PID DEADLINE`, in milliseconds of the system's monotonic clock.
+// line of its input is `PID DEADLINE`, in milliseconds of the system's monotonic clock. If the
+// input ends without a line, the argument names a variable in the command's environment.
 import { createInterface } from "node:readline";
 import { realClock } from "../../../lib/platform/index.ts";
-import { STOP_GRACE_MS, stopProcessTree } from "./process-tree.ts";
+import { findProcessesWithVariable, STOP_GRACE_MS, stopProcessTree } from "./process-tree.ts";
 import { readSystemClockMs } from "./watchdog.ts";
 
 // Ignore termination signals, because systemd sends them to every process of a unit and the
@@ -20,4 +21,8 @@ for await (const line of lines) {
   expiry = realClock.after(deadline - readSystemClockMs(), () => lines.close());
 }
 if (pid > 0) await stopProcessTree(pid, Math.min(STOP_GRACE_MS, deadline - readSystemClockMs()));
+else {
+  const marked = findProcessesWithVariable(process.argv[2] ?? "");
+  await Promise.all(marked.map((root) => stopProcessTree(root, STOP_GRACE_MS)));
+}
 process.exit();

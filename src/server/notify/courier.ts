@@ -47,6 +47,7 @@ export class Courier {
   /** The notices of an accepted message whose delivery has not been stored yet. */
   #delivered: readonly Notice[] = [];
   #settings = "";
+  #hadStoredFailure = false;
 
   constructor(deps: CourierDeps) {
     this.#deps = deps;
@@ -89,8 +90,11 @@ export class Courier {
     const { clock, logger } = this.#deps;
     const { id, spec } = receiver;
     const settings = JSON.stringify(spec);
-    if (settings !== this.#settings) {
-      // An operator who has corrected the receiver should not wait for the backoff.
+    const hasStoredFailure = receiver.failure !== undefined;
+    const hasPassedTest = this.#failures > 0 && this.#hadStoredFailure && !hasStoredFailure;
+    this.#hadStoredFailure = hasStoredFailure;
+    if (settings !== this.#settings || hasPassedTest) {
+      // An operator who has corrected or tested the receiver should not wait for the backoff.
       this.#settings = settings;
       this.#failures = 0;
       this.#refusals = 0;
@@ -133,7 +137,7 @@ export class Courier {
       error: Response,
       retry: `${retryMs / 1_000}s`,
     });
-    if (this.#failures >= FAILURES_BEFORE_PROBLEM)
+    if (this.#failures >= FAILURES_BEFORE_PROBLEM || retryMs > MAX_MESSAGE_GAP_MS)
       await this.#deps.recordFailure(receiver, Response);
   }
 

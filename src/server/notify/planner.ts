@@ -178,15 +178,15 @@ export class NoticePlanner {
    * another reason that is at least as severe.
    */
   #isMasked(
-    { id, code, subject, severity }: NotifiedProblem,
+    { id, subject, severity }: NotifiedProblem,
     { unavailable, updating, restarting }: Scan,
   ): boolean {
     const prefix = id.slice(0, id.lastIndexOf("/") + 1);
     if (id.startsWith("node/") && restarting?.has(subject) === true) return true;
     if (id.startsWith("node/"))
       return id !== `${prefix}node-down` && this.#histories.has(`${prefix}node-down`);
-    // The notice of a service does not record the nodes on which its check fails.
-    if (code === "check-failing") return (restarting?.size ?? 0) > 0;
+    // Other notices do not record their nodes, so any restart may hide their problems.
+    if ((restarting?.size ?? 0) > 0) return true;
     const ownCause = id.slice(prefix.length);
     const isAboutReplicas = REPLICA_CAUSES.includes(ownCause);
     if (!isAboutReplicas && !ROLLOUT_CAUSES.includes(ownCause)) return false;

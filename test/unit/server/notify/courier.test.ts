@@ -46,7 +46,8 @@ class Bench {
 
   async run(seconds: number, sightings: readonly Sighting[] = [], stepS = 5): Promise<void> {
     for (const end = this.#now + seconds * 1_000; this.#now < end; this.#now += stepS * 1_000) {
-      const receiver = { id: "ops", spec: this.spec } as ReceiverRow;
+      const failure = this.failure && { since: START, error: this.failure };
+      const receiver = { id: "ops", spec: this.spec, failure } as ReceiverRow;
       const wall = START + this.#now + this.wallOffsetMs;
       await this.#courier
         .advance(receiver, {
@@ -124,6 +125,18 @@ describe("the messages to a receiver", () => {
     });
     await bench.run(4_000, [WEB], 10);
     assert.deepEqual(bench.attempts, [60, 120, 3_720]);
+  });
+
+  it("make a long Retry-After a failure, and resume after a successful test", async () => {
+    const bench = new Bench();
+    bench.respond = () => ({ Delivered: false, Response: "429", retryAfterMs: 3_600_000 });
+    await bench.run(200, [WEB]);
+    assert.equal(bench.failure, "429");
+
+    bench.respond = () => ({});
+    bench.failure = undefined;
+    await bench.run(100, [WEB]);
+    assert.deepEqual(bench.messages, ["200 +web"]);
   });
 
   it("deliver the other problems if the receiver refuses one", async () => {
@@ -322,15 +335,16 @@ describe("the messages to a receiver", () => {
       }
     });
 
-  it("do not end a service's failing check while a node restarts", async () => {
-    const bench = new Bench();
-    await bench.run(100, sightFailure({ ID: "service/web/check-failing", Code: "check-failing" }));
-    bench.restarting.add("n1");
-    await bench.run(200);
-    bench.restarting.clear();
-    await bench.run(100);
-    assert.deepEqual(bench.messages, ["60 +web", "300 -web"]);
-  });
+  for (const Code of ["check-failing", "unschedulable", "stop-stuck"] as const)
+    it(`do not end a service's ${Code} while a node restarts`, async () => {
+      const bench = new Bench();
+      await bench.run(100, sightFailure({ ID: `service/web/${Code}`, Code }));
+      bench.restarting.add("n1");
+      await bench.run(200);
+      bench.restarting.clear();
+      await bench.run(100);
+      assert.deepEqual(bench.messages, ["60 +web", "300 -web"]);
+    });
 
   it("repeat a node outage once when it affects another service", async () => {
     const bench = new Bench();

@@ -8,11 +8,13 @@ import {
   splitApiVersion,
 } from "../../model/kubernetes/index.ts";
 import {
+  getNestedField,
   getSchemaName,
   getVersionSchema,
   OBJECT_META_SCHEMA,
   OPENAPI_SCHEMAS,
   type OpenApiSchema,
+  omitFields,
   SCHEMA_REF_PREFIX,
 } from "../../model/kubernetes/schema/index.ts";
 import { listCustomResources } from "./custom/resources.ts";
@@ -20,7 +22,9 @@ import type { CustomVersion, ServedResource } from "./interfaces.ts";
 import { getApiPath, SERVED_RESOURCES } from "./resources.ts";
 import { listPatchTypes } from "./write.ts";
 
+const V2 = "/openapi/v2";
 const V3 = "/openapi/v3";
+const OPEN_KEYWORD = "x-kubernetes-preserve-unknown-fields";
 const METADATA_REFERENCE = { $ref: SCHEMA_REF_PREFIX + OBJECT_META_SCHEMA };
 const WRITE_PARAMETERS = ["dryRun", "fieldManager", "fieldValidation"].map((name) => ({
   name,
@@ -36,22 +40,26 @@ export async function findOpenApiDocument(
   const { path } = http;
   // kubectl needs an OpenAPI v2 document to apply a `List`. An empty body is sufficient, because it
   // is a valid protobuf message.
-  if (path === "/openapi/v2") return Buffer.alloc(0);
-  if (!path.startsWith(V3)) return undefined;
+  if (path === V2 && http.get("accept").includes("protobuf")) return Buffer.alloc(0);
+  if (path !== V2 && !path.startsWith(V3)) return undefined;
   const served = [...SERVED_RESOURCES, ...listCustomResources(rows)];
   if (path === V3) {
     const paths = served.map(({ view }) => getApiPath(view.apiVersion));
     const entries = paths.map((each) => [each.slice(1), { serverRelativeURL: V3 + each }]);
     return { paths: Object.fromEntries(entries) };
   }
-  const resources = served.filter(({ view }) => V3 + getApiPath(view.apiVersion) === path);
+  const resources =
+    path === V2 ? served : served.filter(({ view }) => V3 + getApiPath(view.apiVersion) === path);
   if (resources.length === 0) return undefined;
   http.type = "json";
-  return inputQueue.run("openapi", encodeDocument(resources));
+  return inputQueue.run("openapi", encodeDocument(resources, path === V2));
 }
 
 /** Encodes one schema per step, because the definitions of one group can take megabytes. */
-function* encodeDocument(resources: readonly ServedResource[]): Generator<void, Buffer> {
+function* encodeDocument(
+  resources: readonly ServedResource[],
+  isV2: boolean,
+): Generator<void, Buffer> {
   const schemas = new Map<string, OpenApiSchema>();
   for (const resource of resources) {
     if (resource.custom === undefined) collectSchemas(getReference(resource), schemas);
@@ -61,17 +69,36 @@ function* encodeDocument(resources: readonly ServedResource[]): Generator<void, 
     }
   }
   const header = JSON.stringify({
-    openapi: "3.0.0",
+    ...(isV2 ? { swagger: "2.0" } : { openapi: "3.0.0" }),
     info: { title: "Kubernetes", version: KUBERNETES_VERSION },
-    paths: Object.fromEntries(resources.map(describePath)),
+    paths: isV2 ? {} : Object.fromEntries(resources.map(describePath)),
   });
-  const parts = [Buffer.from(`${header.slice(0, -1)},"components":{"schemas":{`)];
+  const [opening, closing] = isV2
+    ? ['"definitions":{', "}}"]
+    : ['"components":{"schemas":{', "}}}"];
+  const parts = [Buffer.from(`${header.slice(0, -1)},${opening}`)];
   for (const [name, schema] of schemas) {
     yield;
-    const entry = `${JSON.stringify(name)}:${JSON.stringify(schema)}`;
+    const entry = `${JSON.stringify(name)}:${JSON.stringify(isV2 ? toV2Schema(schema) : schema)}`;
     parts.push(Buffer.from(parts.length > 1 ? `,${entry}` : entry));
   }
-  return Buffer.concat([...parts, Buffer.from("}}}")]);
+  return Buffer.concat([...parts, Buffer.from(closing)]);
+}
+
+/** Converts a schema to OpenAPI v2. A value that v2 cannot describe is left unconstrained. */
+function toV2Schema(schema: OpenApiSchema): object {
+  const { $ref, items, properties, additionalProperties: values } = schema;
+  const rest = omitFields(schema, "allOf", "anyOf", "oneOf", "not", "nullable");
+  if (getNestedField(schema, "nullable")) return omitFields(rest, "type", "items", "properties");
+  if (rest[OPEN_KEYWORD]) return omitFields(rest, OPEN_KEYWORD, "properties");
+  const fields = Object.entries(properties ?? {}).map(([name, field]) => [name, toV2Schema(field)]);
+  return {
+    ...rest,
+    $ref: $ref?.replace(SCHEMA_REF_PREFIX, "#/definitions/"),
+    items: items && toV2Schema(items),
+    properties: properties && Object.fromEntries(fields),
+    additionalProperties: typeof values === "object" ? toV2Schema(values) : values,
+  };
 }
 
 function describeCustomKind({ definition, names, version }: CustomVersion): OpenApiSchema {

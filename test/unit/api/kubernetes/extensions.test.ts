@@ -79,6 +79,20 @@ async function createOwned(path: string, name: string, owner?: unknown): Promise
 }
 
 describe("custom resources", () => {
+  it("appear in OpenAPI v2 without the keywords that it lacks", async () => {
+    const properties = { not: { type: "string" }, note: { type: "string", nullable: true } };
+    const spec = { type: "object", properties, anyOf: [{ required: ["not"] }] };
+    const schema = { openAPIV3Schema: { type: "object", properties: { spec } } };
+    await define("Leaflet", { versions: [{ name: "v1", served: true, storage: true, schema }] });
+    const definitions = toObjectOrEmpty((await api.send("GET", "/openapi/v2")).at("definitions"));
+    assert.deepEqual(getNestedField(definitions["com.example.v1.Leaflet"], "properties.spec"), {
+      type: "object",
+      properties: { not: { type: "string" }, note: {} },
+    });
+    for (const [, name = ""] of JSON.stringify(definitions).matchAll(/"\$ref":"([^"]+)"/g))
+      assert.ok(name.replace("#/definitions/", "") in definitions, name);
+  });
+
   it("may have the kind of a built-in resource, and are watched in any version", async () => {
     await define("Service");
     const next = await api.watchEvents(getPath("services", "v2"), "");

@@ -1,9 +1,9 @@
 import type { RebalancePlan, TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { findBestMove, getUnmovableReason } from "./placement/balance.ts";
-import type { SchedulerNodeInfo } from "./placement/node-loads.ts";
 import { PlanState } from "./plan-state.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
+import { getHostName } from "./why/remedies.ts";
 
 /** Maximum number of moves in a rebalancing preview. */
 const MAX_REBALANCE_PREVIEW_MOVES = 1_000;
@@ -61,8 +61,4 @@ export function* previewRebalancing(
     }
   }
   return { moves, fixed };
-}
-
-function getHostName({ node }: SchedulerNodeInfo): string {
-  return node.description?.Hostname || node.id;
 }

@@ -1,3 +1,4 @@
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type { DefinitionVersion, PrinterColumn } from "../../../model/kubernetes/index.ts";
 import {
@@ -14,17 +15,11 @@ type PathStep = (value: unknown) => readonly unknown[];
 const PATH_STEP = /\.((?:\\.|[^.[\\])*)|\[['"]([^'"]*)['"]\]|\[([-\d*:]+)\]|\[\?\(([^)]*)\)\]/gy;
 const FILTER = /^@\.([\w.-]+)(?: ?([=!]=) ?['"]?([^'"]*)['"]?)?$/;
 
-const cache = new WeakMap<DefinitionVersion, readonly TableColumn<unknown>[]>();
-
 /** Returns the columns that `kubectl get` shows for a custom resource. */
-export function getCustomColumns(version: DefinitionVersion): readonly TableColumn<unknown>[] {
-  const columns = cache.get(version) ?? [
-    NAME_COLUMN,
-    ...(version.additionalPrinterColumns?.map(toColumn) ?? [AGE_COLUMN]),
-  ];
-  cache.set(version, columns);
-  return columns;
-}
+export const getCustomColumns = memoizeByObject((version: DefinitionVersion) => [
+  NAME_COLUMN,
+  ...(version.additionalPrinterColumns?.map(toColumn) ?? [AGE_COLUMN]),
+]);
 
 function toColumn({ jsonPath, priority = 0, ...header }: PrinterColumn): TableColumn<unknown> {
   const steps = [...jsonPath.matchAll(PATH_STEP)].map(parseStep);

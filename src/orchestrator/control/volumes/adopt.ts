@@ -74,7 +74,9 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   if (row.binding?.nodeId && (row.binding.nodeId !== node.id || from !== undefined))
     rebindVolumes(tx, [{ ...adopted, spec: row.spec }], node);
   else {
-    const binding = row.binding?.nodeId ? row.binding : { ...toRef(node), index: tx.view.index };
+    const binding = row.binding?.nodeId
+      ? row.binding
+      : { ...toVolumeNodeRef(node.id, node), index: tx.view.index };
     tx.put("volumes", { ...omitStoreMetadata(adopted), binding });
   }
   const stored = tx.view.volumes.get(row.id) ?? adopted;
@@ -151,7 +153,7 @@ function chooseNode(
 /** Binds one waiting slot of each service that mounts a name. Returns whether there was any. */
 function bindWaitingSlots(tx: Transaction, localName: string, node: NodeRow): boolean {
   const { view } = tx;
-  const binding = { ...toRef(node), index: view.index };
+  const binding = { ...toVolumeNodeRef(node.id, node), index: view.index };
   const rows = findVolumes(view, localName);
   // A snapshot can bind a slot to a node of another cluster, with no row to say what it held.
   const isOpen = (bound: VolumeNodeRef | undefined): boolean =>
@@ -229,7 +231,11 @@ function withLocalName(view: WorkloadStateView, row: VolumeRow, LocalName: strin
 function checkCopy(row: VolumeRow, node: NodeRow, isEmpty: boolean): void {
   const localName = getVolumeLocalName(row);
   const subject = `volume ${localName} on ${getNodeHostname(node)}`;
-  if (row.staleCopies?.some((copy) => copy.removing && isSameMachine(copy, toRef(node))))
+  if (
+    row.staleCopies?.some(
+      (copy) => copy.removing && isSameMachine(copy, toVolumeNodeRef(node.id, node)),
+    )
+  )
     throw createPreconditionError(`${subject} is being removed`);
   const { inventory } = node;
   if (inventory === undefined || !isEngineManagedVolume(row)) return;
@@ -242,8 +248,4 @@ function checkCopy(row: VolumeRow, node: NodeRow, isEmpty: boolean): void {
     throw createPreconditionError(
       `there is no ${subject}; copy it there first, or use --empty to start without the data`,
     );
-}
-
-function toRef(node: NodeRow): VolumeNodeRef {
-  return toVolumeNodeRef(node.id, node);
 }

@@ -21,7 +21,7 @@ import { ISOLATION_LOG_VERSION } from "../../../model/workload/index.ts";
 import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withForeignDefaultClass } from "../network/ingress-classes.ts";
-import { withDefaultTolerations, withMetadata } from "../objects.ts";
+import { withAnnotation, withDefaultTolerations, withMetadata } from "../objects.ts";
 import { getQosClass } from "../pod-status.ts";
 import { listLimits, withDefaultResources } from "../quotas/limit-ranges.ts";
 import { markExternalClass } from "../storage/external-provisioners.ts";
@@ -147,8 +147,7 @@ export function bumpGenerationIfSpecChanged(
 export function markPolicyEnforced(context: RegistryContext, object: AnyKubeObject): AnyKubeObject {
   const isPolicy = ["LimitRange", "NetworkPolicy", "ResourceQuota"].includes(object.kind);
   if (!isPolicy || context.logVersion() < ISOLATION_LOG_VERSION) return object;
-  const annotations = { ...object.metadata.annotations, [POLICY_ENFORCED_ANNOTATION]: "true" };
-  return { ...object, metadata: { ...object.metadata, annotations } };
+  return withAnnotation(object, POLICY_ENFORCED_ANNOTATION, "true");
 }
 
 export function withStatus(object: object, status: unknown): AnyKubeObject {

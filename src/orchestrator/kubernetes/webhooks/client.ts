@@ -19,6 +19,7 @@ import {
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { checkJsonValueCount } from "../../../lib/util/encoding/json-size.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import { getResource, iterateResources } from "../../../model/index.ts";
 import {
   listServiceBackends,
@@ -48,7 +49,7 @@ export class WebhookCallError extends Error {
 
 type ServiceReference = NonNullable<WebhookClientConfig["service"]>;
 
-const clients = new WeakMap<WebhookContext, WebhookClient>();
+const getClient = memoizeByObject((context: WebhookContext) => new WebhookClient(context));
 
 /** Posts a review to a webhook and returns the parsed response. Rejects with `WebhookCallError`. */
 export function callWebhook(
@@ -57,9 +58,7 @@ export function callWebhook(
   review: object,
   timeoutMs: number,
 ): Promise<unknown> {
-  const client = clients.get(context) ?? new WebhookClient(context);
-  clients.set(context, client);
-  return client.call(config, review, timeoutMs);
+  return getClient(context).call(config, review, timeoutMs);
 }
 
 /**

@@ -92,15 +92,17 @@ class SuccessorFinder {
     const { binding: old, generation = 0, staleCopies = [] } = row;
     if (old === undefined) return row;
     const rejoined = this.#byAgent.get(old.agentId);
-    if (rejoined !== undefined) return { ...row, binding: { ...toRef(rejoined), index } };
+    if (rejoined !== undefined)
+      return { ...row, binding: { ...toVolumeNodeRef(rejoined.id, rejoined), index } };
     const node = this.#findHolder(row, old);
     if (node === undefined) return row;
     const { volumes } = this.#state;
     const localName = getVolumeLocalName(row);
     const copy = volumes.inventories.get(node.id, localName);
     const isOtherGeneration = copy !== undefined && (copy.generation ?? 0) !== generation;
-    if (isOtherGeneration || volumes.findPlace(localName, toRef(node))) return row;
-    const binding = { ...toRef(node), index };
+    if (isOtherGeneration || volumes.findPlace(localName, toVolumeNodeRef(node.id, node)))
+      return row;
+    const binding = { ...toVolumeNodeRef(node.id, node), index };
     // The slots that are bound to the old node follow this entry to the new one.
     const { nodeId, agentId, hostname } = old;
     const left = binding.hostname === hostname ? [] : [{ nodeId, agentId, hostname, since: now }];
@@ -122,7 +124,9 @@ class SuccessorFinder {
       if (nodeLoads.host(copy.nodeId) !== undefined) return copy;
       const node = this.#byAgent.get(copy.agentId) ?? this.#byHostname.get(copy.hostname);
       const hasCopy = node && volumes.inventories.get(node.id, getVolumeLocalName(row));
-      return hasCopy && node.id !== row.binding?.nodeId ? { ...copy, ...toRef(node) } : copy;
+      return hasCopy && node.id !== row.binding?.nodeId
+        ? { ...copy, ...toVolumeNodeRef(node.id, node) }
+        : copy;
     };
     const followed = row.staleCopies?.map(follow) ?? [];
     if (followed.every((copy, at) => copy === row.staleCopies?.[at])) return row;
@@ -144,8 +148,4 @@ class SuccessorFinder {
     if (copy === undefined) return this.#byHostname.get(old.hostname);
     return others.length === 0 ? nodeLoads.host(copy.nodeId)?.node : undefined;
   }
-}
-
-function toRef(node: NodeRow): VolumeNodeRef {
-  return toVolumeNodeRef(node.id, node);
 }

@@ -235,7 +235,7 @@ function resourceRemedy(
   ];
 }
 
-function getHostName({ node }: SchedulerNodeInfo): string {
+export function getHostName({ node }: SchedulerNodeInfo): string {
   return node.description?.Hostname || node.id;
 }
 

@@ -183,6 +183,9 @@ const nodeReport = record<NodeReport>({
   images: optional(list(stringSchema)),
   unhealthyTask: optional(stringSchema),
   removedVolumes: optional(list(stringSchema)),
+  removalFailures: optional(
+    record({ count: finiteNumberSchema, name: stringSchema, text: stringSchema }),
+  ),
   inventory: optional(volumeInventorySchema),
   volumeSizes: optional(list(record({ localName: stringSchema, bytes: finiteNumberSchema }))),
   // The schema accepts any string as the task state, because the handler validates it.

@@ -88,6 +88,7 @@ export const COMPOSED_SENTENCES = {
   "account-missing":
     "Its pods have no token, because the ServiceAccount {name} does not exist. Create it",
   "start-failing": "The node keeps failing to start the task: {text}",
+  "removal-failing": "The node keeps failing to delete {name}: {text}",
   "stop-failing": "The node keeps failing to stop the task: {text}",
   "stop-overdue":
     "The task has not stopped within its grace period. Check its processes and mounts on {node}",
@@ -397,6 +398,8 @@ export const RECOGNIZED_SENTENCES = {
   "route-backend-missing": "The backend {name} of {address} does not exist",
   "route-backend-empty":
     "The backend {name} of {address} matches no pods. Check the Service's selector and targetPort",
+  "route-backend-unlisted":
+    "The backend {name} of {address} has no selector and no usable address. Check the Service's EndpointSlices and events",
   "route-backend-blocked":
     "NetworkPolicy {policy} blocks the backend {name} of {address}. Allow its target port from pods with the label k8s-app=kvorum-proxy in the namespace kube-system",
   "route-backend-refusing":

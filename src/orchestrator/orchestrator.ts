@@ -34,6 +34,7 @@ import { TaskLogBroker } from "./log-broker.ts";
 import { NetworkPolicyPublisher } from "./network-policy/publisher.ts";
 import { removeEndedOneOffs } from "./one-offs.ts";
 import { readLogTail } from "./overview/log-tail.ts";
+import { ReportedNodeProblems } from "./overview/node-reports.ts";
 import { OverviewReader } from "./overview/reader.ts";
 import { ServiceTaskCounter } from "./queries/task-counts.ts";
 import { VolumeSizeCache } from "./queries/volumes.ts";
@@ -106,6 +107,7 @@ export function createOrchestrator(
   const deliveries = new DeliveryBroker(context.platform.clock, spareCopies);
   const traffic = new RoutingTablePublisher(context);
   const overview = new OverviewReader(context);
+  const nodeProblems = new ReportedNodeProblems(context);
   const sources = {
     context,
     ports: traffic,
@@ -151,6 +153,7 @@ export function createOrchestrator(
       await deleteRemovedVolumes(context, report);
       sources.volumeSizes.record(context.view(), report);
       const { known } = await reports.submit(report);
+      if (known) nodeProblems.record(report);
       return known ? answerReport(context, report) : { known };
     },
     "Swarm.TellLogs": async ({ session, pieces }) => ({
@@ -224,11 +227,9 @@ export function createOrchestrator(
       autoscaler.start(term);
       if (options.acme) startAcme(context, term, { settings: options.acme, nodes: traffic });
     },
-    summarize: async () =>
-      context.view().cluster === undefined ? undefined : overview.summarize(),
+    summarize: async () => context.view().cluster && overview.summarize(),
     listRefusingUpstreams: async () => traffic.listRefusingUpstreams(),
-    readLogTail: (problem, fireEvent) =>
-      readLogTail(problem, { platform: context.platform, logs, fireEvent }),
-    listClosedPorts: async () => traffic.listClosedPorts(),
+    readLogTail: (problem, fireEvent) => readLogTail(problem, { ...context, logs, fireEvent }),
+    listNodeProblems: async () => [...nodeProblems.list(traffic)],
   };
 }

@@ -78,8 +78,8 @@ export interface OrchestratorService {
     problem: ClusterProblem,
     fireEvent: (name: string, payload: Uint8Array) => void,
   ): Promise<readonly string[]>;
-  /** Returns, by node ID, why each port such as `8080/tcp` is closed. It is empty on a follower. */
-  listClosedPorts(): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>>;
+  /** Returns the problems that nodes have reported to this server as their leader. */
+  listNodeProblems(): Promise<readonly ClusterProblem[]>;
   /** Returns the route backends, as `ID:PORT`, that refuse connections. Empty on a follower. */
   listRefusingUpstreams(): Promise<readonly string[]>;
 }

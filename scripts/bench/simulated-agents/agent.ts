@@ -3,6 +3,7 @@ import type {
   TaskRegistrar,
   TaskRuntimeInfo,
 } from "../../../src/agent/tasks/interfaces.ts";
+import { RemovalTracker } from "../../../src/agent/tasks/removal-tracker.ts";
 import { TaskStatusReporter } from "../../../src/agent/tasks/reporter.ts";
 import { TaskManager } from "../../../src/agent/tasks/tasks.ts";
 import { RpcTransport } from "../../../src/cluster/rpc/index.ts";
@@ -127,6 +128,7 @@ export class SimulatedAgent {
         assertRunning: () => undefined,
         explain: async (exit) => exit,
       },
+      removals: new RemovalTracker(platform.clock),
       volumeRemover: { sweep: () => undefined },
     });
   }

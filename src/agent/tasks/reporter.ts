@@ -1,6 +1,7 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
-import type { NodeDescription, TaskStatus } from "../../model/workload/index.ts";
+import type { NodeDescription, RemovalFailures, TaskStatus } from "../../model/workload/index.ts";
 import type { TaskDispatcherClient } from "./interfaces.ts";
 import {
   MAX_STATUSES_PER_REPORT,
@@ -49,6 +50,12 @@ export class TaskStatusReporter {
   description(description: NodeDescription): void {
     this.#description = description;
     this.#scheduleSend(0);
+  }
+
+  /** Reports lasting failures without a retry, because the caller repeats them periodically. */
+  removalFailures(removalFailures: RemovalFailures | undefined): void {
+    const { port, nodeId } = this.#options;
+    if (removalFailures) port.report({ nodeId, statuses: [], removalFailures }).catch(crashOnBug);
   }
 
   /** Drops a task's pending status. */

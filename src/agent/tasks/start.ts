@@ -51,6 +51,7 @@ import type {
 } from "./interfaces.ts";
 import { TaskOutcomeLog } from "./outcomes.ts";
 import { ProcessDriver, type ProcessDriverOptions } from "./process/driver.ts";
+import { RemovalTracker } from "./removal-tracker.ts";
 import { TaskStatusReporter } from "./reporter.ts";
 import { serveTaskStream } from "./streams/serve.ts";
 import { createStreamTarget, type TargetContainer } from "./streams/target.ts";
@@ -178,12 +179,13 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
   const { engine, monitor, orphanCleaner, pulledImages, inventory, keeper } = docker ?? {};
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = createTaskFileStore(options, monitor);
+  const removals = new RemovalTracker(clock);
   const clients = new ClientGate(clock);
   const containers: DockerTaskDriver | undefined =
     docker &&
     new DockerTaskDriver(scope, {
       ...docker,
-      ...{ nodeId, clock, logger, deliveries },
+      ...{ nodeId, clock, logger, deliveries, removals },
       beforeStart: options.beforeStart,
       clients,
       files: taskFiles,
@@ -240,12 +242,13 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     port,
     registrations,
     reporter,
+    removals,
     inventory,
     deliveries,
     ...options.networkHooks,
     drivers: [containers, processes].filter((driver) => driver !== undefined),
     getDriver,
-    ...createTaskServices(scope, options, { taskFiles, containers, getDriver }),
+    ...createTaskServices(scope, options, { taskFiles, containers, getDriver, removals }),
   });
   monitor?.onChange(() => tasks.reconcile());
   if (containers !== undefined) followNetworkExits(options, tasks, containers);
@@ -406,12 +409,13 @@ function connectEngine(
 function createTaskServices(
   scope: Scope,
   { platform, logger, port, nodeId, node, directory, hostProbe, processes }: TaskRunnerOptions,
-  drivers: Pick<TaskManagerOptions, "getDriver"> & {
+  drivers: Pick<TaskManagerOptions, "getDriver" | "removals"> & {
     readonly taskFiles: TaskFileStore;
     readonly containers: DockerTaskDriver | undefined;
   },
 ): Pick<TaskManagerOptions, "createLifecycle" | "records" | "outcomes" | "host" | "volumeRemover"> {
   const { clock, web, grpc, files } = platform;
+  const { containers, removals } = drivers;
   const probe = hostProbe ?? createHostProbe(files, platform.processes);
   const hostShutdown = new HostShutdownTracker({
     probe,
@@ -435,7 +439,7 @@ function createTaskServices(
     createLifecycle: (work) => {
       const driver = drivers.getDriver(work.task);
       // A supervisor would retry forever without a driver. The stub fails the task instead.
-      const available = isProcess(work.task) ? processes : drivers.containers;
+      const available = isProcess(work.task) ? processes : containers;
       return available !== undefined && needsContainerSupervisor(work.task.spec)
         ? new TaskSupervisor(work, { ...supervisorDeps, driver })
         : driver;
@@ -443,7 +447,8 @@ function createTaskServices(
     volumeRemover: new VolumeRemover({
       logger,
       nodeId,
-      removeData: async (volume) => drivers.containers?.removeVolume(volume),
+      removeData: (volume) =>
+        removals.track(`volume ${volume.spec.Name}`, containers?.removeVolume(volume)),
       report: (id) => port.report({ nodeId, statuses: [], removedVolumes: [id] }),
     }),
   };

@@ -24,6 +24,7 @@ import type {
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { TaskOutcomeLog } from "./outcomes.ts";
 import { listNetworkKeys } from "./pod-networks.ts";
+import type { RemovalTracker } from "./removal-tracker.ts";
 import type { TaskStatusReporter } from "./reporter.ts";
 import {
   buildEndedStatus,
@@ -58,6 +59,7 @@ export interface TaskManagerOptions
   /** Absent if the node has no engine. */
   readonly inventory?: Pick<VolumeInventoryReporter, "follow"> | undefined;
   readonly volumeRemover: Pick<VolumeRemover, "sweep">;
+  readonly removals: RemovalTracker;
   /**
    * Receives the tasks that have ports and have not ended, whenever they may have changed. The
    * assignments cannot serve for this, because the servers do not echo a node's status reports.
@@ -100,6 +102,7 @@ export class TaskManager {
       while (!signal.aborted) {
         await sleepUnlessAborted(options.clock, RECONCILE_INTERVAL_MS, signal);
         this.reconcile();
+        options.reporter.removalFailures(options.removals.summarize());
       }
     });
     scope.defer(() => this.#detachAll());
@@ -312,12 +315,9 @@ export class TaskManager {
   }
 
   #keepNetworks(): void {
-    for (const driver of this.#options.drivers) {
-      driver.keepNetworks(this.#usedNetworks).catch((error: unknown) => {
-        crashOnBug(error);
-        if (!isTransient(error)) this.#options.logger.warn("Cannot remove a network", { error });
-      });
-    }
+    const onError = (error: unknown): void => this.#logFailure("remove networks", error);
+    for (const driver of this.#options.drivers)
+      driver.keepNetworks(this.#usedNetworks).catch(onError);
   }
 
   #startTask(work: TaskAssignment): void {
@@ -426,7 +426,8 @@ export class TaskManager {
     await running.ended;
     this.#options.outcomes.recordRemoval(id);
     await this.#options.outcomes.flush();
-    await this.#retry(`remove task ${id}`, () => running.controller.remove());
+    const remove = () => this.#options.removals.track(`task ${id}`, running.controller.remove());
+    await this.#retry(`remove task ${id}`, remove);
     this.#removing.delete(id);
     if (hasPorts(running.controller.work)) this.#announcePorts();
     const restored = this.#restored.get(id);
@@ -458,7 +459,8 @@ export class TaskManager {
       });
     for (const id of unassigned) this.#options.outcomes.recordRemoval(id);
     await this.#options.outcomes.flush();
-    await Promise.all(unassigned.map((id) => driver.remove(id)));
+    const { removals } = this.#options;
+    await Promise.all(unassigned.map((id) => removals.track(`task ${id}`, driver.remove(id))));
     await driver.keepNetworks(this.#usedNetworks);
   }
 

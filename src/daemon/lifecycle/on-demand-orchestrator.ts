@@ -111,8 +111,8 @@ export function createOnDemandOrchestrator(
     listRefusingUpstreams: async () =>
       areWorkloadsActive(context.view()) ? (await load()).listRefusingUpstreams() : [],
     readLogTail: async (...args) => (await load()).readLogTail?.(...args) ?? [],
-    listClosedPorts: async () =>
-      areWorkloadsActive(context.view()) ? (await load()).listClosedPorts() : new Map(),
+    listNodeProblems: async () =>
+      areWorkloadsActive(context.view()) ? (await load()).listNodeProblems() : [],
   };
 }
 

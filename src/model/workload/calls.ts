@@ -149,6 +149,7 @@ export interface NodeReport {
   readonly stopping?: boolean | undefined;
   /** IDs of the volumes marked `removing` whose data the node has deleted. */
   readonly removedVolumes?: readonly string[] | undefined;
+  readonly removalFailures?: RemovalFailures | undefined;
   /** References of images that the node would remove if no service needed them. */
   readonly images?: readonly string[] | undefined;
   /** The ID of a Compose task that has turned unhealthy, for which the node needs a verdict. */
@@ -159,6 +160,16 @@ export interface NodeReport {
     | undefined;
   readonly statuses: readonly { readonly taskId: string; readonly status: TaskStatus }[];
 }
+
+/** The number of a node's deletions that keep failing, and the subject and error of the oldest. */
+export interface RemovalFailures {
+  readonly count: number;
+  readonly name: string;
+  readonly text: string;
+}
+
+/** A failure ends unless it recurs within this time, which spans two of a node's retries. */
+export const REMOVAL_FAILURE_TTL_MS = 40_000;
 
 /** With `confirm`, the node stops an unhealthy container only if further checks fail too. */
 export type UnhealthyVerdict = "spare" | "confirm" | "replace";

@@ -59,7 +59,7 @@ export class RouteBackendChecker {
     const endpoint = this.#view.endpoints.get(backend.id)?.spec;
     if (endpoint === undefined || endpoint.ApiServers !== undefined) return undefined;
     const { Ports, Selector, Backends } = endpoint;
-    if (!Selector && !Backends) return explain("route-backend-empty", params);
+    if (!Selector && !Backends) return explain("route-backend-unlisted", params);
     const port = Ports.find(({ Port, Protocol }) => Port === backend.port && Protocol === "tcp");
     if (port === undefined) return explain("route-backend-missing", params);
     return this.#findPodFault(endpoint, port, params);
@@ -85,7 +85,7 @@ export class RouteBackendChecker {
     params: { readonly name: string; readonly address: string },
   ): Explanation | undefined {
     if (Backends !== undefined) return undefined;
-    if (Selector === undefined) return explain("route-backend-empty", params);
+    if (Selector === undefined) return explain("route-backend-unlisted", params);
     let hasWorkload = false;
     let policy: string | undefined;
     for (const id of this.#selectors.listObjects({ namespace: Namespace, labels: Selector })) {

@@ -23,7 +23,7 @@ export async function listLeaderProblems(
   return [
     ...listQuotaProblems(context.quota),
     ...listBackupProblems(context),
-    ...(await listPortProblems(context, orchestrator)),
+    ...((await orchestrator?.listNodeProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),
     ...(refusing.length === 0 ? [] : listRefusalProblems(context.state.workloads.view(), refusing)),
   ];
 }
@@ -42,32 +42,6 @@ function explainMissingSchedule({ settings, raft, state }: ServerContext): Expla
     if (description?.HasBackupRepository === true && status.state === "ready")
       return explain("backup-unscheduled", { node: settings.nodeName });
   return undefined;
-}
-
-/** Returns a problem for each node that has reported closed ports. */
-async function listPortProblems(
-  { state }: ServerContext,
-  orchestrator: OrchestratorService | undefined,
-): Promise<readonly ClusterProblem[]> {
-  const problems: ClusterProblem[] = [];
-  for (const [nodeId, errors] of (await orchestrator?.listClosedPorts()) ?? []) {
-    const row = state.workloads.view().nodes.get(nodeId);
-    const closed = Object.entries(errors);
-    const [first] = closed;
-    if (first === undefined || row?.status.state !== "ready") continue;
-    const node = row.agentName || (row.description?.Hostname ?? "");
-    const Reason = explain("port-closed", { port: first[0], node, text: first[1] });
-    problems.push({
-      Code: "port-closed",
-      Severity: "warning",
-      Service: "",
-      Node: node,
-      ...toProblemText(Reason),
-      Count: closed.length,
-    });
-    if (problems.length === MAX_OVERVIEW_ITEMS) break;
-  }
-  return problems;
 }
 
 /** Returns a problem for each service or endpoint whose tasks all refuse a route's connections. */

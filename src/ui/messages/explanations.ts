@@ -154,6 +154,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Узлу не удаётся запустить задачу: {text}",
     zh: "节点无法启动任务：{text}",
   },
+  "removal-failing": {
+    ru: "Узлу не удаётся удалить {name}: {text}",
+    zh: "节点无法删除 {name}：{text}",
+  },
   "stop-failing": {
     ru: "Узлу не удаётся остановить задачу: {text}",
     zh: "节点无法停止任务：{text}",
@@ -550,6 +554,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "route-backend-empty": {
     ru: "Бэкенду {name} для {address} не соответствует ни один под. Проверьте selector и targetPort сервиса",
     zh: "{address} 的后端 {name} 未匹配任何 Pod。请检查 Service 的 selector 和 targetPort",
+  },
+  "route-backend-unlisted": {
+    ru: "У бэкенда {name} для {address} нет ни селектора, ни пригодного адреса. Проверьте EndpointSlice и события сервиса",
+    zh: "{address} 的后端 {name} 没有 selector，也没有可用地址。请检查 Service 的 EndpointSlice 和事件",
   },
   "route-backend-missing": {
     ru: "Бэкенд {name} для {address} не существует",

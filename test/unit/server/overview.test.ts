@@ -161,7 +161,7 @@ describe("the order of problems", () => {
     const orchestrator = {
       summarize: async () => ({ nodes: [], problems }),
       listRefusingUpstreams: async () => [],
-      listClosedPorts: async () => new Map(),
+      listNodeProblems: async () => [],
     } as unknown as OrchestratorService;
     const [first] = await listClusterProblems(context, orchestrator);
     assert.equal(first?.Code, "node-down");
@@ -188,7 +188,7 @@ describe("the notifier's view of the cluster", () => {
     const orchestrator = {
       summarize: async () => ({ nodes: [], problems: [cause, ...effects] }),
       listRefusingUpstreams: async () => [],
-      listClosedPorts: async () => new Map(),
+      listNodeProblems: async () => [],
     } as unknown as OrchestratorService;
     const problems = await listClusterProblems(context, orchestrator);
     const sightings = await new TimeSlicer(realClock).drive(listSightings(problems));
@@ -231,7 +231,7 @@ describe("the notifier's view of the cluster", () => {
     const listed = await listClusterProblems(context, {
       summarize: async () => ({ nodes: [], problems }),
       listRefusingUpstreams: async () => [],
-      listClosedPorts: async () => new Map(),
+      listNodeProblems: async () => [],
     } as unknown as OrchestratorService);
     assert.deepEqual(
       listed.map(({ Service }) => Service),

@@ -35,7 +35,6 @@ import type {
   AwaitingHealthListener,
   ContainerAssignment,
   ContainerAttemptLogOptions,
-  OverlayNetworkProvider,
   TaskAssignment,
   TaskDeliveries,
   TaskDriver,
@@ -63,7 +62,7 @@ import { streamContainerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
 import { ContainerMountBuilder, type ContainerMountBuilderOptions } from "./mounts.ts";
 import { getDockerContainerName, getSandboxName } from "./names.ts";
-import { DockerNetworkManager } from "./networks.ts";
+import { DockerNetworkManager, type DockerNetworkManagerOptions } from "./networks.ts";
 import { createContainer, inspectContainer, removeContainer } from "./operations.ts";
 import type { OrphanedContainerCleaner } from "./orphan-cleaner.ts";
 import { listRegistryAuths } from "./registry-auth.ts";
@@ -92,6 +91,7 @@ import { ContainerWatcher, type ContainerWatcherOptions } from "./watch.ts";
 
 export interface DockerTaskDriverOptions
   extends ContainerMountBuilderOptions,
+    DockerNetworkManagerOptions,
     ImagePullerOptions,
     ContainerWatcherOptions,
     Pick<VolumePermissionOptions, "privateFiles"> {
@@ -106,7 +106,6 @@ export interface DockerTaskDriverOptions
   readonly beforeStart?:
     | ((work: TaskAssignment, container: StartingContainer, signal: AbortSignal) => Promise<void>)
     | undefined;
-  readonly sharedNetworks: OverlayNetworkProvider | undefined;
   node(): Promise<NodeDescription>;
   judgeUnhealthy(taskId: string): Promise<UnhealthyVerdict>;
 }

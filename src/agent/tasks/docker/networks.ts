@@ -22,7 +22,9 @@ import type { OverlayNetworkProvider, TaskAssignment } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
 import { ATTACHABLE_NETWORK_CHECK_INTERVAL_MS, ATTACHABLE_NETWORK_RETRY_MS } from "../limits.ts";
 import { getPodNetworkKey } from "../pod-networks.ts";
+import type { RemovalTracker } from "../removal-tracker.ts";
 import { isConfined, readInterfaces } from "./confinement.ts";
+import { isDockerErrorWithStatus } from "./errors.ts";
 import type { EngineMonitor } from "./monitor.ts";
 import { chooseNameServers } from "./name-servers.ts";
 import { buildNetworkDriverSettings } from "./network-settings.ts";
@@ -35,6 +37,7 @@ const LABEL_RESOLVERS = "io.kvorum.network.resolvers";
 const PREDEFINED = "com.docker.swarm.predefined";
 
 export interface DockerNetworkManagerOptions {
+  readonly removals: RemovalTracker;
   readonly monitor?: EngineMonitor;
   readonly engine: DockerClient;
   readonly sharedNetworks: OverlayNetworkProvider | undefined;
@@ -73,6 +76,7 @@ interface LocalIdentity {
  * or, if that is unavailable, a local bridge with the cluster's subnet and addresses.
  */
 export class DockerNetworkManager {
+  readonly #tracker: RemovalTracker;
   readonly #engine: DockerClient;
   readonly #monitor: EngineMonitor | undefined;
   readonly #sharedNetworks: OverlayNetworkProvider | undefined;
@@ -97,8 +101,9 @@ export class DockerNetworkManager {
 
   constructor(
     scope: Scope,
-    { engine, monitor, sharedNetworks, logger, clock }: DockerNetworkManagerOptions,
+    { engine, monitor, sharedNetworks, logger, clock, removals }: DockerNetworkManagerOptions,
   ) {
+    this.#tracker = removals;
     this.#engine = engine;
     this.#monitor = monitor;
     this.#sharedNetworks = sharedNetworks;
@@ -265,14 +270,16 @@ export class DockerNetworkManager {
         !this.#localNames.delete(id)
       )
         continue;
-      const removal = this.#engine.call({
-        method: "DELETE",
-        path: `/networks/${encodeURIComponent(name)}`,
+      const path = `/networks/${encodeURIComponent(name)}`;
+      const attempt = this.#engine.request({ method: "DELETE", path }).catch((error: unknown) => {
+        if (isDockerErrorWithStatus(error, 404)) return;
+        if (!this.#localNames.has(id)) this.#localNames.set(id, name);
+        // Status 403 means that a container still uses the network, which is not a failure.
+        if (!isDockerErrorWithStatus(error, 403)) throw error;
       });
+      const removal = this.#tracker.track(`network ${name}`, attempt).catch(crashOnBug);
       this.#removals.set(id, removal);
-      const { status } = await removal.finally(() => this.#removals.delete(id));
-      if (status >= 400 && status !== 404 && !this.#localNames.has(id))
-        this.#localNames.set(id, name);
+      await removal.finally(() => this.#removals.delete(id));
     }
   }
 

@@ -39,6 +39,8 @@ export class MockEngine implements AsyncDisposable {
    * While true, the engine rejects every request except a ping, as an authorization plugin would.
    */
   isForbidden = false;
+  /** The status with which the engine refuses every deletion, if it does. */
+  deletionStatus: number | undefined;
   /** Whether the requested image is present. */
   hasImage = true;
   /** The health that every container reports. */
@@ -175,6 +177,8 @@ export class MockEngine implements AsyncDisposable {
     body: JsonObject,
   ): readonly [status: number, body?: unknown] {
     const [, kind, target = "", action = ""] = pathname.split("/");
+    if (method === "DELETE" && this.deletionStatus)
+      return [this.deletionStatus, { message: "device is busy" }];
     if (kind === "networks")
       return [
         200,

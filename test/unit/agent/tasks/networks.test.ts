@@ -6,8 +6,10 @@ import {
 } from "../../../../src/agent/tasks/docker/networks.ts";
 import { LABEL_NETWORK } from "../../../../src/agent/tasks/labels.ts";
 import { listNetworkKeys } from "../../../../src/agent/tasks/pod-networks.ts";
+import { RemovalTracker } from "../../../../src/agent/tasks/removal-tracker.ts";
 import type { Scope } from "../../../../src/lib/util/scope.ts";
 import type { NetworkRow } from "../../../../src/model/workload/index.ts";
+import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { task } from "./servers.ts";
 
 /** An engine with one task container, and the network `app` as a copy of a cluster network. */
@@ -45,11 +47,14 @@ describe("a task's Docker networks", () => {
         return [...local.values()].filter(({ Labels }) => !key || Labels[LABEL_NETWORK] === key);
       },
       inspect: async () => ({}),
-      request: async ({ body }: { body: { Name: string; Labels: Record<string, string> } }) =>
-        local.set(body.Name, body),
-      call: async ({ method, path }: { method: string; path: string }) => ({
-        status: method === "DELETE" && local.delete(path.replace("/networks/", "")) ? 204 : 404,
-      }),
+      request: async ({
+        path,
+        body,
+      }: {
+        path: string;
+        body?: { Name: string; Labels: Record<string, string> };
+      }) => (body ? local.set(body.Name, body) : local.delete(path.replace("/networks/", ""))),
+      call: async () => ({ status: 404 }),
     };
     const noop = () => undefined;
     const sharedNetworks = {
@@ -58,7 +63,11 @@ describe("a task's Docker networks", () => {
       admitPod: noop,
       getDriverSettings: noop,
     };
-    const options = { engine, sharedNetworks } as unknown as DockerNetworkManagerOptions;
+    const options = {
+      engine,
+      sharedNetworks,
+      removals: new RemovalTracker(new SkippingClock()),
+    } as unknown as DockerNetworkManagerOptions;
     const manager = new DockerNetworkManager({ spawn: noop } as unknown as Scope, options);
     const spec = { Name: "kubernetes", Driver: "overlay", Labels: {}, Options: {} };
     const network = { id: "pods", spec, ipam: { Config: [] } } as unknown as NetworkRow;

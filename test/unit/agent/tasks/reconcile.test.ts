@@ -2,15 +2,19 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { buildTaskLabels } from "../../../../src/agent/tasks/labels.ts";
+import { buildTaskLabels, LABEL_NETWORK } from "../../../../src/agent/tasks/labels.ts";
 import { RECONCILE_INTERVAL_MS } from "../../../../src/agent/tasks/limits.ts";
-import { buildTaskName, type TaskRow } from "../../../../src/model/workload/index.ts";
+import {
+  buildTaskName,
+  type TaskRow,
+  type VolumeRow,
+} from "../../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
 import { TestNode } from "./node.ts";
-import { FakeServers, task } from "./servers.ts";
+import { FakeServers, NODE, task } from "./servers.ts";
 
 describe("reconciliation of containers", { timeout: 120_000 }, () => {
   let directory = "";
@@ -43,6 +47,23 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     await servers.reached(container.id, "failed");
     await until("the task is deregistered", () => node.registered.size === 0);
   });
+
+  for (const kind of ["task", "network", "volume"])
+    it(`reports a ${kind} that the engine keeps failing to delete [slow]`, async () => {
+      const clock = new SkippingClock();
+      engine.deletionStatus = 500;
+      if (kind === "network") engine.networks = [{ Name: "a", Labels: { [LABEL_NETWORK]: "a" } }];
+      const volume = { id: "a", spec: { Name: "a" }, binding: { nodeId: NODE }, removing: true };
+      if (kind === "volume") servers.provide({ volumes: [volume as VolumeRow] });
+      await using _node = new TestNode(servers, { engine: engine.url, directory, clock });
+      if (kind === "task") servers.forget((await run(servers)).id);
+      await clock.skipUntil("the failure is reported", () =>
+        servers.reports.some(
+          ({ removalFailures: found }) =>
+            found?.name.startsWith(kind) && found.text.includes("device is busy"),
+        ),
+      );
+    });
 
   it("removes the image of a removed task after the engine first refused to", async () => {
     const clock = new SkippingClock();

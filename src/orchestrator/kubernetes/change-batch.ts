@@ -30,6 +30,8 @@ export class ChangeBatch {
   readonly hosts = new HostOwners();
   /** The IDs of the staged objects that a full store must admit. */
   readonly neutralIds = new Set<string>();
+  /** Maps the IDs of quotas whose charges are not committed yet to their namespaces. */
+  readonly pendingCharges = new Map<string, string>();
   /** Staged objects by row ID. `undefined` marks a deletion. */
   readonly #objects = new Map<string, AnyKubeObject | undefined>();
   /** Maps index keys to the IDs of staged objects. */
@@ -78,7 +80,9 @@ export class ChangeBatch {
     const [wasStaged, previous] = [this.#objects.has(id), this.#objects.get(id)];
     this.#undo.push(() => {
       this.#setObject(id, previous);
-      if (!wasStaged) this.#objects.delete(id);
+      if (wasStaged) return;
+      this.#objects.delete(id);
+      this.pendingCharges.delete(id);
     });
     this.#setObject(id, object);
   }

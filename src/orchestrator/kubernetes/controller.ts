@@ -12,7 +12,7 @@ import { estimateSize } from "../../lib/util/estimate-size.ts";
 import type { BatchWriteConflict } from "../../model/index.ts";
 import { WORKLOAD_TABLES, type WorkloadChange } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { WorkloadStateView } from "../../server/state/index.ts";
+import { findRowNamespace, type WorkloadStateView } from "../../server/state/index.ts";
 import { QuotaWaits } from "../plan/index.ts";
 import { ChangeBatch } from "./change-batch.ts";
 import { CLUSTER_ID } from "./cluster.ts";
@@ -309,7 +309,7 @@ async function commitChanges(
 ): Promise<CommitResult> {
   const conflicts = new Set<BatchWriteConflict["why"]>();
   let error: unknown;
-  for (const piece of splitChanges(batch.listChanges())) {
+  for (const piece of listPieces(batch)) {
     await waitForTimeSlice(context.platform.clock);
     // If this server was re-elected meanwhile, Raft would accept the outdated changes.
     if (signal.aborted) break;
@@ -319,12 +319,29 @@ async function commitChanges(
         label: (change) => labelControllerChange(batch, change),
       });
       for (const { why } of result.conflicts) conflicts.add(why);
+      for (const [position, change] of piece.entries())
+        if ("put" in change && !result.conflicts.some(({ at }) => at === position))
+          batch.pendingCharges.delete(change.put.id);
     } catch (caught) {
       error = caught;
       if (!isQuotaError(caught)) break;
     }
   }
   return { conflicts, error };
+}
+
+/**
+ * Yields the charges to quotas first. If one is still pending after its write, a client may have
+ * taken the room, so the puts of its namespace are left to the next pass.
+ */
+function* listPieces(batch: ChangeBatch): Generator<readonly WorkloadChange[]> {
+  const changes = batch.listChanges();
+  const charges = changes.filter((each) => "put" in each && batch.pendingCharges.has(each.put.id));
+  yield* splitChanges(charges);
+  const unpaid = new Set<string | undefined>(batch.pendingCharges.values());
+  const isUnpaid = (change: WorkloadChange): boolean =>
+    "put" in change && unpaid.has(findRowNamespace(change.table, change.put));
+  yield* splitChanges(changes.filter((each) => !charges.includes(each) && !isUnpaid(each)));
 }
 
 function* splitChanges(changes: readonly WorkloadChange[]): Generator<readonly WorkloadChange[]> {

@@ -153,10 +153,12 @@ export function reportQuotaRefusal(
   pass.batch.neutralIds.add(pass.getId("Event", getEventName(workload, QUOTA_REFUSAL)));
 }
 
-/** Deletes the event of `reportQuotaRefusal`, and so ends the problem that it causes. */
-export function clearQuotaRefusal(pass: ReconcileContext, workload: KubeObject): void {
-  const event = pass.peek("Event", getEventName(workload, QUOTA_REFUSAL));
-  if (event !== undefined) pass.remove(event);
+/** Deletes a workload's `FailedCreate` events, and so ends the problem that they cause. */
+export function clearCreationFailures(pass: ReconcileContext, { metadata }: KubeObject): void {
+  const prefix = pass.getId("Event", `${metadata.name.slice(0, MAX_PREFIX_LENGTH)}.`);
+  for (const event of pass.batch.listByPrefix(prefix) as Iterable<Event>)
+    if (event.reason === "FailedCreate" && event.involvedObject?.uid === metadata.uid)
+      pass.remove(event);
 }
 
 /** Deletes expired events, and the oldest ones if the namespace has too many. */

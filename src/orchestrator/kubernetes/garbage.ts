@@ -13,10 +13,11 @@ import {
   splitApiVersion,
 } from "../../model/kubernetes/index.ts";
 import { admitDeletion } from "./admitted-deletions.ts";
-import { findController, isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
+import { findController, isTerminating, withFinalizer, withoutFinalizer } from "./objects.ts";
 import { isDeploymentRevision } from "./orphans.ts";
 import { hasOperatorPolicy } from "./pod-security/policy.ts";
 import { isControllerCreatedPod } from "./pod-tasks.ts";
+import { hasOperatorLimit } from "./quotas/ownership.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES, ROW_INDEXES, TOPICS } from "./topics.ts";
 
@@ -109,7 +110,7 @@ function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {
   const states = references.map((reference) => getOwnerState(pass, object, reference));
   // A tenant can delete these kinds of owners, but not a namespace that an operator has restricted.
   const isProtected =
-    hasOperatorPolicy(object) &&
+    (hasOperatorPolicy(object) || hasOperatorLimit(pass.view, object)) &&
     references.some(({ kind }) => kind === "Namespace" || kind === "PersistentVolume");
   const isKept = isProtected || states.includes("present");
   // An object that another owner keeps must not hold back a foreground deletion. Pods and
@@ -128,7 +129,8 @@ function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {
       states.includes("waiting") &&
       !isTerminating(object) &&
       hasDependents(pass, object, "allDependents");
-    pass.delete(waits ? withForegroundDeletion(object) : object);
+    // A foreground deletion cascades to the dependents of this object.
+    pass.delete(waits ? withFinalizer(object, "foregroundDeletion") : object);
   }
 }
 
@@ -190,15 +192,6 @@ function hasDependents(
     return true;
   }
   return false;
-}
-
-/**
- * Adds the `foregroundDeletion` finalizer to an object, so that foreground deletion cascades to the
- * object's dependents.
- */
-function withForegroundDeletion<T extends AnyKubeObject>(object: T): T {
-  const { finalizers = [] } = object.metadata;
-  return withMetadata(object, { finalizers: [...new Set([...finalizers, "foregroundDeletion"])] });
 }
 
 function getOwnerState(

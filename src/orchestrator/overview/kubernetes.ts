@@ -9,7 +9,6 @@ import {
 import {
   type AnyKubeObject,
   describeInactivePolicy,
-  type Event,
   type Ingress,
   isPolicyEnforced,
   isResourceKind,
@@ -124,9 +123,10 @@ function* listInvalidWorkloads(
     if (event.reason !== "FailedCreate" || !isResourceKind(kind)) continue;
     const object = getResource(view.resources, kind, namespace, name)?.object;
     const service = services.get(uid);
-    // Events outlive the errors that they report, so the workload's state must confirm the error.
     if (object?.metadata.uid !== uid) continue;
-    if (service ? isApplied(view, object, service) : isSettled(object, event)) continue;
+    // Once a service runs the workload, its waiting tasks report a refusal instead of the event.
+    const isRunByController = services.has(findController(object)?.uid ?? "");
+    if (service ? isApplied(object, service) : isRunByController) continue;
     if (updatedAt < (latest.get(uid)?.At ?? 0)) continue;
     latest.set(uid, {
       ...describeObject(object, service),
@@ -139,28 +139,17 @@ function* listInvalidWorkloads(
   return [...latest.values()];
 }
 
-/** Reports whether a refusal of a workload without a service is over, or is reported elsewhere. */
-function isSettled(object: AnyKubeObject, { lastTimestamp = "" }: Event): boolean {
-  if (object.kind === "CronJob") return (object.status?.lastScheduleTime ?? "") > lastTimestamp;
-  // The tasks of the Deployment's service wait for as long as their pods are refused.
-  return object.kind === "ReplicaSet" && findController(object)?.kind === "Deployment";
-}
-
 /** Reports whether a service runs the current pod template of its workload. */
-function isApplied(
-  view: WorkloadStateView,
-  { kind, metadata }: KubeObject,
-  service: ServiceRow,
-): boolean {
-  const templated = (["Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"] as const).find(
-    (each) => each === kind,
-  );
-  const row =
-    templated && getResource(view.resources, templated, metadata.namespace, metadata.name);
-  if (row === undefined) return true;
-  return (
-    getTemplateRevision(row.object.spec.template) === getTaskRevision(service.spec.TaskTemplate)
-  );
+function isApplied(object: AnyKubeObject, { spec }: ServiceRow): boolean {
+  const { kind } = object;
+  if (
+    kind !== "Deployment" &&
+    kind !== "ReplicaSet" &&
+    kind !== "StatefulSet" &&
+    kind !== "DaemonSet"
+  )
+    return true;
+  return getTemplateRevision(object.spec.template) === getTaskRevision(spec.TaskTemplate);
 }
 
 /** Finds pods that run without their token, because their ServiceAccount does not exist. */

@@ -44,7 +44,7 @@ export function* admitCreation(
   object: AnyKubeObject,
 ): Steps<boolean> {
   const listQuotas = () => [...pass.list(INDEXES.kind("ResourceQuota", pass.namespace))];
-  // The store can skip an earlier batch's charge and still create its object, so count again.
+  // The store can commit an earlier batch's charge and then skip its object, so count again.
   for (const quota of listQuotas().filter((each) => !pass.batch.isStaged(getResourceId(each))))
     pass.put(yield* recountQuota(pass.view, quota, (kind) => pass.listAll(kind)));
   pass.subscribe(INDEXES.kind("LimitRange", pass.namespace));
@@ -55,7 +55,10 @@ export function* admitCreation(
     recordCreationFailure(pass, owner, createForbiddenError(subject, outcome).message);
     return false;
   }
-  for (const quota of outcome) pass.put(quota);
+  for (const quota of outcome) {
+    pass.put(quota);
+    pass.batch.pendingCharges.set(getResourceId(quota), pass.namespace);
+  }
   return true;
 }
 
@@ -74,7 +77,10 @@ export function* planCharges(
   const quotas: ResourceQuota[] = [];
   for (const { object: quota } of listResources(view.resources, "ResourceQuota", namespace)) {
     const isCounted = deepEqual(quota.spec?.hard, quota.status?.hard);
-    quotas.push(isCounted ? quota : yield* recountQuota(view, quota, list));
+    const { status } = isCounted ? quota : yield* recountQuota(view, quota, list);
+    // The stored amounts include the objects that a controller has charged, but not yet created.
+    const used = { ...status?.used, ...quota.status?.used };
+    quotas.push({ ...quota, status: { ...status, used } });
   }
   const outcome = chargeQuotas(quotas, object, findRow(object)?.object);
   if (typeof outcome === "string") throw createForbiddenError({ kind: object.kind, name }, outcome);

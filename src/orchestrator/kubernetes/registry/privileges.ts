@@ -23,8 +23,9 @@ import {
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "../../plan/index.ts";
 import { addsDestination, allowsAnyAddress, markAnyAddress } from "../network/address-trust.ts";
-import { withAnnotation, withMetadata } from "../objects.ts";
+import { withAnnotation, withoutAnnotation } from "../objects.ts";
 import { hasOperatorPolicy, LABEL_PREFIX, relaxesPolicy } from "../pod-security/policy.ts";
+import { changesOperatorLimit, hasOperatorLimit, isOperatorLimit } from "../quotas/ownership.ts";
 import { findBoundPolicy, findParameterKind } from "../webhooks/matching.ts";
 import { isPortOpen } from "./allocate.ts";
 import { findUnmountableSecret } from "./mountable-secrets.ts";
@@ -51,6 +52,8 @@ export function findMissingPrivilege(
   const setting = allowsHost ? undefined : findNewHostAccess(object, before);
   if (setting !== undefined) return `${setting} requires ${HOST_RULE}`;
   if (isOperator) return undefined;
+  if (before !== undefined && changesOperatorLimit(object, before))
+    return `changing an operator's ${object.kind} requires ${OPERATOR_RULE}`;
   const denial =
     object.kind === "Namespace" ? findNamespaceDenial(view, object, before) : undefined;
   if (denial !== undefined) return denial;
@@ -67,14 +70,13 @@ export function withNameSuffixMark(
   { isOperator, canRegister }: ObjectWritePrivileges,
 ): AnyKubeObject {
   if (findPodSpec(object) === undefined) return object;
-  const { namespace = "", name, annotations = {} } = object.metadata;
+  const { namespace = "", name } = object.metadata;
   const needsMark =
     before === undefined
       ? !isOperator && !canRegister(getWorkloadServiceName(namespace, name))
       : before.metadata.annotations?.[NAME_SUFFIX_ANNOTATION] !== undefined;
   if (needsMark) return withAnnotation(object, NAME_SUFFIX_ANNOTATION, "true");
-  const { [NAME_SUFFIX_ANNOTATION]: mark, ...others } = annotations;
-  return mark === undefined ? object : withMetadata(object, { annotations: others });
+  return withoutAnnotation(object, NAME_SUFFIX_ANNOTATION);
 }
 
 /** Requires read access to the parameters of an admission policy, whose messages can quote them. */
@@ -126,18 +128,21 @@ export function findDeletionDenial(
   view: WorkloadStateView,
   object: AnyKubeObject,
 ): string | undefined {
-  const label = describeImposedLabel(view, object);
-  if (label === undefined) return undefined;
-  return `deleting a namespace with ${label} requires ${OPERATOR_RULE}, because it could be recreated without the label`;
+  if (isOperatorLimit(object))
+    return `deleting an operator's ${object.kind} requires ${OPERATOR_RULE}`;
+  const restriction = describeRestriction(view, object);
+  if (restriction === undefined) return undefined;
+  return `deleting a namespace with ${restriction} requires ${OPERATOR_RULE}, because it could be recreated without that restriction`;
 }
 
-/** Describes a label that restricts a namespace and that its tenants may not remove. */
-function describeImposedLabel(
+/** Describes a label or limit that restricts a namespace and that its tenants may not remove. */
+function describeRestriction(
   view: WorkloadStateView,
   object: AnyKubeObject | undefined,
 ): string | undefined {
   if (object?.kind !== "Namespace") return undefined;
   if (hasOperatorPolicy(object)) return `an operator's ${LABEL_PREFIX}enforce label`;
+  if (hasOperatorLimit(view, object)) return "an operator's ResourceQuota or LimitRange";
   return findLabelRestriction(view, object);
 }
 
@@ -154,7 +159,7 @@ function findNamespaceDenial(
     return `lowering or removing ${LABEL_PREFIX}enforce, or changing its version, requires ${OPERATOR_RULE}`;
   // The garbage collector would delete a namespace whose owner does not exist.
   const keepsOwners = deepEqual(ownerReferences, before?.metadata.ownerReferences);
-  const imposed = keepsOwners ? undefined : describeImposedLabel(view, before);
+  const imposed = keepsOwners ? undefined : describeRestriction(view, before);
   if (imposed !== undefined)
     return `changing the owners of a namespace with ${imposed} requires ${OPERATOR_RULE}`;
   const escaped = findEscapedAdmission(view, namespace, before);

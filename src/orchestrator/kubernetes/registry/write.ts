@@ -37,6 +37,7 @@ import {
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withDefinitionStatus } from "../definitions.ts";
 import { findLimitViolation, listLimits } from "../quotas/limit-ranges.ts";
+import { isOperatorLimit, withLimitOwner } from "../quotas/ownership.ts";
 import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
@@ -95,7 +96,7 @@ export function planWrite(
   else if (request.status) {
     const updated = prepareStatusUpdate(input, before);
     prepared = withStatusMetadata(updated, input);
-    if (prepared === updated) return planUpdate(updated, seen, row);
+    if (prepared === updated && !isOperatorLimit(before)) return planUpdate(updated, seen, row);
   } else prepared = prepareUpdate(input, before);
   const allocated =
     prepared.kind === "Service"
@@ -114,7 +115,7 @@ export function planWrite(
   const named = withNameSuffixMark(trusted, before, privileges);
   const marked = markPolicyEnforced(context, withOptInMark(view, named, before, privileges));
   const withMark = withPodSecurityMark(context, marked, before, privileges);
-  const object = bumpGenerationIfSpecChanged(withMark, before);
+  const object = bumpGenerationIfSpecChanged(withLimitOwner(withMark, before, privileges), before);
   const definition = asDefinition(object);
   const now = context.platform.clock.wall();
   const withStatus = definition ? withDefinitionStatus(definition, view.resources, now) : object;

@@ -3,7 +3,7 @@ import { getScheduleBaseTime } from "../../../lib/util/wall-time.ts";
 import { type CronJob, formatTime, type Job, parseTime } from "../../../model/kubernetes/index.ts";
 import { getSchemaForKind, normalizeObject } from "../../../model/kubernetes/schema/index.ts";
 import { admitDeletion, deleteIfAdmitted } from "../admitted-deletions.ts";
-import { clearQuotaRefusal, recordEvent, reportQuotaRefusal } from "../events.ts";
+import { clearCreationFailures, recordEvent, reportQuotaRefusal } from "../events.ts";
 import { isNamespaceTerminating } from "../garbage.ts";
 import { MAX_CRON_LOOKBACK_MS } from "../limits.ts";
 import { toControllerReference } from "../objects.ts";
@@ -57,7 +57,7 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
     else if (replaced.every((job) => admitDeletion(pass, job)))
       yield* createJob(pass, cronJob, { name, dueAt });
   }
-  if (hasStarted || spec.suspend) clearQuotaRefusal(pass, cronJob);
+  if (hasStarted || spec.suspend) clearCreationFailures(pass, cronJob);
   // Record the run only once its Job is stored, or a run that the quota refuses would be lost.
   const lastScheduleTime = hasStarted ? formatTime(dueAt) : cronJob.status?.lastScheduleTime;
   const isDueRun = (job: Job): boolean =>

@@ -68,6 +68,33 @@ describe("the problems of Kubernetes objects", () => {
     assert.deepEqual(await listProblems(swarm), ["Service/default/web/port-closed"]);
   });
 
+  it("point to the EndpointSlices of a Service without a selector", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Service", "db", {
+      spec: { type: "NodePort", ports: [{ port: 80, nodePort: 30_080 }] },
+    });
+    await swarm.run(500);
+    const [problem] = summarize(swarm, LATER_MS).problems;
+    assert.match(problem?.Message ?? "", /has no selector.*EndpointSlices/);
+  });
+
+  for (const kind of ["CronJob", "Deployment", "ReplicaSet"] as const)
+    it(`include a ${kind} once, for as long as a ResourceQuota refuses it [slow]`, async () => {
+      await using swarm = await KubeSwarm.start();
+      swarm.raiseVersion();
+      const annotations = { "kvorum.io/enforced": "true" };
+      const hard = { pods: "0", "count/jobs.batch": "0" };
+      swarm.apply("ResourceQuota", "q", { spec: { hard } }, { annotations });
+      const template = buildTemplate("job:1", { restartPolicy: "Never" });
+      const spec = { schedule: "0 * * * *", jobTemplate: { spec: { template } } };
+      swarm.apply(kind, "web", kind === "CronJob" ? { spec } : buildWorkload("web:1"));
+      swarm.clock.advanceTo(3_600_000);
+      assert.equal((await listProblems(swarm)).length, 1);
+      assert.match(summarize(swarm, LATER_MS).problems[0]?.Message ?? "", /quota/i);
+      swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "1" } } });
+      assert.deepEqual(await listProblems(swarm), []);
+    });
+
   it("include the newer of two load balancers until the port is free", async () => {
     await using swarm = await KubeSwarm.start();
     const spec = { type: "LoadBalancer", selector: { app: "web" }, ports: [{ port: 81 }] };

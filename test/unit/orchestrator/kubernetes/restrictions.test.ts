@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { runAllSteps } from "../../../../src/lib/util/steps.ts";
+import { writeObject } from "../../../../src/orchestrator/kubernetes/registry/index.ts";
 import { listKubernetesProblems } from "../../../../src/orchestrator/overview/kubernetes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { VersionedRoutingTable } from "../../../../src/orchestrator/routing/routing-table.ts";
@@ -114,6 +115,34 @@ describe("the restrictions of a namespace [slow]", () => {
     assert.deepEqual(swarm.get("ResourceQuota", "q")?.status?.used, { pods: "6" });
     assert.deepEqual(runAllSteps(listKubernetesProblems(swarm.view)), []);
   });
+
+  for (const kind of ["ResourceQuota", "Pod"])
+    it(`admit one pod if a client creates one just before a controller writes its ${kind}`, async () => {
+      await using swarm = await start();
+      swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "1" } } }, ENFORCED);
+      await swarm.run(500);
+      const target = { kind: "Pod", namespace: "default", name: "rival" } as const;
+      const request = {
+        target,
+        object: { spec: buildTemplate("a:1").spec },
+        seen: 0,
+        status: false,
+        dryRun: false,
+      };
+      const privileges = { allowsHost: true, isOperator: true, canRegister: () => true };
+      let outcome: string | undefined;
+      swarm.overrides = {
+        async write(changes, options) {
+          if (changes.some((change) => "put" in change && change.put.id.startsWith(`${kind}/`)))
+            outcome ??= (await writeObject(swarm.context, request, privileges)).kind;
+          return swarm.context.write(changes, options);
+        },
+      };
+      swarm.restartControllers();
+      await deploy(swarm, {});
+      assert.deepEqual([swarm.names("Pod").length, listRunning(swarm).length], [1, 1]);
+      assert.equal(outcome, kind === "Pod" ? "failed" : "stored");
+    });
 
   it("let a Deployment and a StatefulSet roll within a full quota", async () => {
     await using swarm = await start();

@@ -59,7 +59,7 @@ describe("a namespace's token", { timeout: 120_000 }, () => {
         target: { kind, namespace, name },
         object,
         seen: seen ?? 0,
-        status: false,
+        status: "status" in object,
         dryRun: false,
         options: { ...WRITE, token },
       });
@@ -150,10 +150,11 @@ describe("a namespace's token", { timeout: 120_000 }, () => {
     assert.equal(await write(ROOT, "ValidatingWebhookConfiguration", "/policy", { webhooks }), "");
   }
 
-  /** Returns why the tenant cannot delete its namespace, or an empty string. */
-  async function tryDeletion(): Promise<string> {
+  /** Returns why the tenant cannot delete an object, by default its namespace, or an empty string. */
+  async function tryDeletion(kind: Kind = "Namespace", id = "/shop"): Promise<string> {
+    const [namespace = "", name = ""] = id.split("/");
     const result = await node.backend.call("Kubernetes.Delete", {
-      target: { kind: "Namespace", namespace: "", name: "shop" },
+      target: { kind, namespace, name },
       deletion: {},
       evict: false,
       dryRun: true,
@@ -161,6 +162,31 @@ describe("a namespace's token", { timeout: 120_000 }, () => {
     });
     return result.kind === "failed" ? result.failure.message : "";
   }
+
+  for (const kind of ["ResourceQuota", "LimitRange"] as const)
+    it(`can lift its own ${kind}, but not an operator's`, async () => {
+      const set = (token: string, size: string, more: object = {}) => {
+        const limits = [{ type: "PersistentVolumeClaim", max: { storage: size } }];
+        const spec = kind === "LimitRange" ? { limits } : { hard: { "requests.storage": size } };
+        return write(token, kind, "shop/limit", { spec, ...more });
+      };
+      const marked = { metadata: { annotations: { "kvorum.io/self-imposed": "true" } } };
+      for (const size of ["1", "2"]) assert.equal(await set(tenant, size), "");
+      assert.equal(await tryDeletion(kind, "shop/limit"), "");
+
+      assert.equal(await set(ROOT, "3", marked), "");
+      assert.equal(await set(tenant, "3", marked), "");
+      assert.match(await set(tenant, "4", marked), /changing an operator's/);
+      const ownerReferences = [{ apiVersion: "v1", kind: "Secret", name: "gone", uid: "gone" }];
+      assert.match(await set(tenant, "3", { metadata: { ownerReferences } }), /an operator's/);
+      if (kind === "ResourceQuota")
+        assert.match(await set(tenant, "3", { status: { used: { pods: "0" } } }), /an operator's/);
+      assert.match(await tryDeletion(kind, "shop/limit"), /deleting an operator's/);
+      assert.match(await tryDeletion(), /could be recreated/);
+
+      assert.equal(await set(ROOT, "3", marked), "");
+      assert.equal(await tryDeletion(), "");
+    });
 
   it("cannot give a new or existing namespace a label that exempts it from a webhook", async () => {
     await configureWebhook({ matchExpressions: [{ key: "exempt", operator: "DoesNotExist" }] });

@@ -128,7 +128,7 @@ export class SimulatedAgent {
         assertRunning: () => undefined,
         explain: async (exit) => exit,
       },
-      removals: new RemovalTracker(platform.clock),
+      removals: new RemovalTracker(common.clock),
       volumeRemover: { sweep: () => undefined },
     });
   }

@@ -300,6 +300,11 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
     await untilStatus(200);
     await cluster.api.send("DELETE", `${RBAC}/clusterroles/sum`);
     await untilStatus(403);
+    // Each role is reconciled separately, and other tests need `view` to be a subset of `admin`.
+    await until("view has lost the rule too", async () => {
+      const view = await cluster.api.send("GET", `${RBAC}/clusterroles/view`);
+      return !JSON.stringify(view.at("rules")).includes('["nodes"]');
+    });
   });
 
   it("lets an account grant only what it holds, unless it may bind or escalate", async () => {

@@ -13,7 +13,13 @@ import {
   splitApiVersion,
 } from "../../model/kubernetes/index.ts";
 import { admitDeletion } from "./admitted-deletions.ts";
-import { findController, isTerminating, withFinalizer, withoutFinalizer } from "./objects.ts";
+import {
+  findController,
+  isTerminating,
+  withFinalizer,
+  withOwners,
+  withoutFinalizer,
+} from "./objects.ts";
 import { isDeploymentRevision } from "./orphans.ts";
 import { hasOperatorPolicy } from "./pod-security/policy.ts";
 import { isControllerCreatedPod } from "./pod-tasks.ts";
@@ -106,11 +112,12 @@ function mayCollect(pass: ReconcileContext, object: AnyKubeObject): boolean {
 }
 
 function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {
-  const { ownerReferences: references = [], ...metadata } = object.metadata;
+  const { ownerReferences: references = [], name } = object.metadata;
   const states = references.map((reference) => getOwnerState(pass, object, reference));
   // A tenant can delete these kinds of owners, but not a namespace that an operator has restricted.
   const isProtected =
-    (hasOperatorPolicy(object) || hasOperatorLimit(pass.view, object)) &&
+    object.kind === "Namespace" &&
+    (hasOperatorPolicy(object) || hasOperatorLimit(pass.view, name)) &&
     references.some(({ kind }) => kind === "Namespace" || kind === "PersistentVolume");
   const isKept = isProtected || states.includes("present");
   // An object that another owner keeps must not hold back a foreground deletion. Pods and
@@ -119,12 +126,8 @@ function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {
   const ownerReferences = references.filter((_, at) =>
     dropsOthers ? states[at] === "present" : states[at] !== "orphaning",
   );
-  if (ownerReferences.length < references.length) {
-    pass.put({
-      ...object,
-      metadata: { ...metadata, ...(ownerReferences.length > 0 && { ownerReferences }) },
-    });
-  } else if (states.length > 0 && !isKept && mayCollect(pass, object)) {
+  if (ownerReferences.length < references.length) pass.put(withOwners(object, ownerReferences));
+  else if (states.length > 0 && !isKept && mayCollect(pass, object)) {
     const waits =
       states.includes("waiting") &&
       !isTerminating(object) &&

@@ -1,19 +1,17 @@
 import { createHash } from "node:crypto";
 import type { TreeView } from "../../lib/util/collections/cow-tree.ts";
 import { listDefinitions, type ResourceRow } from "../../model/index.ts";
-import type {
-  Condition,
-  Event,
-  KubeObject,
-  ObjectMeta,
-  OwnerReference,
-  PodSpec,
-} from "../../model/kubernetes/index.ts";
 import {
+  type Condition,
+  type Event,
   formatTime,
   getDefinedKind,
   KIND_NAMES,
   type Kind,
+  type KubeObject,
+  type ObjectMeta,
+  type OwnerReference,
+  type PodSpec,
   parseTime,
   RESOURCE_KINDS,
 } from "../../model/kubernetes/index.ts";
@@ -87,6 +85,11 @@ export function withoutAnnotation<T extends KubeObject>(object: T, key: string):
   if (value === undefined) return object;
   const hasOthers = Object.keys(annotations).length > 0;
   return { ...object, metadata: { ...metadata, ...(hasOthers && { annotations }) } };
+}
+
+export function withOwners<T extends KubeObject>(object: T, owners: OwnerReference[] = []): T {
+  const { ownerReferences: _previous, ...metadata } = object.metadata;
+  return { ...object, metadata: owners[0] ? { ...metadata, ownerReferences: owners } : metadata };
 }
 
 /** Adds a finalizer, unless the object has it or is already terminating. */

@@ -142,13 +142,8 @@ function* listInvalidWorkloads(
 /** Reports whether a service runs the current pod template of its workload. */
 function isApplied(object: AnyKubeObject, { spec }: ServiceRow): boolean {
   const { kind } = object;
-  if (
-    kind !== "Deployment" &&
-    kind !== "ReplicaSet" &&
-    kind !== "StatefulSet" &&
-    kind !== "DaemonSet"
-  )
-    return true;
+  const isSet = kind === "DaemonSet" || kind === "ReplicaSet" || kind === "StatefulSet";
+  if (!isSet && kind !== "Deployment") return true;
   return getTemplateRevision(object.spec.template) === getTaskRevision(spec.TaskTemplate);
 }
 

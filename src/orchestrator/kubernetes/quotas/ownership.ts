@@ -4,7 +4,8 @@ import { listResources } from "../../../model/index.ts";
 import { type AnyKubeObject, isPolicyEnforced } from "../../../model/kubernetes/index.ts";
 import { getNestedField } from "../../../model/kubernetes/schema/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { withAnnotation, withoutAnnotation } from "../objects.ts";
+import { withAnnotation, withOwners, withoutAnnotation } from "../objects.ts";
+import { isPodFinished } from "../pod-status.ts";
 
 const LIMIT_KINDS: readonly AnyKubeObject["kind"][] = ["LimitRange", "ResourceQuota"];
 const SELF_IMPOSED = "kvorum.io/self-imposed";
@@ -15,15 +16,19 @@ export function isOperatorLimit(object: AnyKubeObject): boolean {
   return LIMIT_KINDS.includes(object.kind) && isPolicyEnforced(object) && !isSelfImposed(object);
 }
 
-/** Reports whether an object is a namespace that contains an operator's limit. */
-export function hasOperatorLimit(view: WorkloadStateView, object: AnyKubeObject): boolean {
-  if (object.kind !== "Namespace") return false;
-  const { name } = object.metadata;
-  const rows = LIMIT_KINDS.flatMap((kind) => listResources(view.resources, kind, name));
+export function hasOperatorLimit(view: WorkloadStateView, namespace: string | undefined): boolean {
+  const rows = LIMIT_KINDS.flatMap((kind) => listResources(view.resources, kind, namespace));
   return rows.some((row) => isOperatorLimit(row.object));
 }
 
-export function changesOperatorLimit(object: AnyKubeObject, before: AnyKubeObject): boolean {
+export function changesOperatorLimit(
+  view: WorkloadStateView,
+  object: AnyKubeObject,
+  before: AnyKubeObject,
+): boolean {
+  // A pod whose status is set to a final phase frees its room, but can keep running.
+  if (object.kind === "Pod" && before.kind === "Pod" && !isPodFinished(before))
+    return isPodFinished(object) && hasOperatorLimit(view, object.metadata.namespace);
   return isOperatorLimit(before) && GUARDED_FIELDS.some((path) => differs(path, object, before));
 }
 
@@ -39,8 +44,7 @@ export function withLimitOwner(
     : before === undefined || !isOperatorLimit(before);
   if (belongsToTenant) return withAnnotation(object, SELF_IMPOSED, "true");
   // The tenant could otherwise delete an owner that it has set, and the limit with it.
-  const { ownerReferences: _owners, ...metadata } = object.metadata;
-  return withoutAnnotation(isSelfImposed(before) ? { ...object, metadata } : object, SELF_IMPOSED);
+  return withoutAnnotation(isSelfImposed(before) ? withOwners(object, []) : object, SELF_IMPOSED);
 }
 
 function isSelfImposed(object: AnyKubeObject | undefined): boolean {

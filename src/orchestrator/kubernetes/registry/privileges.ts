@@ -52,11 +52,9 @@ export function findMissingPrivilege(
   const setting = allowsHost ? undefined : findNewHostAccess(object, before);
   if (setting !== undefined) return `${setting} requires ${HOST_RULE}`;
   if (isOperator) return undefined;
-  if (before !== undefined && changesOperatorLimit(object, before))
-    return `changing an operator's ${object.kind} requires ${OPERATOR_RULE}`;
-  const denial =
-    object.kind === "Namespace" ? findNamespaceDenial(view, object, before) : undefined;
-  if (denial !== undefined) return denial;
+  if (before !== undefined && changesOperatorLimit(view, object, before))
+    return `changing an operator's limit, or the usage that counts toward it, requires ${OPERATOR_RULE}`;
+  if (object.kind === "Namespace") return findNamespaceDenial(view, object, before);
   return allowsHost ? undefined : findNewNodePort(view, object, before);
 }
 
@@ -142,7 +140,7 @@ function describeRestriction(
 ): string | undefined {
   if (object?.kind !== "Namespace") return undefined;
   if (hasOperatorPolicy(object)) return `an operator's ${LABEL_PREFIX}enforce label`;
-  if (hasOperatorLimit(view, object)) return "an operator's ResourceQuota or LimitRange";
+  if (hasOperatorLimit(view, object.metadata.name)) return "an operator's quota or limit";
   return findLabelRestriction(view, object);
 }
 

@@ -37,7 +37,7 @@ import {
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withDefinitionStatus } from "../definitions.ts";
 import { findLimitViolation, listLimits } from "../quotas/limit-ranges.ts";
-import { isOperatorLimit, withLimitOwner } from "../quotas/ownership.ts";
+import { changesOperatorLimit, withLimitOwner } from "../quotas/ownership.ts";
 import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
@@ -96,7 +96,8 @@ export function planWrite(
   else if (request.status) {
     const updated = prepareStatusUpdate(input, before);
     prepared = withStatusMetadata(updated, input);
-    if (prepared === updated && !isOperatorLimit(before)) return planUpdate(updated, seen, row);
+    if (prepared === updated && !changesOperatorLimit(view, updated, before))
+      return planUpdate(updated, seen, row);
   } else prepared = prepareUpdate(input, before);
   const allocated =
     prepared.kind === "Service"

@@ -12,6 +12,7 @@ import {
   findController,
   isTerminating,
   toControllerReference,
+  withOwners,
   withoutFinalizer,
 } from "../objects.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
@@ -84,7 +85,7 @@ function applyPolicy(
   set: StatefulSet,
   pod: Pod | undefined,
 ): void {
-  const { ownerReferences = [], ...metadata } = claim.metadata;
+  const { ownerReferences = [] } = claim.metadata;
   const ordinal = findOrdinal(claim, set);
   if (ordinal === undefined || isTerminating(claim)) return;
   const current = findController(claim);
@@ -109,10 +110,7 @@ function applyPolicy(
     ...ownerReferences.filter((each) => each !== current),
     ...(wanted ? [wanted] : []),
   ];
-  pass.put({
-    ...claim,
-    metadata: { ...metadata, ...(owners.length > 0 && { ownerReferences: owners }) },
-  });
+  pass.put(withOwners(claim, owners));
 }
 
 /** Returns the ordinal in a claim's name, or `undefined` if no template of the set yields it. */

@@ -16,6 +16,7 @@ import {
   toControllerReference,
   toObjectOwner,
   withMetadata,
+  withOwners,
 } from "../objects.ts";
 import { canRelease, findService, resolveOwner } from "../orphans.ts";
 import { isPodFinished } from "../pod-status.ts";
@@ -127,10 +128,6 @@ function getPodSelector(controller: AnyKubeObject): LabelSelector | undefined {
 }
 
 function withoutOwner(pod: Pod, uid: string): Pod {
-  const { ownerReferences: all = [], ...metadata } = pod.metadata;
-  const ownerReferences = all.filter((reference) => reference.uid !== uid);
-  return {
-    ...pod,
-    metadata: { ...metadata, ...(ownerReferences.length > 0 && { ownerReferences }) },
-  };
+  const others = pod.metadata.ownerReferences?.filter((each) => each.uid !== uid);
+  return withOwners(pod, others);
 }

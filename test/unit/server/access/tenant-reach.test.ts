@@ -181,6 +181,9 @@ describe("a namespace's token", { timeout: 120_000 }, () => {
       assert.match(await set(tenant, "3", { metadata: { ownerReferences } }), /an operator's/);
       if (kind === "ResourceQuota")
         assert.match(await set(tenant, "3", { status: { used: { pods: "0" } } }), /an operator's/);
+      const pod = `shop/${kind.toLowerCase()}`;
+      assert.equal(await write(tenant, "Pod", pod, { spec: buildPodSpec() }), "");
+      assert.match(await write(tenant, "Pod", pod, { status: { phase: "Succeeded" } }), /usage/);
       assert.match(await tryDeletion(kind, "shop/limit"), /deleting an operator's/);
       assert.match(await tryDeletion(), /could be recreated/);
 
@@ -247,7 +250,9 @@ describe("a namespace's token", { timeout: 120_000 }, () => {
       assert.equal(await write(token, "Deployment", `shop/${name}`, deployment), "");
     }
     const names = await until("both workloads have services", () => {
-      const rows = [...node.state.workloads.view().services.entries()];
+      const rows = [...node.state.workloads.view().services.entries()].filter(
+        ([, { spec }]) => spec.Owner?.Kind === "Deployment",
+      );
       return rows.length === 2 && rows.map(([, { spec }]) => spec.Name).sort();
     });
     assert.match(names.join(), /^payments-shop-\w+,web-shop$/);

@@ -6,6 +6,7 @@ import {
   decodeObject,
   getNestedField,
   getSchemaForKind,
+  StatusError,
   toArrayOrEmpty,
   toObjectOrEmpty,
   type UnstructuredObject,
@@ -86,6 +87,8 @@ export async function serveAccessApi(
   const { apiVersion, kind, namespaced = false, handle } = review;
   if (namespaced !== (attributes.namespace !== "")) throw createPathNotFoundError();
   if (http.method !== "POST") throw createMethodNotAllowedError();
+  if (http.get("accept").includes(";as=") && !http.accepts("json"))
+    throw new StatusError(406, "NotAcceptable", `a ${kind} is available only as application/json`);
   const type = getSchemaForKind(apiVersion, kind);
   const input = decodeObject(await readObjectBody({ http, client }, type), type).value;
   await catchUp(options, client.token);

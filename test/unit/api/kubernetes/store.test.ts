@@ -52,6 +52,13 @@ describe("Kubernetes API", () => {
       assert.equal((await api.send("GET", "/version", undefined, { authorization })).status, 401);
   });
 
+  it("refuses a review if the client accepts only a table", async () => {
+    const path = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
+    assert.equal((await api.send("POST", path, {}, TABLE)).status, 406);
+    const accept = `${TABLE.accept},application/json`;
+    assert.equal((await api.send("POST", path, {}, { accept })).status, 201);
+  });
+
   it("commits large objects one at a time, and continues after an invalid one", async () => {
     commits.peak = 0;
     const data = { text: "x".repeat(70_000) };

@@ -45,10 +45,12 @@ async function checkStore(client: Client): Promise<{ report: string[]; problems:
   const startedAt = realClock.now();
   let keys = 0;
   let proxies = 0;
+  const authMethods = new Set<unknown>();
   let shortestTtlMs = Number.POSITIVE_INFINITY;
   const archive = client.stream("/v1/snapshot");
   const { warnings, storeBytes } = await visitSnapshotRecords(archive, ({ type, toJson }) => {
     if (type === "KVS") keys++;
+    if (type === "ACLAuthMethod") authMethods.add(asJsonObject(toJson())["Name"]);
     if (type !== "Register" && type !== "Session") return;
     const { Service, TTL } = asJsonObject(toJson());
     const { Kind, Connect } = asJsonObject(Service);
@@ -60,8 +62,13 @@ async function checkStore(client: Client): Promise<{ report: string[]; problems:
   const pause = `Expected pause: about ${Math.ceil(pauseMs / 1000)} s for ${keys} keys`;
   const problems: string[] = [];
   if (proxies > 0) problems.push(`${proxies} instance(s) use the service mesh, which Kvorum lacks`);
-  if (pauseMs > shortestTtlMs)
-    problems.push(`The pause would outlast a session with a TTL of ${shortestTtlMs / 1000} s`);
+  if (pauseMs >= shortestTtlMs / 2)
+    problems.push(`The pause would outlast half of a session's TTL of ${shortestTtlMs / 1000} s`);
+  // Consul 1.8.7 writes only the first auth method to a snapshot.
+  const live = authMethods.size > 0 ? await client.json("GET", "/v1/acl/auth-methods") : [];
+  for (const { Name } of asJsonObjects(live))
+    if (!authMethods.has(Name))
+      problems.push(`Consul's snapshots omit the auth method "${Name}", so it would not move`);
   return { report: [describeRequirements(storeBytes), pause, ...warnings], problems };
 }
 

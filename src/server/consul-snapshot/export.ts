@@ -1,4 +1,4 @@
-import { byteStringToBytes } from "../../lib/util/byte-string.ts";
+import { byteStringToBytes, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { checkStateFormat, streamArchiveState, writeArchive } from "../snapshot-archive/index.ts";
 import {
   decodeKvRecord,
@@ -18,13 +18,14 @@ const ROWS_PER_PAUSE = 100;
 const OWN_RECORDS: ReadonlyMap<string, string> = new Map([
   ["history", "key history record(s)"],
   ["retention", "key history rule(s)"],
-  ["lockDelays", "running lock delay(s), so these keys can be locked at once"],
 ]);
 
 export interface ConsulSnapshotExport {
   readonly index: number;
   /** Describes the data that the archive lacks, one line for each kind. */
   readonly warnings: readonly string[];
+  /** The keys under a lock delay, which Consul's format cannot carry. */
+  readonly delayedKeys: readonly string[];
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
@@ -40,16 +41,20 @@ export async function exportConsulSnapshot(
   const omit = (kind: string, count = 1): void => {
     if (count > 0) omitted.set(kind, (omitted.get(kind) ?? 0) + count);
   };
+  const delayedKeys: string[] = [];
   let chunks: Uint8Array[] = [];
   const meta = await streamArchiveState(archive, async (state, header) => {
     checkStateFormat(header);
-    if (header.stateFormat !== undefined) chunks = await exportState(state, omit, pause);
+    if (header.stateFormat !== undefined)
+      chunks = await exportState(state, omit, delayedKeys, pause);
     else for await (const chunk of state) chunks.push(chunk);
   });
+  omit("running lock delay(s), so these keys can be locked at once", delayedKeys.length);
   const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
   return {
     index: meta.index,
     warnings: [...omitted].map(([kind, count]) => `Left out ${count} ${kind}`),
+    delayedKeys,
     chunks: writeArchive({ meta, id: meta.id, sizeBytes, chunks, isConsulFormat: true }),
   };
 }
@@ -57,11 +62,12 @@ export async function exportConsulSnapshot(
 async function exportState(
   state: AsyncIterable<Uint8Array>,
   omit: (kind: string, count?: number) => void,
+  delayedKeys: string[],
   pause?: () => Promise<void> | undefined,
 ): Promise<Uint8Array[]> {
   const target = { records: new ConsulRecordWriter(), omit };
   const tables = new StateTables();
-  const loader = new SnapshotLoader(tables);
+  const loader = new SnapshotLoader(tables, ({ key }) => delayedKeys.push(byteStringToUtf8(key)));
   const reader = new SnapshotRecordReader();
   let rows = 0;
   for await (const chunk of state) {

@@ -245,7 +245,11 @@ export class MemberReconciler {
     if (this.#deregistered.delete(member.name)) this.#returned.push(member.name);
     if (!member.server && this.#hasServerService(member.name))
       await this.#removeFromCatalog(member.name, "consul");
-    if (this.#isRegistered(wanted)) return void this.#registered.add(member);
+    if (this.#isRegistered(wanted)) {
+      // A server that Raft has yet to add must be checked again.
+      if (!member.server || wanted.service !== undefined) this.#registered.add(member);
+      return;
+    }
     const conflict = findNodeIdConflict(this.#context, wanted.node);
     if (conflict !== undefined)
       return this.#context.logger.warn("Member not registered", {
@@ -437,7 +441,10 @@ export class MemberReconciler {
     // The store creates a missing node even with `skipNodeUpdate`. If the agent has already
     // registered the node, the flag preserves the node's metadata.
     const keepsNode = before === undefined || (before.id === member.id && hasSameAddress);
-    const service = member.server ? this.#buildConsulService(member, port) : undefined;
+    // Clients must not discover a server with another store, such as a retired Consul server.
+    const { servers } = this.#context.raft.status().configuration;
+    const isPeer = member.server && servers.some(({ id }) => id === member.id);
+    const service = isPeer ? this.#buildConsulService(member, port) : undefined;
     return { node, skipNodeUpdate: keepsNode, service, checks: [serfCheck(member.name)] };
   }
 

@@ -46,6 +46,19 @@ describe("migrate check", () => {
     assert.match(out, /Skipped 1 Federation.*Problem: Agent "c1".*Problem: .*dc1, dc2/s);
   });
 
+  it("reports the auth methods that the snapshot omits", async () => {
+    const snapshot = readFileSync(SNAPSHOT.replace("keys-and-sessions", "acl"));
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/snapshot", answer: snapshot },
+      { request: "GET /v1/acl/auth-methods", answer: '[{"Name":"jwt"},{"Name":"second"}]' },
+      { request: "GET /v1/agent/members", answer: "[]" },
+      { request: "GET /v1/catalog/datacenters", answer: '["dc1"]' },
+    ]);
+    const { code, out } = await kvorum(["migrate", "check", `-http-addr=${agent.address}`]);
+    assert.equal(code, 2);
+    assert.deepEqual(out.match(/omit the auth method "\w+"/g), ['omit the auth method "second"']);
+  });
+
   it("names the cause if the token may not read the snapshot", async () => {
     await using agent = await ScriptedAgent.start([
       { request: "GET /v1/snapshot", status: 403, answer: "Permission denied" },

@@ -2,6 +2,7 @@ import { type Clock, Deadline, sleepUnlessAborted } from "../../../lib/platform/
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { findStrayWrites, listDirectWrites } from "./direct-writes.ts";
 import {
   CONFIRMATION_POLL_MS,
   HOLD_GRACE_MS,
@@ -14,7 +15,6 @@ import {
   describeNames,
   findBlockers,
   findStrandedServices,
-  findStrayWrites,
   getSessionPauseLimitMs,
   type SiteMember,
 } from "./preflight.ts";
@@ -29,6 +29,16 @@ import {
 
 /** How long agents have to finish their writes and confirm a hold. */
 const CONFIRMATION_TIMEOUT_MS = 3_000;
+/** The longest lock delay that either store applies. */
+const MAX_LOCK_DELAY_MS = 60_000;
+/** The interval between trial copies while a lock delay is running. */
+const LOCK_DELAY_POLL_MS = 5_000;
+
+/** What a copy lacks. */
+export interface Omissions {
+  readonly leftOut: readonly string[];
+  readonly delayedKeys: readonly string[];
+}
 
 /** Both stores and their agents, as one agent sees them with the operator's token. */
 export interface Site {
@@ -36,8 +46,8 @@ export interface Site {
   readonly participant: Participant;
   readonly clock: Clock;
   listMembers(): readonly SiteMember[];
-  /** Replaces the content of `to` with that of the other store. Returns what was left out. */
-  copy(to: StoreName): Promise<readonly string[]>;
+  /** Replaces the content of `to` with that of the other store. */
+  copy(to: StoreName): Promise<Omissions>;
 }
 
 export interface CutoverRequest {
@@ -59,6 +69,8 @@ export class Coordinator {
   readonly #from: StoreName;
   readonly #source: CutoverStore;
   readonly #target: CutoverStore;
+  /** Set if waiting did not end the lock delays, and the operator has accepted their loss. */
+  #dropsLockDelays = false;
 
   constructor(site: Site, request: CutoverRequest) {
     this.#site = site;
@@ -77,22 +89,19 @@ export class Coordinator {
     if (record?.store !== active || record.holdMs > 0) throw createBusyError();
     if (active === to) return report(`${STORE_TITLES[to]} is already the active store.`);
     await this.#checkSite();
-    const holdMs = await this.#rehearse(record);
+    const holdMs = await this.#rehearse(record, clock.now() + MAX_LOCK_DELAY_MS);
     if (isDryRun) return report(`Dry run: ${STORE_TITLES[active]} is still the active store.`);
     if (signal.aborted) throw new CancelledError();
 
     const heldAt = clock.now();
     const hold = { version: record.version + 1, store: active, holdMs };
-    const hash = await this.#switch(hold, index);
+    const keyIndex = await this.#switch(hold, index);
     await this.#publishCommit(hold);
     const pause = formatSeconds(clock.now() - heldAt);
     report(`${STORE_TITLES[to]} is now the active store. Requests were held for ${pause}.`);
     // A direct write can arrive between the last check and the commit.
-    if ((await this.#source.hashKeys()).hash !== hash)
-      refuseIfAny([
-        `The cutover is complete, but keys in ${STORE_TITLES[active]} have changed since the copy.`,
-        'Run "kvorum migrate status" to list the direct writes.',
-      ]);
+    const late = `The cutover is complete, but these writes reached only ${STORE_TITLES[active]}`;
+    refuseIfAny(describeNames(late, await listDirectWrites(stores, active, keyIndex)));
   }
 
   async #checkSite(): Promise<void> {
@@ -103,7 +112,7 @@ export class Coordinator {
     refuseIfAny(findBlockers(members, confirmations, usage));
     this.#acceptLosses([
       ...(to === "kvorum" ? findStrandedServices(members, usage) : []),
-      ...(await findStrayWrites(this.#target, to)),
+      ...(await findStrayWrites(this.#site.stores, to)),
     ]);
     const names = new Set(members.map(({ name }) => name));
     const departed = [...confirmations.keys()].filter((agent) => !names.has(agent));
@@ -120,19 +129,29 @@ export class Coordinator {
     for (const loss of losses) report(`Warning: ${loss}`);
   }
 
-  /** Measures a copy without holding requests, and returns the time limit for the real one. */
-  async #rehearse({ version }: MigrationRecord): Promise<number> {
-    const { to, maxPauseMs, report } = this.#request;
+  /**
+   * Measures a copy without holding requests, and returns the time limit for the real one. Lock
+   * delays cannot move, so it repeats the copy until none is running, or until `waitUntil`.
+   */
+  async #rehearse(record: MigrationRecord, waitUntil: number): Promise<number> {
+    const { to, maxPauseMs, signal, report } = this.#request;
+    if (signal.aborted) throw new CancelledError();
     const { clock } = this.#site;
     report(`Making a trial copy from ${STORE_TITLES[this.#from]} to ${STORE_TITLES[to]}...`);
     const startedAt = clock.now();
     const before = await this.#source.listObjects();
-    const { leftOut, copied } = await this.#copy(version);
+    const { leftOut, delayedKeys, copied } = await this.#copy(record.version);
+    if (delayedKeys.length > 0 && startedAt < waitUntil) {
+      describeNames("Waiting for lock delays to end", delayedKeys).forEach(report);
+      await sleepUnlessAborted(clock, LOCK_DELAY_POLL_MS, signal);
+      return this.#rehearse(record, waitUntil);
+    }
     // Clients are still writing, so only objects that have not changed must be in the copy.
     const after = await this.#source.listObjects();
     refuseIncompleteCopy(subtract(before, copied.objects).filter((object) => after.has(object)));
     const expectedMs = Math.max(QUIET_PERIOD_MS, clock.now() - startedAt);
-    this.#acceptLosses(leftOut);
+    this.#acceptLosses([...leftOut, ...describeNames("Lock delays would end early", delayedKeys)]);
+    this.#dropsLockDelays = delayedKeys.length > 0;
     const sessionLimitMs = getSessionPauseLimitMs(await this.#source.readUsage());
     const limitMs = Math.min(maxPauseMs, sessionLimitMs);
     const cause = sessionLimitMs < maxPauseMs ? "half of the shortest session TTL" : "-max-pause";
@@ -142,22 +161,22 @@ export class Coordinator {
     return limitMs;
   }
 
-  /** Holds requests, copies the store and commits. Returns the hash of the copied keys. */
-  async #switch(hold: MigrationRecord, index: number): Promise<string> {
+  /** Holds requests, copies the store and commits. Returns the key index of the copy. */
+  async #switch(hold: MigrationRecord, index: number): Promise<number> {
     const { to, signal } = this.#request;
     using deadline = new Deadline(this.#site.clock, hold.holdMs, signal);
     let failure = `The pause reached its limit of ${formatSeconds(hold.holdMs)}`;
-    let hash: string | undefined;
+    let keyIndex: number | undefined;
     // If the outcome of this write is unknown, the agents end the hold at its deadline.
     if (!(await this.#source.writeRecord(hold, index))) throw createBusyError();
     try {
-      hash = await raceWithAbortSignal(this.#prepare(hold, deadline.signal), deadline.signal);
+      keyIndex = await raceWithAbortSignal(this.#prepare(hold, deadline.signal), deadline.signal);
     } catch (error) {
       crashOnBug(error);
       if (!deadline.hasExpired) failure = getErrorMessage(error);
     }
-    const active = await this.#decide(hold, hash === undefined ? hold.store : to);
-    if (hash !== undefined && active === to) return hash;
+    const active = await this.#decide(hold, keyIndex === undefined ? hold.store : to);
+    if (keyIndex !== undefined && active === to) return keyIndex;
     const result = `The cutover was aborted, and ${STORE_TITLES[active]} is the active store.`;
     throw new KvorumError("conflict", `${failure}\n${result}`);
   }
@@ -175,13 +194,15 @@ export class Coordinator {
     }
   }
 
-  /** Makes the target a verified copy of the source, and returns the hash of its keys. */
-  async #prepare(hold: MigrationRecord, signal: AbortSignal): Promise<string> {
+  /** Makes the target a verified copy of the source, and returns its key index. */
+  async #prepare(hold: MigrationRecord, signal: AbortSignal): Promise<number> {
     const { report } = this.#request;
     report(`${await this.#awaitConfirmations(hold, signal)} agents are holding requests.`);
     const keyIndex = await this.#source.readKeyIndex();
     const quietPeriod = sleepUnlessAborted(this.#site.clock, QUIET_PERIOD_MS, signal);
-    const { leftOut, original, copied } = await this.#copy(hold.version);
+    const { leftOut, delayedKeys, original, copied } = await this.#copy(hold.version);
+    if (!this.#dropsLockDelays)
+      refuseIfAny(describeNames("Repeat the command. A lock delay has begun on", delayedKeys));
     this.#acceptLosses(leftOut);
     await quietPeriod;
 
@@ -191,8 +212,8 @@ export class Coordinator {
       ...subtract(original.objects, objects),
     ];
     if ((await this.#source.readKeyIndex()) !== keyIndex) {
-      const keys = await this.#source.listKeysWrittenAfter(keyIndex);
-      changes.push(...(keys.length > 0 ? keys.map((key) => `key ${key}`) : ["a key or lock"]));
+      const written = await listDirectWrites(this.#site.stores, this.#from, keyIndex);
+      changes.push(...(written.length > 0 ? written : ["a key or lock"]));
     }
     const changed =
       `${STORE_TITLES[this.#from]} changed while all agents held requests. ` +
@@ -204,7 +225,7 @@ export class Coordinator {
     if (!isCurrent || copied.hash !== original.hash) missing.push("keys");
     refuseIncompleteCopy(missing);
     report(`Copied and verified ${original.count} keys and ${objects.size} other objects.`);
-    return original.hash;
+    return keyIndex;
   }
 
   /** Waits until every member and every registered agent holds requests. Returns their number. */
@@ -224,11 +245,11 @@ export class Coordinator {
   }
 
   async #copy(version: number): Promise<CopyResult> {
-    const [leftOut, original] = await Promise.all([
+    const [omissions, original] = await Promise.all([
       this.#site.participant.guardCopy(version, () => this.#site.copy(this.#request.to)),
       summarize(this.#source),
     ]);
-    return { leftOut, original, copied: await summarize(this.#target) };
+    return { ...omissions, original, copied: await summarize(this.#target) };
   }
 
   /** Ends the hold in favor of `store`, unless an agent has ended it. Returns the active store. */
@@ -264,8 +285,7 @@ interface Summary {
   readonly objects: ReadonlySet<string>;
 }
 
-interface CopyResult {
-  readonly leftOut: readonly string[];
+interface CopyResult extends Omissions {
   readonly original: Summary;
   readonly copied: Summary;
 }

@@ -1,5 +1,5 @@
 import { MAX_LISTED_NAMES } from "./limits.ts";
-import { type CutoverStore, STORE_TITLES, type StoreName, type StoreUsage } from "./store.ts";
+import type { StoreUsage } from "./store.ts";
 
 /** A member of the gossip pool that has not left. */
 export interface SiteMember {
@@ -49,18 +49,6 @@ export function findStrandedServices(
   return describeNames(
     "These services are registered on Consul servers, which will no longer update their health",
     filterOnConsulServers(services, members).map(({ node, id }) => `${id} on ${node}`),
-  );
-}
-
-/** Describes the keys that programs have written to a store since it handed over. */
-export async function findStrayWrites(
-  standby: CutoverStore,
-  name: StoreName,
-): Promise<readonly string[]> {
-  const { record, index } = await standby.readRecord();
-  return describeNames(
-    `These keys were written directly to ${STORE_TITLES[name]}'s servers after the last cutover`,
-    record?.isCommit === true ? await standby.listKeysWrittenAfter(index) : [],
   );
 }
 

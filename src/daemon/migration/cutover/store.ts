@@ -39,6 +39,17 @@ export interface StoreUsage {
   readonly services: readonly { readonly node: string; readonly id: string }[];
 }
 
+export interface StoreItem {
+  /** The kind and the identity of the item, without secrets. */
+  readonly name: string;
+  readonly createIndex: number;
+  readonly modifyIndex: number;
+  /** Set if the last write may not be a program's, as when the store releases a lock. */
+  readonly mayChange: boolean;
+  /** Set if the item can end without a request, together with a session, a node or a timer. */
+  readonly mayExpire: boolean;
+}
+
 /** The operations that the coordinator of a cutover needs. */
 export interface CutoverStore extends RecordStore {
   readConfirmations(): Promise<ReadonlyMap<string, number>>;
@@ -50,8 +61,8 @@ export interface CutoverStore extends RecordStore {
   hashKeys(): Promise<{ readonly count: number; readonly hash: string }>;
   /** Describes each session, registration, prepared query and ACL object in a few words. */
   listObjects(): Promise<ReadonlySet<string>>;
-  /** Returns some of the keys that were written after `index`. Ignores released locks. */
-  listKeysWrittenAfter(index: number): Promise<readonly string[]>;
+  /** Visits each key, session, service, prepared query and ACL object. */
+  visitItems(visit: (item: StoreItem) => void): Promise<void>;
 }
 
 export function getOtherStore(store: StoreName): StoreName {

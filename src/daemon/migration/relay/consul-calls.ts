@@ -231,7 +231,7 @@ function decodeList<T>(
   return (value) => asJsonObjects(value).flatMap(decode);
 }
 
-function decodeIndexes({ CreateIndex = 0, ModifyIndex = 0 }: JsonObject): typeof NO_INDEXES {
+export function decodeIndexes({ CreateIndex = 0, ModifyIndex = 0 }: JsonObject): typeof NO_INDEXES {
   return { createIndex: Number(CreateIndex), modifyIndex: Number(ModifyIndex) };
 }
 

@@ -15,14 +15,30 @@ import {
   type JsonValue,
 } from "../../../lib/util/json.ts";
 import * as schema from "../../../lib/util/schema.ts";
-import { MAX_LISTED_NAMES, MAX_PAUSE_MS } from "../cutover/limits.ts";
-import type { CutoverStore, MigrationRecord, StoredRecord, StoreUsage } from "../cutover/store.ts";
+import { MAX_PAUSE_MS } from "../cutover/limits.ts";
+import type {
+  CutoverStore,
+  MigrationRecord,
+  StoredRecord,
+  StoreItem,
+  StoreUsage,
+} from "../cutover/store.ts";
+import { decodeIndexes } from "./consul-calls.ts";
 import { COPY_TIMEOUT_MS, RECORD_TIMEOUT_MS } from "./limits.ts";
-import { checkStatus, getHeader, readChunks, readJson, type StoreApi } from "./store-api.ts";
+import {
+  checkStatus,
+  getHeader,
+  readBody,
+  readChunks,
+  readJson,
+  type StoreApi,
+} from "./store-api.ts";
 
 const PREFIX = "kvorum/migration/";
 const AGENT_PREFIX = `${PREFIX}agents/`;
 const RECORD_URL = `/v1/kv/${PREFIX}record`;
+/** Consul 1.8.7 accepts 64 operations in a transaction, and a probe needs one for itself. */
+const KEYS_PER_PROBE = 63;
 
 /** The lists that a cutover compares: their paths, nouns, and fields that are safe to print. */
 const OBJECT_LISTS = [
@@ -125,7 +141,9 @@ export class HttpStore implements CutoverStore {
   async hashKeys(): Promise<{ readonly count: number; readonly hash: string }> {
     const hash = createHash("sha256");
     let count = 0;
-    await this.#scanKeys(({ Key, Value, Flags, Session, LockIndex, CreateIndex, ModifyIndex }) => {
+    await this.#scan("kv/?recurse", (entry) => {
+      const { Key, Value, Flags, Session, LockIndex, CreateIndex, ModifyIndex } = entry;
+      if (asString(Key).startsWith(PREFIX)) return;
       count++;
       const indexes = `${LockIndex} ${CreateIndex} ${ModifyIndex}`;
       hash.update(`${Key} ${Value ?? ""} ${Flags} ${Session ?? ""} ${indexes}\n`);
@@ -133,30 +151,39 @@ export class HttpStore implements CutoverStore {
     return { count, hash: hash.digest("hex") };
   }
 
-  async listKeysWrittenAfter(index: number): Promise<readonly string[]> {
-    const keys: string[] = [];
-    await this.#scanKeys(({ Key, ModifyIndex, LockIndex, Session }) => {
-      const isReleasedLock = LockIndex !== 0 && !Session;
-      if (Number(ModifyIndex) > index && !isReleasedLock && keys.length <= MAX_LISTED_NAMES)
-        keys.push(asString(Key));
+  async visitItems(visit: (item: StoreItem) => void): Promise<void> {
+    await this.#scan("kv/?recurse", (entry) => {
+      const { Key, LockIndex, Session } = entry;
+      const mayChange = asString(Key).startsWith(PREFIX) || (LockIndex !== 0 && !Session);
+      visit(toItem(`key ${Key}`, entry, mayChange || Boolean(Session), mayChange));
     });
-    return keys;
+    await this.#scanObjects(visit);
   }
 
   async listObjects(): Promise<ReadonlySet<string>> {
     const objects = new Set<string>();
-    const add = (name: string, { ModifyIndex }: JsonObject): void =>
-      void objects.add(`${name} (index ${ModifyIndex})`);
-    for (const [path, noun, field] of OBJECT_LISTS)
-      if (this.#options.hasAcls || !path.startsWith("acl/"))
-        await this.#scan(path, (row) => add(`${noun} ${row[field]}`, row));
-    await this.#scan("internal/ui/nodes", (node) => {
-      const { Node, Checks } = node;
-      objects.add(`node ${Node}`);
-      for (const service of listServices(node)) add(`service ${service["ID"]} on ${Node}`, service);
-      for (const { CheckID } of asJsonObjects(Checks)) objects.add(`check ${CheckID} on ${Node}`);
-    });
+    await this.#scanObjects(
+      ({ name, modifyIndex }) => objects.add(`${name} (index ${modifyIndex})`),
+      ({ Node, Checks }) => {
+        objects.add(`node ${Node}`);
+        for (const { CheckID } of asJsonObjects(Checks)) objects.add(`check ${CheckID} on ${Node}`);
+      },
+    );
     return objects;
+  }
+
+  /** Returns those of `keys` under a lock delay, which Consul reveals only in an error's text. */
+  async filterDelayedKeys(keys: readonly string[]): Promise<readonly string[]> {
+    const delayed: string[] = [];
+    for (let first = 0; first < keys.length; first += KEYS_PER_PROBE) {
+      // The empty key makes the leader refuse the transaction before it reaches the log.
+      const batch = [...keys.slice(first, first + KEYS_PER_PROBE), ""];
+      const body = Buffer.from(JSON.stringify(batch.map((Key) => ({ KV: { Verb: "lock", Key } }))));
+      const refusal = await this.#call({ method: "PUT", url: "/v1/txn", body }, readBody, 409);
+      for (const { OpIndex, What } of asJsonObjects(JSON.parse(refusal.toString()).Errors))
+        if (asString(What).endsWith("lock delay")) delayed.push(asString(batch[Number(OpIndex)]));
+    }
+    return delayed;
   }
 
   /** Rejects if the token may not read policies. */
@@ -179,9 +206,21 @@ export class HttpStore implements CutoverStore {
     return toStrings(asJsonObject(result)["Warnings"]);
   }
 
-  #scanKeys(visit: (entry: JsonObject) => void): Promise<void> {
-    return this.#scan("kv/?recurse", (entry) => {
-      if (!asString(entry["Key"]).startsWith(PREFIX)) visit(entry);
+  async #scanObjects(
+    visit: (item: StoreItem) => void,
+    visitNode?: (node: JsonObject) => void,
+  ): Promise<void> {
+    for (const [path, noun, field] of OBJECT_LISTS)
+      if (this.#options.hasAcls || !path.startsWith("acl/"))
+        await this.#scan(path, (row) => {
+          const mayExpire = Boolean(row["Node"] || row["Session"] || row["ExpirationTime"]);
+          visit(toItem(`${noun} ${row[field]}`, row, mayExpire));
+        });
+    await this.#scan("internal/ui/nodes", (node) => {
+      visitNode?.(node);
+      const isAgent = asJsonObjects(node["Checks"]).some(({ CheckID }) => CheckID === "serfHealth");
+      for (const service of listServices(node))
+        visit(toItem(`service ${service["ID"]} on ${node["Node"]}`, service, isAgent));
     });
   }
 
@@ -204,6 +243,7 @@ export class HttpStore implements CutoverStore {
   async #call<T>(
     request: Partial<InternalRequest> & { readonly url: string; readonly timeoutMs?: number },
     read: (response: RouteResponse) => Promise<T>,
+    expectedStatus?: number,
   ): Promise<T> {
     const { title, api, token, clock } = this.#options;
     using deadline = new Deadline(
@@ -214,7 +254,8 @@ export class HttpStore implements CutoverStore {
     const { signal } = deadline;
     try {
       const sent = api.send({ method: "GET", token, signal, ...request });
-      return await raceWithAbortSignal(sent.then(checkStatus).then(read), signal);
+      const checked = sent.then((response) => checkStatus(response, expectedStatus));
+      return await raceWithAbortSignal(checked.then(read), signal);
     } catch (error) {
       crashOnBug(error);
       if (deadline.hasExpired) api.rotate?.();
@@ -224,6 +265,10 @@ export class HttpStore implements CutoverStore {
       throw new KvorumError(code, `${title}'s servers failed on ${path}: ${reason}`);
     }
   }
+}
+
+function toItem(name: string, row: JsonObject, mayExpire: boolean, mayChange = false): StoreItem {
+  return { name, ...decodeIndexes(row), mayChange, mayExpire };
 }
 
 /** Omits the `consul` service, which each store registers for its own servers. */

@@ -3,8 +3,9 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { tryParseDurationMs } from "../../../lib/util/duration.ts";
 import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
 import { Coordinator, type Site } from "../cutover/coordinator.ts";
+import { findStrayWrites } from "../cutover/direct-writes.ts";
 import { DEFAULT_MAX_PAUSE_MS, MAX_PAUSE_MS } from "../cutover/limits.ts";
-import { findBlockers, findStrayWrites } from "../cutover/preflight.ts";
+import { findBlockers } from "../cutover/preflight.ts";
 import { getOtherStore, STORE_TITLES } from "../cutover/store.ts";
 
 type Report = (line: string) => void;
@@ -57,7 +58,7 @@ async function describeMigration(site: Site): Promise<RouteResponse> {
   const standby = getOtherStore(store);
   const problems = [
     ...findBlockers(members, await active.readConfirmations(), await active.readUsage()),
-    ...(await findStrayWrites(site.stores[standby], standby).catch((error: unknown) => {
+    ...(await findStrayWrites(site.stores, standby).catch((error: unknown) => {
       crashOnBug(error);
       return [getErrorMessage(error)];
     })),

@@ -8,7 +8,7 @@ import { assert, crashOnBug } from "../../../lib/util/assert.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { RpcBackend } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import type { Site } from "../cutover/coordinator.ts";
+import type { Omissions, Site } from "../cutover/coordinator.ts";
 import { Participant } from "../cutover/participant.ts";
 import type { SiteMember } from "../cutover/preflight.ts";
 import {
@@ -121,16 +121,19 @@ async function copyStore(
   { consul, kvorum }: Readonly<Record<StoreName, HttpStore>>,
   to: StoreName,
   pause: () => Promise<void>,
-): Promise<readonly string[]> {
+): Promise<Omissions> {
+  const snapshots = await import("../../../server/consul-snapshot/index.ts");
   if (to === "kvorum") {
-    const skipped = await kvorum.restoreSnapshot(Readable.from(await consul.saveSnapshot()));
-    return skipped.filter((line) => !CONSUL_BOOKKEEPING.test(line));
+    const archive = await consul.saveSnapshot();
+    const freedKeys = await snapshots.listFreedKeys(Readable.from(archive), pause);
+    const delayedKeys = await consul.filterDelayedKeys(freedKeys);
+    const skipped = await kvorum.restoreSnapshot(Readable.from(archive));
+    return { leftOut: skipped.filter((line) => !CONSUL_BOOKKEEPING.test(line)), delayedKeys };
   }
-  const { exportConsulSnapshot } = await import("../../../server/consul-snapshot/index.ts");
-  const archive = await kvorum.saveSnapshot();
-  const { chunks, warnings } = await exportConsulSnapshot(Readable.from(archive), pause);
+  const archive = Readable.from(await kvorum.saveSnapshot());
+  const { chunks, warnings, delayedKeys } = await snapshots.exportConsulSnapshot(archive, pause);
   await consul.restoreSnapshot(chunks);
-  return warnings;
+  return { leftOut: warnings, delayedKeys };
 }
 
 function listSiteMembers(lan: GossipService): readonly SiteMember[] {

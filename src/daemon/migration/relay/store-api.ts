@@ -39,10 +39,10 @@ export function readBody(response: RouteResponse): Promise<Buffer> {
   return collectBytes(readChunks(response), MAX_DECODED_RESPONSE_BYTES, tooLarge);
 }
 
-/** Throws `KvorumError` unless the status is 200 or 404. */
-export async function checkStatus(response: RouteResponse): Promise<RouteResponse> {
+/** Throws `KvorumError` unless the status is `expected` or 404. */
+export async function checkStatus(response: RouteResponse, expected = 200): Promise<RouteResponse> {
   const { status } = response;
-  if (status === 200 || status === 404) return response;
+  if (status === expected || status === 404) return response;
   const text = (await readBody(response)).toString().trim() || `Status ${status}`;
   const code = ERROR_TEXTS.find(([pattern]) => pattern.test(text))?.[1] ?? "internal";
   throw new KvorumError(status === 403 ? "permission-denied" : code, text);

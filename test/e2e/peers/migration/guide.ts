@@ -38,7 +38,8 @@ export class Guide {
       try {
         return await this.run(host, `kvorum migrate cutover -to=${to}`);
       } catch (error) {
-        const transient = /its limit of|did not confirm|: session on |failed to decode response/;
+        const transient =
+          /its limit of|did not confirm|delay has begun|: session on |failed to decode response/;
         if (attempt === 3 || !transient.test(String(error))) throw error;
         console.log(String(error));
       }

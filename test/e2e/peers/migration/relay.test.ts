@@ -135,17 +135,40 @@ inNamespace(
         guide.startKvorum(spare);
       });
 
+      step("waits for the lock delays of released and of deleted keys", async () => {
+        await guide.waitUntilReady();
+        for (const Behavior of ["release", "delete"]) {
+          const { ID } = await client.put("session/create", { Behavior, LockDelay: "60s" });
+          await client.put(`kv/delayed/${Behavior}?acquire=${ID}`);
+          await client.put(`session/destroy/${ID}`);
+        }
+        const command = site.spawn("cutover", PROGRAM, CUTOVER.split(" "), spare.env);
+        await until("the trial copy ends", () => /Waiting|Expected/.test(command.log()));
+        await command.kill();
+        assert.match(command.log(), /lock delays to end: delayed.delete, delayed.release\n/);
+        // A restore makes Consul forget its lock delays.
+        await server.output(CONSUL, "snapshot save delayed.snap");
+        await server.output(CONSUL, "snapshot restore delayed.snap");
+      });
+
       step("moves a blocking query to Kvorum, and reports later writes to Consul", async () => {
         await guide.waitUntilReady();
         const [{ ModifyIndex }] = await client.get<[{ ModifyIndex: number }]>("kv/agent");
         const watch = client.get(`kv/agent?raw&index=${ModifyIndex}`);
+        const policy = await client.put("acl/policy", { Name: "revoked" });
+        const session = await client.put("session/create", { Behavior: "delete" });
+        await client.put(`kv/ephemeral?acquire=${session.ID}`);
         await guide.cutOver(client, "kvorum");
+        await spare.put("kv/new");
         await spare.put("kv/agent", 2);
         assert.equal(await watch, 2);
         await server.put("kv/late");
+        await server.put(`session/destroy/${session.ID}`);
+        for (const path of ["kv/direct", `acl/policy/${policy.ID}`])
+          await server.api.json("DELETE", `/v1/${path}`);
         assert.match(
           await spare.output(PROGRAM, "migrate status"),
-          /after the last cutover: late\n/,
+          /last cutover: key direct \(deleted\), key late, policy revoked \(deleted\)\n/,
         );
         const json = await spare.output(PROGRAM, "migrate status --format json");
         assert.equal(JSON.parse(json).Active, "Kvorum");
@@ -185,6 +208,17 @@ inNamespace(
           peers.sort(),
           site.spares.map(({ ip }) => `${ip}:8300`),
         );
+      });
+
+      step("does not advertise a retired Consul server that starts again", async () => {
+        server.configure("rejoin", { retry_join: [spare.ip] });
+        guide.startConsul(server);
+        await until("the server is in the catalog", async () => {
+          const checks = await spare.get<{ Status: string }[]>("health/node/s1");
+          return checks[0]?.Status === "passing";
+        });
+        const instances = await spare.get<{ Node: string }[]>("catalog/service/consul");
+        assert.ok(instances.length > 0 && instances.every(({ Node }) => Node !== server.name));
       });
     });
   },

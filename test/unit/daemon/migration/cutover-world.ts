@@ -4,6 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import {
   Coordinator,
   type CutoverRequest,
+  type Omissions,
 } from "../../../../src/daemon/migration/cutover/coordinator.ts";
 import {
   DEFAULT_MAX_PAUSE_MS,
@@ -71,6 +72,8 @@ export class CutoverWorld {
   /** The time that the next copy spends between saving and restoring. */
   nextCopyMs = 0;
   leftOut: readonly string[] = [];
+  /** When the lock delay of the key `lock` ends. */
+  lockDelayEndsAt = 0;
   /** Called before and after each operation of the protocol. */
   onStep = (): void => undefined;
   onRestored = (): void => undefined;
@@ -238,11 +241,12 @@ export class CutoverWorld {
     });
   }
 
-  async #copy(process: Process, to: StoreName): Promise<readonly string[]> {
+  async #copy(process: Process, to: StoreName): Promise<Omissions> {
     const saved = await this.#step(process, getOtherStore(to), ({ content, index }) => ({
       content: structuredClone(content),
       index,
     }));
+    const delayedKeys = this.now < this.lockDelayEndsAt ? ["lock"] : [];
     const delayMs = this.nextCopyMs;
     this.nextCopyMs = 0;
     await this.#sleep(process, delayMs);
@@ -253,7 +257,7 @@ export class CutoverWorld {
       store.notify();
       this.onRestored();
     });
-    return this.leftOut;
+    return { leftOut: this.leftOut, delayedKeys };
   }
 
   async #runClient(process: Process, { gate }: Participant): Promise<void> {
@@ -323,8 +327,12 @@ export class CutoverWorld {
         readKeyIndex: () => step((_, store) => store.index),
         hashKeys: () => step(({ keys }) => ({ count: keys.size, hash: [...keys].join() })),
         listObjects: () => step((_, store) => store.objects),
-        listKeysWrittenAfter: (index) =>
-          step(({ keys }) => [...keys].filter(([, at]) => at > index).map(([key]) => key)),
+        visitItems: (visit) =>
+          step(({ keys }) => {
+            const flags = { mayChange: false, mayExpire: false };
+            for (const [key, index] of keys)
+              visit({ name: `key ${key}`, createIndex: index, modifyIndex: index, ...flags });
+          }),
       };
     };
     return { consul: open("consul"), kvorum: open("kvorum") };

@@ -176,11 +176,50 @@ describe("a simulated cutover", () => {
     const world = await createWorld();
     await world.cutOver("kvorum");
     world.stores.consul.put("late");
-    assert.match(await world.cutOver("consul"), /written directly.*: late/);
+    assert.match(await world.cutOver("consul"), /written directly.*: key late/);
     world.stores.consul.content.keys.delete("late");
     world.leftOut = ["2 workloads"];
     assert.match(await world.cutOver("consul"), /2 workloads\nUse -force/);
     assert.equal(await world.cutOver("consul", { isForced: true }), "");
+  });
+
+  it("reports a deletion on the retired store, but not one on the active store", async () => {
+    const world = await createWorld();
+    for (const key of ["x", "y"]) world.stores.consul.put(key);
+    await world.cutOver("kvorum");
+    world.stores.consul.content.keys.delete("x");
+    world.stores.kvorum.content.keys.delete("y");
+    assert.match(await world.cutOver("consul"), /cutover: key x \(deleted\)\nUse -force/);
+  });
+
+  it("names a direct write that arrives between the verification and the commit", async () => {
+    const world = await createWorld();
+    const report = (line: string): void => {
+      if (line.startsWith("Copied and verified")) world.stores.consul.put("late");
+    };
+    assert.match(await world.cutOver("kvorum", { report }), /reached only Consul: key late$/);
+  });
+
+  it("waits for a running lock delay, even with -force", async () => {
+    const world = await createWorld();
+    world.lockDelayEndsAt = world.now + 15_000;
+    const { result } = world.command("a", "kvorum", { isForced: true });
+    await world.runUntil("the delay ends", () => world.now >= world.lockDelayEndsAt);
+    assert.equal(world.active, "consul");
+    await world.runUntil("the command succeeds", () => result() === "");
+  });
+
+  it("aborts if a lock delay begins after the trial copy, even with -force", async () => {
+    const world = await createWorld();
+    world.onRestored = () => (world.lockDelayEndsAt = Infinity);
+    assert.match(await world.cutOver("kvorum", { isForced: true }), /begun on: lock\n.*aborted/);
+  });
+
+  it("needs -force if some lock delay is always running", async () => {
+    const world = await createWorld();
+    world.lockDelayEndsAt = Infinity;
+    assert.match(await world.cutOver("kvorum"), /would end early: lock\nUse -force/);
+    assert.equal(await world.cutOver("kvorum", { isForced: true }), "");
   });
 
   it("lets a new agent find Kvorum after Consul has stopped", async () => {

@@ -10,8 +10,8 @@ import { failCommand, formatTooManyArgsError, withApiClient } from "../command-h
 import { describeRequirements, visitSnapshotRecords } from "../consul/snapshot-records.ts";
 import { escapeControlCharacters } from "../escape.ts";
 
-/** A cutover measures, loads and verifies the store. Each takes about as long as this check. */
-const PASSES_PER_CUTOVER = 3;
+/** Measured with 100,000 and 1,000,000 keys, a copy takes 3.5 to 4 times as long as this check. */
+const PASSES_PER_CUTOVER = 4;
 /** The time to hold and release the agents. */
 const COORDINATION_MS = 1000;
 /** Serf's member statuses "leaving" and "failed". */
@@ -27,8 +27,8 @@ export const migrateCheckCommand: Command = {
   run: (flags, terminal) =>
     withApiClient({ flags, terminal, errorPrefix: "Error checking Consul" }, async (client) => {
       if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
-      const { report, problems } = await checkStore(client);
-      problems.push(...(await checkAgents(client)));
+      const { report, problems, usedNodes } = await checkStore(client);
+      problems.push(...(await checkAgents(client, usedNodes)));
       const directory = flags.string("consul-data-dir");
       if (directory !== "")
         for (const file of await inspectConsulDirectory(new LocalFileSystem(), directory))
@@ -40,11 +40,19 @@ export const migrateCheckCommand: Command = {
     }),
 };
 
+interface StoreFindings {
+  readonly report: string[];
+  readonly problems: string[];
+  /** The names of the nodes on which applications have services or sessions. */
+  readonly usedNodes: ReadonlySet<unknown>;
+}
+
 /** Converts a snapshot as a restore would, and estimates the pause from the time taken. */
-async function checkStore(client: Client): Promise<{ report: string[]; problems: string[] }> {
+async function checkStore(client: Client): Promise<StoreFindings> {
   const startedAt = realClock.now();
   let keys = 0;
   let proxies = 0;
+  const usedNodes = new Set<unknown>();
   const authMethods = new Set<unknown>();
   let shortestTtlMs = Number.POSITIVE_INFINITY;
   const archive = client.stream("/v1/snapshot");
@@ -52,8 +60,9 @@ async function checkStore(client: Client): Promise<{ report: string[]; problems:
     if (type === "KVS") keys++;
     if (type === "ACLAuthMethod") authMethods.add(asJsonObject(toJson())["Name"]);
     if (type !== "Register" && type !== "Session") return;
-    const { Service, TTL } = asJsonObject(toJson());
-    const { Kind, Connect } = asJsonObject(Service);
+    const { Node, Service, TTL } = asJsonObject(toJson());
+    const { ID, Kind, Connect } = asJsonObject(Service);
+    if (type === "Session" || (ID && ID !== "consul")) usedNodes.add(Node);
     if (Kind || asJsonObject(Connect)["Native"]) proxies++;
     shortestTtlMs = Math.min(shortestTtlMs, tryParseDurationMs(asString(TTL)) || shortestTtlMs);
   });
@@ -69,13 +78,22 @@ async function checkStore(client: Client): Promise<{ report: string[]; problems:
   for (const { Name } of asJsonObjects(live))
     if (!authMethods.has(Name))
       problems.push(`Consul's snapshots omit the auth method "${Name}", so it would not move`);
-  return { report: [describeRequirements(storeBytes), pause, ...warnings], problems };
+  return { report: [describeRequirements(storeBytes), pause, ...warnings], problems, usedNodes };
 }
 
-async function checkAgents(client: Client): Promise<readonly string[]> {
-  const problems = asJsonObjects(await client.json("GET", "/v1/agent/members"))
+async function checkAgents(
+  client: Client,
+  usedNodes: ReadonlySet<unknown>,
+): Promise<readonly string[]> {
+  const members = asJsonObjects(await client.json("GET", "/v1/agent/members"));
+  const problems = members
     .filter(({ Status }) => UNREACHABLE_STATUSES.has(Status))
     .map(({ Name }) => `Agent "${Name}" is not alive. Start it, or remove it with force-leave`);
+  const servers = members.filter(({ Tags }) => asJsonObject(Tags)["role"] === "consul");
+  // A datacenter without clients moves with downtime, which keeps the servers' registrations.
+  for (const { Name } of servers.length < members.length ? servers : [])
+    if (usedNodes.has(Name))
+      problems.push(`Server "${Name}" has services or sessions, which a cutover cannot move`);
   const datacenters = await client.json("GET", "/v1/catalog/datacenters");
   if (isJsonArray(datacenters) && datacenters.length > 1)
     problems.push(`Kvorum cannot federate with Consul, which serves ${datacenters.join(", ")}`);

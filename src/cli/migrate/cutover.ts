@@ -24,7 +24,7 @@ export const migrateStatusCommand: Command = {
         `Active store: ${Active}${InProgress ? " (a cutover is in progress)" : ""}`,
         `Migrating agents: ${MigratingAgents} of ${Agents}`,
         ...problems,
-        `${problems.length === 0 ? "Ready" : "Not ready"} to cut over to ${Standby}.`,
+        `${problems.length === 0 && !InProgress ? "Ready" : "Not ready"} to cut over to ${Standby}.`,
       ]);
     }),
 };

@@ -25,6 +25,11 @@ const INDEX_NAMES: ReadonlyMap<string, string> = new Map([
   [WATCH_TOPICS.aclBootstrap, "acl-token-bootstrap"],
 ]);
 
+/** The check types that Consul 1.8.7 lacks, with the versions that added them. */
+const NEWER_CHECK_TYPES = new Map(Object.entries({ h2ping: "1.10", udp: "1.13" }));
+/** Matches quoted text, an escape, a character class, or the start of a named group. */
+const REGEXP_TOKENS = /\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]|\(\?</gs;
+
 export function exportKey(entry: KvEntry, { records, omit }: ExportTarget): void {
   if (entry.expiresAfterMs !== undefined) omit("expiry time(s), so these keys stay until deleted");
   records.add("KVS", {
@@ -47,8 +52,14 @@ export function* exportStoreTables(tables: StateTables, target: ExportTarget): G
     const ttl = session.ttl || (session.isLease ? `${session.lockDelayNs}ns` : "");
     yield records.add("Session", parseFields(writeSession({ ...session, ttl })));
   }
-  for (const [, query] of tables.queries.rows.entries())
-    yield records.add("PreparedQuery", parseFields(writePreparedQuery(query)));
+  for (const [, query] of tables.queries.rows.entries()) {
+    // Consul 1.8.7 crashes on a named group without the P.
+    const regexp = query.template.regexp.replace(REGEXP_TOKENS, (token) =>
+      token === "(?<" ? "(?P<" : token,
+    );
+    const template = { ...query.template, regexp };
+    yield records.add("PreparedQuery", parseFields(writePreparedQuery({ ...query, template })));
+  }
   for (const [, config] of tables.autopilot.rows.entries())
     records.add("Autopilot", convertDurationsToNs(parseFields(writeAutopilotConfig(config))));
   for (const [, entry] of tables.objects.rows.configEntries.entries())
@@ -77,6 +88,8 @@ function* exportCatalog(tables: StateTables, { records, omit }: ExportTarget): G
     yield records.add("Register", { Node: service.node, SkipNodeUpdate: true, Service });
   }
   for (const [, check] of tables.checks.rows.entries()) {
+    const since = NEWER_CHECK_TYPES.get(check.type);
+    if (since) omit(`${check.type} check(s), once a Consul agent older than ${since} takes over`);
     const fields = parseFields(writeCheck(check, "null"));
     const Definition = convertDurationsToNs(asJsonObject(fields["Definition"]));
     const Check = { ...fields, Definition };

@@ -14,12 +14,16 @@ import type { Participant } from "./participant.ts";
 import {
   describeNames,
   findBlockers,
+  findDeparted,
   findStrandedServices,
+  getRegisteredAgent,
   getSessionPauseLimitMs,
+  listAgentNames,
   type SiteMember,
 } from "./preflight.ts";
 import {
   buildOutcome,
+  COPIER_SUFFIX,
   type CutoverStore,
   getOtherStore,
   type MigrationRecord,
@@ -62,7 +66,7 @@ export interface CutoverRequest {
   readonly report: (line: string) => void;
 }
 
-/** Runs one cutover. It stores nothing but the record, so it may die at any point. */
+/** Runs one cutover. The record alone decides the outcome, so it may die at any point. */
 export class Coordinator {
   readonly #site: Site;
   readonly #request: CutoverRequest;
@@ -89,6 +93,9 @@ export class Coordinator {
     if (record?.store !== active || record.holdMs > 0) throw createBusyError();
     if (active === to) return report(`${STORE_TITLES[to]} is already the active store.`);
     await this.#checkSite();
+    // A restore is unconditional, so every later hold must wait for this agent, even if it freezes.
+    await this.#source.writeConfirmation(participant.name + COPIER_SUFFIX, 0);
+    if ((await this.#source.readRecord()).index !== index) throw createBusyError();
     const holdMs = await this.#rehearse(record, clock.now() + MAX_LOCK_DELAY_MS);
     if (isDryRun) return report(`Dry run: ${STORE_TITLES[active]} is still the active store.`);
     if (signal.aborted) throw new CancelledError();
@@ -114,8 +121,7 @@ export class Coordinator {
       ...(to === "kvorum" ? findStrandedServices(members, usage) : []),
       ...(await findStrayWrites(this.#site.stores, to)),
     ]);
-    const names = new Set(members.map(({ name }) => name));
-    const departed = [...confirmations.keys()].filter((agent) => !names.has(agent));
+    const departed = findDeparted(members, confirmations);
     if (departed.length === 0) return;
     // An agent that an operator has removed may only be cut off.
     report(`Waiting ${formatSeconds(RECORD_LEASE_MS)} for removed agents to stop serving...`);
@@ -234,8 +240,8 @@ export class Coordinator {
     const endsAt = clock.now() + CONFIRMATION_TIMEOUT_MS;
     while (!signal.aborted) {
       const confirmations = await this.#source.readConfirmations();
-      const members = this.#site.listMembers().filter(({ role }) => role !== "consul-server");
-      const agents = new Set([...confirmations.keys(), ...members.map(({ name }) => name)]);
+      const registered = [...confirmations.keys()].map(getRegisteredAgent);
+      const agents = new Set([...registered, ...listAgentNames(this.#site.listMembers())]);
       const silent = [...agents].filter((name) => confirmations.get(name) !== hold.version);
       if (silent.length === 0) return agents.size;
       if (clock.now() >= endsAt) refuseIfAny(describeNames("These agents did not confirm", silent));

@@ -53,6 +53,10 @@ export class Participant {
     this.gate = new RequestGate(options.clock, options.record.store);
   }
 
+  get name(): string {
+    return this.#options.name;
+  }
+
   get record(): MigrationRecord {
     return this.#record;
   }

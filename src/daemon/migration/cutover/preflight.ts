@@ -1,5 +1,5 @@
 import { MAX_LISTED_NAMES } from "./limits.ts";
-import type { StoreUsage } from "./store.ts";
+import { AGENT_PREFIX, COPIER_SUFFIX, type StoreUsage } from "./store.ts";
 
 /** A member of the gossip pool that has not left. */
 export interface SiteMember {
@@ -31,6 +31,13 @@ export function findBlockers(
       select(({ name, role }) => role === "participant" && !confirmations.has(name)),
     ),
     ...describeNames(
+      "A removed agent may still overwrite a store with its copy. " +
+        "Start it again, or make sure that its process is dead and then delete its key",
+      findDeparted(members, confirmations)
+        .filter((name) => name.endsWith(COPIER_SUFFIX))
+        .map((name) => AGENT_PREFIX + name),
+    ),
+    ...describeNames(
       "Programs hold sessions directly on these Consul servers. Point them at a client agent",
       filterOnConsulServers(usage.sessions, members).map(({ node }) => node),
     ),
@@ -39,6 +46,23 @@ export function findBlockers(
       usage.datacenters.length > 1 ? usage.datacenters : [],
     ),
   ];
+}
+
+/** Returns the registrations whose agents have left, or have become Consul's servers again. */
+export function findDeparted(
+  members: readonly SiteMember[],
+  confirmations: ReadonlyMap<string, number>,
+): readonly string[] {
+  const agents = new Set(listAgentNames(members));
+  return [...confirmations.keys()].filter((name) => !agents.has(getRegisteredAgent(name)));
+}
+
+export function listAgentNames(members: readonly SiteMember[]): readonly string[] {
+  return members.filter(({ role }) => role !== "consul-server").map(({ name }) => name);
+}
+
+export function getRegisteredAgent(registration: string): string {
+  return registration.replace(COPIER_SUFFIX, "");
 }
 
 /** Describes the services whose agents are Consul servers, and therefore do not move. */

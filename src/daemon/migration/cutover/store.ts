@@ -2,6 +2,12 @@ export type StoreName = "consul" | "kvorum";
 
 export const STORE_TITLES = { consul: "Consul", kvorum: "Kvorum" } as const;
 
+/** The prefix of the migration's own keys. */
+export const KEY_PREFIX = "kvorum/migration/";
+export const AGENT_PREFIX = `${KEY_PREFIX}agents/`;
+/** Ends the name of a second registration, which an agent adds before it copies a store. */
+export const COPIER_SUFFIX = "/copier";
+
 /**
  * Says which store is active. The record with the highest version is in force, and its successor
  * can be created only by a compare-and-set in the store that it names.

@@ -12,6 +12,10 @@ import type { StoreApi } from "./store-api.ts";
 const RELAYED_HEADERS =
   /^(x-consul-(?!default-acl|translate)|x-cache|age$|allow$|retry-after|x-content-|content-sec)/i;
 
+/** Marks a request for Consul. A Kvorum agent that has taken a server's address refuses it. */
+export const FOR_CONSUL_HEADER = "x-kvorum-for-consul";
+export const MISDIRECTED_STATUS = 421;
+
 /** Sends requests to the HTTP API of one of Consul's servers, and fails over to the others. */
 export class ConsulServers implements StoreApi, Disposable {
   readonly #clients: Client[];
@@ -38,8 +42,17 @@ export class ConsulServers implements StoreApi, Disposable {
     let failure = "";
     for (const client of [...this.#clients]) {
       try {
-        const options = { headers, signal, ...(body && { body }) };
-        return toRouteResponse(await client.open(method, url, options));
+        const options = {
+          headers: { ...headers, [FOR_CONSUL_HEADER]: "1" },
+          signal,
+          ...(body && { body }),
+        };
+        const message = await client.open(method, url, options);
+        if (message.statusCode !== MISDIRECTED_STATUS) return toRouteResponse(message);
+        message.resume();
+        failure = `${client.endpoint.origin}: it runs Kvorum`;
+        if (this.#clients[0] === client) this.rotate();
+        if (!isReplayable) break;
       } catch (error) {
         if (!(error instanceof TransportError)) throw error;
         // The error's own message has the URL, whose path may contain a token.

@@ -14,6 +14,7 @@ import { CancelledError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { RPC_TIMEOUT_MS } from "../../../model/index.ts";
 import type { RequestGate } from "../cutover/gate.ts";
+import { FOR_CONSUL_HEADER, MISDIRECTED_STATUS } from "./consul-servers.ts";
 import { toAbortSignal } from "./gated-backend.ts";
 import { COPY_TIMEOUT_MS, DEFAULT_WAIT_MS } from "./limits.ts";
 import { readBody, type StoreApi } from "./store-api.ts";
@@ -86,7 +87,17 @@ export function createGatedRoutes(
     if (!STORE_ROUTES.some((pattern) => pattern.test(route.path))) return route;
     return {
       ...route,
-      handle: (call, own) => (call.method === "GET" ? read(call) : write(route, call, own)),
+      async handle(call, own) {
+        if (call.header(FOR_CONSUL_HEADER))
+          return {
+            status: MISDIRECTED_STATUS,
+            contentType: "",
+            headers: [],
+            json: false,
+            body: "",
+          };
+        return call.method === "GET" ? read(call) : write(route, call, own);
+      },
     };
   });
 }

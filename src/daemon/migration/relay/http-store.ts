@@ -16,12 +16,14 @@ import {
 } from "../../../lib/util/json.ts";
 import * as schema from "../../../lib/util/schema.ts";
 import { MAX_PAUSE_MS } from "../cutover/limits.ts";
-import type {
-  CutoverStore,
-  MigrationRecord,
-  StoredRecord,
-  StoreItem,
-  StoreUsage,
+import {
+  AGENT_PREFIX,
+  type CutoverStore,
+  KEY_PREFIX,
+  type MigrationRecord,
+  type StoredRecord,
+  type StoreItem,
+  type StoreUsage,
 } from "../cutover/store.ts";
 import { decodeIndexes } from "./consul-calls.ts";
 import { COPY_TIMEOUT_MS, RECORD_TIMEOUT_MS } from "./limits.ts";
@@ -34,9 +36,7 @@ import {
   type StoreApi,
 } from "./store-api.ts";
 
-const PREFIX = "kvorum/migration/";
-const AGENT_PREFIX = `${PREFIX}agents/`;
-const RECORD_URL = `/v1/kv/${PREFIX}record`;
+const RECORD_URL = `/v1/kv/${KEY_PREFIX}record`;
 /** Consul 1.8.7 accepts 64 operations in a transaction, and a probe needs one for itself. */
 const KEYS_PER_PROBE = 63;
 
@@ -143,7 +143,7 @@ export class HttpStore implements CutoverStore {
     let count = 0;
     await this.#scan("kv/?recurse", (entry) => {
       const { Key, Value, Flags, Session, LockIndex, CreateIndex, ModifyIndex } = entry;
-      if (asString(Key).startsWith(PREFIX)) return;
+      if (asString(Key).startsWith(KEY_PREFIX)) return;
       count++;
       const indexes = `${LockIndex} ${CreateIndex} ${ModifyIndex}`;
       hash.update(`${Key} ${Value ?? ""} ${Flags} ${Session ?? ""} ${indexes}\n`);
@@ -154,7 +154,7 @@ export class HttpStore implements CutoverStore {
   async visitItems(visit: (item: StoreItem) => void): Promise<void> {
     await this.#scan("kv/?recurse", (entry) => {
       const { Key, LockIndex, Session } = entry;
-      const mayChange = asString(Key).startsWith(PREFIX) || (LockIndex !== 0 && !Session);
+      const mayChange = asString(Key).startsWith(KEY_PREFIX) || (LockIndex !== 0 && !Session);
       visit(toItem(`key ${Key}`, entry, mayChange || Boolean(Session), mayChange));
     });
     await this.#scanObjects(visit);

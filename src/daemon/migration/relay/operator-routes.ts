@@ -5,7 +5,7 @@ import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
 import { Coordinator, type Site } from "../cutover/coordinator.ts";
 import { findStrayWrites } from "../cutover/direct-writes.ts";
 import { DEFAULT_MAX_PAUSE_MS, MAX_PAUSE_MS } from "../cutover/limits.ts";
-import { findBlockers } from "../cutover/preflight.ts";
+import { findBlockers, findStrandedServices } from "../cutover/preflight.ts";
 import { getOtherStore, STORE_TITLES } from "../cutover/store.ts";
 
 type Report = (line: string) => void;
@@ -50,14 +50,18 @@ function startCutover(site: Site, { query }: HttpApiRequest): RouteResponse {
 
 async function describeMigration(site: Site): Promise<RouteResponse> {
   const { record } = await site.stores[site.participant.record.store].readRecord();
-  const { store, holdMs } = record ?? site.participant.record;
+  // A restored snapshot can contain an outdated record.
+  const known = site.participant.record;
+  const { store, holdMs } = record !== undefined && record.version > known.version ? record : known;
   const members = site.listMembers();
   const agents = members.filter(({ role }) => role !== "consul-server");
   const participants = agents.filter(({ role }) => role === "participant");
   const active = site.stores[store];
   const standby = getOtherStore(store);
+  const usage = await active.readUsage();
   const problems = [
-    ...findBlockers(members, await active.readConfirmations(), await active.readUsage()),
+    ...findBlockers(members, await active.readConfirmations(), usage),
+    ...(store === "consul" ? findStrandedServices(members, usage) : []),
     ...(await findStrayWrites(site.stores, standby).catch((error: unknown) => {
       crashOnBug(error);
       return [getErrorMessage(error)];

@@ -55,6 +55,9 @@ inNamespace(
       });
 
       step("gives each request only the permissions of its own token", async () => {
+        const direct = await server.put("session/create");
+        assert.match((await server.run(PROGRAM, "migrate check")).stdout, /Problem: Server "s1"/);
+        await server.put(`session/destroy/${direct.ID}`);
         await guide.prepare();
         await guide.preload(client);
         await guide.swap(client);
@@ -176,13 +179,26 @@ inNamespace(
         assert.match(denied.stderr, /KVORUM_HTTP_TOKEN/);
       });
 
+      step("does not take a Kvorum agent at a server's address for Consul", async () => {
+        await guide.kill(server, "kill -TERM");
+        const migration = { consul_servers: [`${server.ip}:8500`], token: guide.token };
+        const role = { server: false, bootstrap_expect: 0, retry_join: [spare.ip] };
+        const kvorum = server.startKvorum({
+          ...role,
+          migration: { ...migration, consul_data_dir: server.consulDataDir },
+        });
+        await waitForWrite(server);
+        const { stderr } = await server.run(PROGRAM, "migrate cutover -to=consul -dry-run -force");
+        assert.match(stderr, /No Consul server is reachable.*it runs Kvorum/);
+        await kvorum.terminate();
+      });
+
       step("keeps its locks while the agents restart without the migration settings", async () => {
         const check = { Name: "rare", TCP: `${client.ip}:8500`, Interval: "500h" };
         await client.put("agent/check/register", { ...check, Status: "passing" });
         const create = () => client.put("session/create", { NodeChecks: ["rare"] });
         const session = await until("a session", create);
         const lock = await client.get("kv/a%20%C3%BC");
-        await guide.kill(server, "kill -TERM");
         await guide.run(spare, "kvorum force-leave", server.name);
         for (const host of [...site.spares, client]) {
           await (host === client ? host.kvorum?.kill() : host.kvorum?.terminate());

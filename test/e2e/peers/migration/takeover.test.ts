@@ -95,6 +95,13 @@ async function moveWithDowntime(site: Site): Promise<void> {
   await host.put("agent/service/maintenance/kept?enable=false");
   await host.put("agent/maintenance?enable=true");
   await host.put("kv/later", 1);
+  const Template = { Type: "name_prefix_match", Regexp: "^t[(?<]\\(?<(?<x>.*)$" };
+  const query = { Name: "t", Template, Service: { Service: "kept" } };
+  await host.api.json("POST", "/v1/query", { body: JSON.stringify(query) });
+  await host.put("agent/check/register", { Name: "udp", UDP: `${host.ip}:8600`, Interval: "500h" });
+  const save = () => host.output(PROGRAM, "snapshot save -format=consul udp.snap");
+  await until("the export lists the check", async () => /1 udp check/.test(await save()));
+  await host.put("agent/check/deregister/udp");
   const changed = await readAgent(host);
   await assert.rejects(host.exportToConsul(), /Error exporting/);
   await kvorum.kill();
@@ -113,6 +120,8 @@ async function moveWithDowntime(site: Site): Promise<void> {
   await host.output(CONSUL, "snapshot restore back.snap");
   assert.deepEqual(await readAgent(host), changed);
   assert.equal(await host.get("kv/later?raw"), 1);
+  const [restored] = await host.get<[typeof query]>("query");
+  assert.equal(restored.Template.Regexp, "^t[(?<]\\(?<(?P<x>.*)$");
 }
 
 async function exchangeStores(site: Site): Promise<void> {

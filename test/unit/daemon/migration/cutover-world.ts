@@ -59,6 +59,7 @@ interface Process {
   readonly clock: Clock;
   isAlive: boolean;
   cutOffUntil: number;
+  frozenUntil: number;
 }
 
 export class CutoverWorld {
@@ -139,9 +140,17 @@ export class CutoverWorld {
       now: () => this.now as MonotonicMs,
       wall: () => this.now as UnixMs,
       soon: (run) => void clock.after(0, run),
-      after: (ms, run) => this.after(ms, () => process.isAlive && run()),
+      after: (ms, run) => {
+        const fire = (): void => {
+          if (this.now < process.frozenUntil)
+            timer = this.after(process.frozenUntil - this.now, fire);
+          else if (process.isAlive) run();
+        };
+        let timer = this.after(ms, fire);
+        return { [Symbol.dispose]: () => timer[Symbol.dispose]() };
+      },
     };
-    const process: Process = { name, clock, isAlive: true, cutOffUntil: 0 };
+    const process: Process = { name, clock, isAlive: true, cutOffUntil: 0, frozenUntil: 0 };
     const participant = new Participant({
       name,
       stores: this.#connect(process),
@@ -158,6 +167,10 @@ export class CutoverWorld {
   kill(name: string): void {
     this.#getAgent(name).process.isAlive = false;
     this.#agents.delete(name);
+  }
+
+  freeze(name: string, ms: number): void {
+    this.#getAgent(name).process.frozenUntil = this.now + ms;
   }
 
   cutOff(name: string, ms: number): void {
@@ -272,9 +285,10 @@ export class CutoverWorld {
         store.put(key);
         return store === this.stores[this.active] ? undefined : "The standby acknowledged a write";
       };
-      const overdue = process.clock.after(DEFAULT_MAX_PAUSE_MS + HOLD_GRACE_MS + 3_000, () =>
-        this.#violations.push("A request was held for too long"),
-      );
+      const overdue = process.clock.after(DEFAULT_MAX_PAUSE_MS + HOLD_GRACE_MS + 3_000, () => {
+        if (startedAt >= process.frozenUntil)
+          this.#violations.push("A request was held for too long");
+      });
       try {
         const violation = await gate.run({
           kind,

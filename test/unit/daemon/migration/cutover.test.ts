@@ -222,6 +222,28 @@ describe("a simulated cutover", () => {
     assert.equal(await world.cutOver("kvorum", { isForced: true }), "");
   });
 
+  for (const to of ["kvorum", "consul"] as const)
+    it(`keeps ${to} inactive while a frozen and removed agent may still copy to it`, async () => {
+      const world = await createWorld();
+      if (to === "consul") await world.cutOver("kvorum");
+      world.nextCopyMs = 1_000;
+      const frozen = world.command("c", to, { isDryRun: true });
+      await world.runUntil("the snapshot is saved", () => world.nextCopyMs === 0);
+      world.freeze("c", 30_000);
+      world.members.pop();
+      assert.match(await world.cutOver(to, { isForced: true }), /its key: .*agents.c.copier$/);
+      await world.runUntil("the copy ends", () => frozen.result() !== undefined);
+      world.kill("c");
+      world.stores[world.active].content.confirmations.delete("c/copier");
+      assert.equal(await world.cutOver(to), "");
+    });
+
+  it("does not wait for an agent whose host runs a Consul server again", async () => {
+    const world = await createWorld();
+    world.stores.consul.content.confirmations.set("server", 0);
+    assert.equal(await world.cutOver("kvorum"), "");
+  });
+
   it("lets a new agent find Kvorum after Consul has stopped", async () => {
     const world = await createWorld();
     await world.cutOver("kvorum");

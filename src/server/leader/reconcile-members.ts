@@ -442,8 +442,8 @@ export class MemberReconciler {
     // registered the node, the flag preserves the node's metadata.
     const keepsNode = before === undefined || (before.id === member.id && hasSameAddress);
     // Clients must not discover a server with another store, such as a retired Consul server.
-    const { servers } = this.#context.raft.status().configuration;
-    const isPeer = member.server && servers.some(({ id }) => id === member.id);
+    const servers = member.server ? this.#context.raft.status().configuration.servers : [];
+    const isPeer = servers.some(({ id }) => id === member.id);
     const service = isPeer ? this.#buildConsulService(member, port) : undefined;
     return { node, skipNodeUpdate: keepsNode, service, checks: [serfCheck(member.name)] };
   }

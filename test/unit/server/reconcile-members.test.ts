@@ -52,6 +52,7 @@ async function reconcile(
       onChange: () => ({ [Symbol.dispose]: noop }),
     },
     raft: {
+      status: () => ({ configuration: { servers: [] } }),
       async propose(command: Uint8Array): Promise<unknown> {
         const isUnregistered =
           bench.store.health.node("n1").value.length === 0 &&
@@ -110,6 +111,12 @@ describe("MemberReconciler", () => {
       await reconcile(bench, NEW, false);
       assert.equal(bench.store.catalog.nodeServices("n1").value?.services.length, remaining);
     });
+
+  it("registers no consul service for a server outside the Raft configuration", async () => {
+    const bench = new StoreHarness();
+    await reconcile(bench, NEW, false, [{ ...member(OLD), name: "s2", server: true }]);
+    assert.deepEqual(bench.store.catalog.nodeServices("s2").value?.services, []);
+  });
 
   it("preserves the metadata of an agent that registers concurrently with the leader", async () => {
     const bench = new StoreHarness();

@@ -36,6 +36,7 @@ export interface ParticipantOptions {
  * and waits for the agent, or has written its hold before that read.
  */
 export class Participant {
+  readonly name: string;
   readonly gate: RequestGate;
   readonly #options: ParticipantOptions;
   #record: MigrationRecord;
@@ -47,14 +48,11 @@ export class Participant {
   #expectsCopy = false;
 
   constructor(options: ParticipantOptions) {
+    this.name = options.name;
     this.#options = options;
     this.#record = options.record;
     this.#holdEndsAt = options.clock.now();
     this.gate = new RequestGate(options.clock, options.record.store);
-  }
-
-  get name(): string {
-    return this.#options.name;
   }
 
   get record(): MigrationRecord {

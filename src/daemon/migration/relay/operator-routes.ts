@@ -5,7 +5,7 @@ import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
 import { Coordinator, type Site } from "../cutover/coordinator.ts";
 import { findStrayWrites } from "../cutover/direct-writes.ts";
 import { DEFAULT_MAX_PAUSE_MS, MAX_PAUSE_MS } from "../cutover/limits.ts";
-import { findBlockers, findStrandedServices } from "../cutover/preflight.ts";
+import { findBlockers, findStrandedServices, listAgentNames } from "../cutover/preflight.ts";
 import { getOtherStore, STORE_TITLES } from "../cutover/store.ts";
 
 type Report = (line: string) => void;
@@ -54,8 +54,7 @@ async function describeMigration(site: Site): Promise<RouteResponse> {
   const known = site.participant.record;
   const { store, holdMs } = record !== undefined && record.version > known.version ? record : known;
   const members = site.listMembers();
-  const agents = members.filter(({ role }) => role !== "consul-server");
-  const participants = agents.filter(({ role }) => role === "participant");
+  const participants = members.filter(({ role }) => role === "participant");
   const active = site.stores[store];
   const standby = getOtherStore(store);
   const usage = await active.readUsage();
@@ -71,7 +70,7 @@ async function describeMigration(site: Site): Promise<RouteResponse> {
     Active: STORE_TITLES[store],
     Standby: STORE_TITLES[standby],
     InProgress: holdMs > 0,
-    Agents: agents.length,
+    Agents: listAgentNames(members).length,
     MigratingAgents: participants.length,
     Problems: problems,
   });

@@ -111,7 +111,7 @@ export class Workloads implements AsyncDisposable {
 
   /**
    * Runs `action`, and asserts that Vault's leader and the holder of `consul lock` stay the same.
-   * Both give up their lock when their own agent restarts, so this first waits for holders.
+   * Both give up their lock if their agent restarts slowly, so this first waits for holders.
    */
   async keepingLocks(action: () => Promise<unknown>): Promise<void> {
     const before = await this.#waitForLockHolders();

@@ -1,6 +1,5 @@
 import { InterruptibleSleeper, sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
-import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import {
@@ -84,8 +83,7 @@ class OrphanedVolumeTracker {
   *applyView(view: WorkloadStateView): Generator<void, void> {
     const before = this.#view;
     this.#view = view;
-    const oldVolumes = before?.volumes ?? new CowTree<VolumeRow>().freeze();
-    for (const { key, after } of diffTrees(oldVolumes, view.volumes)) {
+    for (const { key, after } of diffTrees(before?.volumes, view.volumes)) {
       if (after?.removing === true) this.#track(after, view);
       else {
         this.#removing.delete(key);

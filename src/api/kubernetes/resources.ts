@@ -81,13 +81,12 @@ export function getApiPath(apiVersion: string): string {
 
 function describeBuiltInKind(kind: BuiltInKind): ServedResource {
   const view = createPassThroughView(getApiVersion(kind), kind);
-  return { kind, view, stored: view, subresources: listSubresources(kind) };
+  return { kind, view, stored: view, subresources: listSubresources(kind, view) };
 }
 
-function listSubresources(kind: BuiltInKind): readonly Subresource[] {
-  const hasStatus = getSchemaForKind(getApiVersion(kind), kind).fields.has("status");
+function listSubresources(kind: BuiltInKind, { type }: ResourceView): readonly Subresource[] {
   return [
-    ...(hasStatus ? (["status"] as const) : []),
+    ...(type.fields.has("status") ? (["status"] as const) : []),
     ...(SCALABLE_KINDS.includes(kind) ? (["scale"] as const) : []),
     ...(kind === "Namespace" ? (["finalize"] as const) : []),
     ...(kind === "ServiceAccount" ? (["token"] as const) : []),

@@ -1,4 +1,5 @@
 import { InterruptibleSleeper, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { iterateResources, USAGE_INTERVAL_MS } from "../../model/index.ts";
 import {
@@ -8,7 +9,6 @@ import {
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { diffRows } from "../kubernetes/owned-rows.ts";
 import type { AutoscaleController } from "./controller.ts";
 
 /**
@@ -41,7 +41,7 @@ export class Autoscaler {
     let previous: WorkloadStateView["services"] | undefined;
     while (!signal.aborted) {
       const { services, resources } = this.#context.view();
-      for (const { key, after } of diffRows(previous, services)) {
+      for (const { key, after } of diffTrees(previous, services)) {
         if (after?.spec.Labels[SERVICE_OPTION_LABELS.autoscaleMax] === undefined)
           labeled.delete(key);
         else labeled.add(key);

@@ -7,7 +7,7 @@ export class MultiMap {
    * The entries, sharded by a hash of the key, because growing one `Map` of a million keys would
    * block the event loop. Most keys have one value, which is stored without a `Set`.
    */
-  readonly #shards = new Map<number, Map<string, string | Set<string>>>();
+  readonly #shards: Map<string, string | Set<string>>[] = [];
 
   add(key: string, value: string): void {
     const shard = this.#getShard(key);
@@ -38,11 +38,7 @@ export class MultiMap {
     let hash = 0;
     for (let at = 0; at < key.length; at++) hash = (Math.imul(hash, 31) + key.charCodeAt(at)) | 0;
     const position = (hash >>> 1) % SHARD_COUNT;
-    let shard = this.#shards.get(position);
-    if (shard === undefined) {
-      shard = new Map();
-      this.#shards.set(position, shard);
-    }
-    return shard;
+    this.#shards[position] ??= new Map();
+    return this.#shards[position];
   }
 }

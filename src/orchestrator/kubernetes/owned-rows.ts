@@ -1,5 +1,3 @@
-import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
-import { CowTree, type FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import { buildResourceId } from "../../model/index.ts";
 import type { WorkloadRows } from "../../model/workload/index.ts";
 
@@ -14,14 +12,6 @@ export const OWNED_TABLES = [
 ] as const;
 export type OwnedTable = (typeof OWNED_TABLES)[number];
 export type OwnedRow = WorkloadRows[OwnedTable];
-
-/** Returns the differences of a table between two views. Without `before`, every row is new. */
-export function diffRows<Row>(
-  before: FrozenTree<Row> | undefined,
-  after: FrozenTree<Row>,
-): ReturnType<typeof diffTrees<Row>> {
-  return diffTrees(before ?? new CowTree<Row>().freeze(), after);
-}
 
 /** Returns the ID of the Kubernetes object that owns a row. The object may no longer exist. */
 export function findOwnerId(row: OwnedRow | undefined): string | undefined {

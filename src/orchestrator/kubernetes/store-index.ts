@@ -1,3 +1,4 @@
+import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
 import { CowTree, getPrefixRangeEnd, type TreeView } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
@@ -32,7 +33,7 @@ import { MAX_LOAD_BALANCER_ADDRESSES } from "./limits.ts";
 import { MultiMap } from "./multi-map.ts";
 import { HostIndex } from "./network/host-index.ts";
 import { getEventExpiry, isTerminating, listNamespacedKinds } from "./objects.ts";
-import { diffRows, findOwnerId, OWNED_TABLES, type OwnedRow } from "./owned-rows.ts";
+import { findOwnerId, OWNED_TABLES, type OwnedRow } from "./owned-rows.ts";
 import type { Steps } from "./steps.ts";
 import {
   listIndexKeys,
@@ -101,7 +102,7 @@ export class StoreIndex {
       this.#listener.fire(TOPICS.cluster);
       this.#listener.enqueue(buildResourceId("Service", API_SERVICE.namespace, API_SERVICE.name));
     }
-    for (const { key, before, after } of diffRows(previous?.resources, view.resources)) {
+    for (const { key, before, after } of diffTrees(previous?.resources, view.resources)) {
       this.#updateObject(view, key, before, after);
       this.hosts.updateObject(before, after);
       // A new leader queues every object anyway.
@@ -117,11 +118,11 @@ export class StoreIndex {
     yield* this.#updateOwnedRows(previous, view);
     yield* this.hosts.update(previous, view);
     yield* this.#updateProxyUsage(previous, view);
-    for (const { key, before, after } of diffRows(previous?.certificates, view.certificates)) {
+    for (const { key, before, after } of diffTrees(previous?.certificates, view.certificates)) {
       if (before?.problem !== after?.problem) this.#listener.fire(TOPICS.acmeProblem(key));
       yield;
     }
-    for (const { key, before, after } of diffRows(previous?.tasks, view.tasks)) {
+    for (const { key, before, after } of diffTrees(previous?.tasks, view.tasks)) {
       this.#reindex(key, listTaskKeys(before), listTaskKeys(after));
       this.#listener.fire(TOPICS.task(key));
       for (const serviceId of new Set([before?.serviceId, after?.serviceId]))
@@ -246,7 +247,7 @@ export class StoreIndex {
 
   *#updateOwnedRows(previous: WorkloadStateView | undefined, view: WorkloadStateView): Steps {
     for (const table of OWNED_TABLES) {
-      for (const { key, before, after } of diffRows<OwnedRow>(previous?.[table], view[table])) {
+      for (const { key, before, after } of diffTrees<OwnedRow>(previous?.[table], view[table])) {
         const owners = [findOwnerId(before), findOwnerId(after)];
         const [previousKeys = [], keys = []] = owners.map((owner) =>
           owner === undefined ? [] : [ROW_INDEXES.owned(table, owner)],
@@ -256,7 +257,7 @@ export class StoreIndex {
         yield;
       }
     }
-    for (const { key, before, after } of diffRows(previous?.services, view.services)) {
+    for (const { key, before, after } of diffTrees(previous?.services, view.services)) {
       this.#reindex(key, listServiceKeys(before), listServiceKeys(after));
       this.#listener.fire(TOPICS.service(key));
       yield;
@@ -265,7 +266,7 @@ export class StoreIndex {
 
   *#updateProxyUsage(previous: WorkloadStateView | undefined, view: WorkloadStateView): Steps {
     for (const table of ["routes", "services"] as const)
-      for (const row of diffRows<RouteRow | ServiceRow>(previous?.[table], view[table]))
+      for (const row of diffTrees<RouteRow | ServiceRow>(previous?.[table], view[table]))
         yield this.#reindex(row.key, listRouteKeys(row.before), listRouteKeys(row.after));
     const http = this.members.count(ROW_INDEXES.routes("http")) > 0;
     const tlsUsers = this.members.count(ROW_INDEXES.routes("https")) + view.certificates.size;
@@ -277,7 +278,7 @@ export class StoreIndex {
   *#updateNodes(previous: WorkloadStateView | undefined, view: WorkloadStateView): Steps {
     const { fire } = this.#listener;
     let hasStatusChanged = false;
-    for (const { key, before, after } of diffRows(previous?.nodes, view.nodes)) {
+    for (const { key, before, after } of diffTrees(previous?.nodes, view.nodes)) {
       this.#enqueueNode(this.#nodeNames.get(key));
       if (!deepEqual(before?.spec.Labels, after?.spec.Labels)) fire(TOPICS.nodeLabels);
       if (before?.spec.Availability !== after?.spec.Availability) fire(TOPICS.nodeStates);

@@ -3,13 +3,13 @@
 import { crashOnBug } from "../../lib/util/assert.ts";
 import {
   type ClusterProblem,
-  type Explanation,
   explain,
   getProblemId,
   getResource,
   iterateResources,
   listDefinitions,
   recognizeExplanation,
+  toProblemText,
 } from "../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -143,17 +143,13 @@ function inspect(inspection: Inspection, object: AnyKubeObject): Finding | undef
   }
 }
 
-function toFinding(Code: Finding["Code"], Reason: Explanation): Finding {
-  return { Code, Reason, Message: Reason.Text };
-}
-
 /** Finds finalizers that nothing removes. A pod that does not stop is a problem of its service. */
 function findStuckDeletion({ now }: Inspection, { metadata }: KubeObject): Finding | undefined {
   const { finalizers = [], deletionTimestamp = "" } = metadata;
   const Since = parseTime(deletionTimestamp);
   if (finalizers.length === 0 || now - Since < MAX_STOP_DELAY_MS) return undefined;
   const reason = explain("awaits-finalizers", { text: finalizers.join(", ") });
-  return { ...toFinding("deletion-stuck", reason), Since };
+  return { Code: "deletion-stuck", ...toProblemText(reason), Since };
 }
 
 function findBlockedSchedule(
@@ -176,7 +172,8 @@ function findBlockedSchedule(
   if (Since === undefined || now - Since < MAX_SCHEDULE_DELAY_MS) return undefined;
   const command = `kubectl delete job -n ${namespace} ${name}`;
   const reason = explain("schedule-blocked", { name, time: formatTime(Since), command });
-  return { ...toFinding("schedule-blocked", reason), Since, related: `Job ${namespace}/${name}` };
+  const related = `Job ${namespace}/${name}`;
+  return { Code: "schedule-blocked", ...toProblemText(reason), Since, related };
 }
 
 function findFailingAutoscaler(
@@ -198,7 +195,7 @@ function findFailingAutoscaler(
   const related = `${kind} ${metadata.namespace}/${name}`;
   // A condition has no field for the parameters of its sentence.
   const reason = recognizeExplanation(failed.message ?? "");
-  return { ...toFinding("autoscaler-failing", reason), Since, related };
+  return { Code: "autoscaler-failing", ...toProblemText(reason), Since, related };
 }
 
 function findUnboundClaim(

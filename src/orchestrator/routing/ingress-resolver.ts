@@ -1,5 +1,4 @@
 import { diffTrees, type TreeDiffEntry } from "../../lib/util/collections/cow-diff.ts";
-import { CowTree } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getResource, iterateResources, type ResourceRow } from "../../model/index.ts";
 import { listAssignedHosts } from "../../model/kubernetes/index.ts";
@@ -72,8 +71,7 @@ export class IngressResolver {
   ): Generator<void, void> {
     let isStale =
       before === undefined || diffTrees(before.routes, view.routes).next().done !== true;
-    const oldServices = before?.services ?? new CowTree<ServiceRow>().freeze();
-    for (const change of diffTrees(oldServices, view.services)) {
+    for (const change of diffTrees(before?.services, view.services)) {
       const { key, after } = change;
       const spec = after && toRouteSpec(after.spec.Name, getRouteLabels(after.spec));
       isStale ||= !deepEqual(spec, this.#labeled.get(key)?.spec);

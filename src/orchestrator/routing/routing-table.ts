@@ -1,5 +1,4 @@
 import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
-import { CowTree } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   ENDPOINT_NETWORK,
@@ -107,8 +106,7 @@ export class VersionedRoutingTable {
     if (before?.index === view.index) return;
     this.#view = view;
     yield* this.#applyRouteChanges(before, view);
-    const oldServices = before?.services ?? new CowTree<ServiceRow>().freeze();
-    for (const { key } of diffTrees(oldServices, view.services))
+    for (const { key } of diffTrees(before?.services, view.services))
       yield* this.#readService(view, key);
     yield* this.#indexTasks(before, view);
     yield* this.#applyEndpointChanges(before, view);
@@ -158,10 +156,7 @@ export class VersionedRoutingTable {
     if (!this.#hasTaskIndex && view.endpoints.size === 0) return;
     const indexed = this.#hasTaskIndex ? before?.tasks : undefined;
     this.#hasTaskIndex = true;
-    for (const { key, after } of diffTrees(
-      indexed ?? new CowTree<TaskRow>().freeze(),
-      view.tasks,
-    )) {
+    for (const { key, after } of diffTrees(indexed, view.tasks)) {
       this.#selectors.setObject(key, isSelectable(after) ? getLabelsOf(after) : undefined);
       yield;
     }
@@ -172,8 +167,7 @@ export class VersionedRoutingTable {
     view: WorkloadStateView,
   ): Generator<void, void> {
     const changed = new Map<string, EndpointRow>();
-    const oldEndpoints = before?.endpoints ?? new CowTree<EndpointRow>().freeze();
-    for (const { key, before: old, after } of diffTrees(oldEndpoints, view.endpoints)) {
+    for (const { key, before: old, after } of diffTrees(before?.endpoints, view.endpoints)) {
       if (old !== undefined) this.#removeEndpoint(key);
       if (after !== undefined) changed.set(key, after);
       yield;

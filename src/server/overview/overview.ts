@@ -121,7 +121,7 @@ export async function readClusterOverview(
     Orchestrated: summary !== undefined,
     Partial: isPartial,
     ...(workloads && isTenant && { Tenant: true }),
-    Problems: problems.slice(0, MAX_OVERVIEW_ITEMS).map(shortenProblem).map(addReasons),
+    Problems: problems.slice(0, MAX_OVERVIEW_ITEMS).map(presentProblem),
     Rollouts: selectedRollouts.slice(0, MAX_OVERVIEW_ITEMS),
     Nodes: service === "" ? limitNodes(found.nodes) : [],
     Totals: {
@@ -524,14 +524,9 @@ function compareProblems(a: ClusterProblem, b: ClusterProblem): number {
   return getRank(a) - getRank(b) || (b.At ?? 0) - (a.At ?? 0);
 }
 
-function shortenProblem(problem: ReportedProblem): ReportedProblem {
-  const Effects = problem.Effects?.slice(0, MAX_PROBLEM_EFFECTS).map(shortenMessage);
-  return { ...shortenMessage(problem), ...(Effects && { Effects }) };
-}
-
-function addReasons(problem: ReportedProblem): ReportedProblem {
-  const Effects = problem.Effects?.map(addReason);
-  return { ...addReason(problem), ...(Effects && { Effects }) };
+function presentProblem(problem: ReportedProblem): ReportedProblem {
+  const Effects = problem.Effects?.slice(0, MAX_PROBLEM_EFFECTS).map(shortenMessage).map(addReason);
+  return { ...addReason(shortenMessage(problem)), ...(Effects && { Effects }) };
 }
 
 function addReason<P extends ClusterProblem>(problem: P): P {

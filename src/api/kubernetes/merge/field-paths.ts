@@ -1,8 +1,8 @@
 import { groupBy } from "../../../lib/util/collections/maps.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { isRecord } from "../../../lib/util/objects.ts";
 import {
   getChildType,
-  isUnstructuredObject,
   toObjectOrEmpty,
   type UnstructuredObject,
   type ValueType,
@@ -55,7 +55,7 @@ export function listChildFields(
   }
   if ((type?.kind !== "struct" && type?.kind !== "map") || type.atomic) return undefined;
   // A custom object may have `null`, or any other value where its schema allows one.
-  if (!isUnstructuredObject(value)) return undefined;
+  if (!isRecord(value)) return undefined;
   return Object.keys(value).map((key) => ({
     step: `f:${key}`,
     key,

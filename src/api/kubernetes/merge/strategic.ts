@@ -1,8 +1,7 @@
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getOwnEntry, isRecord } from "../../../lib/util/objects.ts";
 import {
   createBadRequestError,
   getChildType,
-  isUnstructuredObject,
   type ListType,
   toArrayOrEmpty,
   toObjectOrEmpty,
@@ -19,8 +18,7 @@ const DELETE_FROM_LIST = "$deleteFromPrimitiveList/";
  * a JSON merge patch, so that the decoder can report them.
  */
 export function applyStrategicPatch(original: unknown, patch: unknown, type: ValueType): unknown {
-  if (!isUnstructuredObject(patch))
-    throw createBadRequestError("a strategic merge patch must be an object");
+  if (!isRecord(patch)) throw createBadRequestError("a strategic merge patch must be an object");
   return mergeObject(original, patch, type) ?? {};
 }
 
@@ -62,16 +60,14 @@ function mergeField(
 ): unknown {
   const value = getOwnEntry(patch, key);
   if (value === null) return undefined;
-  if (isUnstructuredObject(value)) return mergeObject(original, value, type);
+  if (isRecord(value)) return mergeObject(original, value, type);
   if (type?.kind !== "list" || !Array.isArray(value ?? [])) return value ?? original;
   const isReplaced = toArrayOrEmpty(value).some((item) => readDirective(item) === "replace");
   if (type.patchKeys === undefined || isReplaced) {
     const items = toArrayOrEmpty(value ?? original).filter(
       (item) => readDirective(item) === undefined,
     );
-    return items.map((item) =>
-      isUnstructuredObject(item) ? mergeObject({}, item, type.item) : item,
-    );
+    return items.map((item) => (isRecord(item) ? mergeObject({}, item, type.item) : item));
   }
   return mergeList(toArrayOrEmpty(original), type, {
     items: toArrayOrEmpty(value),
@@ -107,10 +103,7 @@ function mergeList(
   const keptItems = patch.items.filter((item) => readDirective(item) !== "delete");
   const edits = indexListItemsByKey(keptItems, type, keys);
   for (const [key, item] of edits)
-    merged.set(
-      key,
-      isUnstructuredObject(item) ? mergeObject(merged.get(key), item, type.item) : item,
-    );
+    merged.set(key, isRecord(item) ? mergeObject(merged.get(key), item, type.item) : item);
   const requested =
     patch.order === undefined
       ? edits

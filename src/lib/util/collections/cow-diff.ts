@@ -1,5 +1,5 @@
 import type { TreeNode } from "./cow-node.ts";
-import type { FrozenTree } from "./cow-tree.ts";
+import { CowTree, type FrozenTree } from "./cow-tree.ts";
 
 /**
  * A key whose value differs between two snapshots. `before` is undefined for an added key, and
@@ -14,12 +14,13 @@ export interface TreeDiffEntry<V> {
 /**
  * Yields the differences between two snapshots of one tree, in key order. Shared nodes are skipped,
  * so the cost is proportional to the changes, not the tree size. Values are compared by identity.
+ * Without `before`, every key is new.
  */
 export function* diffTrees<V>(
-  before: FrozenTree<V>,
+  before: FrozenTree<V> | undefined,
   after: FrozenTree<V>,
 ): Generator<TreeDiffEntry<V>> {
-  const old = new Cursor(before.root);
+  const old = new Cursor((before ?? new CowTree<V>().freeze()).root);
   const now = new Cursor(after.root);
   while (!old.ended || !now.ended) {
     if (old.node !== undefined && old.node === now.node) {

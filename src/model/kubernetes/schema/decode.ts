@@ -2,9 +2,10 @@ import { assertNever } from "../../../lib/util/assert.ts";
 import { findInvalidBase64Offset } from "../../../lib/util/encoding/base64.ts";
 import { formatGoTypeError } from "../../../lib/util/encoding/go-json.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
+import { isRecord } from "../../../lib/util/objects.ts";
 import { canonicalizeQuantity, formatTime, parseTime } from "../index.ts";
 import { createBadRequestError } from "./errors.ts";
-import { isUnstructuredObject, type UnstructuredObject } from "./fields.ts";
+import type { UnstructuredObject } from "./fields.ts";
 import type { DecodedObject, ScalarType, SchemaField, StructType, ValueType } from "./table.ts";
 
 /**
@@ -44,7 +45,7 @@ class Decoder {
   }
 
   decodeStruct(input: unknown, type: StructType, path: string): UnstructuredObject {
-    if (!isUnstructuredObject(input)) return this.#throwMismatch(input, type.name, path);
+    if (!isRecord(input)) return this.#throwMismatch(input, type.name, path);
     const getFieldPath = (key: string): string => (path === "" ? key : `${path}.${key}`);
     const result: Record<string, unknown> = {};
     for (const [key, raw] of Object.entries(input)) {
@@ -71,7 +72,7 @@ class Decoder {
         if (!Array.isArray(input)) return this.#throwMismatch(input, "array", path);
         return input.map((item, at) => this.#decode(item, type.item, `${path}[${at}]`));
       case "map":
-        if (!isUnstructuredObject(input)) return this.#throwMismatch(input, "map", path);
+        if (!isRecord(input)) return this.#throwMismatch(input, "map", path);
         return this.#decodeMap(input, type.item, path);
       default:
         return (
@@ -107,7 +108,7 @@ class Decoder {
       case "intOrString":
         return isText || isInt32(input) ? input : undefined;
       case "opaque":
-        return isUnstructuredObject(input) ? input : undefined;
+        return isRecord(input) ? input : undefined;
       case "bytes":
         return isText ? this.#decodeBytes(input, path) : undefined;
       case "quantity":

@@ -1,8 +1,8 @@
+import { isRecord } from "../../../lib/util/objects.ts";
 import { DEFAULT_HPA_METRIC } from "../index.ts";
 import { decodeObject } from "./decode.ts";
 import {
   getNestedField,
-  isUnstructuredObject,
   omitFields,
   toArrayOrEmpty,
   toObjectOrEmpty,
@@ -139,7 +139,7 @@ export function normalizeObject(input: unknown, type: StructType): UnstructuredO
 function applyDefaults(value: unknown, type: ValueType | undefined): unknown {
   if (type?.kind === "list")
     return toArrayOrEmpty(value).map((item) => applyDefaults(item, type.item));
-  if (type?.kind !== "struct" || !isUnstructuredObject(value)) return value;
+  if (type?.kind !== "struct" || !isRecord(value)) return value;
   const entries = Object.entries(DEFAULTERS.get(type.name)?.(value) ?? value);
   return Object.fromEntries(
     entries.map(([key, field]) => [key, applyDefaults(field, getChildType(type, key))]),

@@ -1,15 +1,11 @@
-import { listValues } from "../../../lib/util/objects.ts";
+import { isRecord, listValues } from "../../../lib/util/objects.ts";
 
 /** A JSON object whose keys may be user-chosen. */
 export type UnstructuredObject = Readonly<Record<string, unknown>>;
 
-export function isUnstructuredObject(value: unknown): value is UnstructuredObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 /** Returns the value if it is an object, and an empty object otherwise. */
 export function toObjectOrEmpty(value: unknown): UnstructuredObject {
-  return isUnstructuredObject(value) ? value : {};
+  return isRecord(value) ? value : {};
 }
 
 /** Returns the value if it is an array, and an empty array otherwise. */
@@ -21,10 +17,7 @@ export function toArrayOrEmpty(value: unknown): readonly unknown[] {
 export function getNestedField(value: unknown, path: string): unknown {
   return path
     .split(".")
-    .reduce(
-      (at, key) => (isUnstructuredObject(at) && Object.hasOwn(at, key) ? at[key] : undefined),
-      value,
-    );
+    .reduce((at, key) => (isRecord(at) && Object.hasOwn(at, key) ? at[key] : undefined), value);
 }
 
 /** Returns a copy of an object with a value at a dotted path. Adds the missing parents. */

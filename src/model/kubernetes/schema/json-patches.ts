@@ -3,13 +3,14 @@ import {
   resolvePointer,
   tryPatchOperation,
 } from "../../../lib/util/encoding/json-patch.ts";
+import { isRecord } from "../../../lib/util/objects.ts";
 import { createBadRequestError, createRequestTooLargeError, StatusError } from "./errors.ts";
-import { exceedsDepth, isUnstructuredObject, toObjectOrEmpty } from "./fields.ts";
+import { exceedsDepth, toObjectOrEmpty } from "./fields.ts";
 import { JSON_CONTAINER_BYTES, MAX_BODY_BYTES, MAX_BODY_DEPTH } from "./limits.ts";
 
 /** Applies a JSON merge patch (RFC 7386) without modifying its arguments. */
 export function applyMergePatch(original: unknown, patch: unknown): unknown {
-  if (!isUnstructuredObject(patch)) return patch;
+  if (!isRecord(patch)) return patch;
   const result = new Map(Object.entries(toObjectOrEmpty(original)));
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) result.delete(key);
@@ -68,8 +69,7 @@ function relaxOperation(root: object, operation: PatchOperation): PatchOperation
     if (index < 0) throw new StatusError(422, "Invalid", `JSON patch failed: no index ${key}`);
     return { ...operation, path: `${parentPath}/${index}` };
   }
-  if (!isUnstructuredObject(parent) || resolvePointer(root, operation.path) !== undefined)
-    return operation;
+  if (!isRecord(parent) || resolvePointer(root, operation.path) !== undefined) return operation;
   if (operation.op === "replace") return { ...operation, op: "add" };
   return operation.op === "test" && operation.value === null ? undefined : operation;
 }

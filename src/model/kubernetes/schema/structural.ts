@@ -1,5 +1,5 @@
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getOwnEntry, isRecord } from "../../../lib/util/objects.ts";
 import type {
   AnyKubeObject,
   CustomResourceDefinition,
@@ -8,7 +8,7 @@ import type {
 } from "../index.ts";
 import { decodeObject } from "./decode.ts";
 import { createBadRequestError } from "./errors.ts";
-import { isUnstructuredObject, type UnstructuredObject } from "./fields.ts";
+import type { UnstructuredObject } from "./fields.ts";
 import {
   type DecodedObject,
   getStructType,
@@ -105,7 +105,7 @@ function compileStruct(schema: JsonSchema, isResource: boolean): StructType {
  * set. Values of the wrong type are kept, so that validation reports them.
  */
 function decodeCustomObject(input: unknown, schema: JsonSchema, partial: boolean): DecodedObject {
-  if (!isUnstructuredObject(input)) throw createBadRequestError("the body must be an object");
+  if (!isRecord(input)) throw createBadRequestError("the body must be an object");
   const pruner = new Pruner(partial);
   return { value: pruner.pruneResource(input, schema, ""), unknownFields: pruner.unknownFields };
 }
@@ -142,7 +142,7 @@ class Pruner {
         return this.prune(filled, items, `${path}[${at}]`, isOpen);
       });
     }
-    if (!isUnstructuredObject(value) || (schema.type ?? "object") !== "object") return value;
+    if (!isRecord(value) || (schema.type ?? "object") !== "object") return value;
     return schema["x-kubernetes-embedded-resource"]
       ? this.pruneResource(value, schema, `${path}.`)
       : this.#pruneObject(value, schema, `${path}.`, isInOpenList);

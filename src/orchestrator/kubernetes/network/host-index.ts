@@ -1,4 +1,5 @@
 import { unescape as decodeEscapes } from "node:querystring";
+import { diffTrees } from "../../../lib/util/collections/cow-diff.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { ResourceRow } from "../../../model/index.ts";
 import { listAssignedHosts } from "../../../model/kubernetes/index.ts";
@@ -12,7 +13,6 @@ import {
   toRouteSpec,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { diffRows } from "../owned-rows.ts";
 import { type IndexedRoute, RuleIndex } from "../rule-index.ts";
 import type { Steps } from "../steps.ts";
 import { HostOwners } from "./host-owners.ts";
@@ -43,11 +43,11 @@ export class HostIndex {
   }
 
   *update(previous: WorkloadStateView | undefined, view: WorkloadStateView): Steps {
-    for (const { before, after } of diffRows(previous?.routes, view.routes)) {
+    for (const { before, after } of diffTrees(previous?.routes, view.routes)) {
       this.#replaceRoute(before, after);
       yield;
     }
-    for (const { before, after } of diffRows(previous?.services, view.services)) {
+    for (const { before, after } of diffTrees(previous?.services, view.services)) {
       const [old, current] = [before, after].map(toLabelRoute);
       this.#replaceRoute(old, current);
       if (!deepEqual(old, current)) this.#replaceLabelPaths(old, current);

@@ -28,6 +28,7 @@ import {
 import type { WorkloadChange } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { PERMANENT_NAMESPACES } from "../objects.ts";
+import { isPodReady } from "../pod-status.ts";
 import { planAndCommitWrite, type RegistryContext } from "./context.ts";
 import { findDeletionDenial } from "./privileges.ts";
 
@@ -174,9 +175,7 @@ function spendBudget({ resources }: WorkloadStateView, pod: Pod): readonly Workl
   if (second !== undefined)
     throw new StatusError(500, "InternalError", "This pod has more than one PodDisruptionBudget");
   const { metadata, spec, status } = row.object;
-  const isReady = pod.status.conditions?.some(
-    (condition) => condition.type === "Ready" && condition.status === "True",
-  );
+  const isReady = isPodReady(pod);
   if (!isReady && spec.unhealthyPodEvictionPolicy === "AlwaysAllow") return [];
   if (status === undefined || (status.observedGeneration ?? 0) < (metadata.generation ?? 0))
     throw budgetError(`The disruption budget ${metadata.name} is still being processed`);

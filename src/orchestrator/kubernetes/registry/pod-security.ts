@@ -40,12 +40,9 @@ export function withPodSecurityMark(
   if (object.kind !== "Namespace") return object;
   const hasPolicy = readPolicy(object, "enforce") !== undefined;
   const isEnforced = hasPolicy && context.logVersion() >= POD_SECURITY_LOG_VERSION;
+  const belongsToTenant = hasPolicy && isSelfImposed(object, before, isOperator);
   const marked = withMark(object, ENFORCED_ANNOTATION, isEnforced);
-  return withMark(
-    marked,
-    SELF_IMPOSED_ANNOTATION,
-    hasPolicy && isSelfImposed(object, before, isOperator),
-  );
+  return withMark(marked, SELF_IMPOSED_ANNOTATION, belongsToTenant);
 }
 
 /** Reports whether a policy is a tenant's own. An operator's change to it makes it the operator's. */

@@ -140,7 +140,7 @@ export function bumpGenerationIfSpecChanged(
   if (paths.every((path) => deepEqual(getNestedField(object, path), getNestedField(before, path))))
     return object;
   const generation = (before?.metadata.generation ?? 0) + 1;
-  return { ...object, metadata: { ...object.metadata, generation } };
+  return withMetadata(object, { generation });
 }
 
 /** Marks a policy, quota or limit as enforced, once all servers know the mark. */

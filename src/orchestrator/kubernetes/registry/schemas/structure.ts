@@ -1,8 +1,7 @@
-import { getOwnEntry } from "../../../../lib/util/objects.ts";
+import { getOwnEntry, isRecord } from "../../../../lib/util/objects.ts";
 import type { JsonSchema } from "../../../../model/kubernetes/index.ts";
 import {
   getNestedField,
-  isUnstructuredObject,
   pruneDefault,
   toObjectOrEmpty,
   type UnstructuredObject,
@@ -39,9 +38,9 @@ const KEYWORDS_BY_TEST: readonly (readonly [KeywordTest, string])[] = [
   [Array.isArray, "enum"],
   [listOf(isText), "required x-kubernetes-list-map-keys"],
   [listOf(isRule), "x-kubernetes-validations"],
-  [listOf(isUnstructuredObject), "allOf anyOf oneOf"],
-  [isUnstructuredObject, "items not properties"],
-  [(value) => isBoolean(value) || isUnstructuredObject(value), "additionalProperties"],
+  [listOf(isRecord), "allOf anyOf oneOf"],
+  [isRecord, "items not properties"],
+  [(value) => isBoolean(value) || isRecord(value), "additionalProperties"],
 ];
 const KEYWORDS: ReadonlyMap<string, KeywordTest> = new Map(
   KEYWORDS_BY_TEST.flatMap(([test, names]) => names.split(" ").map((name) => [name, test])),

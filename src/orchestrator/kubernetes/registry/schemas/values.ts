@@ -1,10 +1,9 @@
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import { asString } from "../../../../lib/util/json.ts";
-import { getOwnEntry } from "../../../../lib/util/objects.ts";
+import { getOwnEntry, isRecord } from "../../../../lib/util/objects.ts";
 import type { JsonSchema, ObjectMeta, ValidationRule } from "../../../../model/kubernetes/index.ts";
 import {
   getFieldSchema,
-  isUnstructuredObject,
   toArrayOrEmpty,
   toObjectOrEmpty,
   type UnstructuredObject,
@@ -91,7 +90,7 @@ export class ValueValidator {
     if (!isUnchanged) this.#constraints.check(value, schema, check);
     if (schema["x-kubernetes-validations"]) this.#ruleNodes.push({ ...node, isUnchanged });
     if (Array.isArray(value)) yield* this.#visitItems(value, node, isUnchanged);
-    else if (isUnstructuredObject(value)) yield* this.#visitFields(value, node, isUnchanged);
+    else if (isRecord(value)) yield* this.#visitFields(value, node, isUnchanged);
   }
 
   *#visitFields(object: UnstructuredObject, node: SchemaNode, isUnchanged: boolean): Steps {

@@ -57,6 +57,8 @@ export class MemberReconciler {
   #seen: readonly Member[] = [];
   /** Members found to be up to date in the catalog since the last full reconciliation. */
   #registered = new WeakSet<Member>();
+  /** Whether the last reconciliation found a live server that Raft has yet to add. */
+  #awaitsPeer = false;
   #running = false;
   #rerun = false;
   #unlisted: UnlistedNodeTracker;
@@ -165,6 +167,7 @@ export class MemberReconciler {
   #hasWork(): boolean {
     const members = this.#listMembers();
     return (
+      this.#awaitsPeer ||
       this.#returning.hasWaitingMembers ||
       !areMemberListsEqual(members, this.#seen) ||
       members.some((member) => this.#isDepartureUnrecorded(member)) ||
@@ -193,6 +196,7 @@ export class MemberReconciler {
     const startedAt = clock.now();
     const members = this.#listMembers();
     this.#seen = members;
+    this.#awaitsPeer = false;
     this.#unlisted.observe(members);
     const waiting = this.#deferFailures(members);
     const pending = members.filter((member) => !this.#registered.has(member));
@@ -245,9 +249,10 @@ export class MemberReconciler {
     if (this.#deregistered.delete(member.name)) this.#returned.push(member.name);
     if (!member.server && this.#hasServerService(member.name))
       await this.#removeFromCatalog(member.name, "consul");
+    const isOutsideRaft = member.server && wanted.service === undefined;
+    this.#awaitsPeer ||= isOutsideRaft;
     if (this.#isRegistered(wanted)) {
-      // A server that Raft has yet to add must be checked again.
-      if (!member.server || wanted.service !== undefined) this.#registered.add(member);
+      if (!isOutsideRaft) this.#registered.add(member);
       return;
     }
     const conflict = findNodeIdConflict(this.#context, wanted.node);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
@@ -33,7 +34,10 @@ async function reconcile(
   id: Member["id"],
   hasAgent = true,
   others: readonly Member[] = [],
+  whileRunning?: (clock: ManualClock, peers: { id: string }[]) => Promise<void>,
 ): Promise<void> {
+  const clock = new ManualClock();
+  const peers: { id: string }[] = [];
   const noop = (): void => {};
   const agentNode = { ...node("n1", { id, address: "10.0.0.1", meta: { rack: "r7" } }) };
   const term = new Scope();
@@ -41,7 +45,7 @@ async function reconcile(
   const context = {
     quota: UNLIMITED_QUOTA,
     settings: { datacenter: "dc1", nodeName: "s1" },
-    platform: { clock: new ManualClock() },
+    platform: { clock },
     logger: { info: noop, warn: (...words: unknown[]) => warnings.push(words) },
     metrics: { reconcile: { observe: noop }, reconcileMember: { observe: noop } },
     state: bench.store,
@@ -49,10 +53,11 @@ async function reconcile(
     members: {
       pooled: true,
       members: () => [...others, member(id)],
+      onSync: () => ({ [Symbol.dispose]: noop }),
       onChange: () => ({ [Symbol.dispose]: noop }),
     },
     raft: {
-      status: () => ({ configuration: { servers: [] } }),
+      status: () => ({ configuration: { servers: peers } }),
       async propose(command: Uint8Array): Promise<unknown> {
         const isUnregistered =
           bench.store.health.node("n1").value.length === 0 &&
@@ -72,7 +77,12 @@ async function reconcile(
     },
   };
   // The context is a stub with only what the reconciler needs.
-  new MemberReconciler(context as unknown as ServerContext).trigger(term);
+  const reconciler = new MemberReconciler(context as unknown as ServerContext);
+  if (whileRunning === undefined) reconciler.trigger(term);
+  else {
+    reconciler.start(term);
+    clock.advanceTo(clock.now() + 1);
+  }
   await until(
     "the member is registered",
     () =>
@@ -80,6 +90,7 @@ async function reconcile(
       bench.store.health.node("n1").value.some(({ status }) => status === "passing"),
   );
   assert.deepEqual(warnings, []);
+  await whileRunning?.(clock, peers);
   await term[Symbol.asyncDispose]();
 }
 
@@ -112,10 +123,18 @@ describe("MemberReconciler", () => {
       assert.equal(bench.store.catalog.nodeServices("n1").value?.services.length, remaining);
     });
 
-  it("registers no consul service for a server outside the Raft configuration", async () => {
+  it("registers the consul service of a server only once Raft has added it", async () => {
     const bench = new StoreHarness();
-    await reconcile(bench, NEW, false, [{ ...member(OLD), name: "s2", server: true }]);
-    assert.deepEqual(bench.store.catalog.nodeServices("s2").value?.services, []);
+    const server = { ...member(OLD), name: "s2", server: true };
+    const countServices = () => bench.store.catalog.nodeServices("s2").value?.services.length;
+    await reconcile(bench, NEW, false, [server], async (clock, peers) => {
+      await setImmediate();
+      assert.equal(countServices(), 0);
+      peers.push({ id: OLD });
+      clock.advanceTo(clock.now() + 2_000);
+      await setImmediate();
+      assert.equal(countServices(), 1);
+    });
   });
 
   it("preserves the metadata of an agent that registers concurrently with the leader", async () => {

@@ -176,9 +176,13 @@ export class ContainerSupervisor {
     if (number >= 2) await driver.removeRun(this.#getWork(number - 2));
     try {
       const onAwaitingHealth = this.role === "regular" ? this.#host.onAwaitingHealth : undefined;
-      const info =
-        (await driver.start(this.work, signal, onAwaitingHealth)) ??
-        (await driver.ended(this.work, signal)).info;
+      const info = await driver.start(this.work, signal, onAwaitingHealth);
+      if (info === undefined) {
+        // The run must not be monitored, because that would mark it as ready.
+        const exit = await driver.ended(this.work, signal);
+        this.#setRunning(exit.info);
+        return await this.#finishRun(await this.#explain(exit), restart);
+      }
       this.pid = info.pid;
       this.#setRunning(info);
     } catch (error) {

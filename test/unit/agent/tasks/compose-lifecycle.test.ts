@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
-import { afterEach, beforeEach, describe, it } from "node:test";
+import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import {
   buildTaskName,
   hasTaskContainerExited,
@@ -91,6 +91,22 @@ describe("a task of a Compose project", { timeout: 120_000 }, () => {
     await servers.reached(row.id, "running");
     setHealth("unhealthy");
     assert.match((await servers.ended(row.id)).error, /unhealthy container: no such file$/);
+  });
+
+  it("is never ready if its supervised container exits before it is healthy", async () => {
+    await using engine = await MockEngine.start(directory);
+    engine.health = { Status: "starting" };
+    await using node = new TestNode(servers, { engine: engine.url, directory });
+    const registered = mock.method(node.registered, "set");
+    const row = task({ Image: "a", Hooks: {} });
+    servers.assign(row);
+    await until("the container runs", () => isTaskAwaitingHealth(servers.tasks.get(row.id) ?? row));
+    engine.exit(servers.tasks.get(row.id)?.status.containerId ?? "", 1);
+    assert.equal((await servers.ended(row.id)).exitCode, 1);
+    assert.ok(!registered.mock.calls.some(({ arguments: [, instance] }) => instance?.isReady));
+    assert.ok(
+      !servers.reports.flatMap(({ statuses }) => statuses).some(({ status }) => status.ready),
+    );
   });
 
   it("keeps running without being ready while the leader spares it", async () => {

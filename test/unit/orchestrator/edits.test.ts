@@ -375,6 +375,22 @@ describe("rollback", () => {
     }
   }
 
+  it("keeps a version that was superseded in its monitor period and has served since", async () => {
+    await using swarm = await start({ UpdateConfig: { ...UPDATE, Parallelism: 0 } });
+    deploy(swarm, "app:2");
+    await swarm.run(700);
+    assert.deepEqual(
+      [swarm.images("app"), swarm.service("app").updateStatus?.state],
+      [GOOD, "updating"],
+    );
+    edit(swarm, (spec) =>
+      withContainer({ ...spec, UpdateConfig: { ...UPDATE, Delay: SECOND } }, { Image: "bad:1" }),
+    );
+    await swarm.run(2_000);
+    swarm.rollBack("app");
+    assert.equal(swarm.service("app").spec.TaskTemplate.ContainerSpec?.Image, "app:2");
+  });
+
   it("skips a version whose update completed despite failures", async () => {
     await using swarm = await start({
       UpdateConfig: { ...UPDATE, FailureAction: "continue", Parallelism: 0 },

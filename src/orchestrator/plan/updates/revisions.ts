@@ -2,6 +2,7 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { type Explanation, encodeMessage, explain } from "../../../model/index.ts";
 import {
   getServiceView,
+  getTaskReadyTime,
   type JobRun,
   type ServiceRow,
   type ServiceSpec,
@@ -283,7 +284,17 @@ function replaceUnhealthyPrevious(
   const isUnhealthy = isSame(previousSpec, spec)
     ? !isHealthy(service, context)
     : versions.find((version) => isSame(version.spec, previousSpec))?.unhealthy;
-  return isUnhealthy === true ? healthy : undefined;
+  return isUnhealthy === true && !isServing(previousSpec, service, context) ? healthy : undefined;
+}
+
+/** Reports whether all outdated replicas run a spec, and one has outlived its monitor period. */
+function isServing(spec: ServiceSpec, row: ServiceRow, context: RevisionContext): boolean {
+  const { taskSpec, update } = getServiceView(spec);
+  const outdated = context.listTasks().filter((task) => task.specIndex !== row.specIndex);
+  const replicas = outdated.filter(isTaskLive);
+  const isProven = (task: TaskRow): boolean =>
+    (getTaskReadyTime(task) ?? Number.POSITIVE_INFINITY) + update.monitorMs <= context.at;
+  return replicas.some(isProven) && replicas.every((task) => haveSameWorkload(task.spec, taskSpec));
 }
 
 function withVersion(

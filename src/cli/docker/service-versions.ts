@@ -56,8 +56,9 @@ export const serviceRebalanceCommand: DockerCommand = {
         query: { service: args },
       },
     );
-    for (const { task, from, to } of moves)
-      terminal.print(`${task} ${isDryRun ? "would move" : "moves"} from ${from} to ${to}`);
+    const verb = isDryRun ? "would move" : "moves";
+    for (const { task, from, to, delay } of moves)
+      terminal.print(`${task} ${verb} from ${from} to ${to}${delay ? ` ${delay}` : ""}`);
     if (moves.length === 0) terminal.print("No tasks need to be moved");
     for (const { service, because } of fixed) terminal.print(`${service} was skipped: ${because}`);
     return 0;

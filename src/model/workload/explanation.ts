@@ -61,6 +61,8 @@ export interface RebalancePlan {
     readonly task: string;
     readonly from: string;
     readonly to: string;
+    /** Says when the move begins, if the service is not stable yet. */
+    readonly delay?: string;
   }[];
   /** Services whose tasks are not moved, with the reason. */
   readonly fixed: readonly { readonly service: string; readonly because: string }[];

@@ -23,7 +23,7 @@ export async function planRebalance(
   }
   for (const { spec } of services) checkOwner("service", spec);
   const ids = [...new Set(services.map(({ id }) => id))];
-  return slices.drive(previewRebalancing(view, ids));
+  return slices.drive(previewRebalancing(view, ids, context.platform.clock.wall()));
 }
 
 /** Starts moving tasks, one per service at a time, and returns the plan. */

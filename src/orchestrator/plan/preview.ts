@@ -1,8 +1,10 @@
-import type { RebalancePlan, TaskRow } from "../../model/workload/index.ts";
+import { isTaskReady, type RebalancePlan, type TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { findBestMove, getUnmovableReason } from "./placement/balance.ts";
+import { getFailureDelayEnd } from "./placement/rebalance.ts";
 import { PlanState } from "./plan-state.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
+import { isUpdating } from "./updates/update-status.ts";
 import { getHostName } from "./why/remedies.ts";
 
 /** Maximum number of moves in a rebalancing preview. */
@@ -15,6 +17,7 @@ const MAX_REBALANCE_PREVIEW_MOVES = 1_000;
 export function* previewRebalancing(
   view: WorkloadStateView,
   serviceIds: readonly string[],
+  now: number,
 ): Generator<void, RebalancePlan> {
   const planState = new PlanState();
   planState.view = view;
@@ -38,13 +41,13 @@ export function* previewRebalancing(
       fixed.push({ service: service.spec.Name, because: why });
       continue;
     }
-    const tasks = new Map(
-      view
-        .tasksOfService(id)
-        .flatMap((task) =>
-          shouldTaskRun(task) && isRunning(task) ? [[task.id, task] as const] : [],
-        ),
-    );
+    const all = view.tasksOfService(id);
+    const wanted = all.filter(shouldTaskRun);
+    const tasks = new Map(wanted.filter(isRunning).map((task) => [task.id, task]));
+    const seconds = Math.ceil((getFailureDelayEnd(service, all, now) - now) / 1000);
+    let delay = seconds > 0 ? `in ${seconds} s, because a task has failed recently` : undefined;
+    if (!wanted.every(isTaskReady)) delay = "once all replicas are ready";
+    if (isUpdating(service)) delay = "after the current update";
     while (moves.length < MAX_REBALANCE_PREVIEW_MOVES) {
       const move = findBestMove(service, [...tasks.values()], { planState, all: true });
       if (move === undefined) break;
@@ -56,6 +59,7 @@ export function* previewRebalancing(
         task: `${service.spec.Name}.${moved.slot}`,
         from: getHostName(move.from),
         to: getHostName(move.to),
+        ...(delay !== undefined && { delay }),
       });
       yield;
     }

@@ -47,7 +47,10 @@ export function findBestMove(
   if (first === undefined) return undefined;
   const needs = getTaskRequirements(first, planState);
   const getLoad = createLoadCalculator(service, planState);
-  const byNode = new Map(tasks.map((task) => [task.nodeId, task]));
+  // A node gives up its highest slot, so that a preview names the task that the planner moves.
+  const byNode = new Map<string, TaskRow>();
+  for (const task of tasks)
+    if (task.slot >= (byNode.get(task.nodeId)?.slot ?? 0)) byNode.set(task.nodeId, task);
   let from: HostLoad | undefined;
   let to: HostLoad | undefined;
   for (const host of planState.nodeLoads.hosts()) {

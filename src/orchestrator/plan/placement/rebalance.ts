@@ -1,6 +1,6 @@
 import { getDelayEnd } from "../../../lib/util/wall-time.ts";
 import { explain } from "../../../model/index.ts";
-import { isTaskReady } from "../../../model/workload/index.ts";
+import { isTaskReady, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { FAILOVER_RECHECK_DELAY_MS, NODE_FAILURE_WINDOW_MS } from "../limits.ts";
 import { addTask } from "../new-task.ts";
@@ -62,10 +62,17 @@ function getStableTime(draft: ServiceDraft): number | undefined {
       return undefined;
     if (task?.reason?.by === "rebalance")
       from = Math.max(from, getDelayEnd(task.status.startedAt ?? task.status.at, monitorMs, now));
-    // After a recent failure, a replacement would probably fail too.
-    for (const { status } of slot)
-      if (status.state === "failed" || status.state === "rejected")
-        from = Math.max(from, getDelayEnd(status.at, NODE_FAILURE_WINDOW_MS, now));
   }
-  return from;
+  const tasks = draft.slots().flatMap(([, slot]) => slot);
+  return Math.max(from, getFailureDelayEnd(draft.service, tasks, now));
+}
+
+/** Returns the time until which moves wait, because a version that is in use has failed recently. */
+export function getFailureDelayEnd(row: ServiceRow, all: readonly TaskRow[], now: number): number {
+  const inUse = new Set([row, ...all.filter(shouldTaskRun)].map(({ specIndex }) => specIndex));
+  let end = 0;
+  for (const { status, specIndex } of all)
+    if (inUse.has(specIndex) && (status.state === "failed" || status.state === "rejected"))
+      end = Math.max(end, getDelayEnd(status.at, NODE_FAILURE_WINDOW_MS, now));
+  return end;
 }

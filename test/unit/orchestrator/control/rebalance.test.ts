@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RebalancePlan, ServiceSpec } from "../../../../src/model/workload/index.ts";
 import { SERVICE_OPTION_LABELS } from "../../../../src/model/workload/index.ts";
+import { planRebalance } from "../../../../src/orchestrator/index.ts";
 import { ApiSwarm } from "./support.ts";
 
 const SECOND = 1e9;
@@ -82,6 +83,53 @@ describe("rebalancing", () => {
       { service: "one", because: "it has one task, and is not updated start-first" },
       { service: "web", because: "its tasks keep data on their nodes" },
     ]);
+  });
+
+  for (const isReplaced of [true, false])
+    it(
+      isReplaced
+        ? "ignores the failures of a version that no longer runs"
+        : "reports that a recent failure delays the moves",
+      async () => {
+        let failedId: string | undefined;
+        await using swarm = new ApiSwarm({
+          behaviour: { ends: ({ id }) => (id === failedId ? "failed" : undefined) },
+        });
+        swarm.addNode("n1");
+        swarm.addService("web", {
+          Mode: { Replicated: { Replicas: 2 } },
+          UpdateConfig: {
+            Parallelism: 0,
+            MaxFailureRatio: 0,
+            Order: "stop-first",
+            Monitor: SECOND,
+          },
+        });
+        await swarm.run(500);
+        failedId = swarm.tasks("web")[0]?.id;
+        await swarm.run(1_000);
+        if (isReplaced) swarm.setImage("web", "web:2");
+        await swarm.run(2_000);
+        swarm.addNode("n2");
+        await swarm.run(500);
+        const { moves } = (await swarm.requestOk(
+          "POST /swarm/rebalance",
+        )) as unknown as RebalancePlan;
+        await swarm.run(1_000);
+        assert.deepEqual(countPerNode(swarm), isReplaced ? [1, 1, 0, 0] : [2, 0, 0, 0]);
+        assert.match(moves[0]?.delay ?? "", isReplaced ? /^$/ : /^in 29\d s, because a task/);
+      },
+    );
+
+  it("chooses the same replicas in whichever order it reads the tasks", async () => {
+    await using swarm = await createUnbalancedSwarm();
+    const { view, context } = swarm;
+    const tasksOfService = (id: string) => view.tasksOfService(id).toReversed();
+    const reversed = new Proxy(view, {
+      get: (target, key) => (key === "tasksOfService" ? tasksOfService : Reflect.get(target, key)),
+    });
+    const plan = await planRebalance({ view, context }, []);
+    assert.deepEqual(await planRebalance({ view: reversed, context }, []), plan);
   });
 
   it("respects placement preferences", async () => {

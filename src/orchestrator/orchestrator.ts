@@ -10,7 +10,6 @@ import {
 } from "../model/index.ts";
 import type {
   AcmeSettings,
-  ControlRequest,
   NodeReport,
   NodeReportResult,
   StreamRequest,
@@ -28,6 +27,7 @@ import { watchCaRotation } from "./ca-rotation.ts";
 import { handleControlRequest } from "./control/index.ts";
 import { ControllerManager } from "./controllers.ts";
 import { DeliveryBroker } from "./delivery-broker.ts";
+import { type CheckedRequest, checkDeliveries } from "./delivery-check.ts";
 import { type ControlRunner, createDispatcher, type EngineAdapterFactory } from "./dispatch.ts";
 import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { TaskLogBroker } from "./log-broker.ts";
@@ -40,7 +40,6 @@ import { ServiceTaskCounter } from "./queries/task-counts.ts";
 import { VolumeSizeCache } from "./queries/volumes.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
-import { checkRollback } from "./rollback-check.ts";
 import { RoutingTablePublisher } from "./routing/routing-publisher.ts";
 import { SpareCopyPlanner } from "./spare-copies.ts";
 import { StaleNodeFinder } from "./stale-nodes.ts";
@@ -138,8 +137,7 @@ export function createOrchestrator(
   const locate = (name: string) => deliveries.locate(context.view(), name, askSenders);
   const control: ControlRunner = async (method, request, checkHost) => {
     requireReady();
-    const update = request as ControlRequest<"Service.Update">;
-    const error = update.rollback !== undefined && (await checkRollback(context, update, locate));
+    const error = await checkDeliveries(context, request as CheckedRequest, locate);
     if (error) return { error };
     const queued = { caller: getCaller(request) };
     return requests.run(queued, () => handleControlRequest(context, method, request, checkHost));

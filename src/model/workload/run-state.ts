@@ -1,4 +1,5 @@
 import {
+  booleanSchema,
   list,
   nonNegativeIntSchema,
   oneOf,
@@ -15,12 +16,15 @@ export interface RunStateChange {
   readonly action: "stop" | "start" | "restart";
   /** Overrides the grace period of the tasks that stop. With 0, they are killed at once. */
   readonly graceMs?: number | undefined;
+  /** Marks a stop that a start will follow. The leader refuses it if it would refuse a restart. */
+  readonly beginsRestart?: boolean | undefined;
 }
 
 export const runStateChangeSchema = record<RunStateChange>({
   serviceIds: list(stringSchema),
   action: oneOf("stop", "start", "restart"),
   graceMs: optional(nonNegativeIntSchema),
+  beginsRestart: optional(booleanSchema),
 });
 
 /**

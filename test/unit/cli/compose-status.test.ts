@@ -54,10 +54,10 @@ function createTask(serviceId: string, fields: object = {}): object {
 }
 
 /**
- * Runs a command against an agent whose project never changes. The agent responds with status 404
- * to the paths that match `missing`, as one of an earlier version does.
+ * Runs a command against an agent whose project changes only to `restarted`, on a restart. The
+ * agent responds with status 404 to the paths that match `missing`, as an earlier version does.
  */
-async function compose(args: string, project: object, missing = /^$/) {
+async function compose(args: string, project: object, missing = /^$/, restarted: object = {}) {
   const applied: string[] = [];
   const actions: string[] = [];
   const answers: Readonly<Record<string, object>> = {
@@ -69,7 +69,7 @@ async function compose(args: string, project: object, missing = /^$/) {
       ...project,
     },
     "/v1/workload/cluster": {
-      nodes: [{ id: "n" }, { id: "lost", isDown: true }],
+      nodes: [{ id: "n" }, { id: "lost", isDown: true }, { id: "no-engine", isEngineLost: true }],
       networks: [],
       localNodeId: "n",
     },
@@ -84,6 +84,8 @@ async function compose(args: string, project: object, missing = /^$/) {
     if (url.endsWith("/apply")) applied.push(body);
     if (url.endsWith("/apply") && !JSON.parse(body).dryRun) actions.push("apply");
     if (url.endsWith("/run-state")) actions.push(JSON.parse(body).action);
+    if (actions.includes("restart") && url.endsWith("/shop"))
+      Object.assign(answers[url] ?? {}, restarted);
     if (missing.test(url)) response.writeHead(404).end();
     else if (url.endsWith("/streams")) response.writeHead(400).end("unknown action");
     else response.end(JSON.stringify(answers[url] ?? {}));
@@ -238,6 +240,28 @@ it("compose down warns about a task on a node that is down, even if it cannot re
   const project = { services: [createService("app")], tasks: [task], routes: [] };
   const { code, err } = await compose("down", project, /tasks/);
   assert.deepEqual([code, err], [0, "Warning: a task of shop_app is on a node that is down\n"]);
+});
+
+for (const command of ["up --wait --wait-timeout 20", "down"])
+  it(`compose ${command} does not wait for a task whose engine is unavailable`, async () => {
+    const old = { id: "old", nodeId: "no-engine", serviceName: "shop_app", specIndex: 1 };
+    const tasks = [
+      createTask("app", { ...old, desiredState: "shutdown" }),
+      createTask("app", { nodeId: command === "down" ? "removed" : "n" }),
+    ];
+    const project = { services: [createService("app")], tasks, routes: [] };
+    const { code, err } = await compose(command, project, /tasks/);
+    assert.equal(code, 0);
+    assert.match(err, /a task of shop_app is on a node whose Docker Engine is unavailable/);
+  });
+
+it("compose restart fails if a service that was running cannot start again [slow]", async () => {
+  const project = { services: [createService("app")], tasks: [createTask("app")] };
+  const status = { state: "pending", error: "no suitable node", containerId: "" };
+  const tasks = [createTask("app", { id: "next", nodeId: "", status })];
+  const { code, err } = await compose("restart app", project, undefined, { tasks });
+  assert.equal(code, 1);
+  assert.match(err, /no suitable node\nService shop_app has stopped/);
 });
 
 describe("a task on a removed node", () => {

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { CowTree } from "../../../src/lib/util/collections/cow-tree.ts";
 import { formatDeliveredImage, withDeliveredFiles } from "../../../src/model/workload/index.ts";
 import { DeliveryBroker } from "../../../src/orchestrator/delivery-broker.ts";
-import { checkRollback } from "../../../src/orchestrator/rollback-check.ts";
+import { checkDeliveries } from "../../../src/orchestrator/delivery-check.ts";
 import { SpareCopyPlanner } from "../../../src/orchestrator/spare-copies.ts";
 import type { WorkloadStateView } from "../../../src/server/state/index.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -61,10 +61,36 @@ describe("the delivery broker", () => {
         TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Image: IMAGE } },
       });
       swarm.setImage("app", "next");
-      const refusal = checkRollback(swarm.context, { target: "app", rollback: "previous" }, locate);
+      const refusal = checkDeliveries(
+        swarm.context,
+        { target: "app", rollback: "previous" },
+        locate,
+      );
       for (const id of asked) assert.deepEqual(offer(id, id === holder ? [IMAGE] : []), []);
       await swarm.run(200);
       assert.equal((await refusal)?.code, holder === "c" ? undefined : "failed-precondition");
+    });
+
+  for (const [what, fields, holder, isRefused] of [
+    ["a restart", { action: "restart" }, "c", false],
+    ["a restart", { action: "restart" }, "no node", true],
+    ["the stop of a restart", { action: "stop", beginsRestart: true }, "no node", true],
+    ["a stop", { action: "stop" }, "no node", false],
+  ] as const)
+    it(`${isRefused ? "refuses" : "allows"} ${what} if the image is on ${holder}`, async () => {
+      const { locate, offer, asked } = createCluster();
+      await using swarm = new FakeSwarm();
+      swarm.addNode("n1");
+      swarm.addService("app");
+      await swarm.run(500);
+      const task = swarm.tasks("app")[0] ?? assert.fail();
+      const put = { ...task, spec: { ...task.spec, ContainerSpec: { Image: IMAGE } } };
+      swarm.write([{ table: "tasks", seen: task.modifyIndex, put }]);
+      const change = { serviceIds: [task.serviceId], ...fields };
+      const refusal = checkDeliveries(swarm.context, { change }, locate);
+      for (const id of asked) offer(id, id === holder ? [IMAGE] : []);
+      await swarm.run(200);
+      assert.equal((await refusal)?.code, isRefused ? "failed-precondition" : undefined);
     });
 
   it("gives the receiver's key to one sender, and waits for a busy one", () => {

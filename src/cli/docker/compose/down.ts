@@ -107,7 +107,7 @@ async function stopWithin(
   graceMs: number | undefined,
 ): Promise<void> {
   try {
-    await setRunState(api, rows, "stop", graceMs);
+    await setRunState(api, rows, "stop", { graceMs });
   } catch (error) {
     if (!(error instanceof WorkloadApiMissingError)) throw error;
   }

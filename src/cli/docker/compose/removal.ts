@@ -7,6 +7,7 @@ import type { ApplyResult, EngineTask, TaskRow } from "../../../model/workload/i
 import type { DockerCommandContext } from "../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
 import { LocalDockerClient } from "./local-engine.ts";
+import { describeOutage, formatOutageWarning } from "./stranded.ts";
 import { POLL_INTERVAL_MS, pollNamespace } from "./wait.ts";
 import { readClusterInventory } from "./workload-api.ts";
 
@@ -22,7 +23,7 @@ const ENDED_STATES = ["complete", "shutdown", "failed", "rejected"];
 
 /**
  * Waits until the tasks of removed services and the project's removed volumes are gone, or warns.
- * A task on a node that is down causes a warning instead of a wait.
+ * A task whose node or engine is down causes a warning instead of a wait.
  */
 export async function waitForRemoval(
   { api, terminal }: DockerCommandContext,
@@ -38,14 +39,12 @@ export async function waitForRemoval(
     // An election must not end the removal, so the next poll repeats a read that fails.
     stopping = (await listExistingTasks(api, stopping).catch(crashOnBug)) ?? stopping;
     const nodes = (await readClusterInventory(api).catch(crashOnBug))?.nodes ?? [];
-    const downIds = new Set(nodes.filter(({ isDown }) => isDown).map(({ id }) => id));
-    for (const { serviceName } of stopping.filter(({ nodeId }) => downIds.has(nodeId)))
-      terminal.error(`Warning: a task of ${serviceName} is on a node that is down`);
-    stopping = stopping.filter(({ nodeId }) => !downIds.has(nodeId));
-    // A removed node never reports that a task has ended.
-    const nodeIds = new Set(nodes.map(({ id }) => id));
-    if (nodeIds.size > 0)
-      stopping = stopping.filter(({ nodeId }) => nodeId === "" || nodeIds.has(nodeId));
+    const byId = new Map(nodes.map((node) => [node.id, node]));
+    const isLost = (task: TaskRow): boolean =>
+      nodes.length > 0 && describeOutage(task, byId.get(task.nodeId)) !== undefined;
+    for (const task of stopping.filter(isLost))
+      if (byId.has(task.nodeId)) terminal.error(formatOutageWarning(task, nodes));
+    stopping = stopping.filter((task) => !isLost(task));
     const busyNodeIds = [
       ...stopping.map(({ nodeId }) => nodeId),
       ...volumes

@@ -81,7 +81,7 @@ export const composeStartCommand: DockerCommand = {
         await stopAndDeploy(call, selection.name, new Map([[row, spec]]));
       else await deploySpecs(call, selection.name, [spec]);
     }
-    const code = await startServices(call, selection.name, services, "start");
+    const code = await startServices(call, selection, services, "start");
     return code || checkCopiedFiles(call, stopped, selection.project, "deployed");
   },
 };
@@ -130,7 +130,7 @@ export const composeKillCommand: DockerCommand = {
     if (/^((SIG)?KILL|9)$/i.test(signal)) {
       report(call, services, "kill");
       if (flags.bool("dry-run")) return 0;
-      await setRunState(api, services, "stop", 0);
+      await setRunState(api, services, "stop", { graceMs: 0 });
       // A task that is already stopping keeps its grace period. The signal fails if it has ended.
       for (const { id } of services.flatMap(listRunning).filter(isStopping))
         await runTaskAction(api.client, id, { kind: "signal", signal }).catch(crashOnBug);
@@ -195,9 +195,9 @@ export async function setRunState(
   api: EngineApiClient,
   services: readonly ServiceRow[],
   action: RunStateChange["action"],
-  graceMs?: number,
+  options: Pick<RunStateChange, "graceMs" | "beginsRestart"> = {},
 ): Promise<void> {
-  const change: RunStateChange = { serviceIds: services.map(({ id }) => id), action, graceMs };
+  const change: RunStateChange = { serviceIds: services.map(({ id }) => id), action, ...options };
   if (services.length > 0) await callWorkloadApi(api, "run-state", change);
 }
 
@@ -210,7 +210,7 @@ async function stopServices(
   for (const wave of splitIntoWaves(services).reverse()) {
     report(call, wave, "stop");
     if (call.flags.bool("dry-run")) continue;
-    await setRunState(call.api, wave, "stop", graceMs);
+    await setRunState(call.api, wave, "stop", { graceMs });
     await waitForTasks(call, name, wave, (tasks) => !tasks.some(isStopping));
   }
 }
@@ -232,7 +232,7 @@ async function restartServices(
     for (const row of edits.keys()) checkDependencies(row, contents);
     await stopAndDeploy(call, selection.name, edits);
   }
-  return startServices(call, selection.name, services, "restart");
+  return startServices(call, selection, services, "restart");
 }
 
 /**
@@ -248,7 +248,7 @@ async function stopAndDeploy(
   const services = [...edits.keys()];
   const specs = [...edits.values()].map((spec) => ({ ...spec, Suspended: true }));
   await deploySpecs(call, project, specs, { dryRun: true });
-  await setRunState(api, services, "stop", getGraceMs(call));
+  await setRunState(api, services, "stop", { graceMs: getGraceMs(call), beginsRestart: true });
   try {
     await deploySpecs(call, project, specs);
   } catch (error) {
@@ -322,7 +322,7 @@ async function checkCopiedFiles(
 /** Starts or restarts the services, and waits for their new tasks. Returns the exit code. */
 async function startServices(
   call: DockerCommandContext,
-  project: string,
+  { name: project, contents }: Selection,
   services: readonly ServiceRow[],
   action: "start" | "restart",
 ): Promise<number> {
@@ -334,7 +334,7 @@ async function startServices(
   );
   report(call, affected, action);
   if (flags.bool("dry-run")) return 0;
-  await setRunState(api, services, action, getGraceMs(call));
+  await setRunState(api, services, action, { graceMs: getGraceMs(call) });
   await waitForTasks(
     call,
     project,
@@ -353,8 +353,19 @@ async function startServices(
       keepsVersions: true,
     },
   );
-  if (code === 0) await waitForTasks(call, project, services, (tasks) => !tasks.some(isStarting));
-  return code;
+  if (code !== 0) return code;
+  const after = await waitForTasks(call, project, services, (tasks) => !tasks.some(isStarting));
+  const down = services.find(({ id }) => {
+    const wasRunning = contents.tasks.some((task) => task.serviceId === id && isTaskRunning(task));
+    const replicas = listNewestTasks(after.filter(({ serviceId }) => serviceId === id));
+    return action === "restart" && wasRunning && replicas.length > 0 && replicas.every(isBlocked);
+  });
+  if (down !== undefined) terminal.error(`Service ${down.spec.Name} has stopped, and cannot start`);
+  return down === undefined ? 0 : 1;
+}
+
+function isBlocked(task: TaskRow): boolean {
+  return isTaskLive(task) && !hasContainerStarted(task) && task.status.error !== "";
 }
 
 function needsStart(row: ServiceRow, contents: NamespaceContents): boolean {

@@ -16,6 +16,7 @@ import {
   loadProjectFromFlags,
   readDeployedProject,
 } from "./project.ts";
+import { describeOutage, formatOutageWarning } from "./stranded.ts";
 import { POLL_INTERVAL_MS, pollNamespace } from "./wait.ts";
 import { readClusterInventory } from "./workload-api.ts";
 
@@ -107,29 +108,27 @@ export async function findRunningReplica(
 }
 
 /**
- * Waits until `isDone` accepts the tasks of the services. A task on a node that is down does not
- * change, so it is left out, and a warning names it.
+ * Waits until `isDone` accepts the tasks of the services, and returns them. An unreachable task does
+ * not change, so it is left out, and a warning names it.
  */
 export async function waitForTasks(
   { api, terminal }: DockerCommandContext,
   project: string,
   services: readonly ServiceRow[],
   isDone: (tasks: readonly TaskRow[]) => boolean,
-): Promise<void> {
+): Promise<readonly TaskRow[]> {
   for (;;) {
     const tasks = (await pollNamespace(api, terminal, project)).tasks.filter(({ serviceId }) =>
       services.some(({ id }) => id === serviceId),
     );
-    if (isDone(tasks)) return;
+    if (isDone(tasks)) return tasks;
     const { nodes } = await readClusterInventory(api);
+    const byId = new Map(nodes.map((node) => [node.id, node]));
     const isLost = (task: TaskRow): boolean =>
-      task.nodeId !== "" &&
-      isTaskLive(task) &&
-      !nodes.some(({ id, isDown }) => id === task.nodeId && isDown !== true);
+      isTaskLive(task) && describeOutage(task, byId.get(task.nodeId)) !== undefined;
     if (isDone(tasks.filter((task) => !isLost(task)))) {
-      for (const { serviceName } of tasks.filter(isLost))
-        terminal.error(`Warning: a task of ${serviceName} is on a node that is down`);
-      return;
+      for (const task of tasks.filter(isLost)) terminal.error(formatOutageWarning(task, nodes));
+      return tasks;
     }
     await sleepUnlessAborted(POLL_INTERVAL_MS);
   }

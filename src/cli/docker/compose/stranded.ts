@@ -33,6 +33,13 @@ export function describeOutage(
   return isEngineLost ? "its Docker Engine is unavailable" : undefined;
 }
 
+/** Returns the warning about a task that a command does not wait for, because of an outage. */
+export function formatOutageWarning(task: TaskRow, nodes: ClusterInventory["nodes"]): string {
+  const isUp = nodes.some(({ id, isDown }) => id === task.nodeId && !isDown);
+  const state = isUp ? "whose Docker Engine is unavailable" : "that is down";
+  return `Warning: a task of ${task.serviceName} is on a node ${state}`;
+}
+
 function hasLimitedRestarts({ slot, jobIteration, desiredState, status, spec }: TaskRow): boolean {
   if (slot === 0 || jobIteration !== undefined) return false;
   if (desiredState !== "running" || status.state !== "running") return false;

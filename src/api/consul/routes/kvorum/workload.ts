@@ -81,7 +81,7 @@ export const workloadRoutes: readonly Route[] = [
     description: "Stop, start or restart services",
     parameters: WRITE_PARAMETERS,
     body: createJsonBodyRule(
-      "`serviceIds`, the `action` (`stop`, `start` or `restart`), and optionally `graceMs`",
+      "`serviceIds`, the `action` (`stop`, `start` or `restart`), and optionally `graceMs` and `beginsRestart`, which checks a stop like a restart",
     ),
     responses: { 200: "The change is stored", 404: "A service does not exist" },
     async handle(call, context) {

@@ -33,7 +33,7 @@ interface RaftEngineHooks {
   readonly readReady: (batch: number, index: LogIndex) => void;
   readonly transferFailed: (to: NodeId, reason: string) => void;
   readonly applied: (upTo: LogIndex) => void;
-  /** Called when queued proposals may be appended: after a write, or when a snapshot ends. */
+  /** Called when queued proposals may be appended: after a write, a compaction or a snapshot. */
   readonly writable: () => void;
   readonly diskFailed: (error: unknown) => void;
 }
@@ -82,6 +82,7 @@ export class RaftEngine {
       clock,
       release: (to, message) => this.#send(to, message),
       persisted: (sequence, tookMs, entries) => this.#persisted(sequence, tookMs, entries),
+      finished: deps.hooks.writable,
       failed: deps.hooks.diskFailed,
       onBug: (error) => {
         // Rethrow outside the promise chain so that the bug crashes the process.
@@ -209,7 +210,7 @@ export class RaftEngine {
   }
 
   #persisted(sequence: number, tookMs: number, entries: number): void {
-    const { metrics, hooks } = this.#deps;
+    const { metrics } = this.#deps;
     if (this.core.role === "leader") {
       metrics.dispatchLog.observe(tookMs);
       metrics.dispatchNumLogs.set(entries);
@@ -217,7 +218,6 @@ export class RaftEngine {
     this.step({ kind: "persisted", sequence });
     this.#stable.applied(this.core.stableIndex);
     this.space.persisted();
-    hooks.writable();
   }
 
   #createApplier(): Applier {

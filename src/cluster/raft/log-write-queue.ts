@@ -23,6 +23,8 @@ export interface LogWriteQueueOptions {
   readonly clock: Clock;
   readonly release: (to: NodeId, message: RaftMessage) => void;
   readonly persisted: (sequence: number, tookMs: number, entries: number) => void;
+  /** Called after each write or compaction, because proposals wait while either is in progress. */
+  readonly finished: () => void;
   /** Called once on a write error. Nothing is written or sent afterward. */
   readonly failed: (error: unknown) => void;
   /** Called when another callback in these options throws. Such an exception indicates a bug. */
@@ -48,7 +50,7 @@ export class LogWriteQueue {
     this.#options = options;
   }
 
-  /** Start time of the write in progress. */
+  /** Start time of the write or compaction in progress. */
   get startedAt(): MonotonicMs | undefined {
     return this.#startedAt;
   }
@@ -128,7 +130,9 @@ export class LogWriteQueue {
       } finally {
         this.#startedAt = undefined;
       }
-      if (this.#state === "open" && job.kind === "write") this.#onWritten(job, clock.now() - begun);
+      if (this.#state !== "open") continue;
+      if (job.kind === "write") this.#onWritten(job, clock.now() - begun);
+      this.#options.finished();
     }
   }
 

@@ -115,6 +115,7 @@ export class FakeDisk {
   compactions: LogIndex[] = [];
   space: RaftDiskSpace | undefined;
   gate: () => Promise<void> = () => Promise.resolve();
+  compactionGate: (() => Promise<void>) | undefined;
   snapshotGate: () => Promise<void> = () => Promise.resolve();
 
   #held: ((error: Error) => void)[] = [];
@@ -147,6 +148,7 @@ export class FakeDisk {
         },
         compact: async (upTo) => {
           this.compactions.push(upTo);
+          if (this.compactionGate !== undefined) await this.compactionGate();
           this.entries = this.entries.filter((entry) => entry.index > upTo);
         },
         [Symbol.asyncDispose]: async () => {},

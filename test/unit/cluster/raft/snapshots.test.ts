@@ -32,6 +32,28 @@ describe("startRaft, snapshots", () => {
     assert.equal(world.node("a").status().snapshotIndex, disk.snapshots.at(-1)?.meta.index);
   });
 
+  it("appends a proposal that arrived during a compaction without waiting for a tick", async () => {
+    const world = await startSingleServer({ tailEntries: 1 });
+    const { disk } = world.at("a");
+    for (let n = 0; n < 5; n++) await world.finish(world.propose("a", `${n}`));
+    let endCompaction = (): void => {};
+    disk.compactionGate = () =>
+      new Promise((resolve) => {
+        endCompaction = resolve;
+      });
+    await world.finish(world.node("a").snapshotNow());
+    assert.equal(disk.compactions.length, 1);
+
+    const writes = disk.writes.length;
+    const proposal = world.propose("a", "late");
+    await world.clock.settle();
+    endCompaction();
+    await world.clock.settle();
+    const writesWithoutTick = disk.writes.length - writes;
+    await world.finish(proposal);
+    assert.equal(writesWithoutTick, 1);
+  });
+
   it("defers the next snapshot until the log grows by half the snapshot size (thesis §5.1.2)", async () => {
     const world = await startSingleServer({ snapshotEntries: 20, tailEntries: 5 });
     await world.finish(world.propose("a", "x".repeat(100_000)));

@@ -375,21 +375,41 @@ describe("rollback", () => {
     }
   }
 
-  it("keeps a version that was superseded in its monitor period and has served since", async () => {
-    await using swarm = await start({ UpdateConfig: { ...UPDATE, Parallelism: 0 } });
-    deploy(swarm, "app:2");
-    await swarm.run(700);
-    assert.deepEqual(
-      [swarm.images("app"), swarm.service("app").updateStatus?.state],
-      [GOOD, "updating"],
-    );
-    edit(swarm, (spec) =>
-      withContainer({ ...spec, UpdateConfig: { ...UPDATE, Delay: SECOND } }, { Image: "bad:1" }),
-    );
-    await swarm.run(2_000);
-    swarm.rollBack("app");
-    assert.equal(swarm.service("app").spec.TaskTemplate.ContainerSpec?.Image, "app:2");
-  });
+  for (const FailureAction of ["rollback", "pause"] as const) {
+    const trigger = FailureAction === "pause" ? "on request" : "automatically";
+    const failUpdate = async (swarm: FakeSwarm): Promise<void> => {
+      const UpdateConfig = { ...UPDATE, Delay: SECOND, FailureAction };
+      edit(swarm, (spec) =>
+        withContainer(withTask({ ...spec, UpdateConfig }, { Placement: {} }), { Image: "bad:1" }),
+      );
+      await swarm.run(2_000);
+      if (FailureAction === "pause") swarm.rollBack("app");
+    };
+
+    it(`returns ${trigger} to a version that was superseded early and has served since`, async () => {
+      await using swarm = await start({ UpdateConfig: { ...UPDATE, Parallelism: 0 } });
+      deploy(swarm, "app:2");
+      await swarm.run(700);
+      assert.deepEqual(
+        [swarm.images("app"), swarm.service("app").updateStatus?.state],
+        [GOOD, "updating"],
+      );
+      await failUpdate(swarm);
+      assert.equal(swarm.service("app").spec.TaskTemplate.ContainerSpec?.Image, "app:2");
+    });
+
+    it(`does not return ${trigger} to a version whose tasks could not be placed`, async () => {
+      await using swarm = await start({ UpdateConfig: UPDATE, RollbackConfig: UPDATE });
+      deploy(swarm, "app:2");
+      await swarm.run(3_000);
+      edit(swarm, (spec) => withTask(spec, { Placement: { Constraints: ["node.id==none"] } }));
+      await swarm.run(700);
+      await failUpdate(swarm);
+      await swarm.run(2_500);
+      assert.deepEqual(swarm.service("app").spec.TaskTemplate.Placement?.Constraints ?? [], []);
+      assert.deepEqual(swarm.images("app"), GOOD);
+    });
+  }
 
   it("skips a version whose update completed despite failures", async () => {
     await using swarm = await start({

@@ -128,14 +128,14 @@ export function rollBackService(
  */
 export function rollBackFailedUpdate(
   service: ServiceRow,
-  at: number,
+  context: RevisionContext,
   message: Explanation,
 ): ServiceRow | undefined {
-  const version = lastHealthyVersion(service) ?? service.versions.at(-1);
+  const version = findLastHealthyVersion(service, context) ?? service.versions.at(-1);
   if (version === undefined) return undefined;
-  const updateStatus = createUpdateStatus("rollback_started", message, at);
+  const updateStatus = createUpdateStatus("rollback_started", message, context.at);
   return {
-    ...withVersion(service, version, at, false),
+    ...withVersion(service, version, context.at, false),
     previousSpec: undefined,
     previousSpecIndex: undefined,
     updateStatus,
@@ -263,8 +263,12 @@ function isHealthy(
   });
 }
 
-function lastHealthyVersion({ versions }: ServiceRow): ServiceVersion | undefined {
-  return versions.find(({ unhealthy }) => unhealthy !== true);
+/** Returns the newest version that was healthy when it was replaced, or has served since. */
+function findLastHealthyVersion(
+  row: ServiceRow,
+  context: RevisionContext,
+): ServiceVersion | undefined {
+  return row.versions.find(({ spec, unhealthy }) => !unhealthy || isServing(spec, row, context));
 }
 
 /**
@@ -276,7 +280,7 @@ function replaceUnhealthyPrevious(
   context: RevisionContext,
 ): ServiceVersion | undefined {
   const { previousSpec, spec, versions } = service;
-  const healthy = lastHealthyVersion(service);
+  const healthy = findLastHealthyVersion(service, context);
   if (previousSpec === undefined || healthy === undefined) return undefined;
   const isSame = (a: ServiceSpec, b: ServiceSpec): boolean => classifySpecChange(a, b) === "none";
   // As in Docker, a second rollback undoes the first one.
@@ -284,7 +288,7 @@ function replaceUnhealthyPrevious(
   const isUnhealthy = isSame(previousSpec, spec)
     ? !isHealthy(service, context)
     : versions.find((version) => isSame(version.spec, previousSpec))?.unhealthy;
-  return isUnhealthy === true && !isServing(previousSpec, service, context) ? healthy : undefined;
+  return isUnhealthy === true ? healthy : undefined;
 }
 
 /** Reports whether all outdated replicas run a spec, and one has outlived its monitor period. */
@@ -292,7 +296,9 @@ function isServing(spec: ServiceSpec, row: ServiceRow, context: RevisionContext)
   const { taskSpec, update } = getServiceView(spec);
   const outdated = context.listTasks().filter((task) => task.specIndex !== row.specIndex);
   const replicas = outdated.filter(isTaskLive);
+  // A task with other placement rules does not show that this spec can be placed.
   const isProven = (task: TaskRow): boolean =>
+    deepEqual(task.spec.Placement, taskSpec.Placement) &&
     (getTaskReadyTime(task) ?? Number.POSITIVE_INFINITY) + update.monitorMs <= context.at;
   return replicas.some(isProven) && replicas.every((task) => haveSameWorkload(task.spec, taskSpec));
 }

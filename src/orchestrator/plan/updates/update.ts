@@ -105,9 +105,10 @@ function handleUpdateFailure(
 ): void {
   const { service, context } = draft;
   const rollingBack = service.updateStatus?.state === "rollback_started";
+  const revision = { at: context.now, listTasks: () => context.view.tasksOfService(service.id) };
   const reverted =
     onFailure === "rollback" && !rollingBack
-      ? rollBackFailedUpdate(service, context.now, explain("update-rolled-back", { task: taskId }))
+      ? rollBackFailedUpdate(service, revision, explain("update-rolled-back", { task: taskId }))
       : undefined;
   if (reverted === undefined)
     return pause(

@@ -1,8 +1,8 @@
 import { confineImageArchive } from "../../lib/archive/index.ts";
 import type { DockerClient } from "../../lib/docker-client/index.ts";
-import { assert } from "../../lib/util/assert.ts";
+import { assert, crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { asStrings } from "../../lib/util/json.ts";
+import { asJsonObject, asString, asStrings } from "../../lib/util/json.ts";
 import { DELIVERED_IMAGE_HOST, parseDeliveredImage } from "../../model/workload/index.ts";
 import { DELIVERY_IDLE_TIMEOUT_MS, IMAGE_LOAD_TIMEOUT_MS } from "./limits.ts";
 import type { DeliveryArchive, DeliveryStore } from "./store.ts";
@@ -21,6 +21,7 @@ export class DeliveredImageStore implements DeliveryStore {
   }
 
   async list(): Promise<readonly string[]> {
+    await this.#restoreTags().catch(crashOnBug);
     const filters = JSON.stringify({ reference: [`${DELIVERED_IMAGE_HOST}/*`] });
     const path = `/images/json?${new URLSearchParams({ filters })}`;
     return (await this.#engine.list(path))
@@ -32,8 +33,22 @@ export class DeliveredImageStore implements DeliveryStore {
   async has(name: string): Promise<boolean> {
     const { status } = await this.#engine.call({ method: "GET", path: `/images/${name}/json` });
     if (status === 200) return true;
+    return this.#tag(`sha256:${parseDeliveredImage(name)?.configDigest}`, name);
+  }
+
+  /** Tags the images of running containers again, after a user has removed their delivery tags. */
+  async #restoreTags(): Promise<void> {
+    for (const { Id, Image, ImageID } of await this.#engine.list("/containers/json")) {
+      // The engine lists an ID in place of a name that no longer refers to the container's image.
+      if (Image !== ImageID) continue;
+      const { Config } = await this.#engine.inspect(`/containers/${Id}/json`);
+      const name = asString(asJsonObject(Config)["Image"]);
+      if (parseDeliveredImage(name) && !(await this.has(name))) await this.#tag(`${ImageID}`, name);
+    }
+  }
+
+  async #tag(id: string, name: string): Promise<boolean> {
     const [repo = "", tag = ""] = name.split(":");
-    const id = `sha256:${parseDeliveredImage(name)?.configDigest}`;
     const path = `/images/${id}/tag?${new URLSearchParams({ repo, tag })}`;
     return (await this.#engine.call({ method: "POST", path })).status < 300;
   }

@@ -170,6 +170,30 @@ describe("deliveries between three hosts", { timeout: 600_000 }, () => {
     assert.deepEqual([...versions], ["1", "2"]);
   });
 
+  for (const [number, store] of [
+    [1, "containerd"],
+    [2, "classic"],
+  ] as const)
+    it(`restarts a service whose image has lost all its tags in the ${store} store`, async (t) => {
+      if (missing !== undefined) return cannotRun(t, missing);
+      const one = {
+        build: { context: "app", labels: { store } },
+        command: ["busybox", "sleep", "1000"],
+        stop_grace_period: "0s",
+        deploy: { placement: { constraints: [`node.hostname==h${number}`] } },
+      };
+      write("untagged.yaml", JSON.stringify({ name: store, services: { one } }));
+      const compose = (line: string) => shell(`kvorum compose -f untagged.yaml ${line}`);
+      await compose("up --wait --wait-timeout 60");
+      for (const each of hosts.slice(0, number)) {
+        const tags = (await each.engine("images", "--format={{.Repository}}:{{.Tag}}")).split("\n");
+        await each.engine("rmi", "-f", ...tags.filter((tag) => tag.includes(`${store}-one`)));
+      }
+      assert.doesNotMatch(await compose("restart"), /Warning/);
+      assert.equal(await compose("exec -T one cat /www/version < /dev/null"), "2");
+      await compose("down");
+    });
+
   it("reports an unavailable image, and copies it once a node that holds it is reachable", async (t) => {
     if (missing !== undefined) return cannotRun(t, missing);
     await shell("kvorum node update --availability drain h1");

@@ -70,6 +70,8 @@ export class RepositoryScheduler {
   #nextLockCheckAt = 0;
   #nextPruneAt = 0;
   #nextVerifyAt = 0;
+  /** Starts short, so that a failure just before `backup init` ends before it causes an alert. */
+  #retryDelayMs: number = BACKUP_CHECK_INTERVAL_MS;
   /** The repository's exclusive lock at the last check, and the monotonic time of its discovery. */
   #exclusiveLock: { readonly id: string; readonly since: number } | undefined;
 
@@ -124,11 +126,13 @@ export class RepositoryScheduler {
       this.#newestAt = savedAt;
       if (await this.#verifyIfDue(signal)) await this.#removeExpired(backups, signal);
       this.#nextRunAt = clock.now() + savedAt + settings.intervalMs - clock.wall();
+      this.#retryDelayMs = BACKUP_CHECK_INTERVAL_MS;
       failures.delete("repository");
     } catch (error) {
       crashOnBug(error);
       if (signal.aborted) return;
-      this.#nextRunAt = clock.now() + Math.min(settings.intervalMs, BACKUP_RETRY_MS);
+      this.#nextRunAt = clock.now() + Math.min(settings.intervalMs, this.#retryDelayMs);
+      this.#retryDelayMs = Math.min(2 * this.#retryDelayMs, BACKUP_RETRY_MS);
       const fields = { error: getErrorMessage(error) };
       // A live process can keep its lock for much longer than an abandoned one lasts.
       const isLate =

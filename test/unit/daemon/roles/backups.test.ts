@@ -5,7 +5,10 @@ import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { type BackupOptions, BackupScheduler } from "../../../../src/daemon/roles/backups.ts";
 import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/membership/rejoin-age.ts";
-import { RepositoryScheduler } from "../../../../src/daemon/roles/repository.ts";
+import {
+  RepositoryScheduler,
+  type RepositorySchedulerOptions,
+} from "../../../../src/daemon/roles/repository.ts";
 import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -181,10 +184,12 @@ describe("server_rejoin_age_max", () => {
 });
 
 describe("the repository's scheduler", () => {
-  it("removes a lock that is abandoned within 15 minutes, and reports one that lasts", async (t) => {
+  const createScheduler = (
+    t: TestContext,
+    repository: Partial<RepositorySchedulerOptions["repository"]>,
+  ) => {
     const { platform, state } = createFixture(t);
     const failures = new Map();
-    let lock: string | undefined;
     const scheduler = new RepositoryScheduler({
       ...{ platform, datacenter: "dc1", nodeName: "n1" },
       settings: { directory: "", intervalMs: HOUR_MS, retain: 0 },
@@ -193,16 +198,41 @@ describe("the repository's scheduler", () => {
         save: async () => "1",
         verify: async () => undefined,
         remove: async () => undefined,
-        findExclusiveLock: async () => lock,
-        removeAllLocks: async () => {
-          lock = undefined;
-        },
+        findExclusiveLock: async () => undefined,
+        removeAllLocks: async () => undefined,
+        ...repository,
       },
       failures,
       isLeader: () => true,
       getClusterId: () => "cluster",
       saveSnapshot: async () => stream(ARCHIVE),
       getMasterKey: () => undefined,
+    });
+    return { scheduler, state, failures };
+  };
+
+  it("retries soon after the first failure, and backs off to once a minute", async (t) => {
+    const attempts: number[] = [];
+    let seconds = 0;
+    const { scheduler, state, failures } = createScheduler(t, {
+      list: async () => {
+        attempts.push(seconds);
+        if (seconds < 200) throw new Error("cannot open the repository");
+        return [];
+      },
+    });
+    for (; seconds < 280; seconds += 5, state.now += 5_000) await scheduler.check(t.signal);
+    assert.deepEqual(attempts, [0, 5, 15, 35, 75, 135, 195, 255]);
+    assert.equal(failures.size, 0);
+  });
+
+  it("removes a lock that is abandoned within 15 minutes, and reports one that lasts", async (t) => {
+    let lock: string | undefined;
+    const { scheduler, state, failures } = createScheduler(t, {
+      findExclusiveLock: async () => lock,
+      removeAllLocks: async () => {
+        lock = undefined;
+      },
     });
     await scheduler.check(t.signal);
     lock = "abandoned";

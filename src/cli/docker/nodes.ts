@@ -37,12 +37,13 @@ export const nodeListCommand: DockerCommand = {
     const self = await getLocalNodeId(call);
     const isTable =
       call.flags.string("format", "table").startsWith("table") && !call.flags.bool("quiet");
-    // The table gets an extra column if any node lacks a capability. A missing `processes`
+    // The output gets an extra column if any node lacks a capability. A missing `processes`
     // capability does not count, because process tasks are disabled by default.
     const isDegraded = nodes.some((node) => formatMissingCapabilities(node) !== "");
     const format = call.flags.string("format");
-    const showsUnavailable =
-      format === "" || format === "table" ? isDegraded : format.includes(".Unavailable");
+    const showsUnavailable = ["", "table", "json"].includes(format)
+      ? isDegraded
+      : format.includes(".Unavailable");
     const rows = nodes.map((node) => {
       const id = node.ID;
       return {

@@ -100,6 +100,10 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
       await manager.run(["node", "ls"]),
       /UNAVAILABLE\n.*h1 +Ready .*containers \(There is no Docker Engine/,
     );
+    assert.match(
+      await manager.run(["node", "ls", "--format", "json"]),
+      /"Unavailable":"containers \(There is no Docker Engine/,
+    );
     const [, state, merged, remedy, ...rest] = (await manager.run(["why", "web"])).split("\n");
     assert.equal(state, "  State: failing");
     assert.match(merged ?? "", /^ {2}web\.1, web\.2, web\.3, … \(5 tasks\) {2}Waits for a node/);

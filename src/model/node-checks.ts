@@ -30,3 +30,8 @@ export function rankAgent(name: string, check: Check): number {
     hash = Math.imul(hash ^ (hash >>> 15) ^ character.charCodeAt(0), 0x9e3779b1);
   return hash;
 }
+
+/** The check types that Consul 1.8.7 lacks, with the versions that added them. */
+export const NEWER_CHECK_TYPES: ReadonlyMap<string, string> = new Map(
+  Object.entries({ h2ping: "1.10", udp: "1.13" }),
+);

@@ -4,6 +4,7 @@ import {
   type ConfigEntryRow,
   convertDurationsToNs,
   type KvEntry,
+  NEWER_CHECK_TYPES,
   writeAutopilotConfig,
   writeCheck,
   writeNode,
@@ -25,8 +26,6 @@ const INDEX_NAMES: ReadonlyMap<string, string> = new Map([
   [WATCH_TOPICS.aclBootstrap, "acl-token-bootstrap"],
 ]);
 
-/** The check types that Consul 1.8.7 lacks, with the versions that added them. */
-const NEWER_CHECK_TYPES = new Map(Object.entries({ h2ping: "1.10", udp: "1.13" }));
 /** Matches quoted text, an escape, a character class, or the start of a named group. */
 const REGEXP_TOKENS = /\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]|\(\?</gs;
 

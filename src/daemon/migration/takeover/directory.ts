@@ -94,7 +94,7 @@ export async function exportConsulDirectory(options: TransferOptions): Promise<b
   const store = new RegistrationFileStore({ directory, files, logger: log.logger });
   const contents = await runAsDirectoryOwner(directory, async () => {
     const common = await readFiles(files, directory, COMMON_FILES);
-    return new Map([...common, ...(await encodeRegistrations(store))]);
+    return new Map([...common, ...(await encodeRegistrations(store, log.logger))]);
   });
   await runAsDirectoryOwner(consulDirectory, () => replaceFiles(files, consulDirectory, contents));
   await runAsDirectoryOwner(directory, () => files.replace(hashPath, Buffer.alloc(0)));

@@ -8,6 +8,7 @@ import {
   type RegistrationFileStore,
   toLocalService,
 } from "../../../agent/discovery/index.ts";
+import type { Logger } from "../../../lib/platform/index.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, asString, type JsonObject, writeJson } from "../../../lib/util/json.ts";
@@ -18,6 +19,7 @@ import {
   decodeServiceDefinition,
   encodeCheckDefinition,
   isMaintenanceCheck,
+  NEWER_CHECK_TYPES,
   writeService,
 } from "../../../model/index.ts";
 
@@ -97,7 +99,10 @@ function omitUnset(fields: JsonObject): JsonObject {
 }
 
 /** Encodes the stored registrations as Consul's files, except for those of Kvorum's tasks. */
-export async function encodeRegistrations(store: RegistrationFileStore): Promise<AgentFiles> {
+export async function encodeRegistrations(
+  store: RegistrationFileStore,
+  logger: Logger,
+): Promise<AgentFiles> {
   const files = new Map<string, Buffer>();
   const add = (directory: string, id: string, content: JsonObject): void => {
     // Consul 1.11 and later use SHA-256, and rename these files when they start.
@@ -113,11 +118,11 @@ export async function encodeRegistrations(store: RegistrationFileStore): Promise
       Source: "remote",
       LocallyRegisteredAsSidecar: sidecar,
     });
-    for (const check of checks) add("checks", check.id, encodeCheck(check));
+    for (const check of checks) add("checks", check.id, encodeCheck(check, logger));
   }
   for (const stored of await store.checks()) {
     if (stored.kind === "check") {
-      add("checks", stored.definition.id, encodeCheck(stored.definition));
+      add("checks", stored.definition.id, encodeCheck(stored.definition, logger));
       continue;
     }
     const { serviceId: id, reason, token } = stored;
@@ -136,8 +141,10 @@ export async function encodeRegistrations(store: RegistrationFileStore): Promise
   return files;
 }
 
-function encodeCheck(definition: CheckDefinition): JsonObject {
+function encodeCheck(definition: CheckDefinition, logger: Logger): JsonObject {
   const { ID, Name, Notes, ServiceID, Token, ...fields } = encodeCheckDefinition(definition);
   const Check = { CheckID: ID, Name, Notes, ServiceID, Type: getCheckType(definition) };
+  const since = NEWER_CHECK_TYPES.get(Check.Type);
+  if (since) logger.warn(`Consul drops this check before version ${since}`, { id: definition.id });
   return { Check, ChkType: convertDurationsToNs(fields), Token, Source: "remote" };
 }

@@ -101,6 +101,16 @@ describe("taking over Consul's data directory", () => {
     assert.match((await host.export()).err, /different nodes/);
   });
 
+  it("warns when it exports a check that an older Consul would drop", async (t) => {
+    const host = await createHost(t);
+    const Check = { CheckID: "ping", Name: "ping", ServiceID: "web" };
+    host.write(`checks/${FIRST}`, { Check, ChkType: { UDP: "a:1", Interval: 1e9 } });
+    await host.start();
+    const { code, err } = await host.export();
+    assert.equal(code, 0);
+    assert.match(err, /Consul drops this check before version 1\.13.*ping/);
+  });
+
   it("exports only with -force while Kvorum is the active store", async (t) => {
     const host = await createHost(t);
     await host.start();

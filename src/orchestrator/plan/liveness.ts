@@ -17,6 +17,11 @@ export function hasTaskEverStarted({ status }: TaskRow): boolean {
   return status.state !== "rejected" && getTaskStateRank(status.state) >= STARTING;
 }
 
+/** Reports whether a task has a node that has not reported its end. */
+export function mayBeRunning(task: TaskRow): boolean {
+  return isTaskScheduled(task) && !isTaskTerminal(task);
+}
+
 /**
  * Returns the Unix time in milliseconds until which the planner must assume that a task is running.
  * The result is 0 for an unscheduled or ended task, and usually infinity for any other task.
@@ -26,7 +31,7 @@ export function hasTaskEverStarted({ status }: TaskRow): boolean {
  * Docker Engine prevents its cleanup.
  */
 export function getPresumedRunningDeadline(task: TaskRow, node: NodeRow | undefined): number {
-  if (!isTaskScheduled(task) || isTaskTerminal(task)) return 0;
+  if (!mayBeRunning(task)) return 0;
   const isAbandoned =
     !shouldTaskRun(task) && !hasTaskEverStarted(task) && node?.status.state === "ready";
   return isAbandoned

@@ -111,4 +111,24 @@ describe("a stop-first slot", () => {
     await swarm.run(6_000);
     assert.deepEqual(swarm.running("app"), ["1@n2"]);
   });
+
+  it("stays with a silent node on which its first task may have written to a volume", async () => {
+    await using swarm = new FakeSwarm();
+    const first = swarm.addNode("n1");
+    await swarm.run(500);
+    first.connected = false;
+    const Mounts = [{ Type: "volume", Source: "data", Target: "/data" } as const];
+    swarm.addService("app", { TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Mounts } } });
+    await swarm.run(200);
+    swarm.addNode("n2");
+    swarm.setNode("n1", { Availability: "drain" });
+    await swarm.run(11_000);
+    swarm.addNode("n3");
+    await swarm.run(2_000);
+    assert.deepEqual(swarm.running("app"), []);
+    // The node reports that the task never started, so the slot has no data.
+    first.connected = true;
+    await swarm.run(2_000);
+    assert.equal(swarm.running("app").length, 1);
+  });
 });

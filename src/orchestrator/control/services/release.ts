@@ -60,7 +60,7 @@ export function releaseSlotVolumeBindings(
     );
     const from =
       declared.find(({ binding }) => binding !== undefined)?.binding ??
-      findSlotVolumeNode(service, number, slot, { findNode: (id) => view.nodes.get(id), now });
+      findSlotVolumeNode(service, number, slot, (id) => view.nodes.get(id));
     // An unbound slot can be waiting for data that the planner has found.
     const isWaiting = slot.some(needsScheduling) && service.volumeBindings?.[number] === undefined;
     if (from === undefined && target === undefined && !isWaiting) continue;

@@ -134,10 +134,10 @@ export function listTaskVolumeNames(service: ServiceRow, task: TaskRow): readonl
 
 /** Returns the node of a task's slot. The slot follows its data if that is now on another node. */
 function findSlotNode(context: VolumeContext, task: TaskRow): VolumeNodeRef | undefined {
-  const { service, slot, volumes, nodeLoads, now } = context;
+  const { service, slot, volumes, nodeLoads } = context;
   if (!requiresLocalVolumeNode(service, task)) return undefined;
   const findNode = (id: string): NodeRow | undefined => nodeLoads.host(id)?.node;
-  const bound = findSlotVolumeNode(service, task.slot, slot, { findNode, now });
+  const bound = findSlotVolumeNode(service, task.slot, slot, findNode);
   if (bound === undefined || !volumes.isTracking) return bound;
   const node = resolveVolumeNode(bound, nodeLoads)?.node;
   const followed = followSlotData(context, task, bound);

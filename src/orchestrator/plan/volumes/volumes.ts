@@ -15,7 +15,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
-import { getPresumedRunningDeadline, hasTaskEverStarted } from "../liveness.ts";
+import { hasTaskEverStarted, mayBeRunning } from "../liveness.ts";
 import type { NodeLoadTracker, NodeLookup, SchedulerNodeInfo } from "../placement/node-loads.ts";
 import type { SlotTaskList } from "../service-tasks.ts";
 import { shouldTaskRun } from "../states.ts";
@@ -84,24 +84,19 @@ function deriveBinding(
 /**
  * Returns the node to which a slot is bound, or `undefined` if the slot's tasks may run anywhere. A
  * task may have started even though its node has not reported the start. In that case, an unbound
- * slot is pinned to the task's node until the task's state is known.
+ * slot is pinned to the task's node until that node reports the task's end. No timeout applies.
  */
 export function findSlotVolumeNode(
   service: ServiceRow,
   number: number,
   slot: SlotTaskList,
-  context: { readonly findNode: NodeLookup; readonly now: number },
+  findNode: NodeLookup,
 ): VolumeNodeRef | undefined {
-  const { findNode, now } = context;
   const binding = deriveBinding(service, number, slot, findNode);
   if (binding !== undefined && binding.nodeId !== "") return binding;
   const first = slot.find((task) => {
     const isReleased = task.createIndex <= (binding?.index ?? 0);
-    return (
-      !isReleased &&
-      requiresLocalVolumeNode(service, task) &&
-      getPresumedRunningDeadline(task, findNode(task.nodeId)) > now
-    );
+    return !isReleased && requiresLocalVolumeNode(service, task) && mayBeRunning(task);
   });
   return first && toVolumeNodeRef(first.nodeId, findNode(first.nodeId));
 }

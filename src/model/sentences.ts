@@ -565,6 +565,14 @@ export const RECOGNIZED_SENTENCES = {
   "directory-missing": "the directory {text} is missing on node {node}",
   "backup-blocks-tasks":
     "its tasks are stopped for a backup that waits for {text}. To start them, run: {command}",
+  "restore-mixed":
+    "volume {volume} was not restored with the other volumes of its tasks, so they stay stopped; repeat the restore, or to start them on mixed data, run: {command}",
+  "restore-awaits-hook":
+    "volume {volume} waits for its restore hook, which runs when a task is about to start; to use its files as they are, run: {command}",
+  "restore-unfinished":
+    "the tasks and backups of volume {volume} wait, because its restore did not finish; restore it again with --force, or to use its files as they are, run: {command} (with --hook, its label kvorum.backup.restore runs first)",
+  "restore-unusable":
+    "the tasks and backups of volume {volume} wait, because {text}; restore another backup with --force --backup ID, or to use its files as they are, run: {command} (with --hook, its label kvorum.backup.restore runs first)",
   "fix-directory": "bring it back, or create it to start without its data",
   "fix-missing-data":
     "restore it, adopt another copy if kvorum volume ls lists one, or give it up with: {command}",

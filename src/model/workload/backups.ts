@@ -3,6 +3,7 @@
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
+import { type Explanation, explain } from "../explanations.ts";
 import { BACKUP_LABELS, isBackupLabel } from "./backup-labels.ts";
 import type { BackupJob, ServiceRow, VolumeRecovery, VolumeRow } from "./rows.ts";
 import { listSlotStorage } from "./slot-storage.ts";
@@ -170,20 +171,15 @@ export function isHeldAfterFailedRestore({ hold, backup }: VolumeRow): boolean {
   return isRecovering || hold?.reason === RESTORE_HOLD_REASONS.failed;
 }
 
-export function describeFailedRestore(row: VolumeRow): string {
-  const reference = formatVolumeReference(row);
+export function describeFailedRestore(row: VolumeRow): Explanation {
+  const volume = formatVolumeReference(row);
   const recovery = row.backup?.recovery;
-  if (recovery !== undefined && row.hold?.reason !== RESTORE_HOLD_REASONS.failed) {
-    const remedy = `to use its files as they are, run: kvorum volume confirm ${reference}`;
-    const { hook, error = "its restore did not finish" } = recovery;
-    const retry = recovery.error
-      ? "another backup with --force --backup ID"
-      : "it again with --force";
-    return hook === undefined
-      ? `the tasks and backups of volume ${reference} wait, because ${error}; restore ${retry}, or ${remedy} (with --hook, its label ${BACKUP_LABELS.restore} runs first)`
-      : `volume ${reference} waits for its restore hook, which runs when a task is about to start; ${remedy}`;
-  }
-  return `volume ${reference} was not restored with the other volumes of its tasks, so they stay stopped; repeat the restore, or to start them on mixed data, run: kvorum volume cancel ${reference}`;
+  if (recovery === undefined || row.hold?.reason === RESTORE_HOLD_REASONS.failed)
+    return explain("restore-mixed", { volume, command: `kvorum volume cancel ${volume}` });
+  const params = { volume, command: `kvorum volume confirm ${volume}` };
+  if (recovery.hook !== undefined) return explain("restore-awaits-hook", params);
+  if (!recovery.error) return explain("restore-unfinished", params);
+  return explain("restore-unusable", { ...params, text: recovery.error });
 }
 
 /** Returns the Kubernetes namespace that owns a volume, or an empty string. */

@@ -136,7 +136,7 @@ function explainMissedBackup(
   const nextDueAt = getBackupDueTime(row, getNextCronTime, dueAt);
   if (now < Math.min(nextDueAt, dueAt + MAX_BACKUP_DELAY_MS)) return undefined;
   if (isRunning) return explain("backup-late-running");
-  if (row.backup?.recovery !== undefined) return quote(describeFailedRestore(row));
+  if (row.backup?.recovery !== undefined) return describeFailedRestore(row);
   if (node?.status.state !== "ready") return explain("backup-late-node");
   const advice = row.spec.Labels[BACKUP_LABELS.hook] ? "backup-check-hook" : "backup-check-node";
   return joinExplanations([explain("backup-late"), explain(advice)]);

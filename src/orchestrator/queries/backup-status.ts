@@ -72,5 +72,5 @@ function describeRecovery(
     task && !isTaskTerminal(task) && view.nodes.get(task.nodeId)?.status.state === "ready";
   const hookState = isRunning ? "running" : "pending";
   const state = hook === undefined ? "unconfirmed" : hookState;
-  return { recovery: { state, message: describeFailedRestore(row) } };
+  return { recovery: { state, message: describeFailedRestore(row).Text } };
 }

@@ -119,8 +119,7 @@ export function advanceTransfer(
 function holdWhenIdle(tx: Transaction, active: ActiveTransfer): void {
   const { transfer, rows } = active;
   const unrestored = rows.find(isHeldAfterFailedRestore);
-  if (unrestored !== undefined)
-    return failTransfer(tx, active, quote(describeFailedRestore(unrestored)));
+  if (unrestored !== undefined) return failTransfer(tx, active, describeFailedRestore(unrestored));
   const isBusy = (row: VolumeRow): boolean =>
     getActiveBackupJob(row, tx.now) !== undefined || isVolumeHeld(row, tx.now);
   if (rows.some(isBusy)) return;

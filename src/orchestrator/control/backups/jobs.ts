@@ -78,7 +78,7 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
       row.backup?.outcome?.kind === "restore" &&
       listVolumeTasks(view, row).length === 0
     )
-      throw createPreconditionError(describeFailedRestore(unrestored));
+      throw createPreconditionError(describeFailedRestore(unrestored).Text);
     if (row.spec.Labels[BACKUP_LABELS.hook]) checkHookCanStart(view, row, now);
     requestCompanionBackups(tx, row);
   } else if (requested.expiresAt <= now) throw createLostJobError();
@@ -193,7 +193,7 @@ function failRestore(tx: Transaction, row: VolumeRow, job: BackupJob, result: Ba
   const isMixed = leavesMixedData(tx, row, job) || (isUncertain && hasUnrestoredCompanion(tx, row));
   if (mayHold && isMixed) {
     const hold = { id: job.id, reason: RESTORE_HOLD_REASONS.failed };
-    const warnings = encodeWarnings([quote(describeFailedRestore({ ...row, hold }))]);
+    const warnings = encodeWarnings([describeFailedRestore({ ...row, hold })]);
     recordOutcome(tx, row, job, { ...result, ...warnings });
     tx.put("volumes", { ...omitStoreMetadata(requireVolume(tx.view, row.id)), hold });
     return;
@@ -255,7 +255,7 @@ function recordOutcome(
 export function cancelBackupJob(tx: Transaction, row: VolumeRow): boolean {
   const job = row.backup?.job;
   if (job === undefined && row.backup?.recovery && row.hold?.reason !== RESTORE_HOLD_REASONS.failed)
-    throw createPreconditionError(describeFailedRestore(row));
+    throw createPreconditionError(describeFailedRestore(row).Text);
   if (job?.kind !== "backup") return releaseFailedRestore(tx, row);
   const result = encodeError(quote("the backup was canceled"));
   finishBackupJob(tx, { nodeId: job.nodeId, volumeId: row.id, jobId: job.id, result });

@@ -190,7 +190,7 @@ export function checkVolumeIsIdle(row: VolumeRow, now: number): void {
     throw createPreconditionError(
       `${subject} has an unfinished ${row.transfer?.kind}; wait for it, or end it with: kvorum volume cancel ${formatVolumeReference(row)}`,
     );
-  if (isHeldAfterFailedRestore(row)) throw createPreconditionError(describeFailedRestore(row));
+  if (isHeldAfterFailedRestore(row)) throw createPreconditionError(describeFailedRestore(row).Text);
   if (isVolumeHeld(row, now))
     throw createPreconditionError(
       `${subject} is held for ${row.hold?.reason}; try again afterwards`,

@@ -1,6 +1,6 @@
 // Decides on which nodes a task finds its data.
 
-import { type Explanation, explain, joinExplanations, quote } from "../../../model/index.ts";
+import { type Explanation, explain, joinExplanations } from "../../../model/index.ts";
 import {
   describeFailedRestore,
   formatVolumeReference,
@@ -543,7 +543,7 @@ function isHeldOnLostNode(
 }
 
 function describeHold(row: VolumeRow): DataObstacle {
-  if (isHeldAfterFailedRestore(row)) return block(quote(describeFailedRestore(row)));
+  if (isHeldAfterFailedRestore(row)) return block(describeFailedRestore(row));
   const error = explain("volume-held", {
     volume: getVolumeDisplayName(row),
     text: row.hold?.reason ?? "",

@@ -38,9 +38,9 @@ export class RunningChecks implements Disposable {
 
   /** Starts or restarts a check. `remainingMs` is the time left on a TTL check. */
   start(id: string, serviceId: string, definition: CheckDefinition, remainingMs?: number): void {
-    // A configuration reload can call this method after the agent has stopped.
-    if (this.#closed) return;
     this.stop(id);
+    // A request or a reload can outlive the agent. It still persists its checks' definitions.
+    if (this.#closed) return void this.#runs.set(id, { definition, runner: undefined });
     const report: CheckJob["report"] = ({ status, output }) =>
       this.#dependencies.local.updateCheck(id, status, output);
     const runner = this.createRunner({ id, serviceId, definition, report }, remainingMs);
@@ -99,7 +99,10 @@ export class RunningChecks implements Disposable {
 
   [Symbol.dispose](): void {
     this.#closed = true;
-    for (const id of [...this.#runs.keys()]) this.stop(id);
+    for (const [id, { definition, runner }] of this.#runs) {
+      runner?.[Symbol.dispose]();
+      this.#runs.set(id, { definition, runner: undefined });
+    }
   }
 }
 

@@ -19,6 +19,17 @@ const TTL = check({ ttlMs: 60_000 });
 const IN = { enable: true, reason: "", token: "" };
 
 describe("agent registrations", () => {
+  it("keeps a service's checks if the agent stops while it handles a request", async () => {
+    const directory = await createTempDir();
+    const { agent } = await startAgent({ directory });
+    await agent.registerService(service("db", { checks: [TTL, TTL] }), KEEP_EXISTING_CHECKS);
+    await Promise.all([agent.deregisterCheck("service:db:1"), agent[Symbol.asyncDispose]()]);
+    await agent.registerService(service("web", { checks: [TTL] }), KEEP_EXISTING_CHECKS);
+    await using restarted = (await startAgent({ directory })).agent;
+    const ids = restarted.checks().map(({ checkId }) => checkId);
+    assert.deepEqual(ids.toSorted(), ["service:db:2", "service:web"]);
+  });
+
   it("restores services, sidecars, checks and maintenance after a restart", async () => {
     const dataDir = await createTempDir();
     const first = await startAgent({ directory: dataDir });

@@ -69,6 +69,7 @@ export class PlanRules {
     if (old === undefined) yield* checkRevision(decision);
     if (isPlaced(task) && (old === undefined || !isPlaced(old))) {
       yield* checkPlacement(decision);
+      yield* this.#checkSlotSize(decision);
       yield* checkSurge(decision);
       yield* checkStartOrder(decision);
     }
@@ -86,9 +87,12 @@ export class PlanRules {
 
   /** A slot runs one task, or two in a start-first handover, besides those of disturbed nodes. */
   *#checkSlotSize({ task, service, after }: Decision): Violations {
-    const running = listSlot(after, task).filter(
-      (each) => each.desiredState === "running" && isLive(each) && !this.#wasDisturbed(after, each),
-    );
+    const running = listSlot(after, task)
+      .filter(isPlaced)
+      .filter(
+        (each) =>
+          each.desiredState === "running" && isLive(each) && !this.#wasDisturbed(after, each),
+      );
     if (running.length > (isStopFirst(service) ? 1 : 2)) yield "is one too many for its slot";
   }
 

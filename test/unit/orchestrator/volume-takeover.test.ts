@@ -184,6 +184,19 @@ describe("a volume that has returned to docker compose", () => {
 });
 
 describe("a renamed Compose service", () => {
+  it("waits for a volume that was pruned before its first task started", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const options = { project: "shop", mounts: [volume("data")] };
+    const host = await deploy(swarm, options);
+    await swarm.deploy("postgres", { ...options, replaces: "db", replicas: 0 });
+    await swarm.run(500);
+    swarm.disk(host).delete("data");
+    await swarm.run(500);
+    await swarm.deploy("postgres", options);
+    await swarm.run(500);
+    assert.match(swarm.pending(), /the data of volume data is missing/);
+  });
+
   for (const [kind, storage] of Object.entries({
     "a named volume": { mounts: [volume("data")] },
     "an external volume": { mounts: [volume("data")], external: ["data"] },

@@ -27,7 +27,12 @@ import { findByName, isCurrentVersion } from "../references.ts";
 import { describeSecretOrConfigUsage } from "../secrets-configs.ts";
 import { deleteService } from "../services/write.ts";
 import type { Transaction } from "../transaction.ts";
-import { deleteVolume, describeForeignUse, describeVolumeUse } from "../volumes/remove.ts";
+import {
+  deleteVolume,
+  describeForeignUse,
+  describeVolumeUse,
+  retainServiceVolumes,
+} from "../volumes/remove.ts";
 import {
   applyNetwork,
   applyRoute,
@@ -114,6 +119,8 @@ export function* applyWorkload(
   yield* applyAll("config", request.configs, createSecretOrConfigApplier("config"));
   yield* applyAll("volume", request.volumes, applyVolume);
   yield* applyAll("service", request.services, applyService);
+  for (const service of objects.flatMap(({ id }) => tx.view.services.get(id) ?? []))
+    yield retainServiceVolumes(tx, service);
   yield* applyAll("route", request.routes, applyRoute);
   yield* removeAll("network", "secret", "config", "volume");
   yield* checkAppliedServices(tx, objects);

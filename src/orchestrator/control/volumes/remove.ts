@@ -207,6 +207,13 @@ export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): voi
   }
 }
 
+/** Undoes this transaction's release of the volumes that a service takes over, as in a rename. */
+export function retainServiceVolumes(tx: Transaction, service: ServiceRow): void {
+  for (const row of iterateServiceVolumes(tx.view, service))
+    if (row.data === "removable" && tx.base.volumes.get(row.id)?.data === "required")
+      tx.put("volumes", { ...omitStoreMetadata(row), data: "required" });
+}
+
 /** Warns of a new service's volumes that were deleted through Docker. */
 export function warnAboutDeletedVolumes(view: WorkloadStateView, spec: ServiceSpec): string[] {
   const { Mounts = [] } = spec.TaskTemplate.ContainerSpec ?? {};

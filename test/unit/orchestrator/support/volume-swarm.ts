@@ -156,8 +156,9 @@ export class VolumeSwarm extends KubeSwarm {
       namespace: project,
       owner: { FrontEnd: "compose", Kind: "project", Name: project },
     };
+    const remove = options.replaces ? [{ kind: "service", name: options.replaces }] : [];
     this.applied = await this.control("Workload.Apply", {
-      apply: { ...ownership, services: [service], volumes },
+      apply: { ...ownership, services: [service], volumes, remove },
     });
   }
 
@@ -366,6 +367,8 @@ export class VolumeSwarm extends KubeSwarm {
 
 export interface DeployOptions {
   readonly project?: string;
+  /** The service that the same request removes. */
+  readonly replaces?: string;
   readonly mounts?: readonly Mount[];
   readonly external?: readonly string[];
   readonly driver?: VolumeRow["spec"]["Driver"];

@@ -145,40 +145,24 @@ function buildDirectRecords(
   if (own === "" && outer === "") return NO_RECORDS;
   if (own !== "" && parseUnmappedIp(own) !== undefined)
     return recordsForIp(own, instance, question, ttl, context);
-  if (!(parseUnmappedIp(outer) !== undefined)) return undefined;
+  if (parseUnmappedIp(outer) === undefined) return undefined;
   if (own === "")
-    return outer === node.address
-      ? recordsForNode(outer, instance, question, ttl, context)
-      : recordsForIp(outer, instance, question, ttl, context);
+    return recordsForIp(outer, instance, question, ttl, context, outer === node.address);
   // If the service's address is the queried name itself, a CNAME would loop, so use the node's
   // address.
   return stripTrailingDot(own).toLowerCase() === question.name.toLowerCase()
-    ? recordsForNode(outer, instance, question, ttl, context)
+    ? recordsForIp(outer, instance, question, ttl, context, true)
     : undefined;
 }
 
-function recordsForNode(
-  ip: string,
-  instance: InstanceWithChecks,
-  question: DnsQuestion,
-  ttl: number,
-  context: CnameResolveContext,
-): ServiceDnsRecords {
-  const { type, name } = question;
-  const target = type === RECORD_TYPE.SRV ? nodeName(instance, context) : name;
-  const record = buildAddressRecord(target, ip, ttl);
-  const records = record === undefined || !matchesQueryType(record, type) ? [] : [record];
-  return type === RECORD_TYPE.SRV
-    ? { answers: [srv(instance, question, target, ttl, context)], additionals: records }
-    : { answers: records, additionals: [] };
-}
-
+/** Returns the records for an address. The SRV target encodes it, or else names the node. */
 function recordsForIp(
   ip: string,
   instance: InstanceWithChecks,
   question: DnsQuestion,
   ttl: number,
   context: CnameResolveContext,
+  targetsNode = false,
 ): ServiceDnsRecords {
   const { type, name } = question;
   if (type !== RECORD_TYPE.SRV) {
@@ -187,7 +171,9 @@ function recordsForIp(
       ? NO_RECORDS
       : { answers: [record], additionals: [] };
   }
-  const target = `${parseUnmappedIp(ip)?.toString("hex") ?? ""}.addr.${instance.node.datacenter}.${context.identity.domain}`;
+  const target = targetsNode
+    ? nodeName(instance, context)
+    : `${parseUnmappedIp(ip)?.toString("hex") ?? ""}.addr.${instance.node.datacenter}.${context.identity.domain}`;
   const record = buildAddressRecord(target, ip, ttl);
   return record === undefined
     ? NO_RECORDS

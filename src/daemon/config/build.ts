@@ -1,4 +1,4 @@
-import type { LogLevel } from "../../lib/platform/index.ts";
+import { findLogLevel } from "../../lib/platform/index.ts";
 import { writeJson } from "../../lib/util/json.ts";
 import {
   type ConfigEntryInput,
@@ -62,15 +62,6 @@ export interface HostInfo extends HostNetworkInfo {
   /** Returns the process's open file limit, or `undefined` if it is unknown. */
   readonly openFilesMax?: () => number | undefined;
 }
-
-const LOG_LEVELS: Readonly<Record<string, LogLevel>> = {
-  trace: "trace",
-  debug: "debug",
-  info: "info",
-  warn: "warn",
-  err: "error",
-  error: "error",
-};
 
 /**
  * Builds the agent's configuration by merging the sources in order, with later ones taking
@@ -223,7 +214,7 @@ function httpSettings(
 }
 
 function logSettings(reader: ConfigReader): LogSettings {
-  const level = LOG_LEVELS[reader.string("log_level").toLowerCase()];
+  const level = findLogLevel(reader.string("log_level"));
   if (level === undefined)
     reader.errors.push(
       `Invalid log level: ${reader.string("log_level")}. Valid log levels are: TRACE, DEBUG, INFO, WARN, ERR`,

@@ -15,7 +15,7 @@ import { WatchSet } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, REQUESTED_SAMPLING_MS } from "./limits.ts";
-import { fetchWorkloadsActive } from "./node/node-calls.ts";
+import { fetchIsEnabled } from "./node/node-calls.ts";
 
 /**
  * Returns the directory for task state. If the agent has no data directory, the path is derived
@@ -119,7 +119,7 @@ async function pollServers(agent: RunningClient, clock: Clock, signal: AbortSign
   while (!signal.aborted) {
     try {
       if (agent.knownServers() > 0) {
-        if (await fetchWorkloadsActive(agent.ownBackend, signal)) return;
+        if (await fetchIsEnabled(agent.ownBackend, "Swarm.Active", signal)) return;
         continue;
       }
     } catch (error) {

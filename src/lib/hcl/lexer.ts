@@ -1,3 +1,4 @@
+import { GO_UNESCAPES } from "../util/encoding/go-quote.ts";
 import { KvorumError } from "../util/errors.ts";
 
 /** An HCL syntax error. As in Consul, the message starts with the line and column. */
@@ -36,17 +37,6 @@ const IDENTIFIER = /[\p{L}_][\p{L}\p{N}_.-]*/uy;
 const NUMBER = /-?(?:0x[0-9a-fA-F]+|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)/y;
 const PLAIN_STRING_TEXT = /[^"\\${}\n]+/y;
 const HEREDOC = /<<(-?)([\p{L}_][\p{L}\p{N}_]*)\r?\n/uy;
-const ESCAPES: Readonly<Record<string, string>> = {
-  n: "\n",
-  t: "\t",
-  r: "\r",
-  a: "\x07",
-  b: "\b",
-  f: "\f",
-  v: "\v",
-  '"': '"',
-  "\\": "\\",
-};
 
 /** Tokenizes HCL version 1, skipping `#`, `//` and block comments. */
 export function tokenizeHcl(text: string): Token[] {
@@ -160,7 +150,7 @@ export class Lexer {
 
   #escape(position: { readonly line: number; readonly column: number }): string {
     const name = this.#text[this.#at] ?? "";
-    const simple = ESCAPES[name];
+    const simple = GO_UNESCAPES[name];
     if (simple !== undefined) {
       this.#advance(1);
       return simple;

@@ -65,7 +65,7 @@ export {
   METRICS_INTERVAL_MS,
   TIME_SLICE_MS,
 } from "./limits.ts";
-export { formatLogJson, formatLogLine, toLogFields } from "./logging/log-format.ts";
+export { findLogLevel, formatLogJson, formatLogLine, toLogFields } from "./logging/log-format.ts";
 export type { MetricFilterRules } from "./metrics/metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics/metrics-dump.ts";
 export { formatProcessMetrics } from "./metrics/process-metrics.ts";

@@ -1,3 +1,4 @@
+import { GO_UNESCAPES } from "../util/encoding/go-quote.ts";
 import { formatTemplatePosition, TemplateError } from "./errors.ts";
 import {
   type TemplatePart,
@@ -294,16 +295,6 @@ class PipelineParser {
   }
 }
 
-const ESCAPES: Readonly<Record<string, string>> = {
-  a: "\x07",
-  b: "\b",
-  f: "\f",
-  n: "\n",
-  r: "\r",
-  t: "\t",
-  v: "\v",
-};
-
 /** Decodes a Go string or character literal. */
 function unquote(quoted: string): string {
   return quoted
@@ -314,7 +305,7 @@ function unquote(quoted: string): string {
         const hex = x ?? u ?? U;
         if (hex !== undefined) return String.fromCodePoint(Number.parseInt(hex, 16));
         return octal === undefined
-          ? (ESCAPES[char] ?? char)
+          ? (GO_UNESCAPES[char] ?? char)
           : String.fromCodePoint(Number.parseInt(octal, 8));
       },
     );

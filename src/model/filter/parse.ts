@@ -1,19 +1,9 @@
+import { GO_UNESCAPES } from "../../lib/util/encoding/go-quote.ts";
 import { FilterSyntaxError } from "./errors.ts";
 import type { FilterComparison, FilterExpression, FilterOperator } from "./expression.ts";
 import { MAX_EXPRESSION_LENGTH, MAX_FILTER_DEPTH } from "./limits.ts";
 import { FilterScanner } from "./scanner.ts";
 
-const SIMPLE: Readonly<Record<string, string>> = {
-  a: "\x07",
-  b: "\b",
-  f: "\f",
-  n: "\n",
-  r: "\r",
-  t: "\t",
-  v: "\v",
-  "\\": "\\",
-  '"': '"',
-};
 const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|(.)|$)/gs;
 
 const LETTER = /[a-zA-Z]/;
@@ -276,7 +266,7 @@ function unquote(literal: string): string | undefined {
     from = match.index + whole.length;
     const point = Number.parseInt(short ?? long ?? "0", 16);
     const byte = hex !== undefined ? Number.parseInt(hex, 16) : Number.parseInt(octal ?? "0", 8);
-    const char = simple === undefined ? undefined : SIMPLE[simple];
+    const char = simple === undefined ? undefined : GO_UNESCAPES[simple];
     if (hex !== undefined || octal !== undefined) {
       wrong ||= byte > 0xff;
       bytes.push(Buffer.from([byte & 0xff]));

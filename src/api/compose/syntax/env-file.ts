@@ -1,3 +1,4 @@
+import { GO_UNESCAPES } from "../../../lib/util/encoding/go-quote.ts";
 import { createComposeError, type SourceLocation } from "../diagnostics.ts";
 import { interpolate, type VariableScope } from "./interpolate.ts";
 
@@ -9,15 +10,7 @@ export type EnvEntries = ReadonlyMap<string, EnvEntry>;
 
 const ASSIGNMENT = /^(?:export\s+)?([\p{L}\p{N}_.[\]-]+)\s*(?:([=:])\s*(.*))?$/su;
 const ESCAPES: Readonly<Record<string, string>> = {
-  a: "\x07",
-  b: "\b",
-  f: "\f",
-  n: "\n",
-  r: "\r",
-  t: "\t",
-  v: "\v",
-  '"': '"',
-  "\\": "\\",
+  ...GO_UNESCAPES,
   // Escape the dollar sign, because the value is interpolated afterwards.
   $: "$$",
 };

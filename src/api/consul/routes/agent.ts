@@ -1,4 +1,5 @@
 import {
+  findLogLevel,
   formatLogJson,
   formatLogLine,
   type LogLevel,
@@ -237,17 +238,8 @@ function writeReport(report: MetricsReport): string {
   });
 }
 
-const LEVELS: Readonly<Record<string, LogLevel>> = {
-  trace: "trace",
-  debug: "debug",
-  info: "info",
-  warn: "warn",
-  err: "error",
-  error: "error",
-};
-
 function parseLogLevel(text: string): LogLevel {
-  const level = text === "" ? "info" : LEVELS[text.toLowerCase()];
+  const level = text === "" ? "info" : findLogLevel(text);
   if (level === undefined) throw createBadRequestError(`Unknown log level: ${text}`);
   return level;
 }

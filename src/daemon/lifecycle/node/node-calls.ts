@@ -110,25 +110,15 @@ export async function checkWorkloadsActive(
   }
 }
 
-/** Blocks until workloads are active or the query times out, and returns whether they are. */
-export async function fetchWorkloadsActive(
+/** Blocks until a feature is on or the query times out, and returns whether it is on. */
+export async function fetchIsEnabled(
   backend: RpcBackend,
+  method: "Swarm.Active" | "Kubelet.Enabled",
   signal: AbortSignal,
 ): Promise<boolean> {
-  // The index is 1 for as long as workloads are inactive.
+  // The index is 1 for as long as the feature is off.
   const { value } = await runBlockingQuery({ minIndex: 1, signal }, (options, onCancel) =>
-    backend.call("Swarm.Active", { options: { ...options, ...STALE_READ } }, onCancel),
-  );
-  return value;
-}
-
-/** Blocks until the Kubernetes API is on or the query times out, and returns whether it is. */
-export async function fetchKubernetesEnabled(
-  backend: RpcBackend,
-  signal: AbortSignal,
-): Promise<boolean> {
-  const { value } = await runBlockingQuery({ minIndex: 1, signal }, (options, onCancel) =>
-    backend.call("Kubelet.Enabled", { options: { ...options, ...STALE_READ } }, onCancel),
+    backend.call(method, { options: { ...options, ...STALE_READ } }, onCancel),
   );
   return value;
 }

@@ -5,7 +5,7 @@ import type { Scope } from "../../../lib/util/scope.ts";
 import type { RpcBackend } from "../../../model/index.ts";
 import type { RunningClient, RunningServer } from "../../roles/index.ts";
 import { ADMISSION_RETRY_MS, KUBELET_UPGRADE_RETRY_MS } from "../limits.ts";
-import { fetchKubernetesEnabled } from "./node-calls.ts";
+import { fetchIsEnabled } from "./node-calls.ts";
 
 export interface OnDemandKubeletOptions
   extends Pick<KubeletOptions, "nodeId" | "runner" | "usage" | "directory" | "logger"> {
@@ -44,7 +44,7 @@ async function waitForKubernetes(
 ): Promise<void> {
   while (!signal.aborted) {
     try {
-      if (await fetchKubernetesEnabled(backend, signal)) return;
+      if (await fetchIsEnabled(backend, "Kubelet.Enabled", signal)) return;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       const delayMs = error.code === "not-found" ? KUBELET_UPGRADE_RETRY_MS : ADMISSION_RETRY_MS;

@@ -59,3 +59,9 @@ export function toLogFields(input: LogInput): LogFields {
     typeof error === "object" ? { ...input, error: getErrorMessage(error) } : input
   ) as LogFields;
 }
+
+/** Returns the level with this name in any letter case. As in Consul, `err` means `error`. */
+export function findLogLevel(text: string): LogLevel | undefined {
+  const name = text.toLowerCase().replace(/^err$/, "error");
+  return (["trace", "debug", "info", "warn", "error"] as const).find((level) => level === name);
+}

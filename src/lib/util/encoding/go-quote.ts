@@ -1,16 +1,20 @@
 import { type ByteString, byteStringToBytes } from "../byte-string.ts";
 
-const SHORT: Readonly<Record<string, string>> = {
-  "\x07": "\\a",
-  "\b": "\\b",
-  "\f": "\\f",
-  "\n": "\\n",
-  "\r": "\\r",
-  "\t": "\\t",
-  "\v": "\\v",
-  "\\": "\\\\",
-  '"': '\\"',
+/** The value of each single-character escape in a Go string literal. */
+export const GO_UNESCAPES: Readonly<Record<string, string>> = {
+  a: "\x07",
+  b: "\b",
+  f: "\f",
+  n: "\n",
+  r: "\r",
+  t: "\t",
+  v: "\v",
+  "\\": "\\",
+  '"': '"',
 };
+const SHORT: Readonly<Record<string, string>> = Object.fromEntries(
+  Object.entries(GO_UNESCAPES).map(([letter, value]) => [value, `\\${letter}`]),
+);
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
 /** Quotes bytes like Go's `%q` (`strconv.Quote`), escaping everything that is not printable. */

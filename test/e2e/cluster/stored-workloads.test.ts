@@ -121,12 +121,12 @@ async function checkWorkloads(
 }
 
 inNamespace(
-  "opens the workloads stored in data formats 4 to 8",
+  "opens the workloads stored in data formats 4 to 9",
   { file: import.meta.url, tools: [] },
   () => {
     before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
 
-    for (const format of ["4", "5", "6", "6-0.3.4", "7", "8"]) {
+    for (const format of ["4", "5", "6", "6-0.3.4", "7", "8", "9"]) {
       it(`loads a data directory of format ${format}, and migrates only its volumes`, () =>
         withArchive(format, "data", checkWorkloads));
 

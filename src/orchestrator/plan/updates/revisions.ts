@@ -16,6 +16,7 @@ import type { StoreMetadata } from "../store-metadata.ts";
 import {
   classifySpecChange,
   haveSameJobWorkload,
+  haveSamePlacement,
   haveSameWorkload,
   isUpdateForced,
   type SpecChangeKind,
@@ -298,7 +299,7 @@ function isServing(spec: ServiceSpec, row: ServiceRow, context: RevisionContext)
   const replicas = outdated.filter(isTaskLive);
   // A task with other placement rules does not show that this spec can be placed.
   const isProven = (task: TaskRow): boolean =>
-    deepEqual(task.spec.Placement, taskSpec.Placement) &&
+    haveSamePlacement(task.spec, taskSpec) &&
     (getTaskReadyTime(task) ?? Number.POSITIVE_INFINITY) + update.monitorMs <= context.at;
   return replicas.some(isProven) && replicas.every((task) => haveSameWorkload(task.spec, taskSpec));
 }

@@ -30,6 +30,7 @@ import {
   buildReplicaStatus,
   listReplicaFailures,
   POD_TEMPLATE_HASH_LABEL,
+  withTaskImages,
 } from "./replica-sets.ts";
 import { getTaskRevision, getTemplateRevision } from "./template-revision.ts";
 import { syncService } from "./workloads.ts";
@@ -84,7 +85,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
   });
   const live = yield* syncPods(pass, tasks, (task) => {
     const set = olderByHash.get(getTaskRevision(task.spec) ?? "") ?? current;
-    return { controller: set, template: set.spec.template };
+    return { controller: set, template: withTaskImages(set.spec.template, task) };
   });
   const failures = listReplicaFailures(pass);
   const updated = filterByRevision(live, getHash(current)).length;

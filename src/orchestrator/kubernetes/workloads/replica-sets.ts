@@ -48,8 +48,8 @@ export function* reconcileReplicaSet(
   pass.put({ ...set, status: buildReplicaStatus(pass, set, counted, listReplicaFailures(pass)) });
 }
 
-/** Shows a task's own images, because it runs an unrecorded template while a new one is refused. */
-function withTaskImages(template: PodTemplateSpec, task: TaskRow): PodTemplateSpec {
+/** Shows a task's own images, because its template may be unrecorded or deleted. */
+export function withTaskImages(template: PodTemplateSpec, task: TaskRow): PodTemplateSpec {
   const { spec } = template;
   if (listContainers(spec).every((each) => each.image === getTaskImage(task, each)))
     return template;

@@ -155,3 +155,17 @@ describe("a client's change to a pod [slow]", () => {
     assert.deepEqual([failed, conditions?.at(-1)?.type, swarm.names("Pod")], [1, "Failed", []]);
   });
 });
+
+describe("a Deployment whose old ReplicaSet is deleted during a rollout", () => {
+  it("shows the image that each replacement pod runs", async () => {
+    await using swarm = await start("Deployment", buildWorkload("web:1"));
+    const [old = assert.fail()] = swarm.names("ReplicaSet");
+    const template = buildTemplate("web:2", { nodeSelector: { disk: "none" } });
+    swarm.apply("Deployment", "web", buildWorkload("web:2", { template }));
+    await swarm.run(500);
+    swarm.delete("ReplicaSet", old);
+    await swarm.run(2_000);
+    const images = swarm.list("Pod").map(({ spec }) => spec.containers[0]?.image);
+    assert.deepEqual(images.toSorted(), ["web:1", "web:2"]);
+  });
+});

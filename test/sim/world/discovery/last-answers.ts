@@ -39,7 +39,9 @@ export async function checkDnsThroughOutage(
   for (const endMs = scheduler.now + OUTAGE_MS - 3_000; scheduler.now < endMs; ) {
     await scheduler.sleep(api.random.int(1_000));
     const startMs = scheduler.now;
-    const wasDead = isDead();
+    // A server that is slow to stop still serves stale reads, from a catalog that it cannot update.
+    const hasServer = outage === "stopped" && servers.some(({ run }) => run !== undefined);
+    const wasDead = isDead() && !hasServer;
     const answer = await resolve(client);
     assert.ok(scheduler.now - startMs < RESOLVER_TIMEOUT_MS, `DNS is late, with servers ${outage}`);
     // A leader that stops last can still mark the server as failed.

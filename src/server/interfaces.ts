@@ -146,6 +146,7 @@ export interface ServerOptions {
   readonly raft: RaftNode;
   readonly rpc: RpcTransport;
   readonly hub: StateEventPublisher;
+  readonly readFloors?: Map<string, number> | undefined;
   /**
    * Server addresses to dial while no leader is known, in addition to those in the Raft
    * configuration.

@@ -151,6 +151,7 @@ export function createServer(options: ServerOptions): Server {
     streams,
     metrics: context.metrics,
     access: context.access,
+    readFloors: options.readFloors,
   });
   const executions = new PreparedQueryExecutor(context, reads, options.datacenters);
   const snapshots = new SnapshotEndpoint(leaderDeps, reads, options.spoolDirectory ?? "/tmp");

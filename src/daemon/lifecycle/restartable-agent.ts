@@ -51,7 +51,7 @@ export interface MembershipChange {
 export class RestartableAgent implements AsyncDisposable {
   /** Resolves when the agent has stopped permanently. */
   readonly stopped: Promise<StopReason>;
-  readonly #options: RestartableAgentOptions;
+  #options: RestartableAgentOptions;
   readonly #listeners = new Set<(agent: RunningServer | RunningClient) => Disposable>();
   #agent: RunningServer | RunningClient;
   #state: MembershipState;
@@ -82,7 +82,8 @@ export class RestartableAgent implements AsyncDisposable {
     state: MembershipState,
     id: string,
   ): Promise<RestartableAgent> {
-    return new RestartableAgent(options, state, await startWithMembership(options, state, { id }));
+    const own = { ...options, readFloors: new Map<string, number>() };
+    return new RestartableAgent(own, state, await startWithMembership(own, state, { id }));
   }
 
   get agent(): RunningServer | RunningClient {
@@ -173,7 +174,17 @@ export class RestartableAgent implements AsyncDisposable {
     await this.#agent[Symbol.asyncDispose]();
   }
 
+  /** Returns floors that keep the store's answers monotonic if the agent stays in its swarm. */
+  #inheritReadFloors(next: MembershipState): Map<string, number> {
+    if (typeof this.#state !== "object" || typeof next !== "object") return new Map();
+    // A server's local reads raise no floor, and may have returned everything that it has applied.
+    const applied = "state" in this.#agent ? this.#agent.state.lastIndex : 0;
+    const getFloor = (group: string): number => this.#options.readFloors?.get(group) ?? 0;
+    return new Map(["kv", "catalog"].map((group) => [group, Math.max(applied, getFloor(group))]));
+  }
+
   async #startAgent(state: MembershipState): Promise<void> {
+    this.#options = { ...this.#options, readFloors: this.#inheritReadFloors(state) };
     this.#agent = await startWithMembership(this.#options, state, { id: this.#agent.id });
     this.#state = state;
     this.#watchForStop(this.#agent);

@@ -75,6 +75,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       holdMs: config.rpcHoldTimeoutMs,
       timeoutMs: config.rpcClientTimeoutMs,
       defaultWaitMs: config.defaultQueryTimeMs,
+      readFloors: options.readFloors,
       noServersError: () => new KvorumError("internal", "No known Consul servers"),
     });
     scope.use(trackServers(pools, servers, remote, options));

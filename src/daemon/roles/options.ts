@@ -106,6 +106,8 @@ export interface NodeOptions {
   readonly machineOf?: (hub: StateEventPublisher) => StateMachine;
   /** Makes a simulated server report an older log version, as one that awaits its upgrade. */
   readonly logVersion?: number | undefined;
+  /** The state of the agent's `ReadFloor`, which outlives a change of role. */
+  readonly readFloors?: Map<string, number> | undefined;
   /**
    * Creates the orchestrator that schedules services and tasks while this server is the leader. If
    * absent, nothing is scheduled.

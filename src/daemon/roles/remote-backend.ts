@@ -37,6 +37,7 @@ export interface RemoteBackendOptions {
   readonly defaultWaitMs: number;
   /** Creates the error for when no server is known. */
   readonly noServersError: () => KvorumError;
+  readonly readFloors?: Map<string, number> | undefined;
 }
 
 interface RetryPolicy {
@@ -64,7 +65,7 @@ export class RemoteBackend implements RpcBackend {
   constructor(options: RemoteBackendOptions) {
     this.#options = options;
     this.#stalls = new StallDetector(options);
-    this.#floor = new ReadFloor(options.datacenter);
+    this.#floor = new ReadFloor(options.datacenter, options.readFloors);
   }
 
   call<M extends MethodName>(

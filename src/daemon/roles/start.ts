@@ -234,7 +234,7 @@ interface ServerComponents {
 }
 
 function buildServer(
-  { config, platform, orchestrator, identity, logVersion }: NodeOptions,
+  { config, platform, orchestrator, identity, logVersion, readFloors }: NodeOptions,
   {
     storage,
     rpc,
@@ -265,6 +265,7 @@ function buildServer(
       usesSwarmCertificates: identity !== undefined,
       logVersion,
     },
+    readFloors,
     platform,
     raft,
     rpc,

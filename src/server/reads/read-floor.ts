@@ -15,9 +15,10 @@ import {
 export class ReadFloor {
   readonly #datacenter: string;
   /** The floors by group. The keys for other datacenters start with their name. */
-  readonly #indexes = new Map<string, number>();
+  readonly #indexes: Map<string, number>;
 
-  constructor(datacenter: string) {
+  constructor(datacenter: string, indexes: Map<string, number> = new Map()) {
+    this.#indexes = indexes;
     this.#datacenter = datacenter;
   }
 

@@ -58,6 +58,7 @@ export interface ReadRouterOptions {
   readonly streams: ReadStreamLimiter;
   readonly metrics: ServerMetrics;
   readonly access: AclEnforcer;
+  readonly readFloors?: Map<string, number> | undefined;
 }
 
 /**
@@ -81,7 +82,7 @@ export class ReadRouter {
     this.#deps = options;
     this.#shared = new CatalogReadCache(options.state);
     this.#lists = new FairQueue("lists", options.clock);
-    this.#floor = new ReadFloor(options.rpc.self.datacenter);
+    this.#floor = new ReadFloor(options.rpc.self.datacenter, options.readFloors);
     this.#replayEndIndex = options.raft.status().lastLogIndex;
   }
 

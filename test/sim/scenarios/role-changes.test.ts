@@ -40,6 +40,28 @@ describe("a server that becomes a client [slow]", () => {
       await expectClient(world, agent);
     }));
 
+  it("returns no older data after a failed demotion has restarted it", () =>
+    runScenario({ ...SWARM, featureNames: ["workloads", "swarm"] }, async (world) => {
+      const agent = world.getAgent(1);
+      const read = () => agent.http("GET", "/v1/kv/color?stale&raw");
+      await agent.http("PUT", "/v1/kv/color", { body: "1" });
+      await world.scheduler.sleep(1_000);
+      await agent.server?.raft.snapshotNow();
+      await agent.http("PUT", "/v1/kv/color", { body: "2" });
+      await world.scheduler.sleep(1_000);
+      assert.equal((await read()).json(), 2);
+      const before = agent.running;
+      await demote(world, agent);
+      while (before?.pools?.lan.member(agent.name)?.status === "alive")
+        await world.scheduler.sleep(0.1);
+      const partition = world.partition([agent], world.agents);
+      await expectWithin(world, 20_000, () => agent.running !== before);
+      assert.equal((await read()).status, 500);
+      partition[Symbol.dispose]();
+      await expectClient(world, agent);
+      assert.equal((await read()).json(), 2);
+    }));
+
   it("keeps a token that it renews at the same time", () =>
     runScenario({ ...SWARM, servers: 3 }, async (world) => {
       const agent = world.getAgent(2);

@@ -13,6 +13,7 @@ import { build } from "esbuild";
 import { buildAgentBundle } from "./agent-bundle.mjs";
 import { directImports } from "./direct-imports.mjs";
 import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
+import { getCachePath } from "./load.cjs";
 import { KUBERNETES_NOTICE, noticesOf } from "./notices.mjs";
 import { putFile } from "./put-file.mjs";
 import { buildUi } from "./ui.mjs";
@@ -239,5 +240,5 @@ function writeCodeCache(bundle, commands) {
   const reproducible = ["--hash-seed=1", "--min-semi-space-size=64", "--max-semi-space-size=64"];
   const script = join(root, "scripts", "compile.mjs");
   execFileSync(process.execPath, [...reproducible, script, bundle, ...commands]);
-  return `${bundle}.v8`;
+  return getCachePath(bundle);
 }

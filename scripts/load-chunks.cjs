@@ -6,6 +6,7 @@ const { join } = require("node:path");
 const { setImmediate: yieldToEventLoop } = require("node:timers/promises");
 const { pathToFileURL } = require("node:url");
 const { Script } = require("node:vm");
+const { getCachePath } = require("./load.cjs");
 
 /** Upper bound for the length of the index line of a bundle or a code cache. */
 const MAX_INDEX_BYTES = 65_536;
@@ -20,11 +21,10 @@ function openChunks(name, onCompiled = () => undefined) {
   const filename = join(__dirname, name);
   const url = pathToFileURL(filename).href;
   const bundle = openIndexed(filename);
-  const cache = openCache(`${filename}.v8`);
+  const cache = openCache(filename);
   const chunks = [];
 
   function evaluate(id) {
-    // V8 ignores a cache from another version of Node, and compiles the source instead.
     const script = new Script(bundle.read(id).toString(), {
       filename,
       lineOffset: bundle.index[id].line,
@@ -81,9 +81,9 @@ function openIndexed(path) {
   return { index, read };
 }
 
-function openCache(path) {
+function openCache(bundle) {
   try {
-    return openIndexed(path);
+    return openIndexed(getCachePath(bundle));
   } catch {
     return undefined; // The cache is optional.
   }

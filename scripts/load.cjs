@@ -1,7 +1,7 @@
 // Runs the CLI bundle with the V8 code cache that the build stores next to the bundle. Node 20 has
 // no built-in compile cache, and without a cache an agent takes about 40% more CPU time to start.
 // The build copies this file to dist/.
-const { readFileSync } = require("node:fs");
+const { readFileSync, statSync } = require("node:fs");
 const { join } = require("node:path");
 const { Script } = require("node:vm");
 
@@ -10,19 +10,26 @@ function load(name) {
   const filename = join(__dirname, name);
   // Reading with an encoding would leave about 2 MB more in the C heap.
   const source = readFileSync(filename).toString();
-  // V8 ignores a cache from another version of Node, and compiles the source instead.
-  const script = new Script(source, { filename, cachedData: readCache(`${filename}.v8`) });
+  const script = new Script(source, { filename, cachedData: readCache(filename) });
   const bundle = { exports: {} };
   script.runInThisContext()(bundle, bundle.exports, require, filename);
   return { exports: bundle.exports, script };
 }
 
-function readCache(path) {
+/**
+ * Returns the path of a bundle's code cache for the running build of Node. V8 checks only its own
+ * version, so it accepts the cache of another Node release with different patches, and can crash.
+ */
+function getCachePath(bundle) {
+  return `${bundle}.${process.version}-${process.arch}-${statSync(process.execPath).size}.v8`;
+}
+
+function readCache(bundle) {
   try {
-    return readFileSync(path);
+    return readFileSync(getCachePath(bundle));
   } catch {
     return undefined; // The cache is optional.
   }
 }
 
-module.exports = { load };
+module.exports = { getCachePath, load };

@@ -26,7 +26,8 @@ let accepted = 0;
 const { importChunk, count } = require("./load-chunks.cjs").openChunks(name, (id, script) => {
   if (script.cachedDataRejected === false) accepted += 1;
 });
-for (const file of [name, name + ".v8"]) require("node:fs").rmSync(file);
+const cache = require("./load.cjs").getCachePath(name);
+for (const file of [name, cache]) require("node:fs").rmSync(file);
 Promise.all(Array.from({ length: count }, (_, id) => importChunk(id))).then(() =>
   console.log(JSON.stringify({ count, accepted })),
 );
@@ -38,6 +39,11 @@ describe("the code cache of the command line", () => {
       runProgram(["--max-semi-space-size=4", "--max-old-space-size=5000"], ["version"]),
       /^rejected: false\nKvorum v/,
     );
+  });
+
+  it("is not offered to another release of Node with the same V8 version", () => {
+    const setUp = 'Object.defineProperty(process, "version", { value: "v24.999.0" });';
+    assert.match(runProgram([], ["version"], setUp), /^rejected: undefined\nKvorum v/);
   });
 
   it("is ignored under other V8 flags", () => {
@@ -59,8 +65,9 @@ describe("the small bundle of the command line", () => {
   }
 });
 
-function runProgram(flags: readonly string[], args: readonly string[]): string {
-  return execFileSync(process.execPath, [...flags, "-e", RUN, join(ROOT, "bin/kvorum"), ...args], {
+function runProgram(flags: readonly string[], args: readonly string[], setUp = ""): string {
+  const program = join(ROOT, "bin/kvorum");
+  return execFileSync(process.execPath, [...flags, "-e", setUp + RUN, program, ...args], {
     cwd: ROOT,
     encoding: "utf8",
   });
@@ -71,7 +78,7 @@ describe("the bundle of the agent", () => {
     const directory = createTempDirectory("chunks");
     try {
       const built = readFileSync(join(ROOT, "dist/.built"), "utf8").split("\n");
-      const files = built.filter((name) => name.includes("chunks"));
+      const files = built.filter((name) => name.includes("chunks") || name === "load.cjs");
       for (const name of files) copyFileSync(join(ROOT, "dist", name), join(directory, name));
       const bundle = files.find((name) => name.endsWith(".chunks")) ?? "";
       const output = execFileSync(process.execPath, ["-e", LOAD_CHUNKS, bundle], {

@@ -11,6 +11,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { createChildAbortController } from "../../lib/util/async/abort.ts";
+import { Backoff } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
@@ -70,8 +71,8 @@ export class RepositoryScheduler {
   #nextLockCheckAt = 0;
   #nextPruneAt = 0;
   #nextVerifyAt = 0;
-  /** Starts short, so that a failure just before `backup init` ends before it causes an alert. */
-  #retryDelayMs: number = BACKUP_CHECK_INTERVAL_MS;
+  /** The first retries are quick, because the operator may be about to run `backup init`. */
+  readonly #backoff: Backoff = new Backoff(BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS);
   /** The repository's exclusive lock at the last check, and the monotonic time of its discovery. */
   #exclusiveLock: { readonly id: string; readonly since: number } | undefined;
 
@@ -126,13 +127,12 @@ export class RepositoryScheduler {
       this.#newestAt = savedAt;
       if (await this.#verifyIfDue(signal)) await this.#removeExpired(backups, signal);
       this.#nextRunAt = clock.now() + savedAt + settings.intervalMs - clock.wall();
-      this.#retryDelayMs = BACKUP_CHECK_INTERVAL_MS;
+      this.#backoff.reset();
       failures.delete("repository");
     } catch (error) {
       crashOnBug(error);
       if (signal.aborted) return;
-      this.#nextRunAt = clock.now() + Math.min(settings.intervalMs, this.#retryDelayMs);
-      this.#retryDelayMs = Math.min(2 * this.#retryDelayMs, BACKUP_RETRY_MS);
+      this.#nextRunAt = clock.now() + Math.min(settings.intervalMs, this.#backoff.nextMs());
       const fields = { error: getErrorMessage(error) };
       // A live process can keep its lock for much longer than an abandoned one lasts.
       const isLate =

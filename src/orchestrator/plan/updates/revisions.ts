@@ -297,11 +297,17 @@ function isServing(spec: ServiceSpec, row: ServiceRow, context: RevisionContext)
   const { taskSpec, update } = getServiceView(spec);
   const outdated = context.listTasks().filter((task) => task.specIndex !== row.specIndex);
   const replicas = outdated.filter(isTaskLive);
-  // A task with other placement rules does not show that this spec can be placed.
   const isProven = (task: TaskRow): boolean =>
-    haveSamePlacement(task.spec, taskSpec) &&
     (getTaskReadyTime(task) ?? Number.POSITIVE_INFINITY) + update.monitorMs <= context.at;
-  return replicas.some(isProven) && replicas.every((task) => haveSameWorkload(task.spec, taskSpec));
+  const listDistinctSpecs = (tasks: readonly TaskRow[]): TaskRow["spec"][] => [
+    ...new Map(tasks.map((task) => [task.specIndex, task.spec])).values(),
+  ];
+  // `haveSameWorkload` ignores placement, but the spec's constraints might match no node.
+  return (
+    listDistinctSpecs(replicas.filter(isProven)).some((each) =>
+      haveSamePlacement(each, taskSpec),
+    ) && listDistinctSpecs(replicas).every((each) => haveSameWorkload(each, taskSpec))
+  );
 }
 
 function withVersion(

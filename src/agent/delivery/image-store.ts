@@ -39,7 +39,7 @@ export class DeliveredImageStore implements DeliveryStore {
   /** Tags the images of running containers again, after a user has removed their delivery tags. */
   async #restoreTags(): Promise<void> {
     for (const { Id, Image, ImageID } of await this.#engine.list("/containers/json")) {
-      // The engine lists an ID in place of a name that no longer refers to the container's image.
+      // Docker sets `Image` to the image's ID if the container's tag has been removed or moved.
       if (Image !== ImageID) continue;
       const { Config } = await this.#engine.inspect(`/containers/${Id}/json`);
       const name = asString(asJsonObject(Config)["Image"]);

@@ -39,7 +39,7 @@ export class RunningChecks implements Disposable {
   /** Starts or restarts a check. `remainingMs` is the time left on a TTL check. */
   start(id: string, serviceId: string, definition: CheckDefinition, remainingMs?: number): void {
     this.stop(id);
-    // A request or a reload can outlive the agent. It still persists its checks' definitions.
+    // After shutdown, run nothing, but keep the definition for an in-flight request to persist.
     if (this.#closed) return void this.#runs.set(id, { definition, runner: undefined });
     const report: CheckJob["report"] = ({ status, output }) =>
       this.#dependencies.local.updateCheck(id, status, output);

@@ -155,7 +155,7 @@ function buildDirectRecords(
     : undefined;
 }
 
-/** Returns the records for an address. The SRV target encodes it, or else names the node. */
+/** Returns the records for an IP. With `targetsNode`, the SRV target is the node's DNS name. */
 function recordsForIp(
   ip: string,
   instance: InstanceWithChecks,

@@ -174,10 +174,10 @@ export class RestartableAgent implements AsyncDisposable {
     await this.#agent[Symbol.asyncDispose]();
   }
 
-  /** Returns floors that keep the store's answers monotonic if the agent stays in its swarm. */
+  /** Returns the minimum read indexes that keep reads monotonic across a change of role. */
   #inheritReadFloors(next: MembershipState): Map<string, number> {
     if (typeof this.#state !== "object" || typeof next !== "object") return new Map();
-    // A server's local reads raise no floor, and may have returned everything that it has applied.
+    // A server does not track its local reads, so assume that clients saw its last applied index.
     const applied = "state" in this.#agent ? this.#agent.state.lastIndex : 0;
     const getFloor = (group: string): number => this.#options.readFloors?.get(group) ?? 0;
     return new Map(["kv", "catalog"].map((group) => [group, Math.max(applied, getFloor(group))]));

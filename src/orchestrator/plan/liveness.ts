@@ -17,7 +17,7 @@ export function hasTaskEverStarted({ status }: TaskRow): boolean {
   return status.state !== "rejected" && getTaskStateRank(status.state) >= STARTING;
 }
 
-/** Reports whether a task has a node that has not reported its end. */
+/** Reports whether a task is assigned to a node and is not in a terminal state. */
 export function mayBeRunning(task: TaskRow): boolean {
   return isTaskScheduled(task) && !isTaskTerminal(task);
 }

@@ -40,15 +40,18 @@ describe("a server that becomes a client [slow]", () => {
       await expectClient(world, agent);
     }));
 
-  it("returns no older data after a failed demotion has restarted it", () =>
+  it("keeps stale reads monotonic when a failed demotion restarts it", () =>
     runScenario({ ...SWARM, featureNames: ["workloads", "swarm"] }, async (world) => {
       const agent = world.getAgent(1);
       const read = () => agent.http("GET", "/v1/kv/color?stale&raw");
-      await agent.http("PUT", "/v1/kv/color", { body: "1" });
-      await world.scheduler.sleep(1_000);
+      const replicate = async (body: string): Promise<void> => {
+        await agent.http("PUT", "/v1/kv/color", { body });
+        const index = world.leader()?.server?.state.lastIndex ?? assert.fail("no leader");
+        await expectWithin(world, 5_000, () => (agent.server?.state.lastIndex ?? 0) >= index);
+      };
+      await replicate("1");
       await agent.server?.raft.snapshotNow();
-      await agent.http("PUT", "/v1/kv/color", { body: "2" });
-      await world.scheduler.sleep(1_000);
+      await replicate("2");
       assert.equal((await read()).json(), 2);
       const before = agent.running;
       await demote(world, agent);

@@ -112,7 +112,7 @@ describe("a stop-first slot", () => {
     assert.deepEqual(swarm.running("app"), ["1@n2"]);
   });
 
-  it("stays with a silent node on which its first task may have written to a volume", async () => {
+  it("is not rescheduled while an unresponsive node may have written to its volume", async () => {
     await using swarm = new FakeSwarm();
     const first = swarm.addNode("n1");
     await swarm.run(500);

@@ -207,7 +207,7 @@ export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): voi
   }
 }
 
-/** Undoes this transaction's release of the volumes that a service takes over, as in a rename. */
+/** Keeps a service's volumes required if this transaction removed their previous service. */
 export function retainServiceVolumes(tx: Transaction, service: ServiceRow): void {
   for (const row of iterateServiceVolumes(tx.view, service))
     if (row.data === "removable" && tx.base.volumes.get(row.id)?.data === "required")

@@ -48,7 +48,7 @@ export function* reconcileReplicaSet(
   pass.put({ ...set, status: buildReplicaStatus(pass, set, counted, listReplicaFailures(pass)) });
 }
 
-/** Shows a task's own images, because its template may be unrecorded or deleted. */
+/** Returns the template with the images of a task, whose own template may not be stored. */
 export function withTaskImages(template: PodTemplateSpec, task: TaskRow): PodTemplateSpec {
   const { spec } = template;
   if (listContainers(spec).every((each) => each.image === getTaskImage(task, each)))

@@ -11,7 +11,8 @@
  * - 6: indexes that cover compacted KV tombstones and moved checks; lock delays in snapshots.
  * - 7: expiring keys, key history, and the state of rollouts, moves and restored volumes.
  * - 8: admission policies, the gates of pods, resource quotas, and endpoints that users write.
+ * - 9: epochs, and the comparison of replicas.
  *
  * A command declares its version with `since`; a field declares it in `field-versions.ts`.
  */
-export const LOG_VERSION = 8;
+export const LOG_VERSION = 9;

@@ -58,9 +58,10 @@ export const nonNegativeIntSchema: Schema<number> = (value, path) =>
     : throwSchemaError("a whole number from 0", path);
 export const bytesSchema: Schema<Uint8Array> = (value, path) =>
   value instanceof Uint8Array ? value : throwSchemaError("bytes", path);
-/** Accepts a uint64. Zero, the most common value, may be encoded as a plain number. */
+/** Accepts a uint64. JSON and MessagePack decode small values as plain numbers. */
 export const uint64Schema: Schema<bigint> = (value, path) => {
   if (value === 0) return 0n;
+  if (typeof value === "number" && Number.isSafeInteger(value) && value > 0) return BigInt(value);
   return typeof value === "bigint" && value >= 0n && value < 1n << 64n
     ? value
     : throwSchemaError("a uint64", path);

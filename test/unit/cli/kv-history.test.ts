@@ -117,6 +117,19 @@ describe("history and undo [slow]", () => {
     assert.match((await run(`kv get -at=${index} odd/large`)).err, /reaches back only to index/);
   });
 
+  it("restores flags of every size", async () => {
+    const sizes = [0n, 1n, 7n, 2n ** 32n, 2n ** 53n - 1n, 2n ** 53n + 1n, 2n ** 63n];
+    for (const [at, flags] of sizes.entries()) await client.kv.put(`flags/${at}`, "", { flags });
+    const { index } = await client.kv.list("flags/");
+    await print("kv delete -recurse flags/");
+    await print(`kv restore -at=${index} -yes flags/`);
+    const { value: pairs } = await client.kv.list("flags/");
+    assert.deepEqual(
+      pairs.map(({ flags }) => flags),
+      sizes,
+    );
+  });
+
   it("takes a prefix from a snapshot of Consul", async () => {
     const file = "test/fixtures/consul-snapshots/keys-and-sessions.snap";
     await print(`kv restore -snapshot=${file} -yes dir/`);

@@ -22,6 +22,7 @@ import { KEEP_HISTORY_LOG_VERSION, listRows, putRow, type Restore } from "./cont
 import { keepSlotVolumes } from "./slots.ts";
 
 const ERROR_CODE_LOG_VERSION = 7;
+const KEEP_FIRST_USE_LOG_VERSION = 9;
 
 /** Finds the data of each volume, then keeps the state of its backups and transfers. */
 export function* mergeVolumes(restore: Restore): Steps {
@@ -45,8 +46,8 @@ export function* mergeVolumes(restore: Restore): Steps {
 }
 
 /**
- * Keeps the location of each volume that has changed nodes since the backup, because a restore does
- * not move the data back. Only rows of log version 4 have a generation.
+ * Keeps the location of each volume that has changed nodes or received its data since the backup,
+ * because a restore does not change the disks. Only rows of log version 4 have a generation.
  */
 function* keepVolumeLocations(restore: Restore): Steps {
   // A volume that was forgotten and then adopted has a new ID, but the same name on its old node.
@@ -79,8 +80,11 @@ function* keepVolumeLocations(restore: Restore): Steps {
       findReported(backup);
     if (current?.binding === undefined || backup.removing === true) continue;
     const { binding, generation = 0, staleCopies = [], updatedAt: since } = current;
-    if (generation === 0 || (current.id === backup.id && generation < (backup.generation ?? 0)))
-      continue;
+    const knowsData = backup.data && backup.binding && isSameMachine(backup.binding, binding);
+    const hasNewData =
+      restore.logVersion >= KEEP_FIRST_USE_LOG_VERSION && current.data === "required" && !knowsData;
+    if (generation === 0 && !hasNewData) continue;
+    if (current.id === backup.id && generation < (backup.generation ?? 0)) continue;
     // The backup's slots find the volume through this entry, even if the copy has been deleted.
     const { nodeId = "", agentId = "", hostname = "" } = backup.binding ?? {};
     const isListed =

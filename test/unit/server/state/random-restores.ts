@@ -11,7 +11,14 @@ const SERVICES = ["db", "web"];
 /** Returns the workload tables of both states, and of the result. */
 export function restoreRandomState(seed: number, version: number) {
   const random = new SimRandom(seed);
-  const [saved, running] = [createStore(random, version), createStore(random, version)];
+  return restoreRows(createRows(random), createRows(random), version);
+}
+
+type Rows = Readonly<Record<string, readonly object[]>>;
+
+/** Restores a snapshot of `savedRows` over `currentRows`, which hold rows by table. */
+export function restoreRows(savedRows: Rows, currentRows: Rows, version: number) {
+  const [saved, running] = [createStore(savedRows, version), createStore(currentRows, version)];
   const [backup, current] = [readTables(saved), readTables(running)];
   const bytes = Buffer.concat([...saved.snapshot().chunks()]);
   apply(running, "restore", { step: "begin", id: "r" });
@@ -28,9 +35,9 @@ function apply(store: StateStore, type: Command["type"], body: unknown): void {
   store.apply(store.lastIndex + 1, encodeCommand({ type, body } as Command));
 }
 
-function createStore(random: SimRandom, version: number): StateStore {
+function createRows(random: SimRandom): Rows {
   const some = (ids: readonly string[]) => ids.filter(() => random.int(4) > 0);
-  const tables = {
+  return {
     clusters: [createCluster(random)],
     nodes: some(NODES).map((id) => createNode(random, id)),
     volumes: some(VOLUMES).map((id) => createVolume(random, id)),
@@ -39,6 +46,9 @@ function createStore(random: SimRandom, version: number): StateStore {
     networks: [createNetwork(random)],
     secrets: some(["s1", "s2"]).map((id) => ({ id, spec: createSpec(random, id) })),
   };
+}
+
+function createStore(tables: Rows, version: number): StateStore {
   const changes = Object.entries(tables).flatMap(([table, rows]) =>
     rows.map((put) => ({ table, seen: 0, put })),
   );
@@ -62,7 +72,7 @@ function createSpec(random: SimRandom, Name: string) {
   return { Name, Labels: { edit: `${random.int(100)}` } };
 }
 
-function createCluster(random: SimRandom) {
+export function createCluster(random: SimRandom) {
   const key = `key${random.int(100)}`;
   return {
     id: random.pick(["c1", "c2"]),

@@ -1,4 +1,5 @@
 import {
+  booleanSchema,
   finiteNumberSchema,
   list,
   oneOf,
@@ -33,6 +34,8 @@ export interface ReceiverSpec {
   readonly severity: Severity;
   /** The address of the web UI, to which messages link. */
   readonly uiUrl: string;
+  /** Whether a message about an exit quotes the task's log, which may contain secrets. */
+  readonly includesLogs?: boolean;
 }
 
 /** A receiver. `id` is its name. */
@@ -87,6 +90,7 @@ export interface ReceiverInput {
   readonly Delay?: string;
   readonly Severity?: Severity;
   readonly UIURL?: string;
+  readonly IncludeLogs?: boolean;
 }
 
 /** The JSON of `GET /v1/notify`. Times are Unix milliseconds. */
@@ -106,6 +110,8 @@ export interface ReceiverStatus {
   readonly Delay: string;
   readonly Severity: Severity;
   readonly UIURL: string;
+  /** Present only if true. */
+  readonly IncludeLogs?: boolean;
   /** The number of problems whose start or end has not been delivered yet. */
   readonly Pending: number;
   /** The last error of a receiver that keeps failing, or an empty string. */
@@ -136,6 +142,7 @@ const receiverSpecSchema = record<ReceiverSpec>({
   delayMs: finiteNumberSchema,
   severity: oneOf("critical", "warning"),
   uiUrl: stringSchema,
+  includesLogs: optional(booleanSchema),
 });
 
 export const NOTIFICATION_METHODS = {

@@ -40,6 +40,11 @@ keep it out of the shell's history.
       help: "How long a problem must last, or the time between heartbeats (default 1m)",
     },
     { name: "from", kind: "string", value: "address", help: "Sender of email" },
+    {
+      name: "include-logs",
+      kind: "bool",
+      help: "Send the last log lines of a task that has exited. They may contain secrets",
+    },
     { name: "secret", kind: "string", help: "Bearer token, or the password of the SMTP user" },
     {
       name: "severity",
@@ -68,6 +73,7 @@ keep it out of the shell's history.
       Delay: flags.string("delay"),
       Severity: parseChoice(flags, "severity", SEVERITIES),
       UIURL: flags.string("ui-url"),
+      ...(flags.bool("include-logs") && { IncludeLogs: true }),
     };
     await callNotify(api, "PUT", `/receiver/${encodeURIComponent(name)}`, receiver);
     terminal.print(`Saved ${name}. To try it, run: kvorum notify test ${name}`);

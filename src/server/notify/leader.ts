@@ -35,7 +35,9 @@ export async function notifyAsLeader(
     logger,
     listNotices: (receiver) => state.notifications.listNotices(receiver),
     async writeNotices(receiver, changes) {
-      await writeNotices(context, receiver, await addLogLines(changes, problems, readLogTail));
+      const includesLogs = state.notifications.findReceiver(receiver)?.spec.includesLogs;
+      const notices = includesLogs ? await addLogLines(changes, problems, readLogTail) : changes;
+      await writeNotices(context, receiver, notices);
     },
     recordFailure: (receiver, error) => recordFailure(context, receiver, error),
     async send({ spec }, notices) {

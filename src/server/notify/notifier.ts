@@ -178,6 +178,7 @@ export class Notifier {
       Delay: formatDurationMs(spec.delayMs),
       Severity: spec.severity,
       UIURL: spec.uiUrl,
+      ...(spec.includesLogs && { IncludeLogs: true }),
       Pending: notices.filter(({ phase }) => phase !== "open").length,
       Error: failure?.error ?? "",
     };

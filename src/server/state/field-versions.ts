@@ -346,6 +346,9 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["id", "createIndex", "modifyIndex", "createdAt", "updatedAt", "object"],
   ),
 
+  // Notifications
+  "receivers/spec.includesLogs": [9, "keep"],
+
   // ACME
   "clusters/acmeAccountKey": [4, "reject"],
   "swarm.write/changes.table=certificates": [4, "reject"],

@@ -122,6 +122,7 @@ function AddReceiverButton() {
         .split(/[\s,]+/)
         .filter(Boolean),
       Severity: getField("Severity") || "warning",
+      IncludeLogs: getField("IncludeLogs") !== "",
     });
   return (
     <ActionButton label={t("addReceiver")} title={t("addReceiver")} tone="main" onSubmit={save}>
@@ -173,6 +174,10 @@ function AddReceiverButton() {
       <label class="checkbox">
         <input type="checkbox" name="Severity" value="critical" />
         {t("criticalOnly")}
+      </label>
+      <label class="checkbox">
+        <input type="checkbox" name="IncludeLogs" />
+        {t("includeLogs")}
       </label>
     </ActionButton>
   );

@@ -7,10 +7,10 @@ import { it } from "node:test";
 import { Cluster } from "../../support/cluster.ts";
 import { until } from "../../support/until.ts";
 
-it("notifies of a crash with its exit code and last log lines", { timeout: 180_000 }, async (t) => {
+it("notifies of a crash with log lines only on request", { timeout: 180_000 }, async (t) => {
   const messages: string[] = [];
   const webhook = createServer(async (request, response) => {
-    messages.push(await text(request));
+    messages.push(`${request.url} ${await text(request)}`);
     response.end();
   });
   await once(webhook.listen(0, "127.0.0.1"), "listening");
@@ -27,6 +27,8 @@ it("notifies of a crash with its exit code and last log lines", { timeout: 180_0
 
   const URL = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}/`;
   await send("PUT", "/v1/notify/receiver/ops", { Type: "webhook", URL, Delay: "1s" });
+  const withLogs = { Type: "webhook", URL: `${URL}logs`, Delay: "1s", IncludeLogs: true };
+  await send("PUT", "/v1/notify/receiver/logs", withLogs);
   await send("POST", "/v1/engine/services/create", {
     Name: "app",
     TaskTemplate: {
@@ -34,8 +36,10 @@ it("notifies of a crash with its exit code and last log lines", { timeout: 180_0
       RestartPolicy: { Condition: "none" },
     },
   });
-  const message = await until("the crash is reported", () =>
-    messages.find((each) => each.includes("exit code 3")),
-  );
-  assert.match(message, /"Log: no database"/);
+  const waitForReport = (path: string) =>
+    until("the crash is reported", () =>
+      messages.find((each) => each.startsWith(`${path} `) && each.includes("exit code 3")),
+    );
+  assert.match(await waitForReport("/logs"), /"Log: no database"/);
+  assert.doesNotMatch(await waitForReport("/"), /no database/);
 });

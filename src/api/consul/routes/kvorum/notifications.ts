@@ -2,6 +2,7 @@ import { durationToMs, requireDuration } from "../../../../lib/util/duration.ts"
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
 import {
+  booleanSchema,
   expectObject,
   type FieldSchemas,
   list,
@@ -41,6 +42,7 @@ const RECEIVER_FIELDS: FieldSchemas<ReceiverInput> = {
   Delay: optional(stringSchema),
   Severity: optional(oneOf("critical", "warning")),
   UIURL: optional(stringSchema),
+  IncludeLogs: optional(booleanSchema),
 };
 
 interface SilenceInput {
@@ -67,7 +69,7 @@ export const notificationRoutes: readonly Route[] = [
     path: "/v1/notify/receiver/*name",
     description: "Create or replace a receiver",
     parameters: RECEIVER,
-    body: createJsonBodyRule("Type, URL, Secret, From, To, Delay, Severity, UIURL"),
+    body: createJsonBodyRule("Type, URL, Secret, From, To, Delay, Severity, UIURL, IncludeLogs"),
     responses: { 200: "`true`" },
     handle: (call, context) =>
       forward(call, context, "Notify.SetReceiver", {
@@ -144,7 +146,7 @@ async function forward<M extends keyof typeof NOTIFICATION_METHODS>(
 }
 
 function parseReceiver(call: HttpApiRequest, { config }: RouteContext): ReceiverSpec {
-  const { Type, URL, Secret, From, To, Delay, Severity, UIURL } = parseFields(
+  const { Type, URL, Secret, From, To, Delay, Severity, UIURL, IncludeLogs } = parseFields(
     call,
     RECEIVER_FIELDS,
   );
@@ -160,6 +162,7 @@ function parseReceiver(call: HttpApiRequest, { config }: RouteContext): Receiver
     severity: Severity ?? "warning",
     // The operator has just reached this agent at this address, so it is the best guess.
     uiUrl: UIURL || `${scheme}://${call.header("host")}${config.uiContentPath}`,
+    ...(IncludeLogs && { includesLogs: true }),
   };
 }
 

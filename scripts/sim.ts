@@ -12,6 +12,7 @@ Runs simulated clusters. A failure prints the command that replays it.
   --trace                  Print logs, requests and faults
   --with A,B, --without C  Force features on or off; an unknown name lists them
   --only A,B               Run these features and no others
+  --exactly A,B            Run these features, choices and faults, and no others
   --servers N, --clients N, --storm-ms MS
   --world ${WORLD_KINDS.join("|")}
   --coverage               Report the share of functions that ran, by directory
@@ -38,6 +39,7 @@ const { values } = parseArgs({
     with: { type: "string" },
     without: { type: "string" },
     only: { type: "string" },
+    exactly: { type: "string" },
     uncovered: { type: "string" },
     coverage: { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
@@ -93,6 +95,7 @@ function describeRun(seed: number): SeedRun {
     with: parseList(values.with),
     without: parseList(values.without),
     featureNames: parseList(values.only),
+    exactly: parseList(values.exactly),
     onLine: values.trace ? (line) => console.log(line) : undefined,
   };
 }

@@ -78,35 +78,57 @@ export const NO_FAULTS: FaultProfile = {
   snapshotEveryMs: 0,
 };
 
+export type FaultField = Extract<keyof FaultProfile, `${string}EveryMs` | `${string}Rate`>;
+
+interface Fault {
+  /** The name for `--with` and `--without`. */
+  readonly name: string;
+  /** The fraction of seeds that have the fault. */
+  readonly share: number;
+  /** The typical value of its field, for Raft alone. */
+  readonly mean: number;
+  readonly minServers?: number;
+}
+
+export const FAULTS: Readonly<Record<FaultField, Fault>> = {
+  lossRate: { name: "message-loss", share: 0.4, mean: 0.02 },
+  duplicateRate: { name: "duplicates", share: 0.4, mean: 0.02 },
+  reorderRate: { name: "reordering", share: 0.4, mean: 0.02 },
+  resetEveryMs: { name: "resets", share: 0.4, mean: 800 },
+  partitionEveryMs: { name: "partitions", share: 0.5, mean: 1_500 },
+  crashEveryMs: { name: "crashes", share: 0.5, mean: 1_000 },
+  restartEveryMs: { name: "restarts", share: 0.3, mean: 2_000 },
+  blackoutEveryMs: { name: "blackouts", share: 0.15, mean: 3_000 },
+  stallEveryMs: { name: "pauses", share: 0.4, mean: 1_000 },
+  wallStepEveryMs: { name: "clock-jumps", share: 0.3, mean: 1_000 },
+  slowDiskEveryMs: { name: "slow-disks", share: 0.3, mean: 2_000 },
+  fullDiskEveryMs: { name: "full-disks", share: 0.15, mean: 4_000 },
+  membershipEveryMs: { name: "membership-changes", share: 0.4, mean: 600 },
+  transferEveryMs: { name: "transfers", share: 0.4, mean: 1_200, minServers: 2 },
+  snapshotEveryMs: { name: "compactions", share: 0.5, mean: 700 },
+};
+
 /**
- * Generates the fault profile for a seed. Each fault is enabled independently, so that all
- * combinations occur.
+ * Generates the fault profile for a seed. Unless `chosen` names the faults, each is enabled
+ * independently, so that all combinations occur.
  */
-export function generateFaultProfile(seed: number): FaultProfile {
+export function generateFaultProfile(seed: number, chosen?: ReadonlySet<string>): FaultProfile {
   const random = new SimRandom(seed, "weather");
   const hasFaults = random.chance(0.95);
-  const often = (share: number, everyMs: number): number =>
-    hasFaults && random.chance(share) ? random.between(0.5, 2) * everyMs : 0;
+  const drawValue = ({ name, share, mean }: Fault): number => {
+    if (chosen === undefined)
+      return hasFaults && random.chance(share) ? random.between(0.5, 2) * mean : 0;
+    // Dropping one fault must not change the pace of the others.
+    const value = random.between(0.5, 2) * mean;
+    return chosen.has(name) ? value : 0;
+  };
   const far = random.chance(0.3);
   const slow = random.chance(0.2);
+  const values = Object.entries(FAULTS).map(([field, fault]) => [field, drawValue(fault)]);
   return {
     ...NO_FAULTS,
     latencyMs: far ? [2, 25] : NO_FAULTS.latencyMs,
     syncMs: slow ? [3, 30] : NO_FAULTS.syncMs,
-    lossRate: often(0.4, 0.02),
-    duplicateRate: often(0.4, 0.02),
-    reorderRate: often(0.4, 0.02),
-    resetEveryMs: often(0.4, 800),
-    partitionEveryMs: often(0.5, 1_500),
-    crashEveryMs: often(0.5, 1_000),
-    restartEveryMs: often(0.3, 2_000),
-    blackoutEveryMs: often(0.15, 3_000),
-    stallEveryMs: often(0.4, 1_000),
-    wallStepEveryMs: often(0.3, 1_000),
-    slowDiskEveryMs: often(0.3, 2_000),
-    fullDiskEveryMs: often(0.15, 4_000),
-    membershipEveryMs: often(0.4, 600),
-    transferEveryMs: often(0.4, 1_200),
-    snapshotEveryMs: often(0.5, 700),
+    ...Object.fromEntries(values),
   };
 }

@@ -1,9 +1,15 @@
 import type { SimProcess } from "./engine/process.ts";
 import type { SimRandom } from "./engine/random.ts";
 import type { Scheduler } from "./engine/scheduler.ts";
-import type { FaultProfile } from "./fault-profile.ts";
+import { FAULTS, type FaultField, type FaultProfile } from "./fault-profile.ts";
 import type { SimDisk } from "./platform/disk.ts";
 import type { Links } from "./platform/links.ts";
+
+/** The mean interval between attempts at a fault that is overdue. */
+const OVERDUE_EVERY_MS = 1_500;
+
+/** Tries to inject a fault, and returns whether it happened. */
+export type FaultAttempt = () => boolean | Promise<boolean>;
 
 /** A server into which faults can be injected. */
 export interface FaultTarget {
@@ -16,10 +22,10 @@ export interface FaultTarget {
   start(): void;
   /** Kills the server immediately. On power loss, peers are not notified. No-op if it is down. */
   crash(powerLoss: boolean): void;
-  /** Restarts the server gracefully. No-op if it is down. */
-  restart(): void;
-  /** Breaks one of the server's connections, if it has any. */
-  reset(): void;
+  /** Restarts the server gracefully. Returns false if it is not running. */
+  restart(): boolean;
+  /** Breaks one of the server's connections. Returns false if it has none. */
+  reset(): boolean;
 }
 
 /** Records the start of a fault, and returns a function that records its end. */
@@ -37,6 +43,9 @@ export class FaultInjector {
   readonly #targets: readonly FaultTarget[];
   readonly #repairs = new Set<() => void>();
   readonly #onFault: FaultListener | undefined;
+  /** The faults that have not happened yet, by name. */
+  readonly #missing = new Map<string, FaultAttempt>();
+  #pending = 0;
   #active = false;
 
   constructor(parts: {
@@ -55,18 +64,70 @@ export class FaultInjector {
     this.#targets = parts.victims;
   }
 
+  /** The number of attempts that have not finished. */
+  get pending(): number {
+    return this.#pending;
+  }
+
   begin(): void {
     this.#active = true;
-    const weather = this.#weather;
-    this.every(weather.crashEveryMs, () => this.#crash());
-    this.every(weather.blackoutEveryMs, () => this.#blackout());
-    this.every(weather.restartEveryMs, () => this.#random.pick(this.#targets).restart());
-    this.every(weather.partitionEveryMs, () => this.#partition());
-    this.every(weather.resetEveryMs, () => this.#random.pick(this.#targets).reset());
-    this.every(weather.stallEveryMs, () => this.#stall());
-    this.every(weather.wallStepEveryMs, () => this.#stepWall());
-    this.every(weather.slowDiskEveryMs, () => this.#slowDisk());
-    this.every(weather.fullDiskEveryMs, () => this.#fullDisk());
+    // A fault that no code injects stays missing.
+    for (const [field, { name }] of Object.entries(FAULTS))
+      if (this.#weather[field as FaultField] > 0) this.#missing.set(name, () => false);
+    this.deal("crashEveryMs", () => this.#crash());
+    this.deal("blackoutEveryMs", () => this.#blackout());
+    this.deal("restartEveryMs", () => this.#random.pick(this.#targets).restart());
+    this.deal("partitionEveryMs", () => this.#partition());
+    this.deal("resetEveryMs", () => this.#random.pick(this.#targets).reset());
+    this.deal("stallEveryMs", () => this.#stall());
+    this.deal("wallStepEveryMs", () => this.#stepWall());
+    this.deal("slowDiskEveryMs", () => this.#slowDisk());
+    this.deal("fullDiskEveryMs", () => this.#fullDisk());
+    for (const field of ["lossRate", "duplicateRate", "reorderRate"] as const)
+      if (this.#weather[field] > 0)
+        this.#missing.set(FAULTS[field].name, () => this.#links.injected.has(field));
+  }
+
+  /** Injects a fault of the profile, if it is enabled. */
+  deal(field: FaultField, attempt: FaultAttempt): void {
+    if (this.#weather[field] > 0) this.repeat(FAULTS[field].name, this.#weather[field], attempt);
+  }
+
+  /** Attempts a fault at random intervals. `injectMissing` sees to it that it happens. */
+  repeat(name: string, meanMs: number, attempt: FaultAttempt): void {
+    this.#missing.set(name, attempt);
+    this.every(meanMs, () => void this.#attempt(name, attempt));
+  }
+
+  /**
+   * Ends the random faults, and retries each that has not happened, which the recovering cluster
+   * soon permits. Returns the names of those that still have not happened after `withinMs`.
+   */
+  async injectMissing(withinMs: number): Promise<readonly string[]> {
+    const scheduler = this.#scheduler;
+    const deadline = scheduler.now + withinMs;
+    this.#active = false;
+    const retry = async ([name, attempt]: [string, FaultAttempt]): Promise<void> => {
+      await scheduler.sleep(this.#random.between(0, OVERDUE_EVERY_MS));
+      while (this.#missing.has(name) && scheduler.now < deadline) {
+        await this.#attempt(name, attempt);
+        // After a success, this gives the fault time to take effect before it is repaired.
+        await scheduler.sleep(this.#random.between(0.5, 1.5) * OVERDUE_EVERY_MS);
+      }
+    };
+    await Promise.all([...this.#missing].map(retry));
+    return [...this.#missing.keys()];
+  }
+
+  async #attempt(name: string, attempt: FaultAttempt): Promise<void> {
+    this.#pending++;
+    try {
+      if (await attempt()) this.#missing.delete(name);
+    } catch (error) {
+      this.#scheduler.failWith(name, error);
+    } finally {
+      this.#pending--;
+    }
   }
 
   /** Calls `inject` at random intervals with mean `meanMs`, until fault injection ends. */
@@ -95,25 +156,27 @@ export class FaultInjector {
     this.#scheduler.scheduleGlobal(ms, once);
   }
 
-  #crash(): void {
+  #crash(): boolean {
     const up = this.#targets.filter((target) => target.process !== undefined);
-    if (up.length * 2 <= this.#targets.length + 1) return;
+    if (up.length * 2 <= this.#targets.length + 1) return false;
     const target = this.#random.pick(up);
     const powerLoss = this.#random.chance(this.#weather.powerLossShare);
     this.#scheduler.trace(`${target.name} crashes${powerLoss ? " (power)" : ""}`);
     target.crash(powerLoss);
     this.repairAfter(this.#random.between(...this.#weather.downMs), () => target.start());
+    return true;
   }
 
-  #blackout(): void {
+  #blackout(): boolean {
     this.#scheduler.trace("all crash");
     for (const target of this.#targets) {
       target.crash(true);
       this.repairAfter(this.#random.between(...this.#weather.downMs), () => target.start());
     }
+    return true;
   }
 
-  #partition(): void {
+  #partition(): boolean {
     const side = new Set(this.#someHosts());
     const oneWay = this.#random.chance(0.4);
     this.#scheduler.trace(`cut off${oneWay ? " one way" : ""}: ${[...side].join(" ")}`);
@@ -133,6 +196,7 @@ export class FaultInjector {
       this.#scheduler.trace("mended");
       for (const cut of cuts) cut[Symbol.dispose]();
     });
+    return true;
   }
 
   /**
@@ -146,9 +210,10 @@ export class FaultInjector {
     return hosts;
   }
 
-  #stall(): void {
+  #stall(): boolean {
     const target = this.#random.pick(this.#targets);
     this.pause(target, this.#random.between(...this.#weather.stallMs));
+    return target.process !== undefined;
   }
 
   pause(target: FaultTarget, ms: number): void {
@@ -158,17 +223,18 @@ export class FaultInjector {
     target.process?.stall(ms);
   }
 
-  #stepWall(): void {
+  #stepWall(): boolean {
     const far = this.#weather.wallStepMs;
     const target = this.#random.pick(this.#targets);
-    if (target.process === undefined) return;
+    if (target.process === undefined) return false;
     const ms = this.#random.between(-far, far);
     this.#scheduler.trace(`${target.name} clock jumps ${ms.toFixed(0)} ms`);
     target.process.stepWall(ms);
     this.#onFault?.("clock-jump", [target])();
+    return true;
   }
 
-  #slowDisk(): void {
+  #slowDisk(): boolean {
     const target = this.#random.pick(this.#targets);
     const { disk, name } = target;
     const recordEnd = this.#onFault?.("slow-disk", [target]);
@@ -178,9 +244,10 @@ export class FaultInjector {
       disk.slowMs = 0;
       recordEnd?.();
     });
+    return target.process !== undefined;
   }
 
-  #fullDisk(): void {
+  #fullDisk(): boolean {
     const target = this.#random.pick(this.#targets);
     const { disk, name } = target;
     const recordEnd = this.#onFault?.("full-disk", [target]);
@@ -190,5 +257,6 @@ export class FaultInjector {
       disk.full = false;
       recordEnd?.();
     });
+    return target.process !== undefined;
   }
 }

@@ -76,6 +76,7 @@ export function replayCommand(run: SeedRun): string {
     with: run.with,
     without: run.without,
     only: run.featureNames,
+    exactly: run.exactly,
   };
   const given = Object.entries(flags).filter(([, value]) => value !== undefined);
   return `npm run sim -- ${given.map(([name, value]) => `--${name}=${value}`).join(" ")} --trace`;

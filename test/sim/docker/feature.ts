@@ -1,10 +1,10 @@
-import type { SimRandom } from "../engine/random.ts";
 import type { Feature, FeatureRun, World, WorldAgent } from "../world/interfaces.ts";
 import { SimEngine } from "./engine.ts";
 import { SimRegistry } from "./images.ts";
 import { createEnginePlatform } from "./platform.ts";
 
-const MEAN_FAULT_INTERVAL_MS = 15_000;
+const MEAN_FAULT_INTERVAL_MS = 25_000;
+const OUTAGES_MS = [500, 3_000, 20_000];
 const engines = new WeakMap<WorldAgent, SimEngine>();
 
 /** Gives each machine an engine. */
@@ -38,9 +38,16 @@ export const engineFaultsFeature: Feature = {
   requires: ["engine"],
   create: (world, random): FeatureRun => ({
     async run() {
-      const isCalm = (): boolean => world.calmSinceMs !== undefined;
-      while (!(await world.until(isCalm, random.exponential(MEAN_FAULT_INTERVAL_MS))))
-        await injectFault(world, random);
+      for (const inject of [restartEngine, stopRegistry]) {
+        let isActive = false;
+        world.repeatFault(inject.name, MEAN_FAULT_INTERVAL_MS, async () => {
+          if (isActive) return false;
+          isActive = true;
+          await inject(getEngine(random.pick(world.agents)), random.pick(OUTAGES_MS), world);
+          isActive = false;
+          return true;
+        });
+      }
     },
   }),
 };
@@ -51,10 +58,15 @@ export function getEngine(agent: WorldAgent): SimEngine {
   return engine;
 }
 
-async function injectFault({ agents, scheduler }: World, random: SimRandom): Promise<void> {
-  const engine = getEngine(random.pick(agents));
-  const downMs = random.pick([500, 3000, 20_000]);
-  if (random.chance(0.7)) return engine.restart(downMs);
+function restartEngine(engine: SimEngine, downMs: number): Promise<void> {
+  return engine.restart(downMs);
+}
+
+async function stopRegistry(
+  engine: SimEngine,
+  downMs: number,
+  { scheduler }: World,
+): Promise<void> {
   scheduler.trace(`the registry is down for ${downMs} ms`);
   engine.registry.isDown = true;
   await scheduler.sleep(downMs);

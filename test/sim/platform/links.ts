@@ -1,5 +1,5 @@
 import type { SimRandom } from "../engine/random.ts";
-import type { FaultProfile } from "../fault-profile.ts";
+import type { FaultField, FaultProfile } from "../fault-profile.ts";
 
 /** Initial TCP retransmission timeout, doubled on each retry (RFC 6298, with Linux's minimum). */
 const RETRANSMIT_MS = 200;
@@ -10,6 +10,8 @@ export class Links {
   readonly #cuts = new Map<string, number>();
   readonly #poweredOff = new Set<string>();
   readonly #onHealed: (() => void)[] = [];
+  /** The faults that have affected a message. */
+  readonly injected = new Set<FaultField>();
   weather: FaultProfile;
 
   constructor(random: SimRandom, weather: FaultProfile) {
@@ -60,15 +62,21 @@ export class Links {
   }
 
   shouldDrop(): boolean {
-    return this.weather.lossRate > 0 && this.#random.chance(this.weather.lossRate);
+    return this.#draw("lossRate");
   }
 
   shouldDuplicate(): boolean {
-    return this.weather.duplicateRate > 0 && this.#random.chance(this.weather.duplicateRate);
+    return this.#draw("duplicateRate");
   }
 
   shouldReorder(): boolean {
-    return this.weather.reorderRate > 0 && this.#random.chance(this.weather.reorderRate);
+    return this.#draw("reorderRate");
+  }
+
+  #draw(rate: FaultField): boolean {
+    const isHit = this.weather[rate] > 0 && this.#random.chance(this.weather[rate]);
+    if (isHit) this.injected.add(rate);
+    return isHit;
   }
 
   /** Returns the latency of a TCP segment, including retransmissions. */

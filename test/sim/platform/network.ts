@@ -68,9 +68,10 @@ export class SimInternet {
   }
 
   /** Breaks one connection of the host, if it has any. */
-  breakOne(host: string, choose: (count: number) => number): void {
+  breakOne(host: string, choose: (count: number) => number): boolean {
     const candidates = [...this.#open].filter((connection) => connection.isOn(host));
     candidates[choose(candidates.length)]?.reset();
+    return candidates.length > 0;
   }
 
   forget(connection: SimConnection): void {

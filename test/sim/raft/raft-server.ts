@@ -99,10 +99,10 @@ export class RaftServer implements FaultTarget {
     this.#machine = undefined;
   }
 
-  restart(): void {
+  restart(): boolean {
     const process = this.#process;
     const node = this.#node;
-    if (process === undefined || node === undefined) return;
+    if (process === undefined || node === undefined) return false;
     const { scheduler } = this.#deps;
     scheduler.trace(`${this.#id} is stopped`);
     this.#node = undefined;
@@ -116,10 +116,13 @@ export class RaftServer implements FaultTarget {
       if (this.#process === process)
         scheduler.fail("stop", `${this.#id} did not stop within ${STOP_WITHIN_MS} ms`);
     });
+    return true;
   }
 
-  reset(): void {
-    if (this.#process !== undefined) this.#deps.net.notifyUnreachable(this.#id, this.host);
+  reset(): boolean {
+    if (this.#process === undefined) return false;
+    this.#deps.net.notifyUnreachable(this.#id, this.host);
+    return true;
   }
 
   /** Replaces the server with a new machine that has an empty disk and a new ID. */

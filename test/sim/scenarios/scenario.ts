@@ -9,12 +9,9 @@ import type { AgentWorld } from "../world/world.ts";
 type ScenarioOptions = Pick<PlanOptions, "seed" | "featureNames" | "servers" | "clients"> &
   FeatureRun;
 
-const CHOICES = ["faults", "workloads", "swarm", "acls", "quota", "restores", "old-version"];
-
 /** Plans three servers and two clients without faults, with only the given choices and features. */
 export function planPlainCluster(seed: number, featureNames: readonly string[] = []): PlanOptions {
-  const without = CHOICES.filter((name) => !featureNames.includes(name));
-  return { seed, servers: 3, clients: 2, featureNames, without };
+  return { seed, servers: 3, clients: 2, exactly: featureNames };
 }
 
 /** Forms a plain cluster, and runs a script on virtual time. */

@@ -172,10 +172,11 @@ export class SimAgent implements WorldAgent, FaultTarget {
     this.#exit(this.run, powerLoss);
   }
 
-  restart(): void {
-    if (this.running === undefined) return;
+  restart(): boolean {
+    if (this.running === undefined) return false;
     this.stop(false);
     this.start();
+    return true;
   }
 
   stop(leaves: boolean): void {
@@ -194,9 +195,11 @@ export class SimAgent implements WorldAgent, FaultTarget {
     );
   }
 
-  reset(): void {
+  reset(): boolean {
     this.#world.recordFault("reset", [this])();
-    this.#world.internet.breakOne(this.host, (count) => this.#random.int(Math.max(1, count)));
+    return this.#world.internet.breakOne(this.host, (count) =>
+      this.#random.int(Math.max(1, count)),
+    );
   }
 
   /** Replaces the machine with a stopped one that has an empty disk and a new ID. */

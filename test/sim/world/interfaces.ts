@@ -9,6 +9,7 @@ import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { FaultProfile } from "../fault-profile.ts";
+import type { FaultAttempt } from "../faults.ts";
 import type { SimFiles } from "../platform/files.ts";
 
 /** The cluster that a seed chose. */
@@ -31,7 +32,7 @@ export interface WorldPlan {
   /** Whether agents leave, are forced to leave, are replaced or change their role. */
   readonly membershipChanges: boolean;
   readonly faults: FaultProfile;
-  /** How long faults are injected. */
+  /** How long faults are injected at random. Those that have not happened by then follow. */
   readonly stormMs: number;
   readonly convergesWithinMs: number;
 }
@@ -46,6 +47,8 @@ export interface Feature {
   readonly requires?: readonly string[];
   /** Choices that must be off. Forcing this feature on forces them off. */
   readonly excludes?: readonly string[];
+  /** Smaller clusters do not get the feature. Forcing it on enlarges the cluster. */
+  readonly minServers?: number;
   /** Called before any agent starts. `random` belongs to the feature. */
   create(world: World, random: SimRandom): FeatureRun;
 }
@@ -211,6 +214,8 @@ export interface World {
   until(condition: () => boolean | Promise<boolean>, withinMs: number): Promise<boolean>;
   /** Cuts the links between two groups, until the result is disposed or the faults end. */
   partition(side: readonly WorldAgent[], others: readonly WorldAgent[]): Disposable;
+  /** Attempts a fault at random intervals. The faults last until it has happened. Call in `run`. */
+  repeatFault(name: string, meanMs: number, attempt: FaultAttempt): void;
   pause(agent: WorldAgent, ms: number): void;
   /** Resolves with `undefined` if the request fails. */
   saveSnapshot(via: WorldAgent): Promise<SavedSnapshot | undefined>;

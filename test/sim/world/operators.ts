@@ -1,12 +1,14 @@
-import { KvorumError } from "../../../src/lib/util/errors.ts";
 import type { SimRandom } from "../engine/random.ts";
-import type { FaultInjector } from "../faults.ts";
+import type { FaultAttempt, FaultInjector } from "../faults.ts";
+import { simulateCall } from "../simulate-call.ts";
 import type { SimAgent, WorldInternals } from "./agent.ts";
 import type { SavedSnapshot } from "./interfaces.ts";
 
 const SERVER_PARTITION_EVERY_MS = 10_000;
 const NODE_OUTAGE_EVERY_MS = 12_000;
+const MEMBERSHIP_CHANGE_EVERY_MS = 20_000;
 const SAVE_OR_RESTORE_EVERY_MS = 6_000;
+const ACTION_TIMEOUT_MS = 20_000;
 
 interface SwarmNode {
   readonly ID: string;
@@ -21,8 +23,6 @@ export class Operators {
   readonly #faults: FaultInjector;
   readonly #random: SimRandom;
   readonly #snapshots: SavedSnapshot[] = [];
-  /** The number of actions that have not finished. */
-  pending = 0;
 
   constructor(world: WorldInternals, faults: FaultInjector, random: SimRandom) {
     this.#world = world;
@@ -32,69 +32,89 @@ export class Operators {
 
   begin(): void {
     const { plan, agents } = this.#world;
-    this.#every(plan.faults.transferEveryMs, () => this.#transferLeadership());
-    this.#every(plan.faults.snapshotEveryMs, () => this.#compactLog());
-    this.#every(plan.faults.membershipEveryMs, () => this.#changeMembership());
-    if (plan.restores) this.#every(SAVE_OR_RESTORE_EVERY_MS, () => this.#saveOrRestore());
-    if (this.#world.has("server-partitions"))
-      this.#faults.every(SERVER_PARTITION_EVERY_MS, () => this.#isolateServer());
-    if (this.#world.has("node-outages"))
-      this.#faults.every(NODE_OUTAGE_EVERY_MS, () => this.#isolateNode());
+    this.#faults.deal("transferEveryMs", () => this.#transferLeadership());
+    this.#faults.deal("snapshotEveryMs", () => this.#compactLog());
+    this.#every("leaves", MEMBERSHIP_CHANGE_EVERY_MS, () => this.#leave());
+    this.#every("force-leaves", MEMBERSHIP_CHANGE_EVERY_MS, () => this.#forceLeave());
+    this.#every("replacements", MEMBERSHIP_CHANGE_EVERY_MS, () => this.#replaceServer());
+    this.#every("promotions", MEMBERSHIP_CHANGE_EVERY_MS, () => this.#promote());
+    this.#every("demotions", MEMBERSHIP_CHANGE_EVERY_MS, () => this.#demote());
+    this.#every("restores", SAVE_OR_RESTORE_EVERY_MS, () => this.#saveOrRestore());
+    this.#every("server-partitions", SERVER_PARTITION_EVERY_MS, () => this.#isolateServer());
+    this.#every("node-outages", NODE_OUTAGE_EVERY_MS, () => this.#isolateNode());
     for (const agent of agents.filter(({ logVersion }) => logVersion !== undefined))
       this.#faults.repairAfter(this.#random.between(0, plan.stormMs), () => this.#upgrade(agent));
   }
 
-  #every(meanMs: number, act: () => Promise<void>): void {
-    this.#faults.every(meanMs, () => {
-      this.pending++;
-      this.#world.spawn(
-        "operator",
-        act().finally(() => this.pending--),
-      );
-    });
+  #every(choice: string, meanMs: number, attempt: FaultAttempt): void {
+    if (this.#world.has(choice)) this.#faults.repeat(choice, meanMs, attempt);
   }
 
   #pickAgent(): SimAgent {
     return this.#random.pick(this.#world.agents);
   }
 
-  async #transferLeadership(): Promise<void> {
+  /** Returns whether two servers run. If demotions have left only one, promotes another. */
+  async #ensureTwoServers(): Promise<boolean> {
+    const world = this.#world;
+    if (world.servers.length < 2 && world.has("demotions"))
+      await this.#changeRole(this.#pickAgent(), "manager");
+    return world.servers.length >= 2;
+  }
+
+  async #transferLeadership(): Promise<boolean> {
+    await this.#ensureTwoServers();
     const query = this.#random.chance(0.5) ? `?id=${this.#pickAgent().id}` : "";
     const recordEnd = this.#world.recordFault("transfer", this.#world.servers);
-    await this.#pickAgent().http("POST", `/v1/operator/raft/transfer-leader${query}`);
+    const path = `/v1/operator/raft/transfer-leader${query}`;
+    const { status } = await this.#pickAgent().http("POST", path);
     recordEnd();
+    return status === 200;
   }
 
-  async #compactLog(): Promise<void> {
-    const agent = this.#pickAgent();
-    agent.process?.soon(() =>
-      agent.server?.raft.snapshotNow().catch((error: unknown) => {
-        if (!(error instanceof KvorumError)) throw error;
-      }),
-    );
+  async #compactLog(): Promise<boolean> {
+    const { process, server } = this.#pickAgent();
+    if (process === undefined || server === undefined) return false;
+    const { outcome } = await simulateCall(this.#world.scheduler, {
+      process,
+      latencyMs: 0,
+      timeoutMs: ACTION_TIMEOUT_MS,
+      run: () => server.raft.snapshotNow(),
+    });
+    return outcome === "ok";
   }
 
-  async #saveOrRestore(): Promise<void> {
+  async #saveOrRestore(): Promise<boolean> {
     if (this.#snapshots.length > 0 && this.#random.chance(0.6)) {
-      await this.#world.restoreSnapshot(this.#pickAgent(), this.#random.pick(this.#snapshots));
-      return;
+      const saved = this.#random.pick(this.#snapshots);
+      return (await this.#world.restoreSnapshot(this.#pickAgent(), saved)).outcome === "ok";
     }
     const snapshot = await this.#world.saveSnapshot(this.#pickAgent());
     if (snapshot !== undefined) this.#snapshots.push(snapshot);
+    return false;
   }
 
   /** Cuts a server off from the other servers, while client agents still reach it. */
-  #isolateServer(): void {
-    const { servers } = this.#world;
-    if (servers.length < 2) return;
-    const cut = this.#world.partition([this.#random.pick(servers)], servers);
-    this.#faults.repairAfter(this.#random.between(500, 12_000), () => cut[Symbol.dispose]());
+  async #isolateServer(): Promise<boolean> {
+    if (!(await this.#ensureTwoServers())) return false;
+    const { servers, scheduler } = this.#world;
+    using _cut = this.#world.partition([this.#random.pick(servers)], servers);
+    await scheduler.sleep(this.#random.between(500, 12_000));
+    return true;
   }
 
-  /** Cuts an agent off for long enough to be declared failed. */
-  #isolateNode(): void {
-    const cut = this.#world.partition([this.#pickAgent()], this.#world.agents);
-    this.#faults.repairAfter(this.#random.between(8_000, 30_000), () => cut[Symbol.dispose]());
+  /** Cuts an agent off until another declares it failed, and for a while longer. */
+  async #isolateNode(): Promise<boolean> {
+    const world = this.#world;
+    const agent = this.#pickAgent();
+    const isFailed = (): boolean =>
+      world.agents.some(
+        ({ running }) => running?.pools?.lan.member(agent.name)?.status === "failed",
+      );
+    using _cut = world.partition([agent], world.agents);
+    if (!(await world.until(isFailed, ACTION_TIMEOUT_MS))) return false;
+    await world.scheduler.sleep(this.#random.between(0, 15_000));
+    return true;
   }
 
   #upgrade(agent: SimAgent): void {
@@ -106,49 +126,65 @@ export class Operators {
     agent.start();
   }
 
-  async #changeMembership(): Promise<void> {
-    const { plan } = this.#world;
+  #leave(): boolean {
     const agent = this.#pickAgent();
-    if (plan.swarm) return this.#changeRole(agent);
-    if (agent.run === undefined || this.#random.chance(0.2)) return this.#forceLeave(agent);
-    if (!plan.workloads && this.#random.chance(0.3)) return this.#replaceServer(agent);
+    if (agent.running === undefined) return false;
     agent.stop(true);
     this.#faults.repairAfter(this.#random.between(1_000, 15_000), () => agent.start());
+    return true;
   }
 
-  async #forceLeave(agent: SimAgent): Promise<void> {
+  async #forceLeave(): Promise<boolean> {
+    const agent = this.#world.agents.find(({ run }) => run === undefined) ?? this.#pickAgent();
     const query = this.#random.chance(0.5) ? "?prune" : "";
     const recordEnd = this.#world.recordFault("force-leave", [agent]);
-    await this.#pickAgent().http("PUT", `/v1/agent/force-leave/${agent.name}${query}`);
+    const path = `/v1/agent/force-leave/${agent.name}${query}`;
+    const { status } = await this.#pickAgent().http("PUT", path);
     recordEnd();
+    return status === 200;
   }
 
   /** Removes a server from Raft, and replaces its machine if the removal is acknowledged. */
-  async #replaceServer(agent: SimAgent): Promise<void> {
-    if (agent.server === undefined || this.#world.servers.length < 3) return;
+  async #replaceServer(): Promise<boolean> {
+    const agent = this.#pickAgent();
+    if (agent.server === undefined || this.#world.servers.length < 3) return false;
     agent.crash(true);
     const runs = agent.runs.length;
     const path = `/v1/operator/raft/peer?id=${agent.id}`;
     const { status } = await this.#pickAgent().http("DELETE", path);
     // A server that has run again in the meantime may be a voter again.
-    if (status === 200 && agent.runs.length === runs) agent.wipe();
+    const isRemoved = status === 200 && agent.runs.length === runs;
+    if (isRemoved) agent.wipe();
     agent.start();
+    return isRemoved;
   }
 
-  async #changeRole(agent: SimAgent): Promise<void> {
+  async #promote(): Promise<boolean> {
+    const { agents, servers } = this.#world;
+    if (servers.length === agents.length) await this.#demote();
+    return this.#changeRole(this.#pickAgent(), "manager");
+  }
+
+  async #demote(): Promise<boolean> {
+    await this.#ensureTwoServers();
+    return this.#changeRole(this.#pickAgent(), "worker");
+  }
+
+  async #changeRole(agent: SimAgent, Role: "manager" | "worker"): Promise<boolean> {
     const via = this.#world.leader();
     const listed = await via?.http("GET", "/v1/engine/nodes");
-    if (via === undefined || listed?.status !== 200) return;
+    if (via === undefined || listed?.status !== 200) return false;
     const node = listed.json<SwarmNode[]>().find(({ Status }) => Status.Addr === agent.host);
-    if (node === undefined) return;
+    if (node === undefined || node.Spec.Role === Role) return false;
     const isManager = node.Spec.Role === "manager";
     const recordEnd = this.#world.recordFault(isManager ? "demote" : "promote", [agent]);
-    const body = { ...node.Spec, Role: isManager ? "worker" : "manager" };
+    const body = { ...node.Spec, Role };
     const path = `/v1/engine/nodes/${node.ID}/update?version=${node.Version.Index}`;
     const before = agent.running;
     const { status } = await via.http("POST", path, { body });
     if (status < 400 || status >= 500)
-      await this.#world.until(() => agent.running !== before, 20_000);
+      await this.#world.until(() => agent.running !== before, ACTION_TIMEOUT_MS);
     recordEnd();
+    return status === 200;
   }
 }

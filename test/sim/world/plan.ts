@@ -1,9 +1,9 @@
 import { LOG_VERSION } from "../../../src/server/state/index.ts";
 import { SimRandom } from "../engine/random.ts";
-import { type FaultProfile, generateFaultProfile, NO_FAULTS } from "../fault-profile.ts";
+import { FAULTS, type FaultProfile, generateFaultProfile, NO_FAULTS } from "../fault-profile.ts";
 import type { Feature, WorldPlan } from "./interfaces.ts";
 
-type Choice = Pick<Feature, "name" | "share" | "requires" | "excludes">;
+type Choice = Pick<Feature, "name" | "share" | "requires" | "excludes" | "minServers">;
 
 /** The properties of the cluster that a seed turns on or off, like features. */
 const CHOICES: readonly Choice[] = [
@@ -14,9 +14,19 @@ const CHOICES: readonly Choice[] = [
   { name: "quota", share: 0.35 },
   { name: "restores", share: 0.25 },
   { name: "old-version", share: 0.15 },
-  { name: "membership-changes", share: 0.3, requires: ["faults"] },
-  { name: "clock-jumps", share: 0.25, requires: ["faults"] },
-  { name: "server-partitions", share: 0.4, requires: ["faults"] },
+  ...Object.values(FAULTS).map((fault) => ({ ...fault, requires: ["faults"] })),
+  { name: "leaves", share: 0.8, requires: ["membership-changes"], excludes: ["swarm"] },
+  { name: "force-leaves", share: 0.6, requires: ["membership-changes"], excludes: ["swarm"] },
+  {
+    name: "replacements",
+    share: 0.6,
+    requires: ["membership-changes"],
+    excludes: ["workloads"],
+    minServers: 3,
+  },
+  { name: "promotions", share: 0.8, requires: ["membership-changes", "swarm"] },
+  { name: "demotions", share: 0.8, requires: ["membership-changes", "swarm"] },
+  { name: "server-partitions", share: 0.4, requires: ["faults"], minServers: 2 },
   { name: "node-outages", share: 0.25, requires: ["faults"] },
 ];
 
@@ -36,37 +46,57 @@ export interface PlanOptions {
   readonly without?: readonly string[] | undefined;
   /** Forces these on, and all other features off. The seed still makes the other choices. */
   readonly featureNames?: readonly string[] | undefined;
+  /** Forces these on with their requirements, and all other choices and features off. */
+  readonly exactly?: readonly string[] | undefined;
+}
+
+export function listChoices(features: readonly Feature[]): readonly Choice[] {
+  return [...CHOICES, ...features];
+}
+
+function listForced(options: PlanOptions, all: readonly Choice[]): Set<string> {
+  const { with: added = [], featureNames = [], exactly = [] } = options;
+  const forced = new Set([...added, ...featureNames, ...exactly]);
+  for (const { name, requires = [] } of all.toReversed())
+    if (forced.has(name)) for (const required of requires) forced.add(required);
+  return forced;
+}
+
+function countServers(options: PlanOptions, all: readonly Choice[]): number {
+  const forced = listForced(options, all);
+  const needs = all.map(({ name, minServers = 1 }) => (forced.has(name) ? minServers : 1));
+  const drawn = new SimRandom(options.seed, "servers").pick([3, 3, 3, 3, 3, 3, 3, 3, 1, 2, 4, 5]);
+  return options.servers ?? Math.max(drawn, ...needs);
 }
 
 /** Returns the names of the choices and features that are on. Each has its own random stream. */
 export function chooseFeatures(options: PlanOptions, features: readonly Feature[]): Set<string> {
-  const { seed, featureNames } = options;
-  const all = [...CHOICES, ...features];
+  const { seed, featureNames, exactly } = options;
+  const all = listChoices(features);
   const names = all.map(({ name }) => name);
-  const forced = new Set([...(options.with ?? []), ...(featureNames ?? [])]);
-  for (const { name, requires = [] } of all.toReversed())
-    if (forced.has(name)) for (const required of requires) forced.add(required);
+  const forced = listForced(options, all);
+  const servers = countServers(options, all);
   const excluded = all.flatMap(({ name, excludes = [] }) => (forced.has(name) ? excludes : []));
   const without = [...(options.without ?? []), ...excluded];
   const unknown = [...forced, ...without].find((name) => !names.includes(name));
   if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${names.join(", ")}`);
   const chosen = new Set<string>();
   for (const choice of all) {
-    const { name, share, requires = [], excludes = [] } = choice;
-    if (excludes.some((other) => chosen.has(other))) continue;
+    const { name, share, requires = [], excludes = [], minServers = 1 } = choice;
+    if (servers < minServers || excludes.some((other) => chosen.has(other))) continue;
     if (without.includes(name) || !requires.every((required) => chosen.has(required))) continue;
-    const isEligible = featureNames === undefined || CHOICES.includes(choice);
+    const isEligible = !exactly && (!featureNames || CHOICES.includes(choice));
     if (forced.has(name) || (isEligible && new SimRandom(seed, name).chance(share)))
       chosen.add(name);
   }
   return chosen;
 }
 
-export function createPlan(options: PlanOptions, chosen: ReadonlySet<string>): WorldPlan {
+export function createPlan(options: PlanOptions, features: readonly Feature[]): WorldPlan {
+  const chosen = chooseFeatures(options, features);
   const { seed } = options;
   const random = new SimRandom(seed, "plan");
   const workloads = chosen.has("workloads");
-  const servers = random.pick([3, 3, 3, 3, 3, 3, 3, 3, 1, 2, 4, 5]);
   const clients = random.pick([1, 2, 2]);
   const quotaBytes = random.pick([256, 512]) * KIB * (workloads ? 4 : 1);
   // The front ends need log version 5, and the newer ACL objects need version 3.
@@ -74,7 +104,7 @@ export function createPlan(options: PlanOptions, chosen: ReadonlySet<string>): W
   const oldLogVersion = oldest + random.int(LOG_VERSION - oldest);
   return {
     seed,
-    servers: options.servers ?? servers,
+    servers: countServers(options, listChoices(features)),
     clients: options.clients ?? clients,
     workloads,
     swarm: chosen.has("swarm"),
@@ -94,7 +124,7 @@ export function createPlan(options: PlanOptions, chosen: ReadonlySet<string>): W
  * long enough for gossip to declare a member failed, and for sessions to expire.
  */
 function chooseFaults(seed: number, chosen: ReadonlySet<string>): FaultProfile {
-  const base = generateFaultProfile(seed);
+  const base = generateFaultProfile(seed, chosen);
   const stretch = new SimRandom(seed, "pace").pick([1, 3, 8]);
   const spacing = 3 + stretch;
   const intervals = Object.entries(base).filter(([name]) => name.endsWith("EveryMs"));
@@ -105,6 +135,7 @@ function chooseFaults(seed: number, chosen: ReadonlySet<string>): FaultProfile {
     downMs: [base.downMs[0], base.downMs[1] * stretch],
     stallMs: [base.stallMs[0], base.stallMs[1] * stretch],
     wallStepEveryMs: chosen.has("clock-jumps") ? 6_000 : 0,
-    membershipEveryMs: chosen.has("membership-changes") ? 8_000 : 0,
+    // `Operators` injects each kind of change as a fault of its own.
+    membershipEveryMs: 0,
   };
 }

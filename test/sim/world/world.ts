@@ -5,7 +5,7 @@ import { RaftInvariants } from "../checkers/raft-rules.ts";
 import { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import { NO_FAULTS } from "../fault-profile.ts";
-import { FaultInjector } from "../faults.ts";
+import { type FaultAttempt, FaultInjector } from "../faults.ts";
 import { Links } from "../platform/links.ts";
 import { SimInternet } from "../platform/network.ts";
 import type { RaftImage } from "../platform/raft-image.ts";
@@ -33,6 +33,7 @@ const CALM_MS = 5_000;
 const RAFT_CONVERGES_WITHIN_MS = 60_000;
 /** Convergence must last for this many polls, because a write or a broadcast may be in flight. */
 const STABLE_POLLS = 3;
+const MISSING_FAULTS_WITHIN_MS = 180_000;
 const PHASE_TIMEOUT_MS = 1_200_000;
 
 /** What one copy of the bundle gets from outside. */
@@ -71,7 +72,7 @@ export class AgentWorld implements World {
     this.sockets = sockets;
     this.readFixture = readFixture;
     this.chosen = chooseFeatures(options, FEATURES);
-    this.plan = createPlan(options, this.chosen);
+    this.plan = createPlan(options, FEATURES);
     const { servers, clients, acls, oldLogVersion, faults: weather } = this.plan;
     this.internet = new SimInternet(scheduler, links);
     this.managementToken = acls ? generateUuid(random) : "";
@@ -210,6 +211,10 @@ export class AgentWorld implements World {
     return partition;
   }
 
+  repeatFault(name: string, meanMs: number, attempt: FaultAttempt): void {
+    this.#injector.repeat(name, meanMs, attempt);
+  }
+
   pause(agent: SimAgent, ms: number): void {
     this.#injector.pause(agent, ms);
   }
@@ -252,12 +257,14 @@ export class AgentWorld implements World {
       feature.run?.(clients.signal).catch((error: unknown) => scheduler.failWith(name, error)),
     );
     await scheduler.sleep(plan.stormMs);
+    const missing = await this.#injector.injectMissing(MISSING_FAULTS_WITHIN_MS);
+    if (missing.length > 0) scheduler.fail("chosen faults", `${missing.join(", ")} never happened`);
     this.#injector.end();
     for (const partition of this.#partitions) partition[Symbol.dispose]();
     this.internet.links.weather = NO_FAULTS;
     for (const { disk } of this.agents) disk.weather = NO_FAULTS;
     const isCalm = (): boolean =>
-      operators.pending === 0 && !this.agents.some(({ process }) => process?.stalled);
+      this.#injector.pending === 0 && !this.agents.some(({ process }) => process?.stalled);
     await this.until(isCalm, PHASE_TIMEOUT_MS);
     this.calmSinceMs = scheduler.now;
     scheduler.trace("the faults have ended");

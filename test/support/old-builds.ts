@@ -21,19 +21,14 @@ const COMMITS = {
   "format-6": "3768e214",
   "format-7": "2fee36ae",
   "format-8": "733f0922",
+  "format-9": "a09e5dec",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
-/** The earlier builds that the rolling upgrade test starts from, oldest first. */
-export const OLD_BUILDS: readonly OldBuild[] = [
-  "format-1",
-  "format-2",
-  "format-4",
-  "format-5",
-  "format-6",
-  "format-7",
-  "format-8",
-];
+/** All earlier builds, oldest first. */
+export const OLD_BUILDS = Object.keys(COMMITS) as readonly OldBuild[];
+/** The last build of the previous release. */
+export const PREVIOUS_BUILD: OldBuild = "format-9";
 /** The earlier builds that include an orchestrator. */
 export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [
   "format-2",
@@ -56,7 +51,7 @@ const run = promisify(execFile);
  */
 export async function oldProgram(t: TestContext, build: OldBuild): Promise<string | undefined> {
   const commit = COMMITS[build];
-  const directory = await buildOldRelease(commit);
+  const directory = await buildOldRelease(build);
   if (directory !== undefined) return join(directory, "bin", "kvorum");
   cannotRun(t, `commit ${commit} in the git history, for upgrade tests (git fetch --unshallow)`);
   return undefined;
@@ -66,7 +61,8 @@ export async function oldProgram(t: TestContext, build: OldBuild): Promise<strin
  * Returns the directory of the built release, or `undefined` if the clone lacks the commit.
  * Concurrent callers build in separate directories, and the first atomic rename wins.
  */
-async function buildOldRelease(commit: string): Promise<string | undefined> {
+export async function buildOldRelease(build: OldBuild): Promise<string | undefined> {
+  const commit = COMMITS[build];
   const target = join(CACHE, commit);
   if (existsSync(target)) return target;
   if (!(await hasCommit(commit))) return undefined;

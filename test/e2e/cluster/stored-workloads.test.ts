@@ -126,7 +126,7 @@ inNamespace(
   () => {
     before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
 
-    for (const format of ["4", "5", "6", "6-0.3.4", "7", "8", "9"]) {
+    for (const format of ["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec"]) {
       it(`loads a data directory of format ${format}, and migrates only its volumes`, () =>
         withArchive(format, "data", checkWorkloads));
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { describe, it } from "node:test";
+import { it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { Cluster, getVoterIds } from "../../support/cluster.ts";
-import { OLD_BUILDS, type OldBuild, oldProgram } from "../../support/old-builds.ts";
+import { type OldBuild, oldProgram } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -38,6 +38,7 @@ const UNCHANGED_FORMATS = {
   "format-6": 6,
   "format-7": 7,
   "format-8": 8,
+  "format-9": 9,
 };
 const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
 
@@ -234,24 +235,23 @@ async function checkOldServerIsRejected(scenario: Scenario): Promise<void> {
   }
 }
 
-describe("a rolling upgrade", { concurrency: true }, () => {
-  for (const build of OLD_BUILDS) {
-    it(`from ${build} keeps the cluster available whether the leader runs the old or the new version`, {
-      // On a new machine, this includes building the earlier release.
-      timeout: 540_000,
-    }, async (t) => {
-      const old = await oldProgram(t, build);
-      if (old === undefined) return;
-      const config = build === "format-1" ? CONFIG : { ...CONFIG, engine: "none" };
-      await using cluster = await Cluster.form({ servers: 3, program: old, config });
-      await using scenario = new Scenario(cluster, build, old);
-      await withLogs([...cluster.servers, ...scenario.clients], async () => {
-        await upgradeOneServer(scenario);
-        await upgradeAllServers(scenario);
-        await checkOldServerIsRejected(scenario);
-        await scenario.writers.stop();
-        await scenario.writers.check();
-      });
+/** Declares the test of a rolling upgrade from an earlier release. */
+export function defineRollingUpgradeTest(build: OldBuild): void {
+  it(`a rolling upgrade from ${build} keeps the cluster available under old and new leaders`, {
+    // On a new machine, this includes building the earlier release.
+    timeout: 540_000,
+  }, async (t) => {
+    const old = await oldProgram(t, build);
+    if (old === undefined) return;
+    const config = build === "format-1" ? CONFIG : { ...CONFIG, engine: "none" };
+    await using cluster = await Cluster.form({ servers: 3, program: old, config });
+    await using scenario = new Scenario(cluster, build, old);
+    await withLogs([...cluster.servers, ...scenario.clients], async () => {
+      await upgradeOneServer(scenario);
+      await upgradeAllServers(scenario);
+      await checkOldServerIsRejected(scenario);
+      await scenario.writers.stop();
+      await scenario.writers.check();
     });
-  }
-});
+  });
+}

@@ -9,7 +9,11 @@ permissions:
   contents: read
 
 jobs:
-  all:
+  passes:
+    strategy:
+      fail-fast: false
+      matrix:
+        pass: [default, workloads, ui, compatibility]
     runs-on: ubuntu-latest
     timeout-minutes: 75
     container:
@@ -24,8 +28,13 @@ jobs:
           # The upgrade tests build earlier releases from the history.
           fetch-depth: 0
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/run ${{ matrix.pass }}
 
+  # The passes install and build with Node 24 only.
   other-versions:
     strategy:
       matrix:

@@ -1,55 +1,31 @@
 // Finds the test files and groups them into jobs. Each job runs in a process of its own.
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { findPass, OTHER_NODE_VERSIONS, type Pass, SMOKE_TESTS } from "./passes.ts";
 
-export type Suite = "unit" | "e2e";
+type Suite = "unit" | "e2e";
 
 export interface Job {
+  /** Identifies the job in the output and in the record of durations. */
   readonly name: string;
+  readonly suite: Suite;
   /** Whether the job consists of unit test files, which run from a bundle. */
   readonly isBundled: boolean;
   /** Paths relative to the repository. */
   readonly files: readonly string[];
+  /** The major version of Node to use instead of the runner's, together with the old engine. */
+  readonly nodeVersion?: number;
 }
 
 const E2E_DIRECTORIES = ["test/e2e/", "test/conformance/"];
+/** Tests that use no API whose behavior depends on the version of Node. */
+const PURE_DIRECTORIES = ["test/architecture/", "test/sim/", "test/unit/orchestrator/plan/"];
 
 /**
  * Maximum number of test files per process. The unit tests of a layer share a process because
  * each process must compile and optimize the same code again.
  */
 const MAX_FILES_PER_JOB = 50;
-
-/** The longest jobs start first, so that none of them runs alone at the end. */
-const START_FIRST = [
-  "test/conformance/",
-  "test/e2e/docker/",
-  "test/e2e/cluster/mixed-versions",
-  "test/e2e/",
-  "test/unit/server",
-  "test/unit/api",
-  "test/unit/orchestrator",
-  "test/sim",
-  "test/unit/daemon",
-];
-
-/** Jobs with container engines or a browser, which take most of the suite's time. */
-const DEFERRABLE_JOBS = /^test\/(e2e\/(docker|ui)\/|conformance\/(swarm|kubernetes))/;
-/** The jobs among them that test the store or an upgrade. */
-const ESSENTIAL_JOBS = /cluster-store|upgrade/;
-
-/** The short selection for other versions of Node and Docker: the store, HTTP, TLS and containers. */
-export const SMOKE_TESTS = [
-  "test/e2e/cluster/store-tour.test.ts",
-  "test/e2e/docker/ingress.test.ts",
-  "test/e2e/docker/tasks.test.ts",
-  "test/unit/agent/network/ingress/",
-];
-
-/** Reports whether a run with a time limit starts this job last, and only if time remains. */
-export function isDeferrable({ name }: Job): boolean {
-  return DEFERRABLE_JOBS.test(name) && !ESSENTIAL_JOBS.test(name);
-}
 
 export function findTestFiles(root: string): string[] {
   return readdirSync(join(root, "test"), { recursive: true, encoding: "utf8" })
@@ -59,29 +35,48 @@ export function findTestFiles(root: string): string[] {
 }
 
 export function isE2eFile(file: string): boolean {
-  return E2E_DIRECTORIES.some((directory) => file.startsWith(directory));
+  return hasPrefix(file, E2E_DIRECTORIES);
 }
 
-export function planJobs(files: readonly string[]): Job[] {
+/** Returns the jobs of a pass, limited to the given files. */
+export function planPass(files: readonly string[], pass: Pass): Job[] {
+  if (pass === "unit") return planJobs(files, "unit");
+  const own = files.filter((file) => findPass(file) === pass);
+  return [...planJobs(own, "e2e"), ...(pass === "compatibility" ? planOtherVersions(files) : [])];
+}
+
+/** Returns the jobs of a suite. The e2e suite loads the unit test files too, for their slow tests. */
+export function planJobs(files: readonly string[], suite: Suite): Job[] {
   const groups = new Map<string, string[]>();
   for (const file of files) {
+    if (suite === "unit" && isE2eFile(file)) continue;
     const directories = file.split("/").slice(0, -1);
     const depth = file.startsWith("test/unit/") ? 3 : 2;
     const name = isE2eFile(file) ? file : directories.slice(0, depth).join("/");
     groups.set(name, [...(groups.get(name) ?? []), file]);
   }
-  const jobs = [...groups].flatMap(([name, members]) => {
+  return [...groups].flatMap(([name, members]) => {
     const count = Math.ceil(members.length / MAX_FILES_PER_JOB);
+    const isBundled = !isE2eFile(name);
+    const suffix = isBundled && suite === "e2e" ? "-slow" : "";
     return Array.from({ length: count }, (_, part) => ({
-      name: count === 1 ? name : `${name}-${part + 1}`,
-      isBundled: !isE2eFile(name),
+      name: count === 1 ? `${name}${suffix}` : `${name}-${part + 1}${suffix}`,
+      suite,
+      isBundled,
       files: members.filter((_file, at) => Math.floor((at * count) / members.length) === part),
     }));
   });
-  return jobs.sort((a, b) => getPriority(b) - getPriority(a));
 }
 
-function getPriority(job: Job): number {
-  const position = START_FIRST.findIndex((prefix) => job.name.startsWith(prefix));
-  return position < 0 ? 0 : START_FIRST.length - position;
+function planOtherVersions(files: readonly string[]): Job[] {
+  const unitFiles = files.filter((file) => !hasPrefix(file, PURE_DIRECTORIES));
+  const smokeFiles = files.filter((file) => hasPrefix(file, SMOKE_TESTS));
+  const jobs = [...planJobs(unitFiles, "unit"), ...planJobs(smokeFiles, "e2e")];
+  return OTHER_NODE_VERSIONS.flatMap((nodeVersion) =>
+    jobs.map((job) => ({ ...job, name: `${job.name}@node${nodeVersion}`, nodeVersion })),
+  );
+}
+
+function hasPrefix(file: string, prefixes: readonly string[]): boolean {
+  return prefixes.some((prefix) => file.startsWith(prefix));
 }

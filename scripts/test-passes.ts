@@ -1,0 +1,32 @@
+// Prints the passes that the arguments of .ci/run select or, with --omitted, what they leave out.
+import { dirname } from "node:path";
+import { parseArgs } from "node:util";
+import { getErrorMessage } from "../src/lib/util/errors.ts";
+import { findTestFiles, planPass } from "./test/jobs.ts";
+import { PASSES, type Pass, resolvePasses } from "./test/passes.ts";
+
+try {
+  const { values, positionals } = parseArgs({
+    options: { omitted: { type: "boolean" } },
+    allowPositionals: true,
+  });
+  const selected = resolvePasses(positionals);
+  if (values.omitted) printOmitted(PASSES.filter((pass) => !selected.includes(pass)));
+  else console.log(selected.join(" "));
+} catch (error) {
+  console.error(getErrorMessage(error));
+  process.exitCode = 2;
+}
+
+function printOmitted(passes: readonly Pass[]): void {
+  const files = findTestFiles(dirname(import.meta.dirname));
+  for (const pass of passes) {
+    const names = planPass(files, pass).map(({ name, nodeVersion }) =>
+      nodeVersion === undefined
+        ? name.replace(/^test\/(e2e\/)?|\.test\.ts$/g, "")
+        : `Node ${nodeVersion}`,
+    );
+    const contents = pass === "lint" ? "Biome, knip, tsc" : [...new Set(names)].join(", ");
+    console.log(`Only \`.ci/run ${pass}\` runs: ${contents}\n`);
+  }
+}

@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { formatDuration, parseLoggedDurations } from "../../scripts/test/durations.ts";
+import { hasRoomFor, runPool } from "../../scripts/test/pool.ts";
+
+describe("the test runner", () => {
+  const [light, heavy, unknown] = [{ name: "light" }, { name: "heavy" }, { name: "unknown" }];
+  const durations = new Map([
+    ["light", { wallSeconds: 10, cpuSeconds: 1 }],
+    ["heavy", { wallSeconds: 200, cpuSeconds: 180 }],
+  ]);
+  const options = { cores: 2, minJobs: 2, maxJobs: 4, durations };
+
+  it("starts every job once, the longest first", async () => {
+    const started: object[] = [];
+    await runPool([light, unknown, heavy], options, async (job) => void started.push(job));
+    assert.deepEqual(started, [heavy, unknown, light]);
+  });
+
+  it("adds a job only if the current load, the recorded load and the limit allow it", () => {
+    assert.equal(hasRoomFor([heavy, heavy, light], 1, options), true);
+    assert.equal(hasRoomFor([heavy, heavy, light], 1.9, options), false);
+    assert.equal(hasRoomFor([heavy, heavy, heavy], 0, options), false);
+    assert.equal(hasRoomFor(Array(5).fill(light), 0, options), false);
+  });
+
+  it("records the durations of passed jobs only", () => {
+    const duration = { wallSeconds: 12.5, cpuSeconds: 3 };
+    const details = `(4 tests, ${formatDuration(duration)})`;
+    const log = `12:00:00Z ok   [1/2] a@node20 ${details}\r\nFAIL [2/2] b ${details}\n`;
+    assert.deepEqual([...parseLoggedDurations(log)], [["a@node20", duration]]);
+  });
+});

@@ -119,11 +119,11 @@ describe("history and undo [slow]", () => {
 
   it("restores flags of every size", async () => {
     const sizes = [0n, 1n, 7n, 2n ** 32n, 2n ** 53n - 1n, 2n ** 53n + 1n, 2n ** 63n];
-    for (const [at, flags] of sizes.entries()) await client.kv.put(`flags/${at}`, "", { flags });
-    const { index } = await client.kv.list("flags/");
-    await print("kv delete -recurse flags/");
-    await print(`kv restore -at=${index} -yes flags/`);
-    const { value: pairs } = await client.kv.list("flags/");
+    for (const [at, flags] of sizes.entries()) await client.kv.put(`sizes/${at}`, "", { flags });
+    const { index } = await client.kv.list("sizes/");
+    await print("kv delete -recurse sizes/");
+    await print(`kv restore -at=${index} -yes sizes/`);
+    const { value: pairs } = await client.kv.list("sizes/");
     assert.deepEqual(
       pairs.map(({ flags }) => flags),
       sizes,

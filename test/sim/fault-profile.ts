@@ -45,6 +45,9 @@ export interface FaultProfile {
   /** Interval and duration of full-disk periods. */
   readonly fullDiskEveryMs: number;
   readonly fullDiskMs: readonly [number, number];
+  /** Interval and duration of periods in which a disk completes no operation. */
+  readonly hungDiskEveryMs: number;
+  readonly hungDiskMs: readonly [number, number];
   /** Intervals between operator actions. */
   readonly membershipEveryMs: number;
   readonly transferEveryMs: number;
@@ -73,6 +76,8 @@ export const NO_FAULTS: FaultProfile = {
   slowDiskMs: [50, 800],
   fullDiskEveryMs: 0,
   fullDiskMs: [100, 1_500],
+  hungDiskEveryMs: 0,
+  hungDiskMs: [500, 6_000],
   membershipEveryMs: 0,
   transferEveryMs: 0,
   snapshotEveryMs: 0,
@@ -106,6 +111,7 @@ export const FAULTS: Readonly<Record<FaultField, Fault>> = {
   membershipEveryMs: { name: "membership-changes", share: 0.4, mean: 600 },
   transferEveryMs: { name: "transfers", share: 0.4, mean: 1_200, minServers: 2 },
   snapshotEveryMs: { name: "compactions", share: 0.5, mean: 700 },
+  hungDiskEveryMs: { name: "hung-disks", share: 0.2, mean: 5_000 },
 };
 
 /**

@@ -1,8 +1,8 @@
+import type { SimDisk } from "./disk/disk.ts";
 import type { SimProcess } from "./engine/process.ts";
 import type { SimRandom } from "./engine/random.ts";
 import type { Scheduler } from "./engine/scheduler.ts";
 import { FAULTS, type FaultField, type FaultProfile } from "./fault-profile.ts";
-import type { SimDisk } from "./platform/disk.ts";
 import type { Links } from "./platform/links.ts";
 
 /** The mean interval between attempts at a fault that is overdue. */
@@ -30,7 +30,7 @@ export interface FaultTarget {
 
 /** Records the start of a fault, and returns a function that records its end. */
 type FaultListener = (
-  kind: "partition" | "pause" | "clock-jump" | "slow-disk" | "full-disk",
+  kind: "partition" | "pause" | "clock-jump" | "slow-disk" | "full-disk" | "hung-disk",
   targets: readonly FaultTarget[],
 ) => () => void;
 
@@ -83,6 +83,7 @@ export class FaultInjector {
     this.deal("wallStepEveryMs", () => this.#stepWall());
     this.deal("slowDiskEveryMs", () => this.#slowDisk());
     this.deal("fullDiskEveryMs", () => this.#fullDisk());
+    this.deal("hungDiskEveryMs", () => this.#hangDisk());
     for (const field of ["lossRate", "duplicateRate", "reorderRate"] as const)
       if (this.#weather[field] > 0)
         this.#missing.set(FAULTS[field].name, () => this.#links.injected.has(field));
@@ -242,6 +243,19 @@ export class FaultInjector {
     this.#scheduler.trace(`${name} disk slow by ${disk.slowMs.toFixed(0)} ms`);
     this.repairAfter(this.#random.between(300, 3_000), () => {
       disk.slowMs = 0;
+      recordEnd?.();
+    });
+    return target.process !== undefined;
+  }
+
+  #hangDisk(): boolean {
+    const target = this.#random.pick(this.#targets);
+    const recordEnd = this.#onFault?.("hung-disk", [target]);
+    const ms = this.#random.between(...this.#weather.hungDiskMs);
+    this.#scheduler.trace(`${target.name} disk hangs for ${ms.toFixed(0)} ms`);
+    const hang = target.disk.hang();
+    this.repairAfter(ms, () => {
+      hang[Symbol.dispose]();
       recordEnd?.();
     });
     return target.process !== undefined;

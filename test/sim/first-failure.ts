@@ -1,10 +1,6 @@
 import { SimFailure } from "./engine/scheduler.ts";
-
-interface World {
-  run(forMs: number): Promise<void>;
-  calm(): Promise<void>;
-  untilConverged(withinMs: number): Promise<void>;
-}
+import type { RaftWorldOptions } from "./raft/raft-world.ts";
+import { runRaftWorld } from "./raft/run-world.ts";
 
 const CONVERGE_WITHIN_MS = 30_000;
 
@@ -15,14 +11,15 @@ const CONVERGE_WITHIN_MS = 30_000;
 export async function firstFailure(plan: {
   readonly seeds: number;
   readonly stormMs: number;
-  readonly world: (seed: number) => World;
+  readonly world: (seed: number) => RaftWorldOptions;
 }): Promise<SimFailure | undefined> {
   for (let seed = 1; seed <= plan.seeds; seed++) {
-    const world = plan.world(seed);
     try {
-      await world.run(plan.stormMs);
-      await world.calm();
-      await world.untilConverged(CONVERGE_WITHIN_MS);
+      await runRaftWorld(plan.world(seed), async (world) => {
+        await world.run(plan.stormMs);
+        await world.calm();
+        await world.untilConverged(CONVERGE_WITHIN_MS);
+      });
     } catch (error) {
       if (error instanceof SimFailure) return error;
       throw error;

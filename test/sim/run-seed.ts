@@ -1,5 +1,6 @@
 import { getErrorMessage } from "../../src/lib/util/errors.ts";
-import { RaftWorld } from "./raft/raft-world.ts";
+import type { RaftWorld } from "./raft/raft-world.ts";
+import { runRaftWorld } from "./raft/run-world.ts";
 import { hasUsedModules, runInSandbox } from "./sandbox/sandbox.ts";
 import type { PlanOptions } from "./world/plan.ts";
 
@@ -48,11 +49,12 @@ function runAgentSeed(run: SeedRun): Promise<SeedResult> {
 async function runRaftSeed(run: SeedRun): Promise<SeedResult> {
   const { seed, onLine, stormMs = RAFT_STORM_MS } = run;
   const servers = run.servers ?? serversFor(seed);
-  const world = new RaftWorld({ seed, servers, onLine });
-  await world.run(stormMs);
-  await world.calm();
-  await world.untilConverged(RAFT_CONVERGES_WITHIN_MS);
-  return summarize(world);
+  return runRaftWorld({ seed, servers, onLine }, async (world) => {
+    await world.run(stormMs);
+    await world.calm();
+    await world.untilConverged(RAFT_CONVERGES_WITHIN_MS);
+    return summarize(world);
+  });
 }
 
 /** Returns the size of a seed's cluster in the Raft world. */

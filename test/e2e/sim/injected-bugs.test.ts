@@ -5,7 +5,7 @@ import { asLogIndex } from "../../../src/lib/util/ids.ts";
 import { type FaultProfile, NO_FAULTS } from "../../sim/fault-profile.ts";
 import { firstFailure } from "../../sim/first-failure.ts";
 import type { Tamper } from "../../sim/platform/raft-transport.ts";
-import { RaftWorld, type RaftWorldOptions } from "../../sim/raft/raft-world.ts";
+import type { RaftWorldOptions } from "../../sim/raft/raft-world.ts";
 
 /**
  * An injected bug and the invariants that may detect it. The tests inject bugs to verify that the
@@ -64,8 +64,11 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     bug: "a vote is lost on restart",
     caughtBy: /one vote a term|election safety/,
+    servers: 5,
     weather: {
       crashEveryMs: 150,
+      // Each transfer starts an election without a pre-vote.
+      transferEveryMs: 100,
       downMs: [1, 20],
       powerLossShare: 1,
       latencyMs: [10, 400],
@@ -74,10 +77,10 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
     plant: {
       storage: (storage) =>
         overrideLog(storage, (log) => ({
-          load: async () => ({
-            ...(await log.load()),
-            hardState: { ...(await log.load()).hardState, votedFor: undefined },
-          }),
+          load: async () => {
+            const stored = await log.load();
+            return { ...stored, hardState: { ...stored.hardState, votedFor: undefined } };
+          },
         })),
     },
   },
@@ -109,7 +112,7 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
     bug: "a write is acknowledged before it is synced",
     caughtBy: /durability/,
     plant: {
-      storage: (storage, _image, process) => {
+      storage: (storage, process) => {
         let last = Promise.resolve();
         return overrideLog(storage, (log) => ({
           write: (batch) => {
@@ -192,8 +195,12 @@ describe("a bug injected into Raft", () => {
   for (const planted of INJECTED_BUGS) {
     it(`is caught: ${planted.bug}`, async () => {
       const { plant, weather, servers = 3 } = planted;
-      const world = (seed: number): RaftWorld =>
-        new RaftWorld({ ...plant, seed, servers, weather: { ...NO_FAULTS, ...ROUGH, ...weather } });
+      const world = (seed: number): RaftWorldOptions => ({
+        ...plant,
+        seed,
+        servers,
+        weather: { ...NO_FAULTS, ...ROUGH, ...weather },
+      });
       const failure = await firstFailure({ seeds: MAX_SEEDS, stormMs: 6_000, world });
       assert.match(failure?.message ?? `not caught in ${MAX_SEEDS} seeds`, planted.caughtBy);
     });

@@ -8,8 +8,7 @@ import type { LogIndex, NodeId, Term } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes, hashText } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
-import type { RaftImage } from "../platform/raft-image.ts";
-import type { StorageWatcher } from "../platform/raft-storage.ts";
+import type { StorageLedger, StorageWatcher } from "./storage-ledger.ts";
 
 interface Mark {
   readonly term: Term;
@@ -36,7 +35,7 @@ interface Mirror {
  */
 export class RaftInvariants implements StorageWatcher {
   readonly #scheduler: Scheduler;
-  readonly #images: ReadonlyMap<NodeId, RaftImage>;
+  readonly #ledgers: ReadonlyMap<NodeId, StorageLedger>;
   readonly #idOf: (process: SimProcess) => NodeId;
   /** Whether all commands are unique, so that a command identifies its entry. */
   readonly #commandsDiffer: boolean;
@@ -54,12 +53,12 @@ export class RaftInvariants implements StorageWatcher {
 
   constructor(parts: {
     readonly scheduler: Scheduler;
-    readonly images: ReadonlyMap<NodeId, RaftImage>;
+    readonly ledgers: ReadonlyMap<NodeId, StorageLedger>;
     readonly idOf: (process: SimProcess) => NodeId;
     readonly commandsDiffer: boolean;
   }) {
     this.#scheduler = parts.scheduler;
-    this.#images = parts.images;
+    this.#ledgers = parts.ledgers;
     this.#idOf = parts.idOf;
     this.#commandsDiffer = parts.commandsDiffer;
   }
@@ -173,7 +172,7 @@ export class RaftInvariants implements StorageWatcher {
    * Checks that no committed entry is truncated unless a snapshot covers it. Raft paper §5.4, §7.
    */
   #checkTruncation(id: NodeId, mirror: Mirror, from: LogIndex): void {
-    const retained = this.#images.get(id)?.snapshots.at(-1)?.meta.index ?? 0;
+    const retained = this.#ledgers.get(id)?.snapshotIndex ?? 0;
     for (const entry of mirror.entries) {
       if (
         entry.index >= from &&
@@ -289,7 +288,7 @@ export class RaftInvariants implements StorageWatcher {
     return [...configurations, ...unwritten].some((configuration) => {
       const voters = configuration.servers.filter((server) => server.suffrage === "voter");
       const holders = voters.filter((voter) =>
-        hasSynced(this.#images.get(voter.id), entry, !isOther),
+        hasSynced(this.#ledgers.get(voter.id), entry, !isOther),
       );
       return holders.length * 2 > voters.length;
     });
@@ -297,14 +296,19 @@ export class RaftInvariants implements StorageWatcher {
 }
 
 function hasSynced(
-  image: RaftImage | undefined,
+  ledger: StorageLedger | undefined,
   entry: RaftLogEntry,
   countsSnapshots: boolean,
 ): boolean {
-  if (image === undefined) return false;
-  if (countsSnapshots && (image.snapshots.at(-1)?.meta.index ?? 0) >= entry.index) return true;
-  const first = image.entries[0]?.index ?? 0;
-  return image.entries[entry.index - first]?.term === entry.term;
+  if (ledger === undefined) return false;
+  if (countsSnapshots && ledger.snapshotIndex >= entry.index) return true;
+  const first = ledger.entries[0]?.index ?? 0;
+  return ledger.entries[entry.index - first]?.term === entry.term;
+}
+
+function sortFields(_name: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 function hashEntry(entry: RaftLogEntry): number {
@@ -314,6 +318,7 @@ function hashEntry(entry: RaftLogEntry): number {
     case "noop":
       return 1;
     case "config":
-      return hashText(JSON.stringify(entry.configuration));
+      // Storage does not preserve the order of fields.
+      return hashText(JSON.stringify(entry.configuration, sortFields));
   }
 }

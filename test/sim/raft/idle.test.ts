@@ -4,7 +4,7 @@ import { DEFAULT_RAFT_MULTIPLIER } from "../../../src/cluster/raft/limits.ts";
 import { getErrorMessage } from "../../../src/lib/util/errors.ts";
 import { type FaultProfile, generateFaultProfile } from "../fault-profile.ts";
 import { serversFor } from "../run-seed.ts";
-import { RaftWorld } from "./raft-world.ts";
+import { runRaftWorld } from "./run-world.ts";
 
 const SEEDS = 10;
 const STORM_MS = 40_000;
@@ -27,22 +27,24 @@ function generateSlowProfile(seed: number): FaultProfile {
 
 /** Runs one seed, and returns the number of samples in which a leader was idle. */
 async function runIdleSeed(seed: number): Promise<number> {
-  const world = new RaftWorld({
+  const options = {
     seed,
     servers: serversFor(seed),
     weather: generateSlowProfile(seed),
     raftMultiplier: DEFAULT_RAFT_MULTIPLIER,
     thinkMs: 1_500,
+  };
+  return runRaftWorld(options, async (world) => {
+    let idleSamples = 0;
+    await world.run(0);
+    for (let ms = 0; ms < STORM_MS; ms += SAMPLE_INTERVAL_MS) {
+      await world.scheduler.run(SAMPLE_INTERVAL_MS);
+      if (world.servers.some(({ node }) => node?.status().heartbeatPostponedMs)) idleSamples++;
+    }
+    await world.calm();
+    await world.untilConverged(CONVERGE_WITHIN_MS);
+    return idleSamples;
   });
-  let idleSamples = 0;
-  await world.run(0);
-  for (let ms = 0; ms < STORM_MS; ms += SAMPLE_INTERVAL_MS) {
-    await world.scheduler.run(SAMPLE_INTERVAL_MS);
-    if (world.servers.some(({ node }) => node?.status().heartbeatPostponedMs)) idleSamples++;
-  }
-  await world.calm();
-  await world.untilConverged(CONVERGE_WITHIN_MS);
-  return idleSamples;
 }
 
 describe("a mostly idle cluster with the default multiplier, under random faults", () => {

@@ -2,24 +2,27 @@ import type { RaftNode, RaftStorage, StateMachine } from "../../../src/cluster/r
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
 import type { RaftInvariants } from "../checkers/raft-rules.ts";
+import { StorageLedger } from "../checkers/storage-ledger.ts";
+import { SimDisk } from "../disk/disk.ts";
+import { addMasterKey } from "../disk/key-file.ts";
+import type { MountTable } from "../disk/mounts.ts";
+import { openSimStorage } from "../disk/open-storage.ts";
 import { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { FaultProfile } from "../fault-profile.ts";
 import type { FaultTarget } from "../faults.ts";
-import { SimDisk } from "../platform/disk.ts";
-import { RaftImage } from "../platform/raft-image.ts";
-import { SimRaftStorage } from "../platform/raft-storage.ts";
 import type { DatagramNet } from "../platform/raft-transport.ts";
 import { openSimRaft } from "./open-raft.ts";
 import { RegisterMachine } from "./register-machine.ts";
 
 /** The shutdown timeout. It is long enough to cover a slow disk and an event-loop stall. */
 const STOP_WITHIN_MS = 15_000;
+const ENCRYPTED_SHARE = 0.25;
 
 /** Hooks for injecting bugs into Raft's storage or state machine. */
 export interface RaftBugHooks {
-  readonly storage?: (storage: RaftStorage, image: RaftImage, process: SimProcess) => RaftStorage;
+  readonly storage?: (storage: RaftStorage, process: SimProcess) => RaftStorage;
   readonly machine?: (machine: StateMachine, process: SimProcess) => StateMachine;
 }
 
@@ -30,7 +33,8 @@ export interface RaftServerDeps {
   readonly raftMultiplier: number;
   readonly weather: FaultProfile;
   readonly rules: RaftInvariants;
-  readonly images: Map<NodeId, RaftImage>;
+  readonly ledgers: Map<NodeId, StorageLedger>;
+  readonly mounts: MountTable;
   readonly plants: RaftBugHooks;
 }
 
@@ -41,7 +45,6 @@ export class RaftServer implements FaultTarget {
   readonly #deps: RaftServerDeps;
   #generation = 0;
   #id: NodeId;
-  #image = new RaftImage();
   #process: SimProcess | undefined;
   #node: RaftNode | undefined;
   #machine: RegisterMachine | undefined;
@@ -49,7 +52,8 @@ export class RaftServer implements FaultTarget {
   constructor(number: number, parts: RaftServerDeps) {
     this.number = number;
     this.#deps = parts;
-    this.disk = new SimDisk(parts.random.fork(`disk ${number}`), parts.weather);
+    this.disk = new SimDisk(number, parts.random.fork(`disk ${number}`), parts.weather);
+    if (this.disk.random.chance(ENCRYPTED_SHARE)) addMasterKey(this.disk);
     this.#id = this.#newId();
   }
 
@@ -94,6 +98,7 @@ export class RaftServer implements FaultTarget {
     if (this.#process !== undefined && !powerLoss)
       this.#deps.net.notifyUnreachable(this.#id, this.host);
     this.#process?.kill();
+    if (powerLoss) this.disk.losePower();
     this.#process = undefined;
     this.#node = undefined;
     this.#machine = undefined;
@@ -128,16 +133,14 @@ export class RaftServer implements FaultTarget {
   /** Replaces the server with a new machine that has an empty disk and a new ID. */
   wipe(): void {
     this.crash(true);
-    this.#deps.images.delete(this.#id);
-    this.#image = new RaftImage();
+    this.#deps.ledgers.delete(this.#id);
+    this.disk.wipe();
     this.#id = this.#newId();
   }
 
   #newId(): NodeId {
     this.#generation++;
-    const id = asNodeId(`n${this.number}${this.#generation > 1 ? `.${this.#generation}` : ""}`);
-    this.#deps.images.set(id, this.#image);
-    return id;
+    return asNodeId(`n${this.number}${this.#generation > 1 ? `.${this.#generation}` : ""}`);
   }
 
   #onStartFailed(process: SimProcess, error: unknown): void {
@@ -152,7 +155,7 @@ export class RaftServer implements FaultTarget {
   }
 
   async #boot(process: SimProcess): Promise<void> {
-    const { scheduler, net, rules, random, plants } = this.#deps;
+    const { scheduler, net, rules, random, plants, ledgers } = this.#deps;
     const id = this.#id;
     const own = new RegisterMachine(
       {
@@ -161,19 +164,18 @@ export class RaftServer implements FaultTarget {
       },
       64,
     );
-    const honest = new SimRaftStorage({
-      image: this.#image,
-      disk: this.disk,
-      process,
-      watcher: rules,
-    });
+    const { disk } = this;
+    const ledger = ledgers.get(id) ?? new StorageLedger(scheduler, disk);
+    ledgers.set(id, ledger);
+    const storage = await openSimStorage(this.#deps, { disk, process });
+    const honest = ledger.observe(storage, process, rules);
     const node = await openSimRaft({
       scheduler,
       process,
       id,
       random: random.fork(`raft ${id}`),
       raftMultiplier: this.#deps.raftMultiplier,
-      storage: plants.storage?.(honest, this.#image, process) ?? honest,
+      storage: plants.storage?.(honest, process) ?? honest,
       transport: net.transport(process, id, this.host),
       machine: plants.machine?.(own, process) ?? own,
       stopped: (why) => this.#stopped(process, why),

@@ -1,13 +1,14 @@
 import type { NodeId } from "../../../src/lib/util/ids.ts";
 import { RaftInvariants } from "../checkers/raft-rules.ts";
+import type { StorageLedger } from "../checkers/storage-ledger.ts";
 import { describeRaftServers, isConverged, type RaftServerHandle } from "../convergence.ts";
 import { SimRandom } from "../engine/random.ts";
-import { Scheduler } from "../engine/scheduler.ts";
+import type { Scheduler } from "../engine/scheduler.ts";
 import { type FaultProfile, generateFaultProfile, NO_FAULTS } from "../fault-profile.ts";
 import { FaultInjector } from "../faults.ts";
 import { Links } from "../platform/links.ts";
-import type { RaftImage } from "../platform/raft-image.ts";
 import { DatagramNet, type Tamper } from "../platform/raft-transport.ts";
+import type { Sandbox } from "../world/world.ts";
 import { Operators } from "./operators.ts";
 import { type RaftBugHooks, RaftServer } from "./raft-server.ts";
 import { type LeaseCheck, RegisterClients } from "./register-clients.ts";
@@ -45,11 +46,10 @@ export class RaftWorld {
   readonly #raftMultiplier: number;
   readonly #thinkMs: number;
 
-  constructor(options: RaftWorldOptions) {
+  constructor({ scheduler, mounts }: Sandbox, options: RaftWorldOptions) {
     const random = new SimRandom(options.seed, "raft world");
     const weather = options.weather ?? generateFaultProfile(options.seed);
-    const scheduler = new Scheduler(options.onLine);
-    const images = new Map<NodeId, RaftImage>();
+    const ledgers = new Map<NodeId, StorageLedger>();
     this.scheduler = scheduler;
     this.#weather = weather;
     this.#first = options.servers;
@@ -58,7 +58,7 @@ export class RaftWorld {
     this.#links = new Links(random.fork("links"), weather);
     this.rules = new RaftInvariants({
       scheduler,
-      images,
+      ledgers,
       idOf: (process) => process.name as NodeId,
       commandsDiffer: true,
     });
@@ -75,7 +75,8 @@ export class RaftWorld {
           raftMultiplier: this.#raftMultiplier,
           weather,
           rules: this.rules,
-          images,
+          ledgers,
+          mounts,
           plants: options,
         }),
     );

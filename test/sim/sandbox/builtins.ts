@@ -6,6 +6,8 @@ import http from "node:http";
 import http2 from "node:http2";
 import net from "node:net";
 import tls from "node:tls";
+import type { MountTable } from "../disk/mounts.ts";
+import { createFsPromises, SYNCHRONOUS_FS } from "../disk/node-fs.ts";
 import { createSystemError, type VirtualSocket } from "./socket.ts";
 import type { SocketNetwork } from "./socket-network.ts";
 import type { TimeGlobals } from "./time.ts";
@@ -60,10 +62,11 @@ class HttpsServer extends http.Server {
 /** Creates the replacements for Node's modules that would reach the machine, keyed by name. */
 export function createBuiltins(parts: {
   readonly sockets: Sockets;
+  readonly mounts: Pick<MountTable, "resolve">;
   readonly time: TimeGlobals;
   readonly crypto: object;
 }): Readonly<Record<string, object>> {
-  const { sockets, time, crypto } = parts;
+  const { sockets, mounts, time, crypto } = parts;
   return {
     ...createNetworkModules(sockets),
     crypto,
@@ -74,8 +77,11 @@ export function createBuiltins(parts: {
       setImmediate: () => new Promise<void>((resolve) => time.setImmediate(resolve)),
     },
     os: MACHINE,
-    fs: { ...replaceFunctions(fs, refuse), existsSync: () => false },
-    "fs/promises": replaceFunctions(fs.promises, async () => refuse()),
+    fs: { ...replaceFunctions(fs, refuse), ...SYNCHRONOUS_FS, existsSync: () => false },
+    "fs/promises": {
+      ...replaceFunctions(fs.promises, async () => refuse()),
+      ...createFsPromises(mounts),
+    },
     "dns/promises": replaceFunctions(dns, refuse),
     child_process: replaceFunctions(childProcess, refuse),
     dgram: replaceFunctions(dgram, refuse),

@@ -2,6 +2,8 @@ import { readFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { join } from "node:path";
 import { compileFunction } from "node:vm";
+import { createLevelModule } from "../disk/level/database.ts";
+import { MountTable } from "../disk/mounts.ts";
 import { SimRandom } from "../engine/random.ts";
 import { Scheduler } from "../engine/scheduler.ts";
 import type * as WorldModule from "../world/index.ts";
@@ -24,7 +26,7 @@ interface SandboxOptions {
   readonly reusesModules?: boolean;
 }
 
-interface Surroundings extends Pick<Sandbox, "scheduler" | "sockets"> {
+interface Surroundings extends Pick<Sandbox, "scheduler" | "sockets" | "mounts"> {
   readonly random: SimRandom;
 }
 
@@ -46,8 +48,8 @@ export function getBundle(): Promise<string> {
 }
 
 /**
- * Runs `use` with a fresh copy of all modules, for which Node's timers, sockets, threads and random
- * numbers are simulated.
+ * Runs `use` with a fresh copy of all modules, for which Node's timers, sockets, files, threads and
+ * random numbers are simulated.
  */
 export async function runInSandbox<T>(
   { seed, onLine, reusesModules = false }: SandboxOptions,
@@ -56,14 +58,15 @@ export async function runInSandbox<T>(
   const code = await getBundle();
   const scheduler = new Scheduler(onLine);
   using sockets = new SocketNetwork(scheduler);
-  const surroundings = { scheduler, sockets, random: new SimRandom(seed, "crypto") };
+  const mounts = new MountTable();
+  const surroundings = { scheduler, sockets, mounts, random: new SimRandom(seed, "crypto") };
   const copy = (reusesModules && idleCopy) || loadCopy(code, surroundings);
   if (copy === idleCopy) idleCopy = undefined;
   Object.assign(copy.current, surroundings);
   const onUncaught = (error: unknown): void => scheduler.failWith("uncaught error", error);
   process.on("uncaughtException", onUncaught);
   try {
-    const result = await use(copy.modules, { scheduler, sockets, readFixture });
+    const result = await use(copy.modules, { scheduler, sockets, mounts, readFixture });
     // The queues that modules share finish their work without a delay.
     await scheduler.run(0);
     if (reusesModules) idleCopy = copy;
@@ -84,7 +87,10 @@ export function hasUsedModules(): boolean {
 function loadCopy(code: string, current: Surroundings): ModuleCopy {
   const time = createTimeGlobals(current);
   const crypto = createCrypto({ bytes: (count) => current.random.bytes(count) });
+  const mounts = { resolve: (path: string) => current.mounts.resolve(path) };
+  const level = createLevelModule(mounts);
   const builtins = createBuiltins({
+    mounts,
     time,
     crypto,
     sockets: {
@@ -101,6 +107,7 @@ function loadCopy(code: string, current: Surroundings): ModuleCopy {
   };
   const require = (name: string): unknown => {
     if (name === "koffi") throw new Error("The simulation makes no system calls");
+    if (name === "level") return level;
     if (!isBuiltin(name)) return requirePackage(name);
     const moduleName = name.replace(/^node:/, "");
     return restrictBuiltin(moduleName, builtins[moduleName], onLeak);

@@ -2,11 +2,11 @@ import { connect } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { DecodedPacket, RecordType } from "dns-packet";
 import type { StateMachine } from "../../../src/cluster/raft/index.ts";
-import { openDataDirectory } from "../../../src/cluster/storage/index.ts";
 import type { ConfigOverride, RuntimeConfig } from "../../../src/daemon/config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../../../src/daemon/lifecycle/start.ts";
 import type { RunningClient, RunningServer } from "../../../src/daemon/roles/index.ts";
 import type { OpenedStorage, OpenStorageOptions } from "../../../src/daemon/roles/options.ts";
+import { openNodeStorage } from "../../../src/daemon/roles/storage.ts";
 import type { Network, StopSignal } from "../../../src/lib/platform/interfaces.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
@@ -14,15 +14,15 @@ import { generateUuid, type StateEventPublisher } from "../../../src/server/inde
 import { getEntryLogVersion } from "../../../src/server/state/index.ts";
 import type { ChangeMirror } from "../../support/change-mirror.ts";
 import type { RaftInvariants } from "../checkers/raft-rules.ts";
+import { StorageLedger } from "../checkers/storage-ledger.ts";
+import { SimDisk } from "../disk/disk.ts";
+import type { MountTable } from "../disk/mounts.ts";
+import { createProcessFiles } from "../disk/process-files.ts";
 import { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { FaultTarget } from "../faults.ts";
-import { SimDisk } from "../platform/disk.ts";
-import { FileImage, SimFiles } from "../platform/files.ts";
 import { NO_METRICS, simLog } from "../platform/log.ts";
 import type { SimInternet } from "../platform/network.ts";
-import { RaftImage } from "../platform/raft-image.ts";
-import { SimRaftStorage } from "../platform/raft-storage.ts";
 import type { SocketNetwork } from "../sandbox/socket-network.ts";
 import { createHostServices } from "./host.ts";
 import type {
@@ -37,12 +37,10 @@ import type {
 } from "./interfaces.ts";
 import { observeMachine } from "./observed-machine.ts";
 import { sendDnsQuery, sendHttpRequest } from "./requests.ts";
-import { buildSettings, DATA_DIR, listInterfaces, loadSettings, PORTS } from "./settings.ts";
+import { buildSettings, listInterfaces, loadSettings, PORTS } from "./settings.ts";
 
 /** Covers a leave, a leadership transfer, a slow disk and pauses. */
 const STOP_WITHIN_MS = 90_000;
-/** Stands for the Raft log among the files, so that deleting its directory deletes the log. */
-const RAFT_MARKER = `${DATA_DIR}/raft/simulated`;
 
 /** The world with the parts that only its machines and operators use. */
 export interface WorldInternals extends World {
@@ -51,7 +49,8 @@ export interface WorldInternals extends World {
   readonly internet: SimInternet;
   readonly sockets: SocketNetwork;
   readonly rules: RaftInvariants;
-  readonly images: Map<NodeId, RaftImage>;
+  readonly ledgers: Map<NodeId, StorageLedger>;
+  readonly mounts: MountTable;
   readonly features: ReadonlyMap<string, FeatureRun>;
   spawn(name: string, work: Promise<unknown>): void;
   recordFault(kind: FaultRecord["kind"], targets: readonly WorldAgent[]): () => void;
@@ -80,7 +79,6 @@ export class SimAgent implements WorldAgent, FaultTarget {
   readonly #number: number;
   readonly #random: SimRandom;
   readonly #callerNetwork: Network;
-  #files = new FileImage();
   #observed: RunningServer | undefined;
   /** Ends the records of the faults that took the agent down. */
   readonly #onUp: (() => void)[] = [];
@@ -93,7 +91,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
     this.host = `10.0.0.${number}`;
     this.httpAddress = `${this.host}:${PORTS.http}`;
     this.id = asNodeId(generateUuid(random));
-    this.disk = new SimDisk(random.fork("disk"), world.plan.faults);
+    this.disk = new SimDisk(number, random.fork("disk"), world.plan.faults);
     const caller = new SimProcess(world.scheduler, "caller", 0);
     this.#callerNetwork = world.internet.network(caller, this.host);
   }
@@ -153,7 +151,6 @@ export class SimAgent implements WorldAgent, FaultTarget {
       agent: this,
       number: this.runs.length + 1,
       process,
-      files: new SimFiles(this.#files, this.disk, process),
       startedMs: scheduler.now,
       endedMs: undefined,
       signalListeners: new Set(),
@@ -167,6 +164,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
   }
 
   crash(powerLoss: boolean): void {
+    if (powerLoss) this.disk.losePower();
     if (this.run === undefined) return;
     this.#recordOutage(powerLoss ? "power-loss" : "crash");
     this.#exit(this.run, powerLoss);
@@ -206,7 +204,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
   wipe(): void {
     this.#recordOutage("replace");
     this.crash(true);
-    this.#files = new FileImage();
+    this.disk.wipe();
     this.id = asNodeId(generateUuid(this.#random));
   }
 
@@ -246,15 +244,16 @@ export class SimAgent implements WorldAgent, FaultTarget {
   }
 
   async #boot(run: Run): Promise<AgentProcess> {
-    const { logVersion } = this;
+    const { logVersion, disk } = this;
+    this.#world.mounts.attach({ disk, process: run.process });
     const platform = this.#createPlatform(run);
-    const { engine } = await this.#readConfig(undefined);
+    const { engine, dataKeyFile } = await this.#readConfig(undefined);
     return startAgentProcess({
       platform,
       engine,
       logVersion,
-      dataDir: DATA_DIR,
-      dataKeyFile: "",
+      dataDir: disk.dataDir,
+      dataKeyFile,
       environment: { env: {}, workingDirectory: "/", userId: 1000, processId: run.number },
       interfaces: () => listInterfaces(this),
       readConfig: (override) => this.#readConfig(override),
@@ -271,13 +270,13 @@ export class SimAgent implements WorldAgent, FaultTarget {
 
   #createPlatform(run: Run): AgentPlatform {
     const { scheduler, internet, features } = this.#world;
-    const { process, files, signalListeners } = run;
+    const { process, signalListeners } = run;
     let platform = {
       ...createHostServices(this.name),
       clock: process,
       random: this.#random.fork("platform"),
       network: internet.network(process, this.host),
-      files,
+      files: createProcessFiles(process),
       log: simLog(scheduler, process),
       metrics: NO_METRICS,
       signals: {
@@ -292,16 +291,13 @@ export class SimAgent implements WorldAgent, FaultTarget {
     return platform;
   }
 
-  async #openStorage({ process, files }: Run, options: OpenStorageOptions): Promise<OpenedStorage> {
-    const { images, rules } = this.#world;
-    await using directory = await openDataDirectory(options);
-    const id = await directory.nodeId(options.wantedId);
-    const stored = this.#files.files.has(RAFT_MARKER) ? images.get(id) : undefined;
-    const image = stored ?? new RaftImage();
-    images.set(id, image);
-    if (stored === undefined) await files.replace(RAFT_MARKER, Buffer.alloc(0));
-    const raft = new SimRaftStorage({ image, disk: this.disk, process, watcher: rules });
-    return { id, raft, [Symbol.asyncDispose]: () => raft[Symbol.asyncDispose]() };
+  /** Opens the product's storage, and lets the invariants observe it. */
+  async #openStorage({ process }: Run, options: OpenStorageOptions): Promise<OpenedStorage> {
+    const { scheduler, ledgers, rules } = this.#world;
+    const storage = await openNodeStorage(options);
+    const ledger = ledgers.get(storage.id) ?? new StorageLedger(scheduler, this.disk);
+    ledgers.set(storage.id, ledger);
+    return { ...storage, raft: ledger.observe(storage.raft, process, rules) };
   }
 
   #createMachine(run: Run, hub: StateEventPublisher, logVersion: number | undefined): StateMachine {

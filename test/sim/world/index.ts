@@ -7,4 +7,6 @@ export { LockDelayTracker } from "../../../src/server/locks/lock-delays.ts";
 /** @public */
 export { StateStore, WatchSet } from "../../../src/server/state/index.ts";
 /** @public */
+export { RaftWorld } from "../raft/raft-world.ts";
+/** @public */
 export { AgentWorld } from "./world.ts";

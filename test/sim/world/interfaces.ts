@@ -5,12 +5,12 @@ import type { RunningClient, RunningServer } from "../../../src/daemon/roles/ind
 import type { JsonValue } from "../../../src/lib/util/json.ts";
 import type { StateStore } from "../../../src/server/state/index.ts";
 import type { ChangeMirror } from "../../support/change-mirror.ts";
+import type { SimDisk } from "../disk/disk.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { FaultProfile } from "../fault-profile.ts";
 import type { FaultAttempt } from "../faults.ts";
-import type { SimFiles } from "../platform/files.ts";
 
 /** The cluster that a seed chose. */
 export interface WorldPlan {
@@ -87,7 +87,6 @@ export interface AgentRun {
   /** Counts the agent's runs from 1. */
   readonly number: number;
   readonly process: SimProcess;
-  readonly files: SimFiles;
   readonly startedMs: number;
   readonly endedMs: number | undefined;
 }
@@ -123,6 +122,7 @@ export interface WorldAgent {
   readonly id: string;
   /** The address for the real client library, which runs on virtual sockets and time. */
   readonly httpAddress: string;
+  readonly disk: SimDisk;
   /** The current process, if any. */
   readonly run: AgentRun | undefined;
   readonly runs: readonly AgentRun[];
@@ -161,6 +161,7 @@ export interface FaultRecord {
     | "clock-jump"
     | "slow-disk"
     | "full-disk"
+    | "hung-disk"
     | "transfer"
     | "leave"
     | "force-leave"

@@ -8,7 +8,6 @@ import { SimRandom } from "../engine/random.ts";
 import { CALLER_HOST } from "../sandbox/socket-network.ts";
 import type { Settings, World, WorldAgent } from "./interfaces.ts";
 
-export const DATA_DIR = "/data";
 export const PORTS = { http: 8500, dns: 8600, kubernetes: 6443 } as const;
 
 /** Returns an agent's main configuration file. Most timeouts are those of production. */
@@ -17,7 +16,7 @@ export function buildSettings(world: World, agent: WorldAgent): Settings {
   const random = new SimRandom(plan.seed, "settings");
   return {
     node_name: agent.name,
-    data_dir: DATA_DIR,
+    data_dir: agent.disk.dataDir,
     bind_addr: agent.host,
     client_addr: agent.host,
     ports: { ...PORTS, kubelet: -1, serf_wan: random.chance(0.3) ? 8302 : -1 },

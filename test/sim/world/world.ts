@@ -2,13 +2,14 @@ import { setMaxListeners } from "node:events";
 import type { NodeId } from "../../../src/lib/util/ids.ts";
 import { generateUuid } from "../../../src/server/index.ts";
 import { RaftInvariants } from "../checkers/raft-rules.ts";
+import type { StorageLedger } from "../checkers/storage-ledger.ts";
+import type { MountTable } from "../disk/mounts.ts";
 import { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import { NO_FAULTS } from "../fault-profile.ts";
 import { type FaultAttempt, FaultInjector } from "../faults.ts";
 import { Links } from "../platform/links.ts";
 import { SimInternet } from "../platform/network.ts";
-import type { RaftImage } from "../platform/raft-image.ts";
 import type { SocketNetwork } from "../sandbox/socket-network.ts";
 import { SimAgent } from "./agent.ts";
 import { findDisagreement } from "./agreement.ts";
@@ -40,6 +41,7 @@ const PHASE_TIMEOUT_MS = 1_200_000;
 export interface Sandbox {
   readonly scheduler: Scheduler;
   readonly sockets: SocketNetwork;
+  readonly mounts: MountTable;
   readFixture(path: string): Buffer;
 }
 
@@ -48,10 +50,11 @@ export class AgentWorld implements World {
   readonly plan: WorldPlan;
   readonly scheduler: Scheduler;
   readonly sockets: SocketNetwork;
+  readonly mounts: MountTable;
   readonly readFixture: Sandbox["readFixture"];
   readonly internet: SimInternet;
   readonly rules: RaftInvariants;
-  readonly images = new Map<NodeId, RaftImage>();
+  readonly ledgers = new Map<NodeId, StorageLedger>();
   readonly agents: SimAgent[] = [];
   readonly chosen: ReadonlySet<string>;
   /** The running features by name. Tests add their own hooks before the agents start. */
@@ -64,12 +67,13 @@ export class AgentWorld implements World {
   readonly #injector: FaultInjector;
   readonly #partitions = new Set<Disposable>();
 
-  constructor({ scheduler, sockets, readFixture }: Sandbox, options: PlanOptions) {
+  constructor({ scheduler, sockets, mounts, readFixture }: Sandbox, options: PlanOptions) {
     const random = new SimRandom(options.seed, "world");
     const links = new Links(random.fork("links"), NO_FAULTS);
     this.#random = random;
     this.scheduler = scheduler;
     this.sockets = sockets;
+    this.mounts = mounts;
     this.readFixture = readFixture;
     this.chosen = chooseFeatures(options, FEATURES);
     this.plan = createPlan(options, FEATURES);
@@ -78,7 +82,7 @@ export class AgentWorld implements World {
     this.managementToken = acls ? generateUuid(random) : "";
     this.rules = new RaftInvariants({
       scheduler,
-      images: this.images,
+      ledgers: this.ledgers,
       idOf: ({ number }) => this.getAgent(number - 1).id,
       commandsDiffer: false,
     });

@@ -8,17 +8,18 @@ import {
   WAN_TIMING,
 } from "../../../../../src/cluster/gossip/index.ts";
 import type { Logger } from "../../../../../src/lib/platform/index.ts";
+import { SimDisk } from "../../../../sim/disk/disk.ts";
+import { loadStorageModules } from "../../../../sim/disk/load-storage.ts";
 import { SimProcess } from "../../../../sim/engine/process.ts";
 import { SimRandom } from "../../../../sim/engine/random.ts";
 import { Scheduler } from "../../../../sim/engine/scheduler.ts";
 import { NO_FAULTS } from "../../../../sim/fault-profile.ts";
-import { SimDisk } from "../../../../sim/platform/disk.ts";
-import { FileImage, SimFiles } from "../../../../sim/platform/files.ts";
 import { Links } from "../../../../sim/platform/links.ts";
 import { NO_METRICS, simLog } from "../../../../sim/platform/log.ts";
 import { SimInternet } from "../../../../sim/platform/network.ts";
 
 const SIZE = 5;
+const { createProcessFiles, mounts } = await loadStorageModules();
 
 /** Runs complete gossip pools on a simulated platform. */
 class World {
@@ -29,7 +30,7 @@ class World {
   readonly processes: SimProcess[] = [];
   readonly pools = new Map<number, GossipService>();
   readonly warnings: string[] = [];
-  readonly #images = new Map<number, FileImage>();
+  readonly #disks = new Map<number, SimDisk>();
   readonly #timing: GossipTiming;
 
   constructor(seed: number, timing: GossipTiming) {
@@ -47,8 +48,9 @@ class World {
   start(at: number): void {
     const process = new SimProcess(this.scheduler, `n${at}`, at);
     this.processes[at] = process;
-    const image = this.#images.get(at) ?? new FileImage();
-    this.#images.set(at, image);
+    const disk = this.#disks.get(at) ?? new SimDisk(at, this.random.fork(`disk ${at}`), NO_FAULTS);
+    this.#disks.set(at, disk);
+    mounts.attach({ disk, process });
     const host = `10.0.0.${at + 1}`;
     const log = simLog(this.scheduler, process);
     const logger: Logger = {
@@ -60,7 +62,7 @@ class World {
       clock: process,
       random: this.random.fork(`n${at}`),
       network: this.internet.network(process, host),
-      files: new SimFiles(image, new SimDisk(this.random.fork(`disk ${at}`), NO_FAULTS), process),
+      files: createProcessFiles(process),
       log: { ...log, logger },
       metrics: NO_METRICS,
     };
@@ -70,7 +72,7 @@ class World {
       tags: new Map(),
       timing: this.#timing,
       label: "lan",
-      snapshotFile: "/data/serf/local.snapshot",
+      snapshotFile: `${disk.dataDir}/serf/local.snapshot`,
     };
     void startGossip(settings, platform).then((pool) => this.pools.set(at, pool));
   }
@@ -89,7 +91,7 @@ class World {
 
   /** Deletes a node's files. */
   wipe(at: number): void {
-    this.#images.delete(at);
+    this.#disks.delete(at);
   }
 
   kill(at: number): void {

@@ -1,0 +1,125 @@
+import { isDeepStrictEqual } from "node:util";
+import type { HardState } from "../../../src/cluster/raft/core/types.ts";
+import type {
+  LogWriteBatch,
+  PersistedRaftState,
+  RaftLogEntry,
+  RaftStorage,
+  SnapshotStore,
+} from "../../../src/cluster/raft/index.ts";
+import { asTerm } from "../../../src/lib/util/ids.ts";
+import type { SimDisk } from "../disk/disk.ts";
+import type { SimProcess } from "../engine/process.ts";
+import type { Scheduler } from "../engine/scheduler.ts";
+
+/** Is notified when a server loads its Raft state, and before each write. */
+export interface StorageWatcher {
+  wrote(process: SimProcess, batch: LogWriteBatch): void;
+  loaded(process: SimProcess, stored: PersistedRaftState): void;
+}
+
+/**
+ * Records what one server's storage has acknowledged, and checks that each later start loads all of
+ * it unchanged. The obligation ends when the `raft` directory is removed or renamed.
+ */
+export class StorageLedger {
+  /** Contiguous log entries. */
+  entries: RaftLogEntry[] = [];
+  snapshotIndex = 0;
+  readonly #scheduler: Scheduler;
+  readonly #disk: SimDisk;
+  #hardState: HardState = { term: asTerm(0), votedFor: undefined };
+  #isDiscarded = (): boolean => false;
+
+  constructor(scheduler: Scheduler, disk: SimDisk) {
+    this.#scheduler = scheduler;
+    this.#disk = disk;
+  }
+
+  /** Returns storage that behaves like `storage`, and reports to the ledger and the watcher. */
+  observe(storage: RaftStorage, process: SimProcess, watcher?: StorageWatcher): RaftStorage {
+    const { log } = storage;
+    return {
+      ...storage,
+      snapshots: this.#observeSnapshots(storage.snapshots),
+      log: {
+        ...log,
+        load: async () => {
+          const stored = await log.load();
+          const loss = this.#isDiscarded() ? undefined : this.#findLoss(stored);
+          if (loss !== undefined)
+            this.#scheduler.fail("stable storage", `${process.name} has lost ${loss}`);
+          this.#reset(stored);
+          watcher?.loaded(process, stored);
+          return stored;
+        },
+        write: async (batch) => {
+          watcher?.wrote(process, batch);
+          const { truncateFrom } = batch;
+          if (truncateFrom !== undefined)
+            this.entries = this.entries.filter(({ index }) => index < truncateFrom);
+          await log.write(batch);
+          this.#hardState = batch.hardState ?? this.#hardState;
+          for (const entry of batch.entries) this.#append(entry);
+        },
+        compact: async (upTo) => {
+          await log.compact(upTo);
+          this.entries = this.entries.filter(({ index }) => index > upTo);
+        },
+      },
+    };
+  }
+
+  #observeSnapshots(snapshots: SnapshotStore): SnapshotStore {
+    return {
+      ...snapshots,
+      create: async (meta, ...rest) => {
+        const sink = await snapshots.create(meta, ...rest);
+        const commit = async (): Promise<void> => {
+          await sink.commit();
+          this.snapshotIndex = Math.max(this.snapshotIndex, meta.index);
+        };
+        return { ...sink, commit };
+      },
+    };
+  }
+
+  #append(entry: RaftLogEntry): void {
+    if (this.entries.at(-1)?.index !== entry.index - 1) this.entries = [];
+    this.entries.push(entry);
+  }
+
+  #reset({ hardState, entries, snapshot }: PersistedRaftState): void {
+    this.#hardState = hardState;
+    this.entries = [...entries];
+    this.snapshotIndex = snapshot?.index ?? 0;
+    const directory = this.#disk.tree.getDirectory(`${this.#disk.dataDir}/raft`);
+    const { unlinks } = directory;
+    this.#isDiscarded = () => directory.unlinks > unlinks;
+  }
+
+  #findLoss({ hardState, entries, snapshot }: PersistedRaftState): string | undefined {
+    const { term, votedFor } = this.#hardState;
+    if (hardState.term < term) return `term ${term}`;
+    if (hardState.term === term && votedFor !== undefined && hardState.votedFor !== votedFor)
+      return `its vote in term ${term}`;
+    const snapshotIndex = snapshot?.index ?? 0;
+    // The previous snapshot and the log may stand in for a damaged snapshot.
+    if (snapshotIndex < this.snapshotIndex && !this.#disk.isDamaged)
+      return `the snapshot at ${this.snapshotIndex}`;
+    // A leader's snapshot replaces a log that conflicts with it. Raft paper §7.
+    const overlap = this.entries.find(({ index }) => index === snapshotIndex);
+    if (overlap !== undefined && overlap.term !== snapshot?.term) return undefined;
+    const first = entries[0]?.index ?? 0;
+    const lost = this.entries.find(
+      (entry) => entry.index > snapshotIndex && !isSameEntry(entry, entries[entry.index - first]),
+    );
+    return lost && `entry ${lost.index} of term ${lost.term}`;
+  }
+}
+
+function isSameEntry(a: RaftLogEntry, b: RaftLogEntry | undefined): boolean {
+  if (a.kind === "command" && b?.kind === "command")
+    return a.term === b.term && Buffer.compare(a.data, b.data) === 0;
+  return isDeepStrictEqual(a, b);
+}

@@ -142,6 +142,8 @@ async function inspectLogs(
   for (const number of live) {
     const path = logPath(directory, number);
     const content = (await files.read(path)) ?? Buffer.alloc(0);
+    // LevelDB creates its next log before it retires a torn one, and may crash in between.
+    if (content.length === 0) continue;
     if (torn !== undefined)
       throw new CorruptError(
         torn.path,

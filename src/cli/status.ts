@@ -19,7 +19,7 @@ const NO_SERVER_ADVICE =
 
 export const statusCommand: Command = {
   usage: "status [options]",
-  help: "Shows the cluster's problems with their reasons, its rollouts, and its quorum. Works without a leader.\n\nExits with 0 if all is well, 1 for a warning, 2 for a critical problem, and 3 if the agent cannot be reached or the token may not see everything.",
+  help: "Shows the cluster's problems with their reasons, its rollouts, and its quorum. Works without a leader.\n\nExits with 0 if all is well, 1 for a warning, 2 for a critical problem, and 3 if the agent cannot be reached, evidence is missing, or the token may not see everything.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS.filter(({ name }) => name === "datacenter")],
   flags: [JSON_FORMAT_FLAG, { name: "json", kind: "bool", help: "The same as -format=json." }],
   flagErrorExitCode: UNKNOWN,
@@ -61,8 +61,8 @@ function listCurrent({ Problems }: ClusterOverview): readonly ReportedProblem[] 
 function judge(overview: ClusterOverview): Verdict {
   const current = listCurrent(overview);
   if (current.some(({ Severity }) => Severity === "critical")) return "critical";
-  if (current.length > 0) return "warning";
-  return isPartial(overview) ? "unknown" : "ok";
+  if (current.some(({ Code }) => Code !== "health-unknown")) return "warning";
+  return current.length > 0 || isPartial(overview) ? "unknown" : "ok";
 }
 
 /** An older agent does not set `Partial`, but a caller without any permission sees no nodes. */

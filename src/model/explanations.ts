@@ -13,6 +13,8 @@ interface ReasonTraits {
   readonly isProgress?: boolean;
   /** The sentence says why the planner stopped the task, so `why` adds no cause. */
   readonly statesCause?: boolean;
+  /** The remedy gives up data. */
+  readonly losesData?: boolean;
 }
 
 type Sentence = string | readonly [string, string] | (ReasonTraits & { readonly text: string });

@@ -29,6 +29,7 @@ export * from "./overview.ts";
 export * from "./pages.ts";
 export * from "./problems.ts";
 export * from "./registration-ids.ts";
+export * from "./remedies.ts";
 export * from "./removals.ts";
 export * from "./resource-methods.ts";
 export * from "./resources.ts";

@@ -12,15 +12,40 @@ export const EXTERNAL_CHECKER_TAG = "ext_checks";
 /** The gossip tag with the accessor ID of an enabled agent's token, which is empty without ACLs. */
 export const EXTERNAL_ACCESSOR_TAG = "ext_accessor";
 
+/** The gossip tag of an agent whose calls no server accepts. Its value is the error. */
+export const CALL_FAILURE_TAG = "rpc_err";
+
+/** The gossip tag of an agent whose certificate is about to expire, with the Unix time in seconds. */
+export const CERTIFICATE_EXPIRY_TAG = "cert_exp";
+
 /** Returns the key by which a check is assigned to an agent. */
 export function getCheckKey({ node, checkId }: Check): string {
   return JSON.stringify([node, checkId]);
 }
 
 /** Reports whether agents run this check if its node is external. */
-export function isHttpOrTcpCheck({ definition }: Check): boolean {
+export function isHttpOrTcpCheck({ definition }: Pick<Check, "definition">): boolean {
   if (typeof definition !== "object" || definition === null) return false;
   return "HTTP" in definition || "TCP" in definition;
+}
+
+/** The fields of a definition that ask for a check to be run. */
+const PROBE_FIELDS = [
+  "HTTP",
+  "TCP",
+  "GRPC",
+  "UDP",
+  "H2PING",
+  "ScriptArgs",
+  "OSService",
+  "AliasNode",
+  "AliasService",
+];
+
+/** Reports whether a check must be run to get its status, rather than updated by its owner. */
+export function definesProbe({ definition }: Pick<Check, "definition">): boolean {
+  if (typeof definition !== "object" || definition === null) return false;
+  return PROBE_FIELDS.some((field) => field in definition);
 }
 
 /** Returns an agent's rendezvous hash for a check. The agent with the highest one runs the check. */

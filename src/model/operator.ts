@@ -1,3 +1,5 @@
+import type { ObjectRow } from "./changes.ts";
+
 /** Autopilot configuration, as in Consul's `operator/autopilot` API. */
 export interface AutopilotConfig {
   readonly cleanupDeadServers: boolean;
@@ -108,6 +110,29 @@ export interface ServerStats {
   readonly capacity?: StoreCapacity;
   /** Set if the server has left the gossip pool and is about to stop. Older servers omit it. */
   readonly hasLeft?: true;
+  /** Only a leader sets this. Older servers omit it. */
+  readonly replication?: ReplicationHealth;
+}
+
+/**
+ * `current`: the server stores the leader's writes. `unconfirmed`: the leader is too new to know.
+ * `behind`: the server responds, but a write is overdue. `silent`: it does not respond.
+ */
+export type ReplicaState = "current" | "unconfirmed" | "behind" | "silent";
+
+/** The outcome of a leader's recent writes. */
+export interface ReplicationHealth {
+  /** True if a write is overdue for being committed and applied. */
+  readonly isStalled: boolean;
+  /** The state of each follower, by ID. */
+  readonly followers: Readonly<Record<string, ReplicaState>>;
+}
+
+/** The failed voters that autopilot has removed. The row exists only while they are missed. */
+export interface ServerLossRow extends ObjectRow {
+  /** The number of voters before the losses. */
+  readonly voters: number;
+  readonly servers: readonly { readonly id: string; readonly name: string }[];
 }
 
 /** The limits that one server puts on the estimated size of the state. */

@@ -60,6 +60,10 @@ export interface OverviewQuorum {
 
 export type ProblemCode =
   | "no-leader"
+  | "commits-stalled"
+  | "redundancy-lost"
+  | "health-unknown"
+  | "calls-failing"
   | "server-unhealthy"
   | "disk-low"
   | "store-full"

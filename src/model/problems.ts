@@ -3,6 +3,10 @@ import type { ServiceCondition } from "./workload/conditions.ts";
 
 const TITLES: Readonly<Record<ProblemCode, string>> = {
   "no-leader": "No leader",
+  "commits-stalled": "Writes do not commit",
+  "redundancy-lost": "Redundancy lost",
+  "health-unknown": "Health unknown",
+  "calls-failing": "Node cannot call the servers",
   "server-unhealthy": "Server unhealthy",
   "disk-low": "Disk nearly full",
   "store-full": "Store quota reached",
@@ -163,7 +167,7 @@ function getProblemPath(problem: ClusterProblem): string {
   const { Code, Service, Node, TaskID, Container, PreviousRun } = problem;
   if (problem.Volume !== undefined) return `volumes/${encodeURIComponent(problem.Volume)}`;
   if (problem.Deleted === true) return "overview";
-  if (/^(certificate|route)-/.test(Code)) return "routes";
+  if (/^(certificate|route)-/.test(Code) && (Service || problem.Resource || !Node)) return "routes";
   if (Service === "") {
     if (Node !== "") return `nodes/${encodeURIComponent(Node)}/health-checks`;
     const other = problem.Resource ?? problem.Receiver;

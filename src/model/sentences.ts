@@ -6,6 +6,30 @@ export const COMPOSED_SENTENCES = {
   // The store.
   "store-prefix":
     'The keys under "{prefix}" are at or near their limit. Delete some, or raise limits.kv_prefix_quota_bytes',
+  "commits-stalled": "A write has waited at least {n} s for these servers: {names}",
+  "server-behind":
+    "It responds, but has not stored a write on its disk for at least {n} s. The disk is stalled or too slow, or the server is still catching up",
+  "server-silent": "It does not respond to the leader",
+  "servers-unconfirmed": "These servers have not stored a write of the new leader yet: {names}",
+  "leader-silent": "The leader has not reported on the cluster, so problems may be missing",
+  "server-lost":
+    "It was removed after it failed, and the cluster has {n} of its {wanted} voters. Start it again, or add another server",
+  "calls-failing":
+    "Its agent runs, but no server accepts its calls, so its services and checks are out of date: {text}",
+  "agent-certificate-ends": "Its agent's certificate is not valid after {time}",
+  "fix-read-log": "To see the cause, follow the log on {node}: {command}",
+  "fix-start-node": "Start the agent on {node}. With the package, run there: {command}",
+  "fix-list-members": "To see which servers are running, run: {command}",
+  "fix-accept-size": "To accept the smaller cluster, run: {command}",
+  "fix-agent-certificate": "Replace the certificate on {node}, then run there: {command}",
+  "fix-rejoin":
+    "If its certificate is too old to be renewed, move its data directory aside, and join it again as shown by: {command}",
+  "fix-lost-majority": {
+    text: 'If most servers are gone for good, see "Lost majority" in the manual. Stop a survivor, and preview its recovery with: {command}',
+    losesData: true,
+  },
+  "fix-check-type":
+    "Agents run only the HTTP and TCP checks of external nodes, so the status of any other check may be wrong. Change its type, or register it with an agent",
   // Tasks.
   "task-cancelled": "Was cancelled before it was scheduled",
   "task-node-removed": "Was on node {node}, which was removed",

@@ -95,6 +95,7 @@ export class CommandTimers implements CommandObserver {
       case "history.purge":
         return this.#getTimer("history");
       case "notify.write":
+      case "losses.write":
         return this.#getTimer("notify");
       case "swarm.write":
         return this.#getTimer("workload", "write");

@@ -17,6 +17,7 @@ import type { ClusterMemberList } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
 import type { ProblemStartTracker } from "./overview/problem-starts.ts";
 import type { StoreQuota } from "./quota/quota.ts";
+import type { ReplicationMonitor } from "./replication-monitor.ts";
 import {
   type CommandBodies,
   type CommandResults,
@@ -37,6 +38,7 @@ export interface ServerContext {
   readonly rpc: RpcTransport;
   readonly state: StateStore;
   readonly leadership: LeadershipTracker;
+  readonly replication: ReplicationMonitor;
   readonly lockAttempts: LockAttemptCoalescer;
   readonly lockHandover: FairLockNotifier;
   readonly lockDelays: LockDelayTracker;

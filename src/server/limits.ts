@@ -167,7 +167,7 @@ export const FIRST_SAMPLE_TIMEOUT_MS = 5_000;
 export const FIRST_SAMPLE_POLL_INTERVAL_MS = 100;
 
 /** How long the overview waits for the problems that only the leader knows of. */
-export const LEADER_PROBLEMS_TIMEOUT_MS = 1_000;
+export const LEADER_PROBLEMS_TIMEOUT_MS = 4_000;
 
 /** How long a stopping server waits for the writes of other agents. */
 export const DRAIN_TIMEOUT_MS = 2_000;

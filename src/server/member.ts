@@ -17,6 +17,10 @@ export interface Member {
   readonly expect: number;
   /** True if the member runs with `-bootstrap`. */
   readonly bootstrap: boolean;
+  /** The error of the member's calls, while no server accepts them. */
+  readonly callFailure?: string | undefined;
+  /** When the member's certificate expires, in Unix milliseconds, if that is soon or past. */
+  readonly certificateExpiresAt?: number;
   /** Set while the member runs its share of the external checks. */
   readonly runsExternalChecks?: true;
   /** The token with which the member follows the external checks, if it does. */

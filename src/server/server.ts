@@ -69,6 +69,7 @@ import { BlockingQueryManager } from "./reads/blocking.ts";
 import { createLocalStateReader, type LocalStateReader } from "./reads/local-reads.ts";
 import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
+import { ReplicationMonitor } from "./replication-monitor.ts";
 import { UsageStore } from "./usage/store.ts";
 import { registerUsageMetrics } from "./usage-metrics.ts";
 import { WriteDrainer } from "./write-drainer.ts";
@@ -98,6 +99,7 @@ export function createServer(options: ServerOptions): Server {
   );
   scope.defer(() => context.leadership[Symbol.dispose]());
   scope.use(context.quota);
+  scope.use(context.replication);
   scope.use(registerUsageMetrics(context));
   const { settings, platform, rpc, raft } = options;
   if (context.access.settings.enabled)
@@ -215,6 +217,7 @@ function createContext({
     rpc,
     state: hub.state,
     leadership,
+    replication: new ReplicationMonitor(raft, clock),
     lockAttempts: new LockAttemptCoalescer(),
     lockHandover: new FairLockNotifier({ clock, deadlines: rpc.deadlines }),
     lockDelays: hub.lockDelays,

@@ -3,7 +3,13 @@ import type { ObjectRows } from "../../src/server/state/objects/table.ts";
 import type { Table } from "../../src/server/state/tables/table.ts";
 import type { StateTables } from "../../src/server/state/tables/tables.ts";
 
-type BatchCommand = "swarm.write" | "acl.write" | "config.write" | "notify.write" | "swarm.report";
+type BatchCommand =
+  | "swarm.write"
+  | "acl.write"
+  | "config.write"
+  | "notify.write"
+  | "losses.write"
+  | "swarm.report";
 type CatalogRows = {
   [Name in keyof StateTables as StateTables[Name] extends { readonly by: object }
     ? `catalog.${Name}`
@@ -20,6 +26,7 @@ export type StoredTypes = Omit<CommandBodies, BatchCommand> &
     "swarm.write": WithoutRows<CommandBodies["swarm.write"], "changes", "put">;
     "acl.write": WithoutRows<CommandBodies["acl.write"], "changes", "put">;
     "config.write": WithoutRows<CommandBodies["config.write"], "changes", "put">;
+    "losses.write": WithoutRows<CommandBodies["losses.write"], "changes", "put">;
     "notify.write": WithoutRows<CommandBodies["notify.write"], "changes", "put">;
     "swarm.report": WithoutRows<CommandBodies["swarm.report"], "reports", "status">;
   };

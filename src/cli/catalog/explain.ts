@@ -73,6 +73,9 @@ function explainInstance(
 ): InstanceExplanation {
   const isNotRun = node?.UncheckedServices?.some((id) => id === "" || id === Service.ID);
   const isUnchecked = isNotRun || node?.Condition === "unchecked";
+  const remedies = isNotRun
+    ? (["fix-check-not-run", "fix-check-type"] as const)
+    : (["fix-unchecked"] as const);
   const failing = Checks.filter(({ Status }) => Status !== "passing");
   const worst = failing.find(({ Status }) => Status === "critical") ?? failing[0];
   return {
@@ -83,7 +86,7 @@ function explainInstance(
     reasons: failing.map(
       ({ Name, Output, Notes }) => `${Name}: ${Output.trim() || Notes || "no output"}`,
     ),
-    remedies: isUnchecked ? [explain(isNotRun ? "fix-check-not-run" : "fix-unchecked").Text] : [],
+    remedies: isUnchecked ? remedies.map((code) => explain(code).Text) : [],
   };
 }
 

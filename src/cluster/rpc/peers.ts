@@ -102,7 +102,7 @@ class Peer {
   #backoff: Disposable | undefined;
   #failures = 0;
   #attempt = 0;
-  #lastError = "not tried yet";
+  #lastError: string | undefined;
   #closed = false;
 
   constructor(id: NodeId, host: PeerDependencies) {
@@ -118,7 +118,13 @@ class Peer {
     return this.#links.find((link) => link.usable) ?? this.#links.find((link) => !link.closed);
   }
 
+  /** Why the last dial failed, unless there has been a connection since. */
+  get lastError(): string | undefined {
+    return this.#lastError;
+  }
+
   attach(link: RpcConnection): void {
+    this.#lastError = undefined;
     this.#links.push(link);
     this.#failures = 0;
     this.#backoff?.[Symbol.dispose]();
@@ -217,6 +223,9 @@ class Peer {
   }
 
   #unavailable(): KvorumError {
-    return new KvorumError("unavailable", `Cannot reach server "${this.id}": ${this.#lastError}`);
+    return new KvorumError(
+      "unavailable",
+      `Cannot reach server "${this.id}": ${this.#lastError ?? "not tried yet"}`,
+    );
   }
 }

@@ -240,6 +240,11 @@ export class RpcTransport implements AsyncDisposable {
     return bytes;
   }
 
+  /** Returns why a server cannot be reached, if the last attempt to connect has failed. */
+  getDialError(id: NodeId): string | undefined {
+    return this.#peers.find(id)?.lastError;
+  }
+
   /** Reports whether there is an open connection to the server. */
   connectedTo(id: NodeId): boolean {
     return this.#peers.find(id)?.link !== undefined;

@@ -19,6 +19,7 @@ import { openRelay } from "./relay.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RemoteBackend } from "./remote-backend.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
+import { CallFailureReporter, reportCertificateExpiry } from "./self-reports.ts";
 import { ServerList } from "./server-list.ts";
 import type { ShutdownController } from "./shutdown.ts";
 
@@ -67,6 +68,17 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     scope.use(pools.lan);
     stopping.checkpoint();
     const servers = new ServerList(platform.random);
+    const { clock } = platform;
+    scope.use(
+      reportCertificateExpiry(pools.lan, security, { clock, autoReload: config.autoReload }),
+    );
+    const failures = new CallFailureReporter({
+      lan: pools.lan,
+      rpc,
+      servers,
+      clock,
+      signal: scope.signal,
+    });
     const remote = new RemoteBackend({
       rpc,
       servers,
@@ -76,6 +88,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       timeoutMs: config.rpcClientTimeoutMs,
       defaultWaitMs: config.defaultQueryTimeMs,
       readFloors: options.readFloors,
+      onFailure: () => failures.recordFailure(),
       noServersError: () => new KvorumError("internal", "No known Consul servers"),
     });
     scope.use(trackServers(pools, servers, remote, options));

@@ -37,6 +37,8 @@ export interface RemoteBackendOptions {
   readonly defaultWaitMs: number;
   /** Creates the error for when no server is known. */
   readonly noServersError: () => KvorumError;
+  /** Called when an attempt fails for any reason but its cancellation. */
+  readonly onFailure?: () => void;
   readonly readFloors?: Map<string, number> | undefined;
 }
 
@@ -164,6 +166,7 @@ export class RemoteBackend implements RpcBackend {
         const unsent = error.code === "unavailable" || error.detail === SERVER_STARTING_DETAIL;
         const broken = error instanceof ConnectionLostError;
         if (call.gone()) throw error;
+        this.#options.onFailure?.();
         if (unsent || broken || error.code === "no-leader") servers.markFailed(server);
         const now = platform.clock.now();
         // A blocking query may have waited a long time before its server failed. In that case,

@@ -48,6 +48,7 @@ import { openRelay } from "./relay.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RequestLimiter } from "./request-limits.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
+import { reportCertificateExpiry } from "./self-reports.ts";
 import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
 import { openNodeStorage } from "./storage.ts";
@@ -145,6 +146,8 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     stopping.checkpoint();
     const pools = await startPools(options, { id, rpc, hub, raft, scope });
     stopping.checkpoint();
+    const renewal = { clock: platform.clock, autoReload: config.autoReload };
+    if (pools !== undefined) scope.use(reportCertificateExpiry(pools.lan, security, renewal));
     const own: { tokens?: AgentTokenStore } = {};
     const server = scope.use(
       buildServer(options, {

@@ -11,6 +11,7 @@ import type {
   ServerStats,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
+import { acceptServerLoss } from "../leader/server-losses.ts";
 import { MAX_TRACE_WAIT_MS } from "../limits.ts";
 import { getServerStats } from "./status.ts";
 
@@ -36,7 +37,10 @@ function getLiveServerNames({ members }: ServerContext): ReadonlyMap<string, str
   return new Map(live.map(({ id, name }) => [id, name]));
 }
 
-/** Removes a server from the Raft configuration. Error messages match Consul's. */
+/**
+ * Removes a server from the Raft configuration, or confirms autopilot's removal of a failed one.
+ * Error messages match Consul's.
+ */
 export async function removePeer(
   context: ServerContext,
   request: MethodRequest<"Operator.RaftRemovePeer">,
@@ -49,6 +53,7 @@ export async function removePeer(
   // A dead server can share its address with its replacement, which must stay.
   const liveNames = getLiveServerNames(context);
   const server = matches.find((known) => !liveNames.has(known.id)) ?? matches[0];
+  if (server === undefined && !byAddress && (await acceptServerLoss(context, id))) return;
   if (server === undefined)
     throw unknownServerError(byAddress ? `address "${address}"` : `id "${id}"`);
   context.logger.warn("Removing server as requested by an operator", {

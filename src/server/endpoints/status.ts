@@ -21,6 +21,7 @@ export function getVoterAddresses(context: ServerContext): readonly string[] {
 export function getServerStats(context: ServerContext): ServerStats {
   const status = context.raft.status();
   const { settings, rpc } = context;
+  const replication = context.replication.getHealth();
   return {
     id: settings.id,
     name: settings.nodeName,
@@ -41,6 +42,7 @@ export function getServerStats(context: ServerContext): ServerStats {
     },
     capacity: context.quota.memory.ownCapacity,
     ...(context.members.hasLeft() && { hasLeft: true }),
+    ...(replication && { replication }),
     empty: status.lastLogIndex === 0 && status.snapshotIndex === 0,
   };
 }

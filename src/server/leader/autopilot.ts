@@ -14,6 +14,13 @@ import { checkServerCanJoin } from "../endpoints/operator.ts";
 import { getServerStats } from "../endpoints/status.ts";
 import type { Member } from "../interfaces.ts";
 import { isFormerServer } from "../members.ts";
+import { canCommit } from "../replication-monitor.ts";
+import {
+  countSpareVoters,
+  listVoterIds,
+  pruneServerLoss,
+  recordServerLoss,
+} from "./server-losses.ts";
 
 /**
  * How long autopilot waits before removing a failed server when gossip is enabled. The timeout can
@@ -41,7 +48,8 @@ interface TrackedHealth {
 export class Autopilot {
   readonly #context: ServerContext;
   #tracked = new Map<NodeId, TrackedHealth>();
-  #pruneFailed = false;
+  /** The number of promotions since the last cleanup, each of which may replace a failed server. */
+  #promotions = 0;
   /**
    * The leader's applied index in the previous round. Servers are compared with it, because under
    * load even a healthy one applies a whole batch of entries later than the leader.
@@ -97,6 +105,7 @@ export class Autopilot {
   health(): OperatorHealth {
     const peers = new Set(this.#context.raft.status().configuration.servers.map(({ id }) => id));
     const removed = this.#context.state.workloads.cluster().value?.removedAgents;
+    const replication = this.#context.replication.getHealth();
     const servers = this.#context.members
       .servers()
       .filter(
@@ -104,13 +113,16 @@ export class Autopilot {
       )
       .filter(({ id, status }) => status !== "left" || this.#tracked.get(id)?.health.voter)
       .map((member) => this.#tracked.get(member.id)?.health)
-      .filter((health) => health !== undefined);
+      .filter((health) => health !== undefined)
+      // A round may be waiting for a commit, so this part of the health must not depend on one.
+      .map((health) =>
+        canCommit(replication, health.id) ? health : { ...health, healthy: false },
+      );
     const voters = servers.filter((server) => server.voter);
     const healthyVoters = voters.filter((server) => server.healthy).length;
-    const quorum = Math.floor(voters.length / 2) + 1;
     return {
       healthy: servers.length > 0 && servers.every((server) => server.healthy),
-      failureTolerance: Math.max(0, healthyVoters - quorum),
+      failureTolerance: Math.max(0, countSpareVoters(voters.length, healthyVoters)),
       servers,
     };
   }
@@ -124,6 +136,7 @@ export class Autopilot {
     if (!term.closed) await this.#removeDemoted();
     if (!term.closed) await this.#forceLeaveRemoved();
     if (!term.closed && this.config().cleanupDeadServers) await this.#removeDeadServers();
+    if (!term.closed) await pruneServerLoss(this.#context);
   }
 
   async #updateHealth(): Promise<void> {
@@ -214,9 +227,10 @@ export class Autopilot {
     const stableMs = this.config().serverStabilizationTimeMs;
     for (const [id, { health, since }] of this.#tracked) {
       if (!learners.has(id) || !health.healthy || clock.now() - since < stableMs) continue;
+      if (!canCommit(this.#context.replication.getHealth(), id)) continue;
       this.#context.logger.info("Server is stable, promoting it to voter", { server: health.name });
       await this.#context.raft.changeMembership({ kind: "promote", id });
-      this.#pruneFailed = true;
+      this.#promotions += 1;
     }
   }
 
@@ -301,13 +315,12 @@ export class Autopilot {
       ? Math.min(GOSSIP_DEAD_SERVER_TIMEOUT_MS, settings.deadAfterMs)
       : settings.deadAfterMs;
     const inTouch = this.#reachableServers();
+    const replacements = this.#promotions;
     const dead = members.filter(
       ({ id, status, failedForMs }) =>
-        status === "failed" &&
-        !inTouch.has(id) &&
-        (this.#pruneFailed || failedForMs >= deadAfterMs),
+        status === "failed" && !inTouch.has(id) && (replacements > 0 || failedForMs >= deadAfterMs),
     );
-    this.#pruneFailed = false;
+    this.#promotions = 0;
     const voters = members.filter((member) => member.voter).length;
     const deadVoters = dead.filter((member) => member.voter).length;
     if (dead.length === 0) return;
@@ -320,11 +333,23 @@ export class Autopilot {
       return;
     }
     for (const member of dead) {
+      if (!this.#canCommitWithout(member.id)) continue;
+      await recordServerLoss(this.#context, member, replacements);
+      // That write may have waited until this very server returned.
+      if (this.#reachableServers().has(member.id)) continue;
       this.#context.logger.info("Removing dead server", { server: member.name, id: member.id });
       if (this.#context.raft.status().configuration.servers.some(({ id }) => id === member.id))
         await this.#context.raft.changeMembership({ kind: "remove", id: member.id });
       await source.forceLeave(member.name);
     }
+  }
+
+  /** A removal takes effect before it commits, after which the server's return would not help. */
+  #canCommitWithout(id: NodeId): boolean {
+    const replication = this.#context.replication.getHealth();
+    const others = listVoterIds(this.#context).filter((other) => other !== id);
+    const working = others.filter((other) => canCommit(replication, other));
+    return countSpareVoters(others.length, working.length) >= 0;
   }
 }
 
@@ -370,6 +395,7 @@ export async function admitServer(
         id,
         before: before.id,
       });
+      await recordServerLoss(context, before);
       await raft.changeMembership({ kind: "remove", id: before.id });
     }
     checkServerCanJoin(context, stats, address);

@@ -29,6 +29,8 @@ import { SERF_CHECK_ID, UnlistedNodeTracker } from "./unlisted-nodes.ts";
 
 /** The pause between back-to-back reconciliations, as a multiple of the previous run's duration. */
 const RECONCILE_THROTTLE_MULTIPLIER = 4;
+/** A run that has waited out a stall of the store must not freeze the catalog after it. */
+const MAX_RECONCILE_PAUSE_MS = 5_000;
 /**
  * Number of members that are reconciled concurrently. The batch is large enough to share a Raft
  * round trip, and small enough not to block the event loop for long.
@@ -142,7 +144,10 @@ export class MemberReconciler {
         if (this.#rerun)
           await sleepUnlessAborted(
             clock,
-            RECONCILE_THROTTLE_MULTIPLIER * (clock.now() - startedAt),
+            Math.min(
+              RECONCILE_THROTTLE_MULTIPLIER * (clock.now() - startedAt),
+              MAX_RECONCILE_PAUSE_MS,
+            ),
             term.signal,
           );
       } while (this.#rerun && !term.closed);

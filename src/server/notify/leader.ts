@@ -48,6 +48,8 @@ export async function notifyAsLeader(
   });
   let logged: ReadonlyMap<string, string> = new Map();
   const scan = async (): Promise<void> => {
+    // `quorum.ts` reports a stall. Heartbeats stop, so that an outside monitor notices it too.
+    if (context.replication.getHealth()?.isStalled === true) return;
     const needsProblems = state.notifications
       .listReceivers()
       .some(({ spec }) => spec.type !== "heartbeat");

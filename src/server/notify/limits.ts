@@ -41,6 +41,8 @@ export const MAX_MESSAGE_GAP_MS = 60_000;
 export const ELECTION_GRACE_MS = 5_000;
 /** How often each server checks whether it has a leader. */
 export const QUORUM_CHECK_INTERVAL_MS = 1_000;
+/** How long a message about an outage waits for the local disk, which may be the cause. */
+export const NOTICE_SAVE_TIMEOUT_MS = 1_000;
 /** A server that does not respond within this time is not expected to report a lost quorum. */
 export const SERVER_PROBE_TIMEOUT_MS = 2_000;
 

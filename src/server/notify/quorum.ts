@@ -1,11 +1,17 @@
-import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, waitAtMost } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { getProblemId, type NotifiedProblem, quote, toProblemText } from "../../model/index.ts";
+import { type ClusterProblem, getProblemId, type NotifiedProblem } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
+import { findWriteOutage, getLocalEvidence } from "../overview/store-health.ts";
 import { CourierPool } from "./couriers.ts";
-import { ELECTION_GRACE_MS, QUORUM_CHECK_INTERVAL_MS, SERVER_PROBE_TIMEOUT_MS } from "./limits.ts";
-import type { Notice } from "./planner.ts";
+import {
+  ELECTION_GRACE_MS,
+  NOTICE_SAVE_TIMEOUT_MS,
+  QUORUM_CHECK_INTERVAL_MS,
+  SERVER_PROBE_TIMEOUT_MS,
+} from "./limits.ts";
+import type { Notice, NoticeChange } from "./planner.ts";
 import type { MessageSender } from "./sender.ts";
 import { type Sighting, toNotifiedProblem } from "./sightings.ts";
 import { listActiveSilences } from "./store.ts";
@@ -13,9 +19,10 @@ import { listActiveSilences } from "./store.ts";
 const NOTICE_FILE = "quorum-notices.json";
 
 /**
- * Reports that this server has no leader, and later that it has one again. Without a quorum nothing
- * can be written to the store, so the receivers come from this server's copy, and the notices are
- * kept in a file. Of the servers that can reach each other, only the one with the lowest ID reports.
+ * Reports that the store cannot commit, and later that it can again. Nothing can be written to it
+ * meanwhile, so the receivers come from this server's copy, and the notices are kept in a file. A
+ * leader reports its own stall. Of the servers without a leader that can reach each other, only the
+ * one with the lowest ID reports.
  */
 export async function reportQuorumLoss(
   context: ServerContext,
@@ -29,27 +36,31 @@ export async function reportQuorumLoss(
     clock,
     logger: context.logger.named("notify"),
     listNotices: (receiver) => file.list(receiver),
-    // A receiver has at most one notice here, so there is one change.
-    writeNotices: (receiver, [change]) =>
-      file.set(
-        receiver,
-        change === undefined || change.phase === "deleted"
-          ? undefined
-          : { phase: change.phase, problem: change.problem },
-      ),
+    writeNotices: (receiver, changes) => file.write(receiver, changes),
     recordFailure: async () => undefined,
     send: ({ spec }, notices) => sender.send(spec, notices, signal),
   });
-  let lostAt: number | undefined;
+  /** The forms that the current outage has taken. None of them ends before the outage does. */
+  const forms = new Map<
+    string,
+    { readonly startedAt: number; readonly problem: NotifiedProblem }
+  >();
   while (!signal.aborted) {
-    lostAt = context.leadership.view.leader === undefined ? (lostAt ?? clock.now()) : undefined;
-    const sightings: Sighting[] = [];
-    if (lostAt !== undefined) {
-      const lostMs = clock.now() - lostAt;
-      const problem = describeQuorumLoss(context, Math.round(clock.wall() - lostMs));
-      const isActive = lostMs >= ELECTION_GRACE_MS && (await isReporter(context, signal));
-      sightings.push({ problem, isActive });
+    const outage = findWriteOutage(context, getLocalEvidence(context));
+    let isDue = false;
+    if (outage === undefined) forms.clear();
+    else {
+      const startedAt = forms.get(outage.Code)?.startedAt ?? clock.now();
+      const lastedMs = clock.now() - startedAt;
+      const problem = describeOutage(context, outage, Math.round(clock.wall() - lastedMs));
+      forms.set(outage.Code, { startedAt, problem });
+      isDue =
+        outage.Code !== "no-leader" ||
+        (lastedMs >= ELECTION_GRACE_MS && (await isReporter(context, signal)));
     }
+    const sightings = [...forms].map(
+      ([code, { problem }]): Sighting => ({ problem, isActive: isDue && code === outage?.Code }),
+    );
     if (signal.aborted) return;
     const receivers = context.state.notifications
       .listReceivers()
@@ -60,21 +71,19 @@ export async function reportQuorumLoss(
   }
 }
 
-function describeQuorumLoss({ settings, raft }: ServerContext, Since: number): NotifiedProblem {
+function describeOutage(
+  { settings, raft }: ServerContext,
+  outage: ClusterProblem,
+  Since: number,
+): NotifiedProblem {
+  const problem = { ...outage, ID: getProblemId(outage), Since };
+  if (outage.Code !== "no-leader") return toNotifiedProblem(problem);
   const voters = raft.status().configuration.servers.filter(({ suffrage }) => suffrage === "voter");
   const names = voters.map(({ name }) => name).join(", ");
   const text =
     `Server ${settings.nodeName} cannot reach a leader. The cluster accepts no writes and ` +
     `replaces no tasks unless a majority of these servers can reach each other: ${names}`;
-  const problem = {
-    Code: "no-leader",
-    Severity: "critical",
-    Service: "",
-    Node: "",
-    Count: 1,
-    ...toProblemText(quote(text)),
-  } as const;
-  return toNotifiedProblem({ ...problem, ID: getProblemId(problem), Since });
+  return toNotifiedProblem({ ...problem, Message: `${text}\n${outage.Message}` });
 }
 
 /** Reports whether this server is a member, and no server with a lower ID responds. */
@@ -99,12 +108,13 @@ async function isReporter(context: ServerContext, signal: AbortSignal): Promise<
 
 /**
  * This server's notices, by receiver. The file lets a server report the end of an outage during
- * which it was restarted. A disk error is only logged, because it must not hold back a message.
+ * which it was restarted. A disk that fails or hangs must not hold back a message.
  */
 class NoticeFile {
   readonly #context: ServerContext;
   readonly #path: string | undefined;
-  #notices = new Map<string, Notice>();
+  #notices: readonly (readonly [receiver: string, notice: Notice])[] = [];
+  #isSaveQueued = false;
   #saved: Promise<void> = Promise.resolve();
 
   constructor(context: ServerContext, directory: string) {
@@ -115,27 +125,34 @@ class NoticeFile {
   load(): Promise<void> {
     return this.#access(async (path) => {
       const content = await this.#context.platform.files.read(path);
-      if (content !== undefined) this.#notices = new Map(JSON.parse(content.toString()));
+      if (content !== undefined) this.#notices = JSON.parse(content.toString());
     });
   }
 
   list(receiver: string): readonly Notice[] {
-    const notice = this.#notices.get(receiver);
-    return notice === undefined ? [] : [notice];
+    return this.#notices.flatMap(([name, notice]) => (name === receiver ? notice : []));
   }
 
-  set(receiver: string, notice: Notice | undefined): Promise<void> {
+  async write(receiver: string, changes: readonly NoticeChange[]): Promise<void> {
+    for (const { phase, problem } of changes) {
+      const others = this.#notices.filter(
+        ([name, notice]) => name !== receiver || notice.problem.id !== problem.id,
+      );
+      this.#notices = phase === "deleted" ? others : [...others, [receiver, { phase, problem }]];
+    }
+    if (!this.#isSaveQueued) this.#saved = this.#saved.then(() => this.#save());
+    this.#isSaveQueued = true;
+    await waitAtMost(this.#context.platform.clock, NOTICE_SAVE_TIMEOUT_MS, this.#saved);
+  }
+
+  #save(): Promise<void> {
     const { files } = this.#context.platform;
-    if (notice === undefined) this.#notices.delete(receiver);
-    else this.#notices.set(receiver, notice);
-    this.#saved = this.#saved.then(() =>
-      this.#access((path) =>
-        this.#notices.size === 0
-          ? files.remove(path)
-          : files.replace(path, Buffer.from(JSON.stringify([...this.#notices]))),
-      ),
+    this.#isSaveQueued = false;
+    return this.#access((path) =>
+      this.#notices.length === 0
+        ? files.remove(path)
+        : files.replace(path, Buffer.from(JSON.stringify(this.#notices))),
     );
-    return this.#saved;
   }
 
   async #access(operation: (path: string) => Promise<void>): Promise<void> {

@@ -1,6 +1,8 @@
 // The problems that are not in the replicated state, so that a follower must ask the leader.
+
 import { waitAtMost } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type ClusterProblem,
   type Explanation,
@@ -13,6 +15,7 @@ import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "../limits.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { listQuotaProblems } from "../quota/problems.ts";
 import type { WorkloadStateView } from "../state/index.ts";
+import type { StoreEvidence } from "./store-health.ts";
 
 /** Returns the problems that this server knows of because it is the leader. */
 export async function listLeaderProblems(
@@ -81,20 +84,42 @@ function describeBackend(view: WorkloadStateView, id: string, port: number) {
   };
 }
 
-/** Returns the leader's problems, or none if it is unreachable or runs an older release. */
-export async function fetchLeaderProblems(
+type LeaderReport = Omit<StoreEvidence, "canReadNode"> & {
+  readonly problems: readonly ClusterProblem[];
+};
+
+/** Asks the leader about replication and, given a caller's `options`, for its problems. */
+export async function fetchLeaderReport(
   context: ServerContext,
   orchestrator: OrchestratorService | undefined,
-  options: WriteOptions,
-): Promise<readonly ClusterProblem[]> {
+  options: WriteOptions | undefined,
+): Promise<LeaderReport> {
   const { raft, rpc, platform } = context;
   const { id, leader } = raft.status();
-  if (leader === undefined || leader.id === id) return listLeaderProblems(context, orchestrator);
-  try {
-    const call = rpc.call(leader, "Internal.LeaderProblems", { options });
-    return (await waitAtMost(platform.clock, LEADER_PROBLEMS_TIMEOUT_MS, call)) ?? [];
-  } catch (error) {
-    crashOnBug(error);
-    return [];
+  if (leader === undefined || leader.id === id) {
+    const problems = options ? await listLeaderProblems(context, orchestrator) : [];
+    const replication = context.replication.getHealth();
+    return { problems, replication, isLeaderSilent: replication === undefined };
   }
+  const wait = <T>(call: Promise<T>) =>
+    waitAtMost(platform.clock, LEADER_PROBLEMS_TIMEOUT_MS, call).catch(
+      (error: unknown) => void crashOnBug(error),
+    );
+  const [stats, problems] = await Promise.all([
+    wait(rpc.call(leader, "Status.Server", {})),
+    options
+      ? wait(rpc.call(leader, "Internal.LeaderProblems", { options }).catch(allowOlderLeader))
+      : [],
+  ]);
+  const isLeading = stats !== undefined && (stats.raft?.role ?? "leader") === "leader";
+  return {
+    problems: problems ?? [],
+    replication: stats?.replication,
+    isLeaderSilent: !isLeading || problems === undefined,
+  };
+}
+
+function allowOlderLeader(error: unknown): readonly ClusterProblem[] {
+  if (error instanceof KvorumError && error.code === "not-found") return [];
+  throw error;
 }

@@ -8,6 +8,7 @@ import {
   type Check,
   type ClusterOverview,
   type ClusterProblem,
+  definesProbe,
   explain,
   getCaller,
   getCheckKey,
@@ -31,7 +32,14 @@ import { MAX_OVERVIEW_ITEMS, MAX_OVERVIEW_NODES, MAX_PROBLEM_EFFECTS } from "../
 import type { OrchestratorService, WorkloadSummary } from "../orchestrator-service.ts";
 import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
-import { fetchLeaderProblems, listLeaderProblems } from "./leader-problems.ts";
+import { fetchLeaderReport, listLeaderProblems } from "./leader-problems.ts";
+import {
+  buildNodeProblem,
+  getLocalEvidence,
+  getQuorum,
+  listStoreProblems,
+  type StoreEvidence,
+} from "./store-health.ts";
 import { selectTenantWorkloads } from "./tenant-overview.ts";
 import { createRunningCheckTest, isEsmCheck, isExternalNode } from "./unchecked-nodes.ts";
 
@@ -97,10 +105,14 @@ export async function readClusterOverview(
       : NO_WORKLOADS;
   const scheduled = summary ?? tenant;
   const { rollouts, services, runningTasks } = scheduled;
-  const fetched =
-    canReadOperator || (workloads && isTenant)
-      ? await fetchLeaderProblems(context, orchestrator, options)
-      : [];
+  const mayListProblems = canReadOperator || (workloads && isTenant === true);
+  const report = await fetchLeaderReport(
+    context,
+    orchestrator,
+    mayListProblems ? options : undefined,
+  );
+  const fetched = report.problems;
+  const evidence = { ...report, canReadNode: (name: string) => canRead("node", name) };
   const leaderProblems = workloads ? fetched : fetched.filter(isQuotaProblem);
   isPartial ||= leaderProblems.length < fetched.length;
   const otherProblems = [
@@ -108,7 +120,7 @@ export async function readClusterOverview(
     ...(authorizer ? filterLeaderProblems(authorizer, leaderProblems) : leaderProblems),
   ];
   const found = await context.computedReads.run(queued, () =>
-    inspectCluster(context, summary, otherProblems, { canRead, canReadOperator }),
+    inspectCluster(context, summary, otherProblems, { canRead, canReadOperator, evidence }),
   );
   const problems =
     service === ""
@@ -134,9 +146,9 @@ export async function readClusterOverview(
     ...(conditions === true && {
       Conditions: {
         Services: adjustConditions(scheduled, otherProblems),
-        Nodes: [...scheduled.nodes, ...found.nodes.filter(isUnchecked)].map(
-          ({ Name, Condition }) => ({ Name, Condition }),
-        ),
+        Nodes: found.nodes
+          .filter((node) => node.ID !== "" || isUnchecked(node))
+          .map(({ Name, Condition }) => ({ Name, Condition })),
       },
     }),
   };
@@ -173,7 +185,10 @@ export async function listClusterProblems(
 ): Promise<readonly ReportedProblem[]> {
   const summary = await orchestrator?.summarize();
   const leaderProblems = await listLeaderProblems(context, orchestrator);
-  const { problems } = await inspectCluster(context, summary, leaderProblems, FULL_VISIBILITY);
+  const { problems } = await inspectCluster(context, summary, leaderProblems, {
+    ...FULL_VISIBILITY,
+    evidence: getLocalEvidence(context),
+  });
   return new TimeSlicer(context.platform.clock).drive(mapInSteps(problems, shortenMessage));
 }
 
@@ -182,22 +197,25 @@ async function inspectCluster(
   context: ServerContext,
   summary: WorkloadSummary | undefined,
   otherProblems: readonly ClusterProblem[],
-  { canRead, canReadOperator }: Visibility,
+  { canRead, canReadOperator, evidence }: Visibility & { readonly evidence: StoreEvidence },
 ): Promise<{
   readonly quorum: OverviewQuorum;
   readonly nodes: readonly OverviewNode[];
   readonly problems: readonly ReportedProblem[];
 }> {
   const scheduled = summary ?? NO_WORKLOADS;
-  const quorum = getQuorum(context, canRead);
+  const quorum = getQuorum(context, evidence);
   const slices = new TimeSlicer(context.platform.clock);
   const view = context.state.freeze();
   const failing = await slices.drive(listFailingChecks(view, canRead));
   const { agents, unattended } = await slices.drive(
     listAgentNodes(context, view, { scheduled: scheduled.nodes, failing, canRead }),
   );
+  const unsorted = [...scheduled.nodes, ...agents];
+  const absent = new Set(unsorted.filter(isAbsent).map(({ Name }) => Name));
+  const storeProblems = listStoreProblems(context, evidence, absent);
   const nodes = await slices.drive(
-    sortInSteps([...scheduled.nodes, ...agents], (a, b) => compareStrings(a.Name, b.Name)),
+    sortInSteps(markDegraded(unsorted, storeProblems), (a, b) => compareStrings(a.Name, b.Name)),
   );
   // Omit the failing checks of tasks, because the orchestrator already reports those failures in
   // more detail.
@@ -206,7 +224,7 @@ async function inspectCluster(
   );
   const quotaProblems = otherProblems.filter(isQuotaProblem);
   const found = [
-    ...listQuorumProblems(context, quorum, nodes),
+    ...storeProblems,
     ...(canReadOperator
       ? [
           ...listDiskProblems(context, canRead),
@@ -276,52 +294,6 @@ function* narrow(
   return parts;
 }
 
-function getQuorum({ raft, members }: ServerContext, canRead: CanRead): OverviewQuorum {
-  const { configuration, leader } = raft.status();
-  const alive = new Set(
-    members.servers().flatMap((each) => (each.status === "alive" ? each.id : [])),
-  );
-  const servers = configuration.servers.map(({ id, name, suffrage }) => ({
-    Name: name,
-    Leader: id === leader?.id,
-    Voter: suffrage === "voter",
-    Healthy: alive.has(id),
-  }));
-  const voters = servers.filter(({ Voter }) => Voter);
-  const spare = voters.filter(({ Healthy }) => Healthy).length - Math.floor(voters.length / 2) - 1;
-  const Servers = servers.filter(({ Name }) => canRead("node", Name));
-  return {
-    // The leader's address is public, but its name requires access to the node.
-    Leader: Servers.find(({ Leader }) => Leader)?.Name ?? leader?.address ?? "",
-    Voters: voters.length,
-    FailureTolerance: leader === undefined ? 0 : Math.max(0, spare),
-    Servers,
-  };
-}
-
-function listQuorumProblems(
-  context: ServerContext,
-  quorum: OverviewQuorum,
-  nodes: readonly OverviewNode[],
-): ClusterProblem[] {
-  const isExplained = (name: string): boolean =>
-    nodes.some((node) => node.Name === name && isAbsent(node));
-  const unhealthy = quorum.Servers.filter(({ Name, Healthy }) => !Healthy && !isExplained(Name));
-  return [
-    ...(quorum.Leader === "" ? [buildNoLeaderProblem(context)] : []),
-    ...unhealthy.map(({ Name }) => buildNodeProblem("server-unhealthy", Name)),
-  ];
-}
-
-function buildNoLeaderProblem({ leadership }: ServerContext): ClusterProblem {
-  const Since = leadership.leaderlessSince;
-  return {
-    ...buildNodeProblem("no-leader", ""),
-    Remedies: [explain("fix-no-leader")],
-    ...(Since !== undefined && { Since }),
-  };
-}
-
 function listDiskProblems({ raft }: ServerContext, canRead: CanRead): readonly ClusterProblem[] {
   const low = raft.listLowDisks();
   return raft
@@ -346,8 +318,16 @@ function listReceiverProblems({ state }: ServerContext): readonly ClusterProblem
   );
 }
 
-function buildNodeProblem(Code: ClusterProblem["Code"], Node: string): ClusterProblem {
-  return { Code, Severity: "critical", Service: "", Node, Message: "", Count: 1 };
+/** Marks the nodes that gossip reaches, but that cannot do their part in the store. */
+function markDegraded(
+  nodes: readonly OverviewNode[],
+  problems: readonly ClusterProblem[],
+): OverviewNode[] {
+  const faults = problems.filter(
+    ({ Code }) => Code === "calls-failing" || Code === "server-unhealthy",
+  );
+  const names = new Set(faults.map(({ Node }) => Node));
+  return nodes.map((node) => (names.has(node.Name) ? { ...node, Condition: "degraded" } : node));
 }
 
 function isDown({ Status }: OverviewNode): boolean {
@@ -436,8 +416,10 @@ function* listAgentNodes(
     yield;
     const { node } = row;
     const checks = isExternalNode(row) ? view.health.node(node).value : [];
-    const runnable = hasEsm ? checks : checks.filter(isHttpOrTcpCheck);
-    const idle = hasEsm ? [] : yield* filterInSteps(runnable, (check) => !isRunning(check));
+    const runnable = hasEsm ? checks : checks.filter(definesProbe);
+    const idle = hasEsm
+      ? []
+      : yield* filterInSteps(runnable, (check) => !isHttpOrTcpCheck(check) || !isRunning(check));
     const shown = idle.filter(({ serviceName }) => !serviceName || canRead("service", serviceName));
     unattended.push(...shown);
     const hasAgent = members.has(node) || view.health.findCheck(node, SERF_CHECK_ID) !== undefined;
@@ -488,7 +470,7 @@ function* groupFailingChecks(
     const remedy = isNeverRun && { Remedies: [explain("fix-unchecked")] };
     const notRun = unattendedKeys.has(getCheckKey(check)) && {
       Message: "",
-      Remedies: [explain("fix-check-not-run")],
+      Remedies: [explain(isHttpOrTcpCheck(check) ? "fix-check-not-run" : "fix-check-type")],
     };
     const problem = { ...buildCheckProblem(check), ...cause, ...remedy, ...notRun };
     const worst = group === undefined || compareProblems(problem, group) < 0 ? problem : group;

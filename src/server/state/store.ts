@@ -1,6 +1,6 @@
 import { markActivity } from "../../lib/util/activity.ts";
 import { assert } from "../../lib/util/assert.ts";
-import type { AutopilotConfig, TxnOp, TxnResponse } from "../../model/index.ts";
+import type { AutopilotConfig, ServerLossRow, TxnOp, TxnResponse } from "../../model/index.ts";
 import { ChangeLog } from "./change-log.ts";
 import { getRequiredLogVersion } from "./cluster-version.ts";
 import type { CommandDefinition } from "./command.ts";
@@ -216,6 +216,10 @@ export class StateStore implements TableReadContext {
     view.#generation = this.#generation;
     view.#recordedVersion = this.#recordedVersion;
     return view;
+  }
+
+  serverLoss(): ServerLossRow | undefined {
+    return this.tables.objects.rows.serverLosses.valuesUnder("")[0];
   }
 
   autopilot(watch?: WatchSet): IndexedResult<AutopilotConfig | undefined> {

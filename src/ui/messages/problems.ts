@@ -5,6 +5,18 @@ import type { LocalizedMessage } from "./text.ts";
 /** The titles of the overview's problems, by their code in the API. */
 export const PROBLEM_MESSAGES = {
   "no-leader": { en: "No leader", ru: "Нет лидера", zh: "没有领导者" },
+  "commits-stalled": {
+    en: "Writes do not commit",
+    ru: "Записи не фиксируются",
+    zh: "写入无法提交",
+  },
+  "redundancy-lost": { en: "Redundancy lost", ru: "Резервирование потеряно", zh: "冗余已丢失" },
+  "health-unknown": { en: "Health unknown", ru: "Состояние неизвестно", zh: "健康状况未知" },
+  "calls-failing": {
+    en: "Node cannot call the servers",
+    ru: "Узел не может обратиться к серверам",
+    zh: "节点无法调用服务器",
+  },
   "server-unhealthy": { en: "Server unhealthy", ru: "Сбой сервера", zh: "服务器异常" },
   "disk-low": { en: "Disk nearly full", ru: "Диск почти заполнен", zh: "磁盘即将用尽" },
   "store-full": { en: "Store quota reached", ru: "Квота хранилища исчерпана", zh: "存储配额已满" },

@@ -119,6 +119,19 @@ describe("external checks", () => {
     });
   });
 
+  it("are a problem if no agent runs their type, although they are passing [slow]", () =>
+    new Site().run(async (_, api) => {
+      const Check = {
+        Name: "rpc",
+        ServiceID: IDS[0],
+        Status: "passing",
+        Definition: { GRPC: "db:1" },
+      };
+      await api.put("catalog/register", { Node: "a-host", SkipNodeUpdate: true, Check });
+      await api.expect(OVERVIEW, "Problems.*.Remedies.0.Code", ["fix-check-type"], 2_000);
+      await api.expect(OVERVIEW, "Nodes.0.UncheckedServices", [IDS[0]]);
+    }));
+
   it("are no problem while consul-esm runs, under any service name [slow]", () =>
     new Site().run(async (_, api) => {
       await setTokens(api, "agent", "without", WITHOUT_DB);

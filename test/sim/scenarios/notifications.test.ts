@@ -3,27 +3,34 @@ import { it } from "node:test";
 import type { HttpClientRequest, OutboundHttpClient } from "../../../src/lib/platform/index.ts";
 import type { Api } from "../world/api.ts";
 import type { World } from "../world/interfaces.ts";
+import type { AgentWorld } from "../world/world.ts";
 import { expectWithin, runScenario } from "./scenario.ts";
 
 const DELAY_MS = 1_000;
 const WITHIN_MS = 60_000;
 const CHECK = "node/db/check-failing";
 const NO_LEADER = "cluster/no-leader";
+const STALLED = "cluster/commits-stalled";
+const HEARTBEAT_URL = "http://hook/alive";
 
 class Webhook implements OutboundHttpClient {
   /** The starts (`+ID`) and ends (`-ID`) that the webhook has accepted, with their message IDs. */
   readonly received: { readonly event: string; readonly messageId: string }[] = [];
   /** With `mute`, the webhook accepts a message, but its response never arrives. */
   state: "up" | "down" | "mute" = "up";
+  heartbeats = 0;
 
   list(id: string): string {
     return this.received.map(({ event }) => (event.slice(1) === id ? event[0] : "")).join("");
   }
 
   async request({
+    url,
     body = new Uint8Array(),
   }: HttpClientRequest): ReturnType<OutboundHttpClient["request"]> {
-    const { ID: messageId, Problems, Resolved } = JSON.parse(Buffer.from(body).toString());
+    if (url === HEARTBEAT_URL) this.heartbeats += 1;
+    const text = Buffer.from(body).toString() || "{}";
+    const { ID: messageId, Problems = [], Resolved = [] } = JSON.parse(text);
     if (this.state !== "down") {
       for (const { ID } of Problems) this.received.push({ event: `+${ID}`, messageId });
       for (const { ID } of Resolved) this.received.push({ event: `-${ID}`, messageId });
@@ -41,7 +48,7 @@ class Webhook implements OutboundHttpClient {
 
 /** Runs a script with a receiver. `archive` is a snapshot from before the receiver existed. */
 function runWithWebhook(
-  script: (parts: { world: World; api: Api; web: Webhook; archive: Buffer }) => Promise<void>,
+  script: (parts: { world: AgentWorld; api: Api; web: Webhook; archive: Buffer }) => Promise<void>,
 ): Promise<void> {
   const web = new Webhook();
   const settings = () => ({ performance: { raft_multiplier: 1 } });
@@ -130,4 +137,19 @@ it("a survivor reports a lost quorum once, and its end after a restart [slow]", 
     await expectWithin(world, WITHIN_MS, () => web.list(NO_LEADER) === "+-");
     await world.scheduler.sleep(2 * DELAY_MS);
     assert.equal(web.list(NO_LEADER), "+-");
+  }));
+
+it("a leader reports that writes do not commit, although its own disk hangs too [slow]", () =>
+  runWithWebhook(async ({ world, api, web }) => {
+    await api.put("notify/receiver/alive", { Type: "heartbeat", URL: HEARTBEAT_URL, Delay: "1s" });
+    await expectWithin(world, WITHIN_MS, () => web.heartbeats > 0);
+    for (const { disk } of world.servers) disk.slowMs = WITHIN_MS;
+    await api.send("PUT", "kv/a", "1");
+    await expectWithin(world, 10_000, () => web.list(STALLED) === "+");
+    const { heartbeats } = web;
+    await world.scheduler.sleep(10_000);
+    assert.equal(web.heartbeats, heartbeats);
+    for (const { disk } of world.servers) disk.slowMs = 0;
+    await expectWithin(world, WITHIN_MS, () => web.list(STALLED) === "+-");
+    await expectWithin(world, WITHIN_MS, () => web.heartbeats > heartbeats);
   }));

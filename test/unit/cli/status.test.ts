@@ -43,13 +43,21 @@ describe("status", () => {
       buildOverview([warning]),
       buildOverview([PROBLEM], true),
       buildOverview([], true),
+      buildOverview([{ ...warning, Code: "health-unknown" }]),
     ];
     const results: unknown[] = [];
     for (const answer of answers) {
       const { code, out } = await run(["status", "-format=json"], { request: OVERVIEW, answer });
       results.push(`${code} ${JSON.parse(out).Status}`);
     }
-    assert.deepEqual(results, ["0 ok", "0 ok", "1 warning", "2 critical", "3 unknown"]);
+    assert.deepEqual(results, [
+      "0 ok",
+      "0 ok",
+      "1 warning",
+      "2 critical",
+      "3 unknown",
+      "3 unknown",
+    ]);
     assert.equal((await run(["status"], { request: OVERVIEW, status: 500 })).code, 3);
     assert.equal((await run(["status", "-unknown"])).code, 3);
   });

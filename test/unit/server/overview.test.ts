@@ -60,6 +60,7 @@ describe("the overview of a cluster without the orchestrator", () => {
       access: { settings: { enabled: false } },
       platform: { clock: realClock },
       backupFailures: new Map(),
+      replication: { getHealth: () => ({ isStalled: false, followers: {} }) },
       problemStarts: new ProblemStartTracker(),
       computedReads: new FairQueue("computed", realClock),
       quota: {
@@ -90,6 +91,7 @@ function createLeaderContext(state: object): ServerContext {
   return {
     platform: { clock: realClock },
     backupFailures: new Map(),
+    replication: { getHealth: () => ({ isStalled: false, followers: {} }) },
     problemStarts: new ProblemStartTracker(),
     quota: {
       memory: { getStatus: () => ({ level: "ok" }) },
@@ -209,7 +211,11 @@ describe("the notifier's view of the cluster", () => {
       },
       catalog: { nodes: () => ({ value: [{ node: "n1" }] }) },
     };
-    const state = { freeze: () => view, notifications: { listReceivers: () => [] } };
+    const state = {
+      freeze: () => view,
+      serverLoss: () => undefined,
+      notifications: { listReceivers: () => [] },
+    };
     const problems = await listClusterProblems(createLeaderContext(state), undefined);
     const sightings = await new TimeSlicer(realClock).drive(listSightings(problems));
     assert.deepEqual(
@@ -254,7 +260,11 @@ describe("the notifier's view of the cluster", () => {
       },
       catalog: { nodes: () => ({ value: [] }) },
     };
-    const state = { freeze: () => view, notifications: { listReceivers: () => [] } };
+    const state = {
+      freeze: () => view,
+      serverLoss: () => undefined,
+      notifications: { listReceivers: () => [] },
+    };
     const problems = await listClusterProblems(createLeaderContext(state), undefined);
     assert.deepEqual(
       problems.map(({ ID, Severity }) => `${ID} ${Severity}`),

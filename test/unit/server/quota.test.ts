@@ -159,6 +159,11 @@ const AT_QUOTA: {
     admitted: [batch({ table: "configEntries" as const, seen: undefined, delete: "old" })],
     refused: [batch({ table: "configEntries", seen: 0, put: { id: "new" } } as never)],
   },
+  "losses.write": {
+    admitted: [
+      batch({ table: "serverLosses", seen: 0, put: { id: "voters", voters: 3 } } as never),
+    ],
+  },
   "notify.write": {
     admitted: [batch({ table: "notices", seen: 0, put: { id: "new", problem: {} } } as never)],
   },

@@ -9,7 +9,12 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { asNodeId } from "../../../lib/util/ids.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import type { JournalPayload } from "../../../model/index.ts";
-import { EXTERNAL_ACCESSOR_TAG, EXTERNAL_CHECKER_TAG } from "../../../model/index.ts";
+import {
+  CALL_FAILURE_TAG,
+  CERTIFICATE_EXPIRY_TAG,
+  EXTERNAL_ACCESSOR_TAG,
+  EXTERNAL_CHECKER_TAG,
+} from "../../../model/index.ts";
 import type { LanPoolMember, MemberSource, SuspectedMember } from "../../../server/index.ts";
 import { broadcastSyncRequest } from "../announcements.ts";
 import type { GossipPools } from "../options.ts";
@@ -159,6 +164,7 @@ export function toLanPoolMember(
   const advertised = parseServerTags(member);
   if (advertised === undefined && tags.get("role") !== "node") return undefined;
   const server = hasRelay && !tags.has(KVORUM_ROLE_TAG) ? undefined : advertised;
+  const expiry = tags.get(CERTIFICATE_EXPIRY_TAG) ?? "";
   return {
     id: asNodeId(tags.get("id") ?? ""),
     name,
@@ -170,6 +176,8 @@ export function toLanPoolMember(
     version: server?.build ?? "",
     expect: server?.expect ?? 0,
     bootstrap: server?.bootstrap ?? false,
+    ...(tags.has(CALL_FAILURE_TAG) && { callFailure: tags.get(CALL_FAILURE_TAG) }),
+    ...(/^\d{1,12}$/.test(expiry) && { certificateExpiresAt: Number(expiry) * 1_000 }),
     ...(tags.has(EXTERNAL_CHECKER_TAG) && { runsExternalChecks: true }),
     ...(tags.has(EXTERNAL_ACCESSOR_TAG) && { checkAccessorId: tags.get(EXTERNAL_ACCESSOR_TAG) }),
   };

@@ -81,6 +81,7 @@ const ESTIMATORS: { readonly [T in CommandType]: Estimator<CommandBodies[T]> } =
   "swarm.report": addsNothing,
   "acl.write": estimateBatch,
   "config.write": estimateBatch,
+  "losses.write": addsNothing,
   "notify.write": addsNothing,
   "history.retain": ({ retention }, { prefix, limits }) => [
     limits &&

@@ -68,6 +68,7 @@ export const OBJECT_COMMANDS = {
     "aclBindingRules",
   ]),
   "config.write": { ...defineWriteCommand(22, ["configEntries"]), since: 3 },
+  "losses.write": { ...defineWriteCommand(40, ["serverLosses"]), since: 9 },
   "notify.write": {
     ...defineWriteCommand(23, ["receivers", "silences", "notices"]),
     since: NOTIFICATION_LOG_VERSION,

@@ -4,11 +4,15 @@ import type {
   ConfigEntryRows,
   JournalPayload,
   NotificationRows,
+  ServerLossRow,
 } from "../../../model/index.ts";
 import type { WorkloadRows } from "../../../model/workload/index.ts";
 
 /** The row type of each object table. */
-export type ObjectRows = WorkloadRows & AclRows & ConfigEntryRows & NotificationRows;
+export type ObjectRows = WorkloadRows &
+  AclRows &
+  ConfigEntryRows &
+  NotificationRows & { readonly serverLosses: ServerLossRow };
 export type ObjectTableName = keyof ObjectRows;
 
 /**

@@ -1,5 +1,5 @@
-import { stringSchema, validateListedFields } from "../../../lib/util/schema.ts";
-import type { ConfigEntryRow } from "../../../model/index.ts";
+import { integerSchema, stringSchema, validateListedFields } from "../../../lib/util/schema.ts";
+import type { ConfigEntryRow, ServerLossRow } from "../../../model/index.ts";
 import { ACL_TABLES } from "./acl.ts";
 import { NOTIFICATION_TABLES } from "./notifications.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
@@ -17,6 +17,10 @@ export const OBJECT_TABLES: { readonly [T in ObjectTableName]: ObjectTable<Objec
       name: stringSchema,
       fields: stringSchema,
     }),
+  },
+  serverLosses: {
+    since: 9,
+    schema: validateListedFields<ServerLossRow>({ voters: integerSchema }),
   },
 };
 export const OBJECT_TABLE_NAMES = Object.keys(OBJECT_TABLES) as readonly ObjectTableName[];

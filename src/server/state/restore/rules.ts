@@ -72,6 +72,7 @@ export const OBJECT_RULES: { readonly [T in ObjectTableName]: ObjectRule<ObjectR
   receivers: "both",
   silences: "both",
   notices: "current",
+  serverLosses: "current",
   clusters: { merge: mergeCluster, fields: CLUSTER_FIELDS },
   nodes: { merge: mergeNodes, fields: NODE_FIELDS },
   aclTokens: { merge: mergeTokens, fields: "unchanged" },

@@ -107,7 +107,7 @@ function Subject({ problem }: { readonly problem: ClusterProblem }) {
   const { Code, Service, Node, Resource, Volume, Receiver } = problem;
   if (Receiver !== undefined) return <a href={buildHref("notifications")}>{Receiver}</a>;
   if (Volume !== undefined) return <a href={buildHref("volumes", Volume)}>{Volume}</a>;
-  if (/^(certificate|route)-/.test(Code))
+  if (/^(certificate|route)-/.test(Code) && (Service || Resource))
     return <a href={buildHref("routes")}>{Resource ?? Service}</a>;
   if (Resource !== undefined || problem.Deleted) return <b>{Resource ?? Service}</b>;
   if (Service !== "" && Code !== "check-failing") return <ServiceLink name={Service} />;

@@ -76,6 +76,7 @@ const LONG_BODIES: {
   "swarm.report": BOUNDED,
   "acl.write": BOUNDED,
   "config.write": BOUNDED,
+  "losses.write": BOUNDED,
   "notify.write": BOUNDED,
   "history.retain": BOUNDED,
   "history.trim": "the leader limits its rows",

@@ -1,0 +1,124 @@
+// An agent reports its own faults in gossip tags, which reach the servers when its calls do not.
+// A healthy agent has none of these tags.
+import type { GossipService } from "../../cluster/gossip/index.ts";
+import type { RpcTransport } from "../../cluster/rpc/index.ts";
+import {
+  type Clock,
+  getCertificateValidity,
+  getDelayUntilNextPeriodMs,
+  RecurringTask,
+  sleepUnlessAborted,
+  waitAtMost,
+} from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
+import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
+import { CALL_FAILURE_TAG, CERTIFICATE_EXPIRY_TAG } from "../../model/index.ts";
+import type { AgentTlsManager } from "./agent-security.ts";
+import type { ServerList } from "./server-list.ts";
+
+/** The pause before each probe, and its timeout. */
+const PROBE_INTERVAL_MS = 4_000;
+/** Outlasts the restart of a single server, or gossip's detection of its failure. */
+const FAILED_PROBES_BEFORE_REPORT = 3;
+/** All tags of an agent share 512 bytes. */
+const MAX_TAG_LENGTH = 160;
+const CERTIFICATE_CHECK_INTERVAL_MS = 10_000;
+/** The same as for the certificates of routes. */
+const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
+
+type TagOwner = Pick<GossipService, "stopped" | "localMember" | "setTags">;
+
+interface CallFailureReporterOptions {
+  readonly lan: TagOwner;
+  readonly rpc: RpcTransport;
+  readonly servers: ServerList;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/** Reports that no server accepts a client's calls. It probes only after a real call has failed. */
+export class CallFailureReporter {
+  readonly #options: CallFailureReporterOptions;
+  #isProbing = false;
+
+  constructor(options: CallFailureReporterOptions) {
+    this.#options = options;
+  }
+
+  recordFailure(): void {
+    const { signal } = this.#options;
+    if (this.#isProbing || signal.aborted) return;
+    this.#isProbing = true;
+    runInBackground(this.#probeUntilAccepted(signal), crashOnBug);
+  }
+
+  async #probeUntilAccepted(signal: AbortSignal): Promise<void> {
+    const { lan, clock, servers } = this.#options;
+    for (let probes = 1; ; probes++) {
+      await sleepUnlessAborted(clock, PROBE_INTERVAL_MS, signal);
+      if (signal.aborted) return;
+      // One probe is enough in the usual case, in which the agent has already failed over.
+      const targets = probes === 1 ? servers.all.slice(0, 1) : servers.all;
+      const errors = await Promise.all(targets.map(({ address }) => this.#probe(address)));
+      if (errors.length === 0 || errors.includes(undefined)) break;
+      if (probes === FAILED_PROBES_BEFORE_REPORT) setTag(lan, CALL_FAILURE_TAG, errors[0]);
+    }
+    setTag(lan, CALL_FAILURE_TAG, undefined);
+    this.#isProbing = false;
+  }
+
+  /** Makes a call that needs neither a token nor a leader, and returns its error. */
+  async #probe(address: string): Promise<string | undefined> {
+    const { rpc, clock } = this.#options;
+    try {
+      const call = rpc.call({ address }, "Status.Leader", { datacenter: "" });
+      const leader = await waitAtMost(clock, PROBE_INTERVAL_MS, call);
+      return leader === undefined ? `The server at ${address} does not respond` : undefined;
+    } catch (error) {
+      crashOnBug(error);
+      return getErrorMessage(error);
+    }
+  }
+}
+
+/**
+ * Reports that the agent's certificate expires soon. One that is known to be renewed may be
+ * short-lived, so it must also be in the last quarter of its lifetime.
+ */
+export function reportCertificateExpiry(
+  lan: TagOwner,
+  security: Pick<AgentTlsManager, "certificate" | "identity">,
+  { clock, autoReload }: { readonly clock: Clock; readonly autoReload: boolean },
+): Disposable {
+  const initial = security.certificate;
+  const check = async (): Promise<void> => {
+    const { certificate, identity } = security;
+    if (!certificate) return setTag(lan, CERTIFICATE_EXPIRY_TAG, undefined);
+    const { expiresAt, lifetimeMs } = getCertificateValidity(certificate);
+    const leftMs = expiresAt - clock.wall();
+    const isRenewed = identity !== undefined || autoReload || certificate !== initial;
+    const isDue = leftMs < CERTIFICATE_WARNING_MS && (!isRenewed || leftMs < lifetimeMs / 4);
+    setTag(lan, CERTIFICATE_EXPIRY_TAG, isDue ? `${expiresAt / 1_000}` : undefined);
+  };
+  const pauseMs = (): number =>
+    getDelayUntilNextPeriodMs(clock.now(), CERTIFICATE_CHECK_INTERVAL_MS);
+  const task = new RecurringTask({ clock, run: check, pauseMs, failed: crashOnBug });
+  // The cluster gets time to renew a certificate that ran out while the agent was stopped.
+  task.next(security.identity === undefined ? 0 : CERTIFICATE_CHECK_INTERVAL_MS);
+  return task;
+}
+
+/** Sets or deletes a tag, and shortens its value until it fits. */
+function setTag(lan: TagOwner, name: string, value: string | undefined): void {
+  if (lan.stopped || lan.localMember().tags.get(name) === value) return;
+  const tags = new Map(lan.localMember().tags);
+  if (value === undefined) tags.delete(name);
+  else tags.set(name, value.slice(0, MAX_TAG_LENGTH));
+  try {
+    lan.setTags(tags);
+  } catch (error) {
+    if (!(error instanceof BadRequestError) || !value) throw error;
+    setTag(lan, name, value.slice(0, value.length / 2));
+  }
+}

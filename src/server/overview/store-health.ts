@@ -1,0 +1,224 @@
+// Judges the store by outcomes: writes commit, each server stores them, and agents' calls succeed.
+import { formatGoJsonTime } from "../../lib/platform/index.ts";
+import {
+  type ClusterProblem,
+  type Explanation,
+  explain,
+  joinExplanations,
+  type OverviewQuorum,
+  quote,
+  type ReplicationHealth,
+  suggestAgentStart,
+  toProblemText,
+} from "../../model/index.ts";
+import type { ServerContext } from "../context.ts";
+import { countSpareVoters, findServerLoss, listVoterIds } from "../leader/server-losses.ts";
+import { canCommit, WRITE_OVERDUE_MS } from "../replication-monitor.ts";
+
+const OVERDUE_SECONDS = WRITE_OVERDUE_MS / 1_000;
+
+/** The evidence about the store, and the part of it that the caller may see. */
+export interface StoreEvidence {
+  /** `undefined` without a leader, or if the leader is silent or runs an older release. */
+  readonly replication: ReplicationHealth | undefined;
+  readonly isLeaderSilent: boolean;
+  canReadNode(name: string): boolean;
+}
+
+/** Returns this server's own evidence, without ACLs. */
+export function getLocalEvidence({ replication }: ServerContext): StoreEvidence {
+  return { replication: replication.getHealth(), isLeaderSilent: false, canReadNode: () => true };
+}
+
+export function buildNodeProblem(Code: ClusterProblem["Code"], Node: string): ClusterProblem {
+  return { Code, Severity: "critical", Service: "", Node, Message: "", Count: 1 };
+}
+
+function buildWarning(
+  code: ClusterProblem["Code"],
+  node: string,
+  reason: Explanation,
+  ...Remedies: readonly Explanation[]
+): ClusterProblem {
+  return {
+    ...buildNodeProblem(code, node),
+    Severity: "warning",
+    ...toProblemText(reason),
+    Remedies,
+  };
+}
+
+function suggestLog(node: string): Explanation {
+  return explain("fix-read-log", { node, command: "kvorum monitor" });
+}
+
+function suggestMembers(): Explanation {
+  return explain("fix-list-members", { command: "kvorum members" });
+}
+
+function listServers({ raft, members }: ServerContext, evidence: StoreEvidence) {
+  const { configuration, leader } = raft.status();
+  const alive = members.servers().filter(({ status }) => status === "alive");
+  return configuration.servers.map(({ id, name, address, suffrage }) => ({
+    id,
+    name,
+    // A server's address is public, but its name requires access to the node.
+    label: evidence.canReadNode(name) ? name : address,
+    isLeader: id === leader?.id,
+    isVoter: suffrage === "voter",
+    isAlive: alive.some((member) => member.id === id),
+    state: evidence.replication?.followers[id] ?? "current",
+  }));
+}
+
+export function getQuorum(context: ServerContext, evidence: StoreEvidence): OverviewQuorum {
+  const { replication, isLeaderSilent } = evidence;
+  const { leader } = context.raft.status();
+  const servers = listServers(context, evidence).map((server) => ({
+    Name: server.name,
+    Leader: server.isLeader,
+    Voter: server.isVoter,
+    Healthy: server.isAlive && canCommit(replication, server.id),
+  }));
+  const voters = servers.filter(({ Voter }) => Voter);
+  const spare = countSpareVoters(voters.length, voters.filter(({ Healthy }) => Healthy).length);
+  const commits = leader !== undefined && !isLeaderSilent && replication?.isStalled !== true;
+  const Servers = servers.filter(({ Name }) => evidence.canReadNode(Name));
+  return {
+    Leader: Servers.find(({ Leader }) => Leader)?.Name ?? leader?.address ?? "",
+    Voters: voters.length,
+    FailureTolerance: commits ? Math.max(0, spare) : 0,
+    Servers,
+  };
+}
+
+/** Lists the store's problems. `absent` names the nodes whose own state explains their silence. */
+export function listStoreProblems(
+  context: ServerContext,
+  evidence: StoreEvidence,
+  absent: ReadonlySet<string> = new Set(),
+): readonly ClusterProblem[] {
+  const ofCluster =
+    findWriteOutage(context, evidence) ?? findMissingEvidence(context, evidence, absent);
+  const ofPresentNodes = [
+    ...listServerProblems(context, evidence),
+    ...listAgentProblems(context),
+  ].filter(({ Node }) => !absent.has(Node));
+  const ofNodes = [...ofPresentNodes, ...listLostServers(context)];
+  return [
+    ...(ofCluster ? [ofCluster] : []),
+    ...ofNodes.filter(({ Node }) => evidence.canReadNode(Node)),
+  ];
+}
+
+/** Returns the problem that keeps all writes from committing, if there is one. */
+export function findWriteOutage(
+  context: ServerContext,
+  evidence: StoreEvidence,
+): ClusterProblem | undefined {
+  if (!context.raft.status().leader?.address) return buildNoLeaderProblem(context, evidence);
+  if (evidence.replication?.isStalled !== true) return undefined;
+  const voters = listServers(context, evidence).filter(({ isVoter }) => isVoter);
+  const late = voters.filter(({ state }) => state !== "current");
+  const hasMajority = countSpareVoters(voters.length, voters.length - late.length) >= 0;
+  const suspects = [...voters.filter(({ isLeader }) => isLeader && hasMajority), ...late];
+  const names = suspects.map(({ label }) => label).join(", ");
+  return {
+    ...buildNodeProblem("commits-stalled", ""),
+    ...toProblemText(explain("commits-stalled", { n: OVERDUE_SECONDS, names })),
+    Remedies: [suggestLog(names)],
+  };
+}
+
+function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): ClusterProblem {
+  const Since = context.leadership.leaderlessSince;
+  const causes = listServers(context, evidence).flatMap(({ id, name }) => {
+    const error = evidence.canReadNode(name) ? context.rpc.getDialError(id) : undefined;
+    return error === undefined ? [] : quote(`${name}: ${error}`);
+  });
+  const command = "kvorum operator raft recover -data-dir=DIRECTORY";
+  const recovery =
+    listVoterIds(context).length > 1 ? [explain("fix-lost-majority", { command })] : [];
+  return {
+    ...buildNodeProblem("no-leader", ""),
+    ...(causes.length > 0 && toProblemText(joinExplanations(causes))),
+    Remedies: [suggestMembers(), explain("fix-no-leader"), ...recovery],
+    ...(Since !== undefined && { Since }),
+  };
+}
+
+function findMissingEvidence(
+  context: ServerContext,
+  evidence: StoreEvidence,
+  absent: ReadonlySet<string>,
+): ClusterProblem | undefined {
+  const names = listServers(context, evidence)
+    .filter(({ name, isVoter, isAlive }) => isVoter && isAlive && !absent.has(name))
+    .flatMap(({ label, state }) => (state === "unconfirmed" ? label : []))
+    .join(", ");
+  if (names === "" && !evidence.isLeaderSilent) return undefined;
+  const reason =
+    names === "" ? explain("leader-silent") : explain("servers-unconfirmed", { names });
+  return buildWarning("health-unknown", "", reason, suggestMembers());
+}
+
+function listServerProblems(context: ServerContext, evidence: StoreEvidence): ClusterProblem[] {
+  return listServers(context, evidence).flatMap(({ name, isAlive, state }) => {
+    const problem = { ...buildNodeProblem("server-unhealthy", name), Remedies: [suggestLog(name)] };
+    if (!isAlive) return { ...problem, Remedies: [suggestAgentStart(name)] };
+    if (state === "silent") return { ...problem, ...toProblemText(explain("server-silent")) };
+    if (state !== "behind") return [];
+    const reason = explain("server-behind", { n: OVERDUE_SECONDS });
+    return buildWarning("server-unhealthy", name, reason, suggestLog(name));
+  });
+}
+
+function listLostServers(context: ServerContext): ClusterProblem[] {
+  const { voters: wanted, servers } = findServerLoss(context);
+  const reason = explain("server-lost", { n: listVoterIds(context).length, wanted });
+  return servers.map(({ id, name }) => {
+    const command = `kvorum operator raft remove-peer -id=${id}`;
+    return buildWarning(
+      "redundancy-lost",
+      name,
+      reason,
+      suggestAgentStart(name),
+      explain("fix-accept-size", { command }),
+    );
+  });
+}
+
+/** Lists the faults that live agents report through gossip. */
+function listAgentProblems({ members, settings, platform }: ServerContext): ClusterProblem[] {
+  const problems: ClusterProblem[] = [];
+  for (const { name: node, status, callFailure, certificateExpiresAt } of members.members()) {
+    if (status !== "alive") continue;
+    const isExpired =
+      certificateExpiresAt !== undefined && certificateExpiresAt <= platform.clock.wall();
+    const isIssued = settings.usesSwarmCertificates === true;
+    if (callFailure !== undefined) {
+      const rejoin = explain("fix-rejoin", { command: "kvorum swarm join-token worker" });
+      problems.push({
+        ...buildNodeProblem("calls-failing", node),
+        ...toProblemText(explain("calls-failing", { text: callFailure })),
+        Remedies: [suggestLog(node), ...(isIssued && isExpired ? [rejoin] : [])],
+      });
+    }
+    if (certificateExpiresAt === undefined) continue;
+    const reason = explain("agent-certificate-ends", {
+      time: formatGoJsonTime(certificateExpiresAt),
+    });
+    const remedy = isIssued
+      ? suggestLog(node)
+      : explain("fix-agent-certificate", { node, command: "kvorum reload" });
+    problems.push(
+      buildWarning(
+        isExpired ? "certificate-invalid" : "certificate-expiring",
+        node,
+        reason,
+        remedy,
+      ),
+    );
+  }
+  return problems;
+}

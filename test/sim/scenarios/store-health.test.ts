@@ -1,0 +1,192 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { ClusterOverview } from "../../../src/model/index.ts";
+import type { Api } from "../world/api.ts";
+import type { FeatureRun, WorldAgent } from "../world/interfaces.ts";
+import type { AgentWorld } from "../world/world.ts";
+import { runScenario } from "./scenario.ts";
+
+const WITHIN_MS = 60_000;
+const HANG_MS = 100_000;
+
+function listServers(world: AgentWorld) {
+  const leader = world.servers.find((server) => server === world.leader());
+  const [first, second] = world.servers.filter((server) => server !== leader);
+  assert.ok(leader && first && second);
+  return { leader, first, second };
+}
+
+async function readOverview(via: WorldAgent): Promise<ClusterOverview> {
+  return (await via.http("GET", "/v1/internal/ui/overview")).json();
+}
+
+/** Waits for a failure tolerance, and for exactly these problems as `CODE NODE`. */
+async function expectStatus(
+  world: AgentWorld,
+  via: WorldAgent,
+  tolerance: number,
+  ...problems: readonly string[]
+): Promise<ClusterOverview> {
+  const expected = [tolerance, ...problems.toSorted()].join();
+  let actual = "";
+  await world.until(async () => {
+    await world.scheduler.sleep(900);
+    const { Quorum, Problems } = await readOverview(via);
+    actual = [
+      Quorum.FailureTolerance,
+      ...Problems.map(({ Code, Node }) => `${Code} ${Node}`.trim()).sort(),
+    ].join();
+    return actual === expected;
+  }, WITHIN_MS);
+  assert.equal(actual, expected);
+  return readOverview(via);
+}
+
+function run(script: (world: AgentWorld, api: Api) => Promise<void>, servers = 3): Promise<void> {
+  const settings = () => ({ autopilot: { cleanup_dead_servers: true } });
+  return runScenario({ seed: 1, servers, clients: 0, settings }, async (world, api) => {
+    await expectStatus(world, world.getAgent(0), (servers - 1) / 2);
+    await script(world, api);
+  });
+}
+
+describe("the store's health [slow]", () => {
+  it("does not count a server whose disk hangs, and keeps the dead server that can end the outage", () =>
+    run(async (world, api) => {
+      const { leader, first, second } = listServers(world);
+      first.disk.slowMs = HANG_MS;
+      await api.put("kv/a", "1");
+      const hung = `server-unhealthy ${first.name}`;
+      const { Problems } = await expectStatus(world, second, 0, hung);
+      assert.match(Problems[0]?.Message ?? "", /disk/);
+      await api.expect("operator/autopilot/state", "FailureTolerance", 0);
+      second.crash(false);
+      await world.scheduler.sleep(30_000);
+      await expectStatus(
+        world,
+        leader,
+        0,
+        "commits-stalled",
+        hung,
+        `server-unhealthy ${second.name}`,
+      );
+      second.start();
+      await expectStatus(world, leader, 0, hung);
+      first.disk.slowMs = 0;
+      await expectStatus(world, leader, 1);
+    }));
+
+  it("is unknown while a new leader has no evidence about a server", () =>
+    run(async (world, api) => {
+      const { first, second } = listServers(world);
+      first.disk.slowMs = HANG_MS;
+      await api.expectStatus(200, "POST", `operator/raft/transfer-leader?id=${second.id}`);
+      await expectStatus(world, second, 0, "health-unknown");
+      await expectStatus(world, second, 0, `server-unhealthy ${first.name}`);
+    }));
+
+  it("is not OK on a follower whose leader does not answer", () =>
+    run(async (world) => {
+      const { leader, first } = listServers(world);
+      world.pause(leader, 10_000);
+      const { Problems } = await readOverview(first);
+      assert.ok(Problems.some(({ Code }) => Code === "health-unknown"));
+    }));
+
+  it("warns of a removed server through restarts and a restore, but not once it leaves on purpose", () =>
+    run(async (world, api) => {
+      const { leader, first, second } = listServers(world);
+      const { body } = await api.send("GET", "snapshot");
+      first.crash(true);
+      const lost = `redundancy-lost ${first.name}`;
+      await expectStatus(world, second, 0, lost);
+      assert.equal((await leader.http("PUT", "/v1/snapshot", { body })).status, 200);
+      await expectStatus(world, second, 0, lost);
+      for (const server of [leader, second]) server.restart();
+      await world.scheduler.sleep(20_000);
+      await expectStatus(world, second, 0, lost);
+      first.start();
+      await expectStatus(world, second, 1);
+      first.stop(true);
+      await expectStatus(world, second, 0);
+    }));
+
+  it("warns of each lost server until the operator accepts the size", () =>
+    run(async (world) => {
+      const { leader, first, second } = listServers(world);
+      const accept = async ({ id }: WorldAgent) =>
+        (await leader.http("DELETE", `/v1/operator/raft/peer?id=${id}`)).status;
+      for (const server of [first, second]) server.crash(true);
+      await expectStatus(
+        world,
+        leader,
+        1,
+        `redundancy-lost ${first.name}`,
+        `redundancy-lost ${second.name}`,
+      );
+      first.start();
+      await expectStatus(world, leader, 1, `redundancy-lost ${second.name}`);
+      assert.equal(await accept(second), 200);
+      await expectStatus(world, leader, 1);
+      assert.equal(await accept(second), 500);
+    }, 5));
+
+  it("says why the other servers cannot be reached when there is no leader", () =>
+    run(async (world) => {
+      const { leader, first, second } = listServers(world);
+      for (const server of [first, second]) server.crash(false);
+      await world.scheduler.sleep(15_000);
+      const [problem] = (await readOverview(leader)).Problems;
+      assert.match(problem?.Message ?? "", new RegExp(`${first.name}: .*refused`, "i"));
+      assert.equal(problem?.Remedies?.at(-1)?.Code, "fix-lost-majority");
+    }));
+
+  it("raises no alarm during a rolling restart on slow disks", () =>
+    run(async (world) => {
+      for (const { disk } of world.servers) disk.slowMs = 100;
+      for (const server of world.servers) {
+        server.restart();
+        for (let second = 0; second < 15; second++) {
+          await world.scheduler.sleep(1_000);
+          const leader = world.leader();
+          if (leader === undefined || leader === server) continue;
+          await leader.http("PUT", "/v1/kv/a", { body: `${second}` });
+          const { Problems } = await readOverview(leader);
+          assert.deepEqual(
+            Problems.filter(({ Code }) => Code !== "health-unknown"),
+            [],
+          );
+        }
+      }
+    }));
+
+  it("writes nothing in an idle cluster", () =>
+    runScenario({ seed: 1, settings: () => ({ disable_coordinates: true }) }, async (world) => {
+      const { leader, first } = listServers(world);
+      await world.scheduler.sleep(20_000);
+      const index = leader.server?.raft.status().lastLogIndex ?? assert.fail();
+      await world.scheduler.sleep(30_000);
+      await expectStatus(world, first, 1);
+      assert.equal(leader.server?.raft.status().lastLogIndex, index);
+    }));
+
+  it("names a node that gossip reaches, but whose calls fail", () => {
+    let isBlocked = false;
+    const extendPlatform: FeatureRun["extendPlatform"] = (_run, { network }) => ({
+      network: {
+        ...network,
+        connect: (address, ...rest) =>
+          network.connect(isBlocked ? address.replace(":8300", ":1") : address, ...rest),
+      },
+    });
+    return runScenario({ seed: 1, servers: 1, clients: 1, extendPlatform }, async (world) => {
+      const [server, client] = [world.getAgent(0), world.getAgent(1)];
+      isBlocked = true;
+      client.restart();
+      const { Nodes } = await expectStatus(world, server, 0, `calls-failing ${client.name}`);
+      assert.equal(Nodes.find(({ Name }) => Name === client.name)?.Condition, "degraded");
+      isBlocked = false;
+      await expectStatus(world, server, 0);
+    });
+  });
+});

@@ -76,4 +76,56 @@ export const AREAS: readonly Area[] = [
       "orchestrator/control/volume-removal",
     ],
   },
+  {
+    name: "streams",
+    sources: [
+      "server/endpoints/changes.ts",
+      "server/state/change-log.ts",
+      "server/state/tables/instance-changes.ts",
+    ],
+    tests: [
+      "server/state/change-log",
+      "server/state/history",
+      "server/access/changes",
+      "api/consul/changes",
+    ],
+  },
+  {
+    name: "history",
+    sources: ["server/history/endpoints.ts", "server/state/history/"],
+    tests: ["server/state/history", "cli/kv-history"],
+  },
+  {
+    name: "restore",
+    sources: ["server/state/restore/"],
+    tests: ["server/state/restore-", "server/state/snapshot", "orchestrator/volume-restore"],
+  },
+  {
+    name: "volume-placement",
+    sources: [
+      "orchestrator/plan/volumes/volume-search.ts",
+      "orchestrator/plan/volumes/volume-placement.ts",
+    ],
+    tests: [
+      "orchestrator/volumes",
+      "orchestrator/volume-adoption",
+      "orchestrator/volume-restore",
+      "orchestrator/volume-takeover",
+    ],
+  },
+  {
+    name: "revisions",
+    sources: ["orchestrator/plan/updates/revision"],
+    tests: ["orchestrator/plan/revision-sizes", "orchestrator/rollouts", "orchestrator/updates"],
+  },
+  {
+    name: "acl-filters",
+    sources: ["server/access/visible.ts", "server/access/access.ts"],
+    tests: [
+      "server/access/access",
+      "server/access/changes",
+      "server/access/enforcement",
+      "server/access/read-paths/",
+    ],
+  },
 ];

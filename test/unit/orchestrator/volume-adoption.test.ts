@@ -430,3 +430,66 @@ describe("why", () => {
     assert.match(why(swarm), /^0 of 1 replica runs/);
   });
 });
+
+it("a new service follows a moved volume, and ignores its stale copy", async () => {
+  await using swarm = await VolumeSwarm.create();
+  const options = { mounts: [volume("data")] };
+  const to = (await deploy(swarm, options)) === "h3" ? "h2" : "h3";
+  assert(await swarm.move(getOnlyVolumeId(swarm), to));
+  await swarm.run(500);
+  await swarm.control("Service.Remove", { target: "db" });
+  await swarm.run(500);
+  await swarm.deploy("successor", options);
+  await swarm.run(500);
+  assert.equal(swarm.hosts("successor"), to);
+});
+
+describe("the search for a new service's data", () => {
+  const DIRECTORY = { project: "shop", mounts: [bind("/srv/data")] };
+
+  for (const [title, labels] of [
+    ["no labels", {}],
+    ["another service's labels", { service: "other", slot: 2 }],
+  ] as const)
+    it(`gives each Swarm replica one of as many copies with ${title}`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      swarm.seed("h2", "data", labels);
+      swarm.seed("h3", "data");
+      await swarm.run(100);
+      const hosts = await deploy(swarm, { mounts: [volume("data")], replicas: 2 });
+      assert.deepEqual(hosts.match(/h\d/g)?.sort(), ["h2", "h3"]);
+    });
+
+  it("does not choose between two copies by the slot of another service", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h2", "data", { service: "other", slot: 1 });
+    swarm.seed("h3", "data");
+    await swarm.run(100);
+    assert.equal(await deploy(swarm, { mounts: [volume("data")] }), "");
+  });
+
+  it("does not wait for a node that is down if another has the directory", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h3", "/srv/data");
+    swarm.setPower("h2", false);
+    await swarm.run(500);
+    assert.equal(await deploy(swarm, DIRECTORY), "h3");
+  });
+
+  for (const host of ["h2", "h3"])
+    it(`prefers ${host} if a user has created the empty directory there`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      swarm.disk(host).set("/srv/data", { labels: {}, markers: new Map() });
+      assert.equal(await deploy(swarm, DIRECTORY), host);
+    });
+
+  it("does not offer the stale copy of a service's volume to a project", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const to = (await deploy(swarm, { mounts: [volume("data")] })) === "h3" ? "h2" : "h3";
+    assert(await swarm.move(getOnlyVolumeId(swarm), to));
+    await swarm.run(500);
+    await swarm.control("Service.Remove", { target: "db" });
+    await swarm.run(500);
+    assert.equal(await deploy(swarm, SHOP), to);
+  });
+});

@@ -43,9 +43,11 @@ export async function kvorum(command: string, input = ""): Promise<string> {
  * Runs a default-deny agent for the enclosing suite, and bootstraps it with the secret `ROOT`. The
  * other helpers in this file use that agent.
  */
-export function useAclAgent(): void {
+export function useAclAgent(aclSettings: object = {}): void {
   before(async () => {
-    const settings = { acl: { enabled: true, default_policy: "deny", tokens: { agent: ROOT } } };
+    const settings = {
+      acl: { enabled: true, default_policy: "deny", tokens: { agent: ROOT }, ...aclSettings },
+    };
     agent = await startAgent({ config: await loadConfig({ dev: true, settings }) });
     await until("a leader is elected", async () => (await json("GET status/leader")) !== "");
     await until("ACLs are bootstrapped", () => kvorum("acl bootstrap -", ROOT).catch(() => false));

@@ -139,3 +139,25 @@ for (const version of [undefined, 1])
     await swarm.run(4_000);
     assert.deepEqual(listImagesBySlot(swarm, "web"), Array(3).fill("app:1"));
   });
+
+it("a slot that loses both revisions of a paused update returns to the one that served", async () => {
+  let failingId: string | undefined;
+  await using swarm = createSwarm(2, {
+    ends: ({ id }) => (id === failingId ? "failed" : undefined),
+  });
+  const UpdateConfig = updateConfig({ Order: "start-first", Parallelism: 2 });
+  swarm.addService("web", { Mode: { Global: {} }, TaskTemplate: template(), Owner, UpdateConfig });
+  await swarm.run(2_000);
+  swarm.setImage("web", "broken");
+  await swarm.run(500);
+  const [failing, unready] = listActive(swarm, "web").filter((task) => !isTaskReady(task));
+  const node = swarm.view.nodes.get(unready?.nodeId ?? "")?.agentName ?? assert.fail();
+  swarm.setNode(node, { Availability: "drain" });
+  await swarm.run(500);
+  failingId = failing?.id;
+  await swarm.run(2_000);
+  assert.equal(countReady(swarm, "web"), 1);
+  swarm.setNode(node, { Availability: "active" });
+  await swarm.run(2_000);
+  assert.equal(countReady(swarm, "web"), 2);
+});

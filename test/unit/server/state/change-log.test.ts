@@ -86,3 +86,10 @@ describe("the change log", () => {
     }
   });
 });
+
+it("the change log dates its floor by the last change that it has dropped", () => {
+  const { log } = createStore();
+  log.append({ stamp: { timeMs: 5_000, writer: "" }, index: 3, changes: [log.get(0)] }, 1);
+  log.charge(MAX_CHANGE_LOG_BYTES);
+  assert.deepEqual([log.floor, log.floorTimeMs], [3, 5_000]);
+});

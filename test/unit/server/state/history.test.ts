@@ -217,3 +217,30 @@ describe("the history of keys", () => {
       );
   });
 });
+
+describe("durable history", () => {
+  const listActions = (harness: StoreHarness, prefix: string) =>
+    listVersions(harness, prefix).map((version) => `${version.action} ${version.key}`);
+
+  it("keeps the versions of other keys when one is purged", async () => {
+    const harness = createDurable();
+    for (const name of ["a/1", "a/2"]) harness.set(name);
+    assertDone(harness.run("history.purge", { key: key("a/1"), recurse: false }));
+    assert.deepEqual(listActions(await reload(harness), "a/"), [
+      "purge a/1",
+      "set a/2",
+      "start a/",
+    ]);
+  });
+
+  it("ends at a purge of the whole prefix, and stores none of its old values", async () => {
+    const harness = createDurable();
+    harness.set("a/1", "password");
+    harness.remove("a/1");
+    assertDone(harness.run("history.purge", { key: key("a/"), recurse: true }));
+    const copy = await reload(harness);
+    assert.deepEqual(listActions(copy, "a/"), ["purge-tree a/"]);
+    assert.ok(!Buffer.concat([...copy.store.snapshot().chunks()]).includes("password"));
+    assert.throws(() => listAt(copy, "a/", { index: 2 }), /only to index 4, because of a purge$/);
+  });
+});

@@ -85,7 +85,7 @@ export function createCluster(random: SimRandom) {
   };
 }
 
-function createNode(random: SimRandom, id: string) {
+export function createNode(random: SimRandom, id: string) {
   const name = random.pick(VOLUMES);
   const volume = {
     localName: random.pick([...SERVICES, "other"]),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { VolumeRow } from "../../../../src/model/workload/index.ts";
 import { SimRandom } from "../../../sim/engine/random.ts";
-import { createCluster, restoreRows } from "./random-restores.ts";
+import { createCluster, createNode, restoreRows } from "./random-restores.ts";
 
 const bindTo = (name: string) => ({ nodeId: name, agentId: name, hostname: name, index: 1 });
 const VOLUME = { id: "v", spec: { Name: "data", Labels: {} }, binding: bindTo("n1") };
@@ -41,5 +41,63 @@ describe("the restore of a volume that has never moved", () => {
   it("takes the snapshot's row before log version 9", () => {
     const { binding, data } = restoreVolume({}, { binding: bindTo("n2"), data: "required" }, 8);
     assert.deepEqual([binding?.nodeId, data], ["n1", undefined]);
+  });
+});
+
+describe("the restore of a volume whose restore hook was pending in the snapshot", () => {
+  const saved = { backup: { recovery: { id: "r1", hook: "load-dump" } } };
+
+  it("waits for the operator if the hook may have run since", () => {
+    for (const current of [undefined, {}]) {
+      const { backup, hold } = restoreVolume(saved, current);
+      assert.deepEqual([backup?.recovery, hold?.id], [{ id: "r1" }, "r1"]);
+    }
+  });
+
+  it("forgets the hook if it has finished", () => {
+    const { backup, hold } = restoreVolume(saved, { backup: {} });
+    assert.deepEqual([backup?.recovery, hold], [undefined, undefined]);
+  });
+
+  it("keeps the hook that is pending now", () => {
+    const recovery = { id: "r2", hook: "load-later-dump" };
+    assert.deepEqual(restoreVolume(saved, { backup: { recovery } }).backup?.recovery, recovery);
+  });
+});
+
+describe("the restore of a volume whose name has later data on other nodes", () => {
+  /** Returns the volume's node. `generations` describes the copies on n2 and the nodes after it. */
+  function findNode(FrontEnd: string, isEmpty: boolean, generations: readonly number[]) {
+    const copies = generations.map((generation) => ({
+      localName: "new",
+      name: "data",
+      generation,
+    }));
+    const nodes = [{ localName: "old", isEmpty }, ...copies].map((volume, at) => ({
+      ...createNode(new SimRandom(1), `n${at + 1}`),
+      inventory: { volumes: [volume] },
+    }));
+    const clusters = [createCluster(new SimRandom(1))];
+    const volumes = [
+      { ...VOLUME, spec: { ...VOLUME.spec, LocalName: "old", Owner: { FrontEnd } } },
+    ];
+    const { restored } = restoreRows({ clusters, volumes }, { clusters, nodes }, 9);
+    const row = restored.get("volumes")?.value[0] as VolumeRow;
+    return row.binding?.nodeId;
+  }
+
+  it("binds an empty claim to the copy that moved last", () => {
+    assert.equal(findNode("kubernetes", true, [1, 2, 0]), "n3");
+  });
+
+  it("does not choose between copies of one generation", () => {
+    assert.equal(findNode("kubernetes", true, [1, 1]), "n1");
+  });
+
+  it("leaves a claim that has data, and a project's volume, where they are", () => {
+    assert.deepEqual(
+      [findNode("kubernetes", false, [1]), findNode("compose", true, [1])],
+      ["n1", "n1"],
+    );
   });
 });

@@ -86,6 +86,10 @@ const kv: CommandGroup = {
   usage: "kv <subcommand> [options] [args]",
   help: "Reads and writes the key-value store. For example, to write a key, read it, show its metadata and delete it:\n\n    $ kvorum kv put config/limit 10\n    $ kvorum kv get config/limit\n    $ kvorum kv get -detailed config/limit\n    $ kvorum kv delete config/limit",
   commands: {
+    apply: createLeafCommand(
+      "Makes a prefix match a file or a folder (Kvorum only)",
+      async () => (await import("./keys/apply.ts")).kvApplyCommand,
+    ),
     delete: createLeafCommand(
       "Deletes a key or all keys under a prefix",
       async () => (await import("./consul/kv-delete.ts")).kvDeleteCommand,

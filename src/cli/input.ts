@@ -1,8 +1,10 @@
 // Reads what the user passes to a command: files, standard input and literal arguments. Every
 // function rejects with `FileError`.
-import { readFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { open, readdir, readFile, realpath, stat } from "node:fs/promises";
+import { join, sep } from "node:path";
 import { decodeText } from "../lib/util/encoding/text-file.ts";
-import { toFileError } from "../lib/util/file-error.ts";
+import { FileError, toFileError } from "../lib/util/file-error.ts";
 import type { Terminal } from "./command.ts";
 
 /** Reads a file unchanged. Use it for opaque data such as values and secrets. */
@@ -17,6 +19,56 @@ export async function readFileBytes(path: string): Promise<Buffer> {
 /** Reads a text file in any common encoding. */
 export async function readTextFile(path: string): Promise<string> {
   return decodeText(await readFileBytes(path), path);
+}
+
+/** Yields the lines of a UTF-8 file of any size. */
+export async function* readFileLines(path: string): AsyncGenerator<string> {
+  try {
+    const file = await open(path);
+    try {
+      yield* file.readLines();
+    } finally {
+      await file.close();
+    }
+  } catch (error) {
+    throw toFileError(error, "open", path);
+  }
+}
+
+export function fileExists(path: string): boolean {
+  return existsSync(path);
+}
+
+export async function isDirectory(path: string): Promise<boolean> {
+  try {
+    return (await stat(path)).isDirectory();
+  } catch (error) {
+    throw toFileError(error, "open", path);
+  }
+}
+
+/**
+ * Reads the files below a folder unchanged, by their relative paths. Skips names that begin with a
+ * dot. Refuses a link that leaves the folder, through which a repository could read any local file.
+ */
+export async function readFolder(folder: string): Promise<ReadonlyMap<string, Buffer>> {
+  const files = new Map<string, Buffer>();
+  const read = async (names: readonly string[], parents: readonly string[]): Promise<void> => {
+    const path = join(folder, ...names);
+    try {
+      const target = join(await realpath(path), sep);
+      if (!target.startsWith(parents[0] ?? "") || parents.includes(target))
+        throw new FileError(`${path} is a link that leaves the folder or forms a loop`);
+      const stats = await stat(path);
+      if (stats.isFile()) return void files.set(names.join("/"), await readFile(path));
+      for (const name of await readdir(path))
+        if (!name.startsWith(".")) await read([...names, name], [...parents, target]);
+    } catch (error) {
+      throw error instanceof FileError ? error : toFileError(error, "open", path);
+    }
+  };
+  await read([], []);
+  return files;
 }
 
 export async function readStdinText(terminal: Terminal): Promise<string> {

@@ -10,26 +10,22 @@ import {
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 import type { CallOptions, Client, Query } from "./client.ts";
 import { isTransient, StatusError } from "./errors.ts";
+import {
+  type BatchLimits,
+  getKeyBytes,
+  isCoordinationKey,
+  isQuotaRefusal,
+  planChanges,
+  type RestoreChange,
+  type RestoreEntry,
+  type StoredEntry,
+  splitIntoBatches,
+  UNREACHABLE_INDEX,
+  writeInBatches,
+} from "./key-plan.ts";
 import { decodeKvPair, type KvCallOptions, type KvPair } from "./kv.ts";
 import { sleepUnlessAborted } from "./sleep.ts";
 import { parseArrayInBatches } from "./split-array.ts";
-
-/** The parts of an entry that a restore brings back. Its lock is not among them. */
-export interface RestoreEntry extends Pick<KvPair, "key" | "value" | "flags"> {
-  /** The exact name of a key that is not UTF-8. */
-  readonly keyBytes?: Buffer;
-  readonly expiresAfterMs?: number | undefined;
-}
-
-export interface RestoreChange {
-  readonly action: "create" | "update" | "delete";
-  readonly key: string;
-  /** The entry to write, or to delete. */
-  readonly entry: RestoreEntry;
-  readonly current: KvPair | undefined;
-  /** A restore skips a locked key, because changing it could give the lock two holders. */
-  readonly isLocked: boolean;
-}
 
 export interface RestorePlan {
   readonly prefix: string;
@@ -40,8 +36,7 @@ export interface RestorePlan {
 
 type PurgedKeys = RestorePlan["purged"][number];
 
-const MAX_BATCH_KEYS = 500;
-const MAX_BATCH_BYTES = 512 * 1024;
+const TRANSACTION_LIMITS: BatchLimits = { keys: 500, bytes: 512 * 1024 };
 
 /** An index, a `Date`, or text: an index, an RFC 3339 time, or an age such as `10m`. */
 export type HistoryPoint = number | string | { toISOString(): string };
@@ -89,6 +84,8 @@ export interface RestoreResult {
 
 /** A restore outlasts an election, because its own writes may displace the history it came from. */
 const MAX_RESTORE_RETRIES = 30;
+/** Deleted keys free all their room only once the leader has reaped their tombstones. */
+const MAX_QUOTA_RETRIES = 2;
 const RESTORE_RETRY_MS = 1_000;
 
 /** Reads and restores earlier versions of keys. A point that is too old fails with status 409. */
@@ -128,32 +125,65 @@ export class HistoryClient {
     return this.#list(buildPath("entries", prefix), call, decodeEntry);
   }
 
-  /** Returns the changes that would return a prefix to a point, or to a list of entries. */
+  /** Fails with status 403 unless the token may write, and thus see, every key under a prefix. */
+  async checkWriteAccess(prefix: string, options: KvCallOptions = {}): Promise<void> {
+    await this.#send("PUT", buildPath("restore", prefix), { ...withQuery(options), body: "[]" });
+  }
+
+  /** Plans the return of a prefix, or with `recurse: false` one key, to a point or to entries. */
   async planRestore(
     prefix: string,
     to: HistoryPoint | readonly RestoreEntry[],
-    options: KvCallOptions = {},
+    options: KvCallOptions & { recurse?: boolean } = {},
   ): Promise<RestorePlan> {
-    // This checks access to the whole prefix. Otherwise, ACLs could hide keys from the plan.
-    await this.#send("PUT", buildPath("restore", prefix), { ...withQuery(options), body: "[]" });
+    await this.checkWriteAccess(prefix, options);
+    const { recurse = true } = options;
     const isPoint = typeof to !== "object" || "toISOString" in to;
-    const query = isPoint ? { at: formatPoint(to), recurse: true, partial: true } : {};
+    const query = isPoint ? { at: formatPoint(to), recurse, partial: true } : {};
     const rows = isPoint
       ? await this.#list(buildPath("entries", prefix), withQuery(options, query), decodePartialRow)
-      : to;
-    return buildPlan(prefix, await this.list(prefix, "now", options), rows);
+      : to.filter(({ key }) => recurse || key === prefix);
+    const purged = rows.filter((row) => "recurse" in row);
+    const wanted = rows.filter((row) => "value" in row);
+    const hasSessions = wanted.some(({ session }) => session);
+    const changes = await planChanges(wanted, this.#streamCurrent(prefix, recurse, options), {
+      prunes: (current) => !purged.some((keys) => includesEntry(keys, current)),
+      releasingSessions: new Set(hasSessions ? await this.#listReleasingSessions(options) : []),
+    });
+    return { prefix, changes: changes.sort(compareKeys), purged };
+  }
+
+  /** Plans what `kv apply` does. `values` maps names, which follow the prefix, to their values. */
+  async planApply(
+    prefix: string,
+    values: ReadonlyMap<string, Buffer>,
+    options: KvCallOptions & { prune?: boolean } = {},
+  ): Promise<RestorePlan> {
+    const start = prefix.replace(/^\//, "");
+    const wanted = Array.from(values, ([name, value]) => ({ key: start + name, value, flags: 0n }));
+    const changes = await planChanges(wanted, this.#streamCurrent(prefix, true, options), {
+      prunes: (current) => options.prune === true && !isCoordinationKey(current),
+      keepsMetadata: true,
+    });
+    return { prefix, changes: changes.sort(compareKeys), purged: [] };
   }
 
   /** Applies a plan in transactions of up to 500 keys. After a failure, it can be applied again. */
-  async restore(
-    { prefix, changes }: RestorePlan,
-    options: KvCallOptions = {},
-  ): Promise<RestoreResult> {
+  async restore(plan: RestorePlan, options: KvCallOptions = {}): Promise<RestoreResult> {
+    const { prefix, changes } = plan;
     const conflicts = changes.filter(({ isLocked }) => isLocked).map(({ key }) => key);
-    for (const body of encodeBatches(changes.filter(({ isLocked }) => !isLocked))) {
-      const { Conflicts } = await this.#restoreBatch(prefix, { ...withQuery(options), body });
+    const writes = changes.filter(({ isLocked }) => !isLocked);
+    const send = (rows: readonly JsonObject[], quotaRetries = 0): Promise<JsonObject> =>
+      this.#restoreBatch(prefix, { ...withQuery(options), body: writeJson(rows) }, quotaRetries);
+    // A value that is too large must fail the plan before its first transaction.
+    if (!isAtomicPlan(plan)) await send(buildSizeProbe(writes));
+    await writeInBatches(writes, TRANSACTION_LIMITS, async (batch, isShortOfRoom) => {
+      const { Conflicts } = await send(
+        batch.map(encodeChange),
+        isShortOfRoom ? MAX_QUOTA_RETRIES : 0,
+      );
       if (isJsonArray(Conflicts)) conflicts.push(...Conflicts.map(asString));
-    }
+    });
     return { restored: changes.length - conflicts.length, conflicts };
   }
 
@@ -188,14 +218,31 @@ export class HistoryClient {
     await this.#send("DELETE", buildPath("versions", key), call);
   }
 
-  async #restoreBatch(prefix: string, options: CallOptions): Promise<JsonObject> {
+  #streamCurrent(
+    key: string,
+    recurse: boolean,
+    options: KvCallOptions,
+  ): AsyncIterable<StoredEntry[]> {
+    const call = withQuery(options, { at: "now", recurse });
+    return this.#stream(buildPath("entries", key), call, decodeEntry);
+  }
+
+  async #listReleasingSessions(options: KvCallOptions): Promise<readonly string[]> {
+    const sessions = await this.#list("/v1/session/list", withQuery(options), (row) => row);
+    return sessions.filter(({ Behavior }) => Behavior === "release").map(({ ID }) => asString(ID));
+  }
+
+  async #restoreBatch(
+    prefix: string,
+    options: CallOptions,
+    quotaRetries: number,
+  ): Promise<JsonObject> {
     for (let retries = 0; ; retries++) {
       try {
         return await this.#send("PUT", buildPath("restore", prefix), options);
       } catch (error) {
-        const isFull = error instanceof StatusError && error.status === 507;
-        const canRetry = isTransient(error) && !isFull && !options.signal?.aborted;
-        if (!canRetry || retries === MAX_RESTORE_RETRIES) throw error;
+        const maxRetries = isQuotaRefusal(error) ? quotaRetries : MAX_RESTORE_RETRIES;
+        if (!isTransient(error) || options.signal?.aborted || retries >= maxRetries) throw error;
         await sleepUnlessAborted(RESTORE_RETRY_MS, options.signal);
       }
     }
@@ -215,12 +262,29 @@ export class HistoryClient {
     decode: (row: JsonObject) => Row,
   ): Promise<Row[]> {
     const batches: Row[][] = [];
-    for await (const batch of parseArrayInBatches(this.#client.stream(path, options)))
-      batches.push(asJsonObjects(batch).map(decode));
-    // An empty list is one batch. Only status 404 has none.
-    if (batches.length === 0) throw createOldAgentError();
+    for await (const batch of this.#stream(path, options, decode)) batches.push(batch);
     return batches.flat();
   }
+
+  async *#stream<Row>(
+    path: string,
+    options: CallOptions,
+    decode: (row: JsonObject) => Row,
+  ): AsyncGenerator<Row[]> {
+    let isFound = false;
+    for await (const batch of parseArrayInBatches(this.#client.stream(path, options))) {
+      isFound = true;
+      yield asJsonObjects(batch).map(decode);
+    }
+    // An empty list is one batch. Only status 404 has none.
+    if (!isFound) throw createOldAgentError();
+  }
+}
+
+/** Reports whether a plan fits in one transaction. */
+export function isAtomicPlan({ changes }: RestorePlan): boolean {
+  const [, second] = splitIntoBatches(changes, TRANSACTION_LIMITS);
+  return second === undefined;
 }
 
 function createOldAgentError(): KvorumError {
@@ -266,66 +330,30 @@ function decodeVersion({ Index, Time, Writer, Action, Key, Value, Count }: JsonO
   };
 }
 
-/** Returns the changes that turn the `existing` entries into the `wanted` ones, in key order. */
-function buildPlan(
-  prefix: string,
-  existing: readonly (KvPair & RestoreEntry)[],
-  wanted: readonly (RestoreEntry | PurgedKeys)[],
-): RestorePlan {
-  const purged = wanted.filter((row) => "recurse" in row);
-  const unmatched = new Map(existing.map((entry) => [identifyKey(entry), entry]));
-  const changes: RestoreChange[] = [];
-  const add = (action: RestoreChange["action"], entry: RestoreEntry, current?: KvPair): number =>
-    changes.push({ action, key: entry.key, entry, current, isLocked: Boolean(current?.session) });
-  for (const entry of wanted.filter((row) => "value" in row)) {
-    const id = identifyKey(entry);
-    const current = unmatched.get(id);
-    unmatched.delete(id);
-    if (current === undefined) add("create", entry);
-    else if (!isSameContent(current, entry)) add("update", entry, current);
-  }
-  for (const current of unmatched.values())
-    if (!purged.some((keys) => includesEntry(keys, current))) add("delete", current, current);
-  return { prefix, changes: changes.sort((a, b) => (a.key < b.key ? -1 : 1)), purged };
+function compareKeys(a: RestoreChange, b: RestoreChange): number {
+  return a.key < b.key ? -1 : 1;
 }
 
 function includesEntry({ keyBytes, recurse }: PurgedKeys, entry: RestoreEntry): boolean {
-  const name = entry.keyBytes ?? Buffer.from(entry.key);
+  const name = getKeyBytes(entry);
   return keyBytes.equals(recurse ? name.subarray(0, keyBytes.length) : name);
 }
 
-/** Yields the bodies of the requests that apply changes. */
-function* encodeBatches(changes: readonly RestoreChange[]): Generator<string> {
-  const rows: string[] = [];
-  let bytes = 0;
-  for (const { action, entry, current } of changes) {
-    const { value, flags, expiresAfterMs } = entry;
-    const row = writeJson({
-      Action: action,
-      KeyBase64: encodeKey(entry),
-      ExpectedIndex: current?.modifyIndex ?? 0,
-      ...(action !== "delete" && { Value: value.toString("base64"), Flags: flags }),
-      ...(expiresAfterMs !== undefined && { ExpiresAfterMs: expiresAfterMs }),
-    });
-    if (rows.length === MAX_BATCH_KEYS || (bytes > 0 && bytes + row.length > MAX_BATCH_BYTES)) {
-      yield `[${rows.splice(0).join(",")}]`;
-      bytes = 0;
-    }
-    rows.push(row);
-    bytes += row.length;
-  }
-  if (rows.length > 0) yield `[${rows.join(",")}]`;
+function encodeChange({ action, entry, current }: RestoreChange): JsonObject {
+  const { value, flags, expiresAfterMs } = entry;
+  return {
+    Action: action,
+    KeyBase64: getKeyBytes(entry).toString("base64"),
+    ExpectedIndex: current?.modifyIndex ?? 0,
+    ...(action !== "delete" && { Value: value.toString("base64"), Flags: flags }),
+    ...(expiresAfterMs !== undefined && { ExpiresAfterMs: expiresAfterMs }),
+  };
 }
 
-/** Tells keys apart even if their invalid bytes decode to the same replacement character. */
-function identifyKey(entry: RestoreEntry): string {
-  return entry.key.includes("\ufffd") ? `\ufffd${encodeKey(entry)}` : entry.key;
-}
-
-function encodeKey({ key, keyBytes = Buffer.from(key) }: RestoreEntry): string {
-  return keyBytes.toString("base64");
-}
-
-function isSameContent(a: RestoreEntry, b: RestoreEntry): boolean {
-  return a.value.equals(b.value) && a.flags === b.flags && a.expiresAfterMs === b.expiresAfterMs;
+/** Returns a batch that has the largest value to write, and no effect. */
+function buildSizeProbe(changes: readonly RestoreChange[]): readonly JsonObject[] {
+  const writes = changes.filter(({ action }) => action !== "delete");
+  if (writes.length === 0) return [];
+  const largest = writes.reduce((a, b) => (b.entry.value.length > a.entry.value.length ? b : a));
+  return [{ ...encodeChange(largest), ExpectedIndex: UNREACHABLE_INDEX }];
 }

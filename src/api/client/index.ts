@@ -24,6 +24,7 @@ export {
 export { callExpiryRoute } from "./expiry.ts";
 export { type ExternalService, registerExternalService } from "./external-service.ts";
 export * from "./history.ts";
+export * from "./key-plan.ts";
 export {
   decodeKvPair,
   type Indexed,

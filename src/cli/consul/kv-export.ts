@@ -7,11 +7,20 @@ import { explainEmptyPrefix } from "../hidden-by-acls.ts";
 
 export const kvExportCommand: Command = {
   usage: "kv export [options] [KEY_OR_PREFIX]",
-  help: "Prints all keys with the prefix as JSON, in the format that kv import accepts:\n\n    $ kvorum kv export config/ > config.json",
+  help: "Prints all keys with the prefix as JSON, in the format that kv import accepts:\n\n    $ kvorum kv export config/ > config.json\n\nWith -format or -output-dir, exports only the values, in a form that kv apply accepts:\n\n    $ kvorum kv export -format=yaml config/ > config.yaml",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  flags: [NAMESPACE_FLAG],
+  flags: [
+    { name: "format", kind: "string", help: "Prints nested names and values: yaml or json-tree." },
+    NAMESPACE_FLAG,
+    { name: "output-dir", kind: "string", help: "Writes one file for each key to a new folder." },
+  ],
   async run(flags, terminal) {
     if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArgsError(flags, "1"));
+    if (flags.has("format") || flags.has("output-dir")) {
+      const { exportTree } = await import("../keys/export-tree.ts");
+      const context = { flags, terminal, errorPrefix: "Error" };
+      return withApiClient(context, (client) => exportTree(client, context));
+    }
     const prefix = (flags.rest[0] ?? "").replace(/^\//, "");
     return withApiClient(
       { flags, terminal, errorPrefix: "Error querying Consul agent" },

@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
@@ -13,7 +12,7 @@ import {
   withApiClient,
 } from "../command-helpers.ts";
 import { type ImportedKey, importKeys } from "../import-keys.ts";
-import { readTextArgument } from "../input.ts";
+import { fileExists, readTextArgument } from "../input.ts";
 
 interface Entry {
   readonly key: string;
@@ -43,7 +42,7 @@ export const kvImportCommand: Command = {
         return failCommand(terminal, `Error! Failed to read file: ${error.message}`);
       if (error instanceof JsonSyntaxError) {
         terminal.error(`Cannot unmarshal data: ${error.message}`);
-        if (existsSync(argument))
+        if (fileExists(argument))
           terminal.error(`DATA is the JSON itself. To read the file, write @${argument}`);
         return 1;
       }

@@ -95,10 +95,10 @@ export async function readSnapshotEntries(
     for await (const chunk of chunks)
       for (const { name, body } of reader.push(chunk)) {
         if (name !== "kv") continue;
-        const { key, value, flags, expiresAfterMs } = decodeKvRecord(body);
+        const { key, value, flags, expiresAfterMs, session } = decodeKvRecord(body);
         if (!key.startsWith(prefixBytes)) continue;
         const names = { key: byteStringToUtf8(key), keyBytes: byteStringToBytes(key) };
-        entries.push({ ...names, value: byteStringToBytes(value), flags, expiresAfterMs });
+        entries.push({ ...names, value: byteStringToBytes(value), flags, expiresAfterMs, session });
       }
   });
   return entries;

@@ -10,7 +10,7 @@ import type { FlagSet } from "../flags.ts";
 import { explainEmptyPrefix } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { formatColumns } from "../table.ts";
-import { formatKeyCount, previewValue, withHistory } from "./common.ts";
+import { formatKeyCount, isPrefix, previewValue, withHistory } from "./common.ts";
 
 const DEFAULT_LIMIT = 50;
 
@@ -43,10 +43,6 @@ export const kvHistoryCommand: Command = {
       return 0;
     }),
 };
-
-function isPrefix(key: string, flags: FlagSet): boolean {
-  return flags.has("recurse") ? flags.bool("recurse") : key === "" || key.endsWith("/");
-}
 
 function toRow({ index, time, action, writer, key, value, count }: KeyVersion): string[] {
   const deleted = count === undefined ? "" : `(${formatKeyCount(count)})`;

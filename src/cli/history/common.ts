@@ -34,3 +34,7 @@ export function previewValue(value: Buffer, start = 0): string {
 export function formatKeyCount(count: number): string {
   return count === 1 ? "1 key" : `${count} keys`;
 }
+
+export function isPrefix(key: string, flags: FlagSet): boolean {
+  return flags.has("recurse") ? flags.bool("recurse") : key === "" || key.endsWith("/");
+}

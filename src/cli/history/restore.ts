@@ -1,34 +1,37 @@
-import type { HistoryClient, RestoreChange, RestorePlan } from "../../api/client/index.ts";
+import {
+  type HistoryClient,
+  isAtomicPlan,
+  type RestoreEntry,
+  type RestorePlan,
+} from "../../api/client/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import type { Command, Terminal } from "../command.ts";
-import { failCommand, reportCommandError } from "../command-helpers.ts";
+import type { Command } from "../command.ts";
+import { type CommandContext, failCommand } from "../command-helpers.ts";
 import { confirm } from "../confirm.ts";
 import { KEY_FILE_FLAG, withSnapshotFile } from "../consul/snapshot-file.ts";
 import { readSnapshotEntries } from "../consul/snapshot-records.ts";
 import { escapeToSingleLine } from "../escape.ts";
-import type { FlagSet } from "../flags.ts";
-import { formatKeyCount, previewValue, withHistory } from "./common.ts";
-
-const MAX_SHOWN_CHANGES = 100;
-/** Characters of two values that are shown before their first difference. */
-const CONTEXT_LENGTH = 20;
+import { EXIT_DIFFERENT, printDifference, runPlan } from "../keys/run-plan.ts";
+import { isPrefix, withHistory } from "./common.ts";
+import { SavedPlan } from "./saved-plan.ts";
 
 export const kvRestoreCommand: Command = {
-  usage: "kv restore [options] PREFIX",
-  help: "Returns the keys with the prefix to an earlier state. Shows the difference and asks first. Locks are not restored. Keys that are locked now, whose history was purged, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv restore -at=10m config/\n    $ kvorum kv restore -snapshot=backup.snap config/",
+  usage: "kv restore [options] KEY_OR_PREFIX",
+  help: "Returns a key, or a prefix that ends in /, to an earlier state. Shows the difference and asks first. If it is interrupted, run it again. Keys that belong to sessions or semaphores, whose history was purged, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv restore -at=10m config/\n    $ kvorum kv restore -snapshot=backup.snap config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     { name: "at", kind: "string", help: "An index, an RFC 3339 time, or an age such as 10m." },
     { name: "dry-run", kind: "bool", help: "Prints the whole difference and changes nothing." },
     KEY_FILE_FLAG,
+    { name: "recurse", kind: "bool", help: "Restores all keys with this prefix." },
     { name: "snapshot", kind: "string", help: "A snapshot file of Kvorum or Consul." },
     { name: "yes", kind: "bool", help: "Restores without asking." },
   ],
   run: (flags, terminal) =>
-    withHistory(flags, terminal, async (history, prefix) => {
+    withHistory(flags, terminal, async (history, prefix, client) => {
       if (flags.has("at") === flags.has("snapshot"))
         return failCommand(terminal, "Error! Specify either -at or -snapshot");
-      let target: Parameters<HistoryClient["planRestore"]>[1] = flags.string("at");
+      let target: string | readonly RestoreEntry[] = flags.string("at");
       if (flags.has("snapshot")) {
         const read = async (openArchive: () => AsyncIterable<Uint8Array>): Promise<number> => {
           target = await readSnapshotEntries(openArchive(), prefix);
@@ -37,61 +40,40 @@ export const kvRestoreCommand: Command = {
         if ((await withSnapshotFile(flags, terminal, read, flags.string("snapshot"))) !== 0)
           return 1;
       }
-      const plan = await history.planRestore(prefix, target);
-      printDifference(plan, flags, terminal);
+      const context = { flags, terminal };
+      const saved = flags.has("at") ? new SavedPlan(client, context) : undefined;
+      const interrupted = await saved?.load();
+      const plan = interrupted ?? (await planRestore(history, prefix, target, context));
+      printDifference(plan, flags.bool("dry-run"), terminal);
       for (const { keyBytes, recurse } of plan.purged) {
         const name = escapeToSingleLine(`${recurse ? "keys under " : ""}${keyBytes}`);
         terminal.error(`Skipped, because the history was purged: ${name}`);
       }
       if (flags.bool("dry-run") || plan.changes.length === 0)
-        return plan.purged.length === 0 ? 0 : 2;
+        return plan.purged.length === 0 ? 0 : EXIT_DIFFERENT;
       if (!flags.bool("yes") && !(await confirm("Restore these keys?")))
         return failCommand(terminal, "Nothing was restored. To restore without asking, add -yes");
-      return applyPlan(history, plan, terminal);
+      if (interrupted === undefined && !isAtomicPlan(plan)) await saved?.save(plan);
+      const exitCode = await runPlan(history, plan, "restore", terminal);
+      if (exitCode === 0 || exitCode === EXIT_DIFFERENT) await saved?.remove();
+      return exitCode;
     }),
 };
 
-async function applyPlan(
+/** Plans for a key or a prefix. A name that is no key, either now or in the target, is a prefix. */
+async function planRestore(
   history: HistoryClient,
-  plan: RestorePlan,
-  terminal: Terminal,
-): Promise<number> {
-  try {
-    const { restored, conflicts } = await history.restore(plan);
-    for (const key of conflicts)
-      terminal.error(`Skipped, because it is locked or has changed: ${escapeToSingleLine(key)}`);
-    const summary = `Restored ${formatKeyCount(restored)} under: ${plan.prefix || "/"}`;
-    const isComplete = conflicts.length === 0 && plan.purged.length === 0;
-    terminal.print(isComplete ? `Success! ${summary}` : summary);
-    return isComplete ? 0 : 2;
-  } catch (error) {
-    const exitCode = reportCommandError(error, "Error! The restore is incomplete", terminal);
-    // The plan may by now be the only copy of the remaining keys.
-    const triesAgain = process.stdin.isTTY && (await confirm("Try again?"));
-    return triesAgain ? applyPlan(history, plan, terminal) : exitCode;
-  }
-}
-
-function printDifference({ changes }: RestorePlan, flags: FlagSet, terminal: Terminal): void {
-  const shown = flags.bool("dry-run") ? changes : changes.slice(0, MAX_SHOWN_CHANGES);
-  for (const change of shown)
-    terminal.print(formatChange(change) + (change.isLocked ? " (locked, will be skipped)" : ""));
-  if (shown.length < changes.length)
-    terminal.print(`... and ${changes.length - shown.length} more, which -dry-run lists`);
-  const totals = ["create", "update", "delete"].map(
-    (name) => `${changes.filter(({ action }) => action === name).length} to ${name}`,
-  );
-  terminal.print(totals.join(", "));
-}
-
-function formatChange({ action, key, entry, current }: RestoreChange): string {
-  const name = escapeToSingleLine(key);
-  if (current === undefined) return `+ ${name} ${previewValue(entry.value)}`;
-  if (action === "delete") return `- ${name} ${previewValue(current.value)}`;
-  if (current.value.equals(entry.value)) return `~ ${name} (flags or lifetime)`;
-  const [from, to] = [current.value.toString(), entry.value.toString()];
-  let common = 0;
-  while (common < from.length && from[common] === to[common]) common++;
-  const start = Math.max(0, common - CONTEXT_LENGTH);
-  return `~ ${name} ${previewValue(current.value, start)} -> ${previewValue(entry.value, start)}`;
+  name: string,
+  target: string | readonly RestoreEntry[],
+  { flags, terminal }: CommandContext,
+): Promise<RestorePlan> {
+  const recurse = isPrefix(name, flags);
+  const plan = await history.planRestore(name, target, { recurse });
+  if (recurse || flags.has("recurse") || plan.changes.length > 0) return plan;
+  if ((await history.get(name, "now")) !== undefined) return plan;
+  // A key that was created and deleted since the target is a key too.
+  const [latest] = await history.versions(name, { limit: 1 });
+  if (latest?.action !== "start" && latest?.action !== "purge-tree") return plan;
+  terminal.error(`No key is named ${escapeToSingleLine(name)}, so it is taken as a prefix`);
+  return history.planRestore(name, target);
 }

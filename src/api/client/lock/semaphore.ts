@@ -10,7 +10,7 @@ import {
 import type { Blocking, LockApi } from "./lock-api.ts";
 
 /** Flags value that marks a key as part of a semaphore. Matches Consul. */
-const SEMAPHORE_FLAGS = 0xe0f69a2baa414de0n;
+export const SEMAPHORE_FLAGS = 0xe0f69a2baa414de0n;
 
 /** The contents of the `PREFIX/.lock` key. */
 interface SemaphoreState {

@@ -9,6 +9,7 @@ import {
   utf8ToByteString,
 } from "../../../../lib/util/byte-string.ts";
 import { formatDurationMs } from "../../../../lib/util/duration.ts";
+import { quoteGoBytes } from "../../../../lib/util/encoding/go-quote.ts";
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import {
@@ -127,10 +128,13 @@ export const keyHistoryRoutes: readonly Route[] = [
     async handle(call, context) {
       const writes = decodeBody(call.body, decodeWrites, "Request decode failed: ");
       const { kvMaxValueBytes } = context.config;
-      if (writes.some((write) => "value" in write && write.value.length > kvMaxValueBytes))
+      const large = writes.find(
+        (write) => "value" in write && write.value.length > kvMaxValueBytes,
+      );
+      if (large !== undefined && "key" in large)
         throw new KvorumError(
           "too-large",
-          `A value exceeds kv_max_value_size (${kvMaxValueBytes})`,
+          `A value exceeds kv_max_value_size (${kvMaxValueBytes}): ${quoteGoBytes(large.key)}`,
         );
       const keys = await callLeader(call, context, "History.Restore", {
         prefix: call.rest,

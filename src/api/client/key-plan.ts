@@ -1,0 +1,169 @@
+// The planner of `kv apply`, `kv import` and `kv restore`: what to write, and in which order.
+import { StatusError } from "./errors.ts";
+import type { KvPair } from "./kv.ts";
+import { SEMAPHORE_FLAGS } from "./lock/semaphore.ts";
+
+/** The parts of an entry that a plan writes. Its lock is not among them. */
+export interface RestoreEntry extends Pick<KvPair, "key" | "value" | "flags"> {
+  /** The exact name of a key that is not UTF-8. */
+  readonly keyBytes?: Buffer;
+  readonly expiresAfterMs?: number | undefined;
+  /** The session that held the key, or "", if the entry comes from history or a snapshot. */
+  readonly session?: string;
+}
+
+export type StoredEntry = KvPair & RestoreEntry;
+
+export interface RestoreChange {
+  readonly action: "create" | "update" | "delete";
+  readonly key: string;
+  /** The entry to write, or to delete. */
+  readonly entry: RestoreEntry;
+  /** The change applies only while the key still has this version. */
+  readonly current: KvPair | undefined;
+  /** The key belongs to a session or a semaphore, so the change is skipped. */
+  readonly isLocked: boolean;
+}
+
+interface PlanRules {
+  /** Selects the keys to delete among those that are not wanted. */
+  readonly prunes?: (current: StoredEntry) => boolean;
+  /** The source has only values, so an existing key keeps its flags and its lifetime. */
+  readonly keepsMetadata?: boolean;
+  /** Also plans writes that change nothing, which restart lifetimes. */
+  readonly rewrites?: boolean;
+  /** The sessions whose keys are known to outlive them. Other sessions' keys are not created. */
+  readonly releasingSessions?: ReadonlySet<string>;
+}
+
+export interface BatchLimits {
+  readonly keys: number;
+  /** Counts names and values. A larger entry gets a batch of its own. */
+  readonly bytes: number;
+}
+
+/** A check-and-set with this index is validated like any write, but never matches. */
+export const UNREACHABLE_INDEX = Number.MAX_SAFE_INTEGER;
+/** About what the quota charges for a key, and again for a lifetime, besides name and value. */
+const ENTRY_OVERHEAD_BYTES = 192;
+
+/**
+ * Returns the changes that turn the `existing` entries into the `wanted` ones: the writes in the
+ * order of `wanted`, and then the deletions. The last entry of a repeated key applies.
+ */
+export async function planChanges(
+  wanted: readonly RestoreEntry[],
+  existing: AsyncIterable<readonly StoredEntry[]>,
+  rules: PlanRules,
+): Promise<RestoreChange[]> {
+  const changes = new Map<string, RestoreChange>();
+  for (const entry of wanted) changes.set(identifyKey(entry), planCreation(entry, rules));
+  for await (const batch of existing)
+    for (const current of batch) {
+      const id = identifyKey(current);
+      const change = planExistingKey(changes.get(id)?.entry, current, rules);
+      if (change === undefined) changes.delete(id);
+      else changes.set(id, change);
+    }
+  return [...changes.values()];
+}
+
+function planCreation(entry: RestoreEntry, { releasingSessions }: PlanRules): RestoreChange {
+  const { key, session, flags } = entry;
+  // Without its session, nothing would ever delete an ephemeral key.
+  const mayBeEphemeral = session ? !releasingSessions?.has(session) : false;
+  const isLocked = mayBeEphemeral || (session !== undefined && flags === SEMAPHORE_FLAGS);
+  return { action: "create", key, entry, current: undefined, isLocked };
+}
+
+function planExistingKey(
+  wanted: RestoreEntry | undefined,
+  current: StoredEntry,
+  { prunes, keepsMetadata, rewrites }: PlanRules,
+): RestoreChange | undefined {
+  const { key } = current;
+  const isLocked = isCoordinationKey(current);
+  if (wanted === undefined) {
+    if (!prunes?.(current)) return undefined;
+    return { action: "delete", key, entry: current, current, isLocked };
+  }
+  const entry = keepsMetadata ? { ...current, value: wanted.value } : wanted;
+  if (!isSameContent(entry, current)) return { action: "update", key, entry, current, isLocked };
+  return rewrites ? { action: "update", key, entry, current, isLocked: false } : undefined;
+}
+
+/** Reports whether changing a key could give a lock or a semaphore too many holders. */
+export function isCoordinationKey({ session, flags }: KvPair): boolean {
+  return session !== "" || flags === SEMAPHORE_FLAGS;
+}
+
+export function isSameContent(a: RestoreEntry, b: RestoreEntry): boolean {
+  return a.value.equals(b.value) && a.flags === b.flags && a.expiresAfterMs === b.expiresAfterMs;
+}
+
+export function getKeyBytes({ key, keyBytes = Buffer.from(key) }: RestoreEntry): Buffer {
+  return keyBytes;
+}
+
+/** Tells keys apart even if their invalid bytes decode to the same replacement character. */
+function identifyKey(entry: RestoreEntry): string {
+  const isAmbiguous = entry.key.includes("\ufffd");
+  return isAmbiguous ? `\ufffd${getKeyBytes(entry).toString("base64")}` : entry.key;
+}
+
+export function isQuotaRefusal(error: unknown): boolean {
+  return error instanceof StatusError && error.status === 507;
+}
+
+/**
+ * Writes changes in order. If a quota refuses a batch, continues with the changes that free the
+ * most room, so that no step needs more room than the result. `write` then gets that batch's
+ * changes again.
+ */
+export async function writeInBatches(
+  changes: readonly RestoreChange[],
+  limits: BatchLimits,
+  write: (batch: readonly RestoreChange[], isShortOfRoom: boolean) => Promise<void>,
+): Promise<void> {
+  let written = 0;
+  try {
+    for (const batch of splitIntoBatches(changes, limits)) {
+      await write(batch, false);
+      written += batch.length;
+    }
+  } catch (error) {
+    if (!isQuotaRefusal(error)) throw error;
+    const rest = changes.slice(written);
+    if (rest.some((change) => estimateGrowth(change) < 0))
+      rest.sort((a, b) => estimateGrowth(a) - estimateGrowth(b));
+    for (const batch of splitIntoBatches(rest, limits)) await write(batch, true);
+  }
+}
+
+export function* splitIntoBatches(
+  changes: readonly RestoreChange[],
+  limits: BatchLimits,
+): Generator<readonly RestoreChange[]> {
+  const batch: RestoreChange[] = [];
+  let bytes = 0;
+  for (const change of changes) {
+    const valueBytes = change.action === "delete" ? 0 : change.entry.value.length;
+    const size = Buffer.byteLength(change.key) + valueBytes;
+    if (batch.length === limits.keys || (bytes > 0 && bytes + size > limits.bytes)) {
+      yield batch.splice(0);
+      bytes = 0;
+    }
+    batch.push(change);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+function estimateGrowth({ action, entry, current }: RestoreChange): number {
+  return (action === "delete" ? 0 : estimateSize(entry)) - (current ? estimateSize(current) : 0);
+}
+
+function estimateSize({ key, value, expiresAfterMs }: RestoreEntry): number {
+  const rows = expiresAfterMs === undefined ? 1 : 2;
+  return rows * (ENTRY_OVERHEAD_BYTES + key.length) + value.length;
+}

@@ -1,0 +1,103 @@
+import { createHash } from "node:crypto";
+import { join } from "node:path";
+import { deserialize, serialize } from "node:v8";
+import {
+  type Client,
+  type RestoreChange,
+  type RestorePlan,
+  splitIntoBatches,
+} from "../../api/client/index.ts";
+import { formatGoJsonTime, realClock } from "../../lib/platform/index.ts";
+import { FileError } from "../../lib/util/file-error.ts";
+import type { Terminal } from "../command.ts";
+import { type CommandContext, reportCommandError } from "../command-helpers.ts";
+import { fileExists, readFileLines } from "../input.ts";
+import { removeStateFolder, writeStateFile } from "../output-file.ts";
+
+/** After this time, the same command line is more likely to be about a new mistake. */
+const MAX_PLAN_AGE_MS = 24 * 3_600_000;
+const LINE_LIMITS = { keys: 200, bytes: 1024 * 1024 };
+/** A part of the file's name, so that a release never reads a plan of another shape. */
+const FORMAT_VERSION = 1;
+
+interface PlanHeader extends Omit<RestorePlan, "changes"> {
+  readonly timeMs: number;
+  readonly count: number;
+}
+
+/**
+ * Keeps a restore's plan on disk while it runs. A second run could not make the same plan: the first
+ * one's writes may have displaced the history, an age means a later point, and other clients' writes
+ * would look like a part of the mistake.
+ */
+export class SavedPlan {
+  readonly #terminal: Terminal;
+  /** Undefined for a user without a home. It also holds the remains of an interrupted save. */
+  readonly #folder: string | undefined;
+
+  constructor(client: Client, { flags, terminal }: CommandContext) {
+    const { XDG_STATE_HOME, HOME } = terminal.env;
+    const state = XDG_STATE_HOME || (HOME && join(HOME, ".local", "state"));
+    const selection = [flags.rest, flags.bool("recurse"), flags.has("recurse"), flags.string("at")];
+    const identity = [FORMAT_VERSION, client.endpoint, flags.string("datacenter"), selection];
+    this.#folder = state
+      ? join(state, "kvorum", `restore-${hash(JSON.stringify(identity))}`)
+      : undefined;
+    this.#terminal = terminal;
+  }
+
+  /** Returns the plan of an interrupted run. Rejects with `FileError` if it is damaged. */
+  async load(): Promise<RestorePlan | undefined> {
+    const path = this.#folder && join(this.#folder, "plan");
+    if (path === undefined || !fileExists(path)) return undefined;
+    let header: PlanHeader | undefined;
+    const changes: RestoreChange[] = [];
+    for await (const line of readFileLines(path)) {
+      const [checksum, data = ""] = line.split(" ");
+      if (checksum !== hash(data)) break;
+      const bytes = Buffer.from(data, "base64");
+      if (header === undefined) header = deserialize(bytes);
+      else changes.push(...deserialize(bytes));
+    }
+    if (header?.count !== changes.length)
+      throw new FileError(`The saved plan is damaged. To plan again, delete ${path}`);
+    const restore = `the interrupted restore of ${formatGoJsonTime(header.timeMs)}`;
+    if (realClock.wall() - header.timeMs > MAX_PLAN_AGE_MS) {
+      this.#terminal.error(`Ignoring ${restore}, which is more than a day old`);
+      return undefined;
+    }
+    this.#terminal.error(`Continuing ${restore}. To plan again instead, delete ${path}`);
+    return { prefix: header.prefix, purged: header.purged, changes };
+  }
+
+  /** Saves a plan, or warns that it cannot. A read-only home must not prevent an undo. */
+  async save(plan: RestorePlan): Promise<void> {
+    try {
+      if (this.#folder === undefined) throw new FileError("HOME is not set");
+      await writeStateFile(join(this.#folder, "plan"), encodePlan(plan));
+      this.#terminal.error(`If this is interrupted, run it again. Its plan is in ${this.#folder}`);
+    } catch (error) {
+      const warning = "Warning: do not interrupt this restore, because its plan cannot be saved";
+      reportCommandError(error, warning, this.#terminal);
+    }
+  }
+
+  async remove(): Promise<void> {
+    if (this.#folder !== undefined && fileExists(this.#folder))
+      await removeStateFolder(this.#folder);
+  }
+}
+
+function* encodePlan({ changes, ...rest }: RestorePlan): Generator<string> {
+  yield encodeLine({ ...rest, timeMs: Math.floor(realClock.wall()), count: changes.length });
+  for (const batch of splitIntoBatches(changes, LINE_LIMITS)) yield encodeLine(batch);
+}
+
+function encodeLine(value: PlanHeader | readonly RestoreChange[]): string {
+  const data = serialize(value).toString("base64");
+  return `${hash(data)} ${data}\n`;
+}
+
+function hash(text: string): string {
+  return createHash("sha256").update(text).digest("hex").slice(0, 16);
+}

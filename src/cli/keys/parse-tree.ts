@@ -1,0 +1,179 @@
+import {
+  type Alias,
+  type Document,
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  parseAllDocuments,
+  Scalar,
+  visit,
+} from "yaml";
+import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
+import { formatLineAndColumn } from "../../lib/util/encoding/text-file.ts";
+import { parseWithoutStackTraces } from "../../lib/util/encoding/yaml-size.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
+import { escapeToSingleLine } from "../escape.ts";
+import { BINARY_TAG, type KeyTree } from "./tree.ts";
+
+/** Aliases can expand a small file exponentially. This bounds the text that they repeat. */
+const MAX_ALIASED_LENGTH = 16 * 1024 * 1024;
+const STANDARD_TAG = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|binary|map|seq)$/;
+const JSON_LITERAL = /^(true|false|null|-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?)$/;
+
+/**
+ * Parses YAML or JSON. A mapping is a folder, a scalar is a value as it is spelled, and a list is
+ * one value in JSON. Throws `BadRequestError` with the position of a mistake.
+ */
+export function parseKeyTree(text: string, file: string): KeyTree {
+  try {
+    // YAML would accept broken JSON, and read a comment as a part of the next name.
+    const isJson = /\.json$/i.test(file) || (!/\.ya?ml$/i.test(file) && /^\s*\{/.test(text));
+    if (isJson) parseJsonFile(text);
+    return new TreeParser(
+      (isJson ? text.replaceAll("\t", " ") : text).replaceAll("\r", "\n"),
+      file,
+    ).parse();
+  } catch (error) {
+    if (error instanceof JsonSyntaxError) throw new BadRequestError(`${file}: ${error.message}`);
+    if (error instanceof RangeError)
+      throw new BadRequestError(`${file} nests too deeply, or an alias refers to its own parent`);
+    throw error;
+  }
+}
+
+class TreeParser {
+  readonly #text: string;
+  readonly #file: string;
+  readonly #values = new Map<string, Buffer>();
+  readonly #aliasTargets = new Map<Alias, unknown>();
+  #aliasedLength = 0;
+
+  constructor(text: string, file: string) {
+    this.#text = text;
+    this.#file = file;
+  }
+
+  parse(): KeyTree {
+    // The library's check for duplicate keys takes quadratic time.
+    const options = {
+      schema: "failsafe",
+      resolveKnownTags: false,
+      merge: false,
+      uniqueKeys: false,
+      prettyErrors: false,
+    };
+    const documents: readonly Document[] = parseWithoutStackTraces(() =>
+      parseAllDocuments(this.#text, options),
+    );
+    const [error] = documents.flatMap(({ errors }) => errors);
+    if (error !== undefined) this.#fail(error.pos[0], error.message);
+    const [document, second] = documents.filter(
+      ({ contents }) => !isScalar(contents) || contents.value,
+    );
+    // A truncated file must not prune the whole prefix.
+    if (document === undefined) this.#fail(0, "the file is empty. For no keys, write {}");
+    if (second !== undefined) this.#fail(second.contents, "expected only one YAML document");
+    if (isSeq(document.contents))
+      this.#fail(
+        document.contents,
+        "expected a mapping. For the list that kv export prints, use kv import",
+      );
+    this.#scanNodes(document);
+    this.#addFolder("", document.contents);
+    return this.#values;
+  }
+
+  /** Checks tags, and resolves all aliases in one pass. */
+  #scanNodes(document: Document): void {
+    const anchors = new Map<string, unknown>();
+    visit(document, {
+      Node: (_key, node) => {
+        if (node.tag !== undefined && !STANDARD_TAG.test(node.tag))
+          this.#fail(node, `unknown tag ${node.tag}. Quote a value that begins with !`);
+        if (isAlias(node)) this.#aliasTargets.set(node, anchors.get(node.source));
+        else if (node.anchor !== undefined) anchors.set(node.anchor, node);
+      },
+    });
+    const used = new Set(this.#aliasTargets.values());
+    for (const [name, node] of anchors)
+      if (isScalar(node) && !node.value && node.type === Scalar.PLAIN && !used.has(node))
+        this.#fail(node, `the anchor &${name} has no value. Quote a value that begins with &`);
+  }
+
+  #resolve(node: unknown): unknown {
+    if (!isAlias(node)) return node;
+    const target = this.#aliasTargets.get(node);
+    if (!isNode(target))
+      this.#fail(node, `unknown alias *${node.source}. Quote a value that begins with *`);
+    const [start = 0, end = 0] = target.range ?? [];
+    this.#aliasedLength += end - start;
+    if (this.#aliasedLength > MAX_ALIASED_LENGTH) this.#fail(node, "aliases repeat too much data");
+    return target;
+  }
+
+  #addFolder(folder: string, mapping: unknown): void {
+    for (const [name, node] of this.#readMembers(mapping)) {
+      const path = folder + name;
+      if (isMap(node)) this.#addFolder(name.endsWith("/") ? path : `${path}/`, node);
+      else if (this.#values.has(path)) this.#fail(node, `"${path}" is defined twice`);
+      else this.#values.set(path, this.#readValue(node));
+    }
+  }
+
+  /** Returns the members of a mapping, including those that `<<` merges into it. */
+  #readMembers(mapping: unknown): ReadonlyMap<string, unknown> {
+    if (!isMap(mapping))
+      this.#fail(mapping, 'expected a YAML or JSON mapping, such as "name: value"');
+    const members = new Map<string, unknown>();
+    const merged: unknown[] = [];
+    for (const pair of mapping.items) {
+      const [key, value] = [this.#resolve(pair.key), this.#resolve(pair.value)];
+      if (!isScalar(key) || value === null)
+        this.#fail(key, 'expected "name: value". Quote a value that begins with {');
+      const name = String(key.value ?? "");
+      const isPlain = key.type === Scalar.PLAIN;
+      if (isPlain && /^[\s\u200b]|[\s\u200b]$/.test(name))
+        this.#fail(key, "the name has an invisible character, such as a non-breaking space");
+      if (isPlain && name === "<<") merged.push(...(isSeq(value) ? value.items : [value]));
+      else if (members.has(name)) this.#fail(key, `"${name}" is defined twice`);
+      else members.set(name, value);
+    }
+    for (const source of merged)
+      for (const [name, value] of this.#readMembers(this.#resolve(source)))
+        if (!members.has(name)) members.set(name, value);
+    return members;
+  }
+
+  #readValue(node: unknown): Buffer {
+    if (!isScalar(node)) return Buffer.from(this.#formatJson(node));
+    const text = String(node.value ?? "");
+    if (node.tag !== BINARY_TAG) return Buffer.from(text);
+    const bytes = Buffer.from(text, "base64");
+    if (bytes.toString("base64") !== text.replace(/\s/g, "")) this.#fail(node, "invalid base64");
+    return bytes;
+  }
+
+  /** Formats a list or a part of one. A scalar that JSON would spell differently is a string. */
+  #formatJson(node: unknown): string {
+    if (isSeq(node))
+      return `[${node.items.map((item) => this.#formatJson(this.#resolve(item))).join()}]`;
+    if (isScalar(node)) {
+      const text = String(node.value ?? "");
+      const isPlain = node.type === Scalar.PLAIN && !node.tag?.endsWith(":str");
+      return isPlain && JSON_LITERAL.test(text) ? text : JSON.stringify(text);
+    }
+    const members = [...this.#readMembers(node)].map(
+      ([name, value]) => `${JSON.stringify(name)}:${this.#formatJson(value)}`,
+    );
+    return `{${members.join()}}`;
+  }
+
+  /** Throws an error about a node, or about an offset in the text. */
+  #fail(at: unknown, problem: string): never {
+    const offset = Number((isNode(at) ? at.range?.[0] : at) ?? 0);
+    const position = formatLineAndColumn(this.#text, offset);
+    throw new BadRequestError(`${this.#file}, ${position}: ${escapeToSingleLine(problem)}`);
+  }
+}

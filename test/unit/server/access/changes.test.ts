@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ChangeSubject } from "../../../../src/model/index.ts";
+import type { AnyKubeObject } from "../../../../src/model/kubernetes/index.ts";
 import { AclEnforcer } from "../../../../src/server/access/access.ts";
 import { readChanges } from "../../../../src/server/endpoints/changes.ts";
 import { readResourceChanges, readResources } from "../../../../src/server/endpoints/resources.ts";
@@ -148,7 +149,7 @@ describe("a Kubernetes watch of all namespaces", () => {
           const metadata = { namespace, name, uid: namespace + name, creationTimestamp: "" };
           const put = {
             id: `${kind}/${namespace}/${name}`,
-            object: { apiVersion: "v1", kind, metadata, type: "Opaque" },
+            object: { apiVersion: "v1", kind, metadata } as AnyKubeObject,
           };
           return { table: "resources", seen: undefined, put } as const;
         });

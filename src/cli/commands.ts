@@ -137,6 +137,10 @@ const raft: CommandGroup = {
       async () => (await import("./consul/raft-recover.ts")).raftRecoverCommand,
     ),
     "remove-peer": fromRaftChange("removePeerCommand", "Removes a server"),
+    salvage: createLeafCommand(
+      "Saves what is intact in damaged data (Kvorum only)",
+      async () => (await import("./consul/raft-salvage.ts")).raftSalvageCommand,
+    ),
     "transfer-leader": fromRaftChange(
       "transferLeaderCommand",
       "Transfers leadership to another server (Kvorum only)",
@@ -171,7 +175,15 @@ const operator: CommandGroup = {
   synopsis: "Tools for cluster operators",
   usage: "operator <subcommand> [options]",
   help: "Tools for cluster operators. Incorrect use can cause an outage or data loss.",
-  commands: { autopilot, raft, usage },
+  commands: {
+    autopilot,
+    raft,
+    usage,
+    verify: createLeafCommand(
+      "Compares and repairs the servers' data (Kvorum only)",
+      async () => (await import("./consul/operator-verify.ts")).operatorVerifyCommand,
+    ),
+  },
 };
 
 const services: CommandGroup = {
@@ -197,6 +209,10 @@ const snapshot: CommandGroup = {
   usage: "snapshot <subcommand> [options] [args]",
   help: "A snapshot is a point-in-time copy of the entire store in a single file. For example:\n\n    $ kvorum snapshot save backup.snap\n    $ kvorum snapshot inspect backup.snap\n    $ kvorum snapshot restore backup.snap",
   commands: {
+    build: createLeafCommand(
+      "Builds a snapshot from a continuous backup (Kvorum only)",
+      async () => (await import("./consul/snapshot-build.ts")).snapshotBuildCommand,
+    ),
     decode: fromSnapshotInspect(
       "snapshotDecodeCommand",
       "Prints the records of a snapshot file as JSON",

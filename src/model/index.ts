@@ -14,6 +14,7 @@ export type * from "./discovery.ts";
 export * from "./event.ts";
 export * from "./explanations.ts";
 export type * from "./gossip.ts";
+export * from "./integrity/verification.ts";
 export * from "./journal.ts";
 export * from "./key-history.ts";
 export type * from "./kubelet-methods.ts";

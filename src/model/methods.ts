@@ -6,6 +6,7 @@ import {
   dictionary,
   discriminatedUnion,
   finiteNumberSchema,
+  integerSchema,
   list,
   nonNegativeIntSchema,
   oneOf,
@@ -43,6 +44,11 @@ import type {
   ServiceInstanceSortKey,
 } from "./discovery.ts";
 import type { KeyringPoolResponse } from "./gossip.ts";
+import {
+  REPLICA_CHECK_TIMEOUT_MS,
+  type ReplicaCheck,
+  type VerificationReport,
+} from "./integrity/verification.ts";
 import { JOURNAL_EVENT_KINDS, type JournalPage, type JournalPayload } from "./journal.ts";
 import { KEY_HISTORY_METHODS } from "./key-history.ts";
 import { KUBELET_METHODS } from "./kubelet-methods.ts";
@@ -911,6 +917,24 @@ export const RPC_METHODS = {
   ),
   /** If `id` is empty, transfers leadership to the most up-to-date server. */
   "Operator.RaftTransferLeader": defineMethod(WRITE, { id: stringSchema }, returns<void>()),
+  /** Has all servers compare their replicas and reread their files. */
+  "Operator.Verify": defineMethod(
+    { ...REPORT, isIdempotent: true, timeoutMs: 3 * REPLICA_CHECK_TIMEOUT_MS },
+    {},
+    returns<VerificationReport>(),
+  ),
+  /** Returns the server's findings at the checkpoint `id`, which is at or before `logIndex`. */
+  "Status.CheckReplica": defineMethod(
+    { ...RAFT_STATUS, timeoutMs: REPLICA_CHECK_TIMEOUT_MS },
+    { id: stringSchema, logIndex: integerSchema },
+    returns<ReplicaCheck>(),
+  ),
+  /** Tells a server which of its tables differed at the checkpoint `id`, if any. */
+  "Status.ReplicaVerdict": defineMethod(
+    { ...LOCAL_WRITE, isRaftStatus: true, timeoutMs: STATUS_TIMEOUT_MS },
+    { id: stringSchema, tables: list(stringSchema), hasMajority: booleanSchema },
+    returns<void>(),
+  ),
   "Operator.AutopilotGetConfig": defineMethod(LEADER_READ, {}, returns<AutopilotConfig>()),
   /** Writes unconditionally if `cas` is `undefined`. Returns false if the index does not match. */
   "Operator.AutopilotSetConfig": defineMethod(

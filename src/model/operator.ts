@@ -1,4 +1,5 @@
 import type { ObjectRow } from "./changes.ts";
+import type { DataCondition } from "./integrity/verification.ts";
 
 /** Autopilot configuration, as in Consul's `operator/autopilot` API. */
 export interface AutopilotConfig {
@@ -110,6 +111,9 @@ export interface ServerStats {
   readonly capacity?: StoreCapacity;
   /** Set if the server has left the gossip pool and is about to stop. Older servers omit it. */
   readonly hasLeft?: true;
+  /** The epoch of the server's log. Absent if the log is empty, or began before epochs. */
+  readonly epoch?: string;
+  readonly condition?: DataCondition;
   /** Only a leader sets this. Older servers omit it. */
   readonly replication?: ReplicationHealth;
 }

@@ -391,6 +391,23 @@ export const RECOGNIZED_SENTENCES = {
   "agent-stopped": "the agent was stopped",
   "restart-grace": "its tasks are kept during the restart grace period",
   "disk-pressure": "The node gets no new tasks: {text}",
+  "data-replaced": "The cluster was recovered without this server, so it serves nothing",
+  "data-awaiting-restore":
+    "This server is empty but has backups, so it does not start a new cluster",
+  "data-mismatch": "These tables differ from those of another server: {names}",
+  "data-damaged": "The server waits for a majority of the others to replace its data: {text}",
+  "data-unrepaired": "The server failed to check or repair its files: {text}",
+  "data-repaired": "The server has replaced damaged data with a good copy: {text}",
+  "fix-check-disk":
+    "Check the disk and memory of {node}, and then verify the data again: {command}",
+  "fix-mismatch":
+    "Start all servers, so that a majority can repair the others, and compare again: {command}",
+  "fix-replaced": "Stop {node}, move raft out of its data directory, and start it again",
+  "fix-salvage":
+    "If no majority has intact data, combine what is left, without changing it: {command}",
+  "fix-build-snapshot":
+    "Build a snapshot, and restart every server with migration.snapshot set to it: {command}",
+  "backup-log-failed": "The continuous backup is behind: {text}",
   "disk-low":
     "A server's disk has no room for a snapshot, so writes that add data may be refused. Delete data, free disk space or enlarge the disk",
   "store-tasks-wait":

@@ -1,9 +1,13 @@
+import { createEpoch } from "../cluster/raft/index.ts";
 import { RecurringTask } from "../lib/platform/index.ts";
 import { getErrorMessage } from "../lib/util/errors.ts";
 import { Scope } from "../lib/util/scope.ts";
+import type { ServerStats } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
+import { getServerStats } from "./endpoints/status.ts";
 import type { Member } from "./interfaces.ts";
 import { BOOTSTRAP_POLL_MS, BOOTSTRAP_VOTE_TTL_MS } from "./limits.ts";
+import { EPOCH_LOG_VERSION } from "./state/index.ts";
 
 /**
  * Implements `bootstrap_expect`. Bootstraps a cluster once the gossip pool has the expected number
@@ -59,7 +63,8 @@ export class ClusterBootstrapper implements AsyncDisposable {
       .reduce((least, { id }) => (id < least ? id : least), settings.id);
     if (founder !== settings.id) return;
     const startedAt = platform.clock.now();
-    if (!(await this.#allLogsEmpty(servers)) || !(await this.#collectPromises(servers))) return;
+    const stats = await this.#fetchStats(servers);
+    if (!this.#areAllNew(stats) || !(await this.#collectPromises(servers))) return;
     if (
       platform.clock.now() - startedAt > BOOTSTRAP_VOTE_TTL_MS / 2 ||
       this.#scope.closed ||
@@ -69,8 +74,10 @@ export class ClusterBootstrapper implements AsyncDisposable {
     this.#context.logger.info("Found expected number of servers, starting a cluster", {
       servers: servers.map(({ name, address }) => `${name} ${address}`).join(", "),
     });
+    const hasEpochs = stats.every(({ logVersion = 0 }) => logVersion >= EPOCH_LOG_VERSION);
     await raft.bootstrap(
       servers.map(({ id, name, address }) => ({ id, name, address, suffrage: "voter" })),
+      hasEpochs ? createEpoch(platform.random) : undefined,
     );
   }
 
@@ -88,12 +95,23 @@ export class ClusterBootstrapper implements AsyncDisposable {
     return other !== undefined || alone !== undefined;
   }
 
-  async #allLogsEmpty(servers: readonly Member[]): Promise<boolean> {
+  #fetchStats(servers: readonly Member[]): Promise<ServerStats[]> {
     const { rpc, settings } = this.#context;
-    const others = servers.filter(({ id }) => id !== settings.id);
-    const stats = await Promise.all(
-      others.map(({ id, address }) => rpc.call({ id, address }, "Status.Server", {})),
+    return Promise.all(
+      servers.map(({ id, address }) =>
+        id === settings.id
+          ? getServerStats(this.#context)
+          : rpc.call({ id, address }, "Status.Server", {}),
+      ),
     );
+  }
+
+  #areAllNew(stats: readonly ServerStats[]): boolean {
+    const waiting = stats.find(({ condition }) => condition !== undefined);
+    if (waiting !== undefined) {
+      this.#warnOnce(`Server "${waiting.name}" has damaged data or backups; not bootstrapping`);
+      return false;
+    }
     const old = stats.find(({ empty, servers: known }) => !empty || known.length > 0);
     if (old !== undefined)
       this.#warnOnce(`Server "${old.name}" is in a cluster already; waiting to be added`);

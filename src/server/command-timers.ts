@@ -103,6 +103,7 @@ export class CommandTimers implements CommandObserver {
         return this.#getTimer("workload", "report");
       case "restore":
         return this.#getTimer("restore", body.step);
+      case "checkpoint":
       case "version.raise":
         return this.#getTimer("version");
       default:

@@ -27,6 +27,7 @@ import {
   type StateStore,
 } from "./state/index.ts";
 import type { UsageStore } from "./usage/store.ts";
+import type { ReplicaVerifier } from "./verification/replica-verifier.ts";
 
 /** Dependencies shared by a server's endpoints and leader loops. */
 export interface ServerContext {
@@ -50,6 +51,7 @@ export interface ServerContext {
   readonly journal: Journal;
   readonly logVersions: LogVersionTracker;
   readonly quota: StoreQuota;
+  readonly verifier: ReplicaVerifier;
   readonly problemStarts: ProblemStartTracker;
   readonly computedReads: FairQueue;
   readonly largeTransactions: FairQueue;

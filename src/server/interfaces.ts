@@ -101,6 +101,8 @@ export interface ServerSettings extends QuotaSettings {
   readonly sessionTtlMinMs: number;
   /** Path of a snapshot that a new cluster restores before it serves requests. */
   readonly initialSnapshot?: string;
+  /** Whether this server must not help to bootstrap a cluster, because it has backups of one. */
+  readonly awaitsRestore?: boolean;
   readonly defaultQueryTimeMs: number;
   readonly maxQueryTimeMs: number;
   readonly rpcHoldTimeoutMs: number;
@@ -169,6 +171,8 @@ export interface ServerOptions {
   /** The auth methods for ACL login. If omitted, login is unavailable. */
   readonly logins?: AuthMethodService | undefined;
   readonly notifications?: NotificationOptions;
+  /** Restarts this server without its data, because a majority has other data. */
+  readonly refill?: ((reason: string) => void) | undefined;
 }
 
 export interface QuotaSettings {

@@ -1,3 +1,4 @@
+import { createReplacedError } from "../cluster/raft/index.ts";
 import {
   FairQueue,
   getSharedBudget,
@@ -72,6 +73,7 @@ import { ReadRouter } from "./reads/reads.ts";
 import { ReplicationMonitor } from "./replication-monitor.ts";
 import { UsageStore } from "./usage/store.ts";
 import { registerUsageMetrics } from "./usage-metrics.ts";
+import { ReplicaVerifier } from "./verification/replica-verifier.ts";
 import { WriteDrainer } from "./write-drainer.ts";
 
 /** A server, which handles each RPC method locally or forwards it to the leader. */
@@ -87,6 +89,8 @@ export interface Server extends AsyncDisposable {
   setStoreQuota(settings: QuotaSettings): void;
   /** Streams a snapshot archive without an ACL check. Rejects unless this server is the leader. */
   saveBackup(): Promise<AsyncIterable<Uint8Array>>;
+  /** Returns the store's epoch, or `undefined` while a new cluster has yet to get its data or epoch. */
+  getBackupEpoch(): string | undefined;
   readonly backupFailures: ServerContext["backupFailures"];
   loadKubernetesAuthority(): Promise<KubernetesAuthority>;
 }
@@ -99,6 +103,7 @@ export function createServer(options: ServerOptions): Server {
   );
   scope.defer(() => context.leadership[Symbol.dispose]());
   scope.use(context.quota);
+  scope.use(context.verifier);
   scope.use(context.replication);
   scope.use(registerUsageMetrics(context));
   const { settings, platform, rpc, raft } = options;
@@ -133,6 +138,7 @@ export function createServer(options: ServerOptions): Server {
   scope.use(
     raft.onLeadership(() => {
       if (!context.leadership.isLeader) blocking.failWaiters("leadership");
+      if (raft.fault?.kind === "replaced") blocking.close();
     }),
   );
   scope.use(watchLeaderContactLoss(raft, platform.clock, () => blocking.failWaiters("contact")));
@@ -181,6 +187,10 @@ export function createServer(options: ServerOptions): Server {
     setStoreQuota: (limits) => context.quota.configure(limits),
     loadKubernetesAuthority: () => context.access.loadKubernetes(),
     backupFailures: context.backupFailures,
+    getBackupEpoch: () => {
+      const isNegotiating = context.logVersions.negotiation !== undefined;
+      return isNegotiating || isAwaitingSnapshot(context) ? undefined : context.state.epoch;
+    },
     saveBackup: async () => (await snapshots.saveUnchecked(false)).chunks,
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };
@@ -195,6 +205,7 @@ function createContext({
   members,
   pools,
   logins,
+  refill,
 }: ServerOptions): ServerContext {
   const leadership = new LeadershipTracker(raft, platform.clock);
   const { clock } = platform;
@@ -233,6 +244,7 @@ function createContext({
     journal: createServerJournal({ settings, platform, hub }),
     logVersions,
     quota: new StoreQuota({ settings, platform, raft, state: hub.state, logVersions }),
+    verifier: new ReplicaVerifier({ platform, raft, hub, refill }),
     computedReads: new FairQueue("computed", clock),
     largeTransactions: new FairQueue("transactions", clock),
     problemStarts: new ProblemStartTracker(),
@@ -295,7 +307,7 @@ class Dispatcher {
    * be forwarded again.
    */
   backend(forwarded: boolean): RpcBackend {
-    const { access } = this.#leaderDeps.context;
+    const { access, raft } = this.#leaderDeps.context;
     return {
       call: (method, raw, onCancel) => {
         markActivity("rpc", method);
@@ -303,6 +315,8 @@ class Dispatcher {
         if (rejection !== undefined) return Promise.reject(rejection);
         if (isAwaitingSnapshot(this.#leaderDeps.context) && !RPC_METHODS[method].isRaftStatus)
           return Promise.reject(createAwaitingSnapshotError());
+        if (raft.fault?.kind === "replaced" && !isLocalMethod(method))
+          return Promise.reject(createReplacedError());
         const request = normalizeUuids(method, raw);
         const preparation = access.settings.enabled
           ? this.#prepareToken(method, request)

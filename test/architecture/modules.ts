@@ -211,7 +211,17 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "api/consul",
     "daemon/config",
   ],
+  "daemon/backup": [
+    "lib/platform",
+    "model",
+    "cluster/raft",
+    "cluster/storage",
+    "server/state",
+    "server/snapshot-archive",
+    "daemon/config",
+  ],
   "daemon/roles": [
+    "daemon/backup",
     "daemon/migration",
     "daemon/migration/takeover",
     "lib/platform",
@@ -241,6 +251,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "agent/external-checks",
   ],
   cli: [
+    "daemon/backup",
     "api/compose",
     "lib/archive",
     "lib/hcl",

@@ -3,12 +3,11 @@ import {
   type RecoveryOptions,
   type RecoveryPlan,
   recoverCluster,
+  recoverFromSnapshot,
 } from "../../daemon/roles/index.ts";
-import { createRealPlatform } from "../../lib/platform/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
-import { Scope } from "../../lib/util/scope.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand } from "../command-helpers.ts";
+import { runOffline } from "./offline.ts";
 
 export const raftRecoverCommand: Command = {
   usage: "operator raft recover -data-dir=PATH [options]",
@@ -29,38 +28,39 @@ export const raftRecoverCommand: Command = {
       kind: "string",
       help: "File that contains the data directory's encryption key or the swarm's unlock key.",
     },
+    {
+      name: "snapshot",
+      kind: "string",
+      help: "Takes the data from this snapshot file, such as that of `salvage`, and sets the server's own aside.",
+    },
     { name: "yes", kind: "bool", help: "Performs the recovery instead of only printing the plan." },
   ],
-  async run(flags, terminal) {
+  run: runOffline("Error recovering", async (platform, flags, terminal) => {
     const directory = flags.string("data-dir", flags.rest[0] ?? "");
     if (directory === "") return failCommand(terminal, "Error recovering: -data-dir is required");
-    await using scope = new Scope();
-    const platform = createRealPlatform(scope, {
-      log: { level: "warn", write: (text) => terminal.error(text.trimEnd()) },
-    });
     const options: RecoveryOptions = {
       platform,
       directory,
       address: flags.string("address"),
       keyFile: flags.string("data-key-file"),
     };
-    try {
-      const plan = await planRecovery(options);
+    const confirm = (plan: RecoveryPlan): boolean => {
       printPlan(plan, directory, terminal);
-      if (!flags.bool("yes")) {
-        terminal.print(
-          "\nNothing was changed. Run the command again with -yes to perform the recovery.",
-        );
-        return 1;
-      }
-      await recoverCluster(options);
-      terminal.print("\nDone. Start this server, then add the others with empty data directories.");
-      return 0;
-    } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      return failCommand(terminal, `Error recovering: ${error.message}`);
+      return flags.bool("yes");
+    };
+    const snapshot = flags.string("snapshot");
+    if (snapshot !== "") await recoverFromSnapshot(options, snapshot, confirm);
+    else if (confirm(await planRecovery(options))) await recoverCluster(options);
+    if (!flags.bool("yes")) {
+      terminal.print(
+        "\nNothing was changed. Run the command again with -yes to perform the recovery.",
+      );
+      return 1;
     }
-  },
+    const next = snapshot === "" ? "add the others with empty data directories" : "the others";
+    terminal.print(`\nDone. Start this server, then ${next}.`);
+    return 0;
+  }),
 };
 
 function printPlan(

@@ -9,10 +9,12 @@ import {
   type RaftConfigurationServer,
   type RaftEffect,
   type RaftEvent,
-  type RaftMessage,
+  type RaftLogEntry,
   type SnapshotMeta,
+  type WireMessage,
 } from "./core/index.ts";
 import { RaftEngine, type RaftRequestOutcome } from "./engine.ts";
+import { createReplacedError } from "./epoch.ts";
 import { LastContactTracker } from "./last-contact.ts";
 import {
   DISK_STALL_THRESHOLD_TICKS,
@@ -23,7 +25,7 @@ import {
 } from "./limits.ts";
 import { getLogBudget } from "./log-budget.ts";
 import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
-import type { LeadershipStatus, RaftNode, RaftStatus } from "./node.ts";
+import type { LeadershipStatus, RaftFault, RaftNode, RaftStatus, StorageRepair } from "./node.ts";
 import type { RaftOptions } from "./options.ts";
 import { type Proposal, ProposalTracker } from "./proposals.ts";
 import { ReadIndexBatcher } from "./read-index-batcher.ts";
@@ -52,9 +54,11 @@ export class RaftDriver implements RaftNode {
   readonly #ticker: Ticker;
   readonly #leadership = new Listeners<LeadershipStatus>();
   readonly #configuration = new Listeners<RaftConfiguration>();
+  readonly #applied = new Listeners<void>();
   readonly traceNext = (listener: (trace: RaftEntryTrace) => void): Disposable =>
     this.#engine.tracer.next(listener);
   #flushDue = false;
+  #isReplaced = false;
   #slowWriteAt = 0 as MonotonicMs;
   /** The reason that the node stopped, if it has. */
   #ended: KvorumError | undefined;
@@ -91,11 +95,15 @@ export class RaftDriver implements RaftNode {
           this.#transferWaiter.fail(
             new KvorumError("timeout", `Cannot transfer leadership to "${to}": ${reason}`),
           ),
-        applied: (upTo) => this.#waiters.applied(upTo),
+        applied: (upTo) => {
+          this.#waiters.applied(upTo);
+          this.#applied.emit();
+        },
         writable: () => {
           if (this.#proposals.gathered > 0) this.#flushSoon();
         },
         diskFailed: (error) => this.#diskFailed(error),
+        replaced: (by) => this.#replaced(by),
       },
     });
     this.#ticker = new Ticker({
@@ -109,6 +117,18 @@ export class RaftDriver implements RaftNode {
       (id) => this.#step({ kind: "unreachable", id }),
     );
     this.#engine.step({ kind: "start" });
+    this.#engine.gate.start(restored.stored.damage);
+  }
+
+  get fault(): RaftFault | undefined {
+    const { core, gate, applier } = this.#engine;
+    if (this.#isReplaced) return { kind: "replaced" };
+    if (gate.lossReason !== undefined) return { kind: "damaged", damage: gate.lossReason };
+    return applier.appliedIndex < core.floorIndex ? { kind: "refilling" } : undefined;
+  }
+
+  get lastRepair(): StorageRepair | undefined {
+    return this.#engine.repairer.lastRepair;
   }
 
   propose(data: Uint8Array): Promise<unknown> {
@@ -170,12 +190,31 @@ export class RaftDriver implements RaftNode {
     });
   }
 
-  async bootstrap(servers: readonly RaftConfigurationServer[]): Promise<void> {
+  async bootstrap(servers: readonly RaftConfigurationServer[], epoch?: string): Promise<void> {
     await new Promise<void>((resolve, reject) => {
-      this.#submit({ kind: "bootstrap", servers }, reject, ({ last }) =>
+      this.#submit({ kind: "bootstrap", servers, epoch }, reject, ({ last }) =>
         this.#engine.waitUntilStable(last).then(resolve, reject),
       );
     });
+  }
+
+  refusePeer(id: NodeId, address: string): void {
+    const { core, gate } = this.#engine;
+    gate.send(id, { kind: "wrong-epoch", term: core.term }, address);
+  }
+
+  checkStorage(): Promise<readonly string[]> {
+    return this.#ended === undefined ? this.#engine.repairer.check() : Promise.reject(this.#ended);
+  }
+
+  listAppliedAfter(index: number): readonly RaftLogEntry[] | undefined {
+    const { core, applier } = this.#engine;
+    if (index + 1 < core.firstIndex) return undefined;
+    return core.listEntries(index + 1, applier.appliedIndex);
+  }
+
+  onApplied(listener: () => void): Disposable {
+    return this.#applied.add(listener);
   }
 
   snapshotNow(): Promise<SnapshotMeta> {
@@ -222,14 +261,17 @@ export class RaftDriver implements RaftNode {
 
   #receive(from: NodeId, raw: unknown): void {
     if (this.#ended !== undefined) return;
-    let message: RaftMessage;
+    let received: WireMessage;
     try {
-      message = decodeRaftMessage(raw);
+      received = decodeRaftMessage(raw);
     } catch (error) {
       this.#options.log.warn("Rejected an invalid message", { from, error });
       return;
     }
-    if (!this.#engine.space.admit(from, message)) return;
+    // Overdue ticks must not shorten the time for which an admitted server withholds its vote.
+    if (received.kind === "admission") this.#ticker.catchUp();
+    const message = this.#engine.gate.filter(from, received);
+    if (message === undefined || !this.#engine.space.admit(from, message)) return;
     this.#step({ kind: "receive", from, message });
     this.#contacts.recordContact(from, this.#engine.core.leader);
   }
@@ -386,6 +428,16 @@ export class RaftDriver implements RaftNode {
     this.#engine.step({ kind: "resign" });
     this.#end(wrapError("disk", "The raft log cannot be written", error));
     this.#options.onDiskFailure?.(error);
+  }
+
+  #replaced(by: NodeId): void {
+    const error = createReplacedError();
+    this.#options.log.error(error.message, { refusedBy: by });
+    this.#isReplaced = true;
+    this.#ticker.stop();
+    this.#engine.step({ kind: "resign" });
+    this.#end(error);
+    this.#leadership.emit({ role: "follower", term: this.#engine.core.term, leader: undefined });
   }
 
   #end(error: KvorumError): void {

@@ -3,23 +3,19 @@ import type { LogIndex, NodeId } from "../../lib/util/ids.ts";
 import { Applier } from "./applier.ts";
 import { SnapshotChunkSender } from "./chunk-sender.ts";
 import { CommitNoticeCoalescer } from "./commit-coalescer.ts";
-import {
-  findServer,
-  RaftCore,
-  type RaftEffect,
-  type RaftEvent,
-  type RaftMessage,
-} from "./core/index.ts";
+import { RaftCore, type RaftEffect, type RaftEvent, type RaftMessage } from "./core/index.ts";
 import { SnapshotInstaller } from "./installer.ts";
 import { SNAPSHOT_THRESHOLD_ENTRIES, TRAILING_LOG_ENTRIES, TRIMMED_LOG_BYTES } from "./limits.ts";
 import { getLogBudget } from "./log-budget.ts";
 import { LogWriteQueue } from "./log-write-queue.ts";
 import type { RaftMetrics } from "./metrics.ts";
 import type { RaftOptions } from "./options.ts";
+import { PeerGate } from "./peer-gate.ts";
 import type { ProposalTracker } from "./proposals.ts";
 import type { RestoredRaftState } from "./recover.ts";
 import { Snapshotter } from "./snapshotter.ts";
 import { SpaceManager } from "./space-manager.ts";
+import { StorageRepairer } from "./storage-repairer.ts";
 import { getRaftTiming, getTickMs } from "./timing.ts";
 import { RaftEntryTracer } from "./tracer.ts";
 import { IndexWaiters } from "./waiters.ts";
@@ -36,6 +32,7 @@ interface RaftEngineHooks {
   /** Called when queued proposals may be appended: after a write, a compaction or a snapshot. */
   readonly writable: () => void;
   readonly diskFailed: (error: unknown) => void;
+  readonly replaced: (by: NodeId) => void;
 }
 
 export interface RaftEngineDeps {
@@ -57,6 +54,8 @@ export class RaftEngine {
   readonly snapshotter: Snapshotter;
   readonly space: SpaceManager;
   readonly tracer: RaftEntryTracer;
+  readonly gate: PeerGate;
+  readonly repairer: StorageRepairer;
   readonly #deps: RaftEngineDeps;
   readonly commitCoalescer: CommitNoticeCoalescer;
   readonly #sender: SnapshotChunkSender;
@@ -108,6 +107,16 @@ export class RaftEngine {
       damaged: () => void this.snapshotter.take().catch(() => {}),
     });
     this.#installer = this.#createInstaller();
+    this.repairer = new StorageRepairer({
+      clock,
+      log,
+      metrics: deps.metrics,
+      scrubber: storage.scrubber,
+      core: this.core,
+      disk: this.disk,
+      takeSnapshot: () => this.snapshotter.take(),
+    });
+    this.gate = this.#createGate();
   }
 
   /**
@@ -157,6 +166,7 @@ export class RaftEngine {
       this.space.stop(),
       this.#sender.stop(),
       this.#installer.stop(),
+      this.repairer.stop(),
     ]);
   }
 
@@ -202,11 +212,7 @@ export class RaftEngine {
   }
 
   #transmit(to: NodeId, message: RaftMessage): void {
-    this.#deps.options.transport.send(
-      to,
-      findServer(this.core.configuration, to)?.address ?? "",
-      this.space.annotate(message),
-    );
+    this.gate.send(to, this.space.annotate(message));
   }
 
   #persisted(sequence: number, tookMs: number, entries: number): void {
@@ -218,6 +224,22 @@ export class RaftEngine {
     this.step({ kind: "persisted", sequence });
     this.#stable.applied(this.core.stableIndex);
     this.space.persisted();
+  }
+
+  #createGate(): PeerGate {
+    const { transport, random, log } = this.#deps.options;
+    return new PeerGate({
+      core: this.core,
+      transport,
+      random,
+      log,
+      step: (event, onAccepted) =>
+        this.step(event, (outcome) => {
+          if (outcome.kind === "accepted") onAccepted?.(outcome.last);
+        }),
+      onReplaced: this.#deps.hooks.replaced,
+      onReadmitted: (reason) => this.repairer.record(reason, "the leader"),
+    });
   }
 
   #createApplier(): Applier {

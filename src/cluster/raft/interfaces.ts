@@ -11,6 +11,40 @@ export interface PersistedRaftState {
    * so the list may overlap the snapshot.
    */
   readonly entries: readonly RaftLogEntry[];
+  /**
+   * Why the stored state cannot be used. The other fields are then empty, and the first write
+   * replaces the damaged files.
+   */
+  readonly damage?: StorageDamage;
+}
+
+export interface StorageDamage {
+  readonly description: string;
+  /** The epoch of the damaged log, if it is still readable. */
+  readonly epoch: string | undefined;
+}
+
+/** A whole log, as Raft holds it in memory. */
+export interface LogContent {
+  readonly hardState: HardState;
+  /** The index before the first entry. */
+  readonly compactedTo: LogIndex;
+  readonly entries: readonly RaftLogEntry[];
+}
+
+/** Finds and repairs damage to the files of a running server. */
+export interface StorageScrubber {
+  /** Rereads the log, and returns a description of its damage, if any. */
+  checkLog(): Promise<string | undefined>;
+  /** Replaces the log's files. Must not overlap a `write` or a `compact`. */
+  rewriteLog(content: LogContent): Promise<void>;
+  /**
+   * Rereads and repairs the other files, and describes their damage. Calls `takeSnapshot` to replace
+   * the newest snapshot.
+   */
+  repairOtherFiles(takeSnapshot: () => Promise<unknown>): Promise<readonly string[]>;
+  /** Sets the listener for damage that the storage notices by itself. */
+  onDamage(listener: () => void): void;
 }
 
 export interface LogWriteBatch {
@@ -86,6 +120,7 @@ export interface RaftDiskSpace {
 export interface RaftStorage extends AsyncDisposable {
   readonly log: RaftLog;
   readonly snapshots: SnapshotStore;
+  readonly scrubber?: StorageScrubber;
   /** Measures the disk, or returns `undefined` if its size is unknown. Never rejects. */
   measureSpace?(): Promise<RaftDiskSpace | undefined>;
 }
@@ -145,6 +180,8 @@ export interface StateMachine {
    * yield to the event loop every 5 ms and leave the old state intact on failure.
    */
   restore(read: () => Promise<Uint8Array>, meta: SnapshotMeta): Promise<void>;
+  /** Called by a recovery before it takes the snapshot at `index`. Must be deterministic. */
+  beginEpoch?(epoch: string, index: LogIndex): void;
 }
 
 export interface StateSnapshot {

@@ -124,3 +124,9 @@ export const MEMBERSHIP_CHANGE_WAIT_MS = 5_000;
 
 /** How long a trace waits for lagging followers after its entry is applied. */
 export const TRACE_FOLLOWER_ACK_TIMEOUT_MS = 250;
+
+/**
+ * The indexes that a recovery of several servers skips for each term of a log. It exceeds the length
+ * of a term's uncommitted entries, so a log with a later term gets the higher index.
+ */
+export const RECOVERY_INDEXES_PER_TERM = 32_768;

@@ -16,7 +16,7 @@ interface Write {
   /** Bytes of the commands that were merged into this write. */
   bytes: number;
 }
-type Job = Write | { readonly kind: "compact"; readonly upTo: LogIndex };
+type Job = Write | { readonly kind: "maintenance"; readonly run: () => Promise<void> };
 
 export interface LogWriteQueueOptions {
   readonly log: RaftLog;
@@ -83,7 +83,12 @@ export class LogWriteQueue {
   }
 
   compact(upTo: LogIndex): void {
-    this.#jobs.push({ kind: "compact", upTo });
+    this.enqueue(() => this.#options.log.compact(upTo));
+  }
+
+  /** Runs `run` after the writes that are queued now. If it rejects, the queue fails. */
+  enqueue(run: () => Promise<void>): void {
+    this.#jobs.push({ kind: "maintenance", run });
     this.#kick();
   }
 
@@ -123,7 +128,7 @@ export class LogWriteQueue {
       const begun = clock.now();
       this.#startedAt = begun;
       try {
-        await (job.kind === "write" ? log.write(job) : log.compact(job.upTo));
+        await (job.kind === "write" ? log.write(job) : job.run());
       } catch (error) {
         this.#fail(error);
         return;

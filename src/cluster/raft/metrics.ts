@@ -64,6 +64,7 @@ export function createRaftMetrics(metrics: Metrics) {
       "Disk space needed for the next snapshot and the log's reserve",
     ),
     diskLow: metrics.gauge("raft.disk.low", "1 if the disk has no room for the next snapshot"),
+    repairs: metrics.counter("raft.repairs", "Times that this server replaced damaged data"),
     stalls: metrics.counter("raft.stalls", "Disk and event loop stalls on this server"),
   };
 }

@@ -4,6 +4,7 @@ import type {
   MembershipChange,
   RaftConfiguration,
   RaftConfigurationServer,
+  RaftLogEntry,
   RaftRole,
   SnapshotMeta,
 } from "./core/types.ts";
@@ -36,6 +37,21 @@ export interface RaftStatus extends LeadershipStatus {
   readonly peers: readonly PeerStatus[];
 }
 
+/** Why a server's state must not be served. */
+export type RaftFault =
+  /** A recovery has replaced this server's history. */
+  | { readonly kind: "replaced" }
+  /** The server has lost data, and waits for a leader to admit it. */
+  | { readonly kind: "damaged"; readonly damage: string }
+  /** A leader has admitted the server, which has not caught up yet. */
+  | { readonly kind: "refilling" };
+
+export interface StorageRepair {
+  readonly damage: string;
+  /** Unix time in milliseconds. */
+  readonly at: number;
+}
+
 interface PeerStatus extends PeerReplicationStatus {
   /** Time since the peer's last response, or `undefined` if there was none in this term. */
   readonly lastContactMs: number | undefined;
@@ -53,6 +69,9 @@ export interface LeadershipStatus {
  * \n`leadership-lost` or `timeout`: the outcome is unknown. \n`disk`: the storage has failed.
  */
 export interface RaftNode extends AsyncDisposable {
+  readonly fault: RaftFault | undefined;
+  /** The latest repair of this server's files since it started. */
+  readonly lastRepair: StorageRepair | undefined;
   /**
    * Replicates a command and resolves with the state machine's result once it is applied locally.
    */
@@ -79,8 +98,20 @@ export interface RaftNode extends AsyncDisposable {
   transferLeadership(to?: NodeId): Promise<void>;
   /**
    * Bootstraps a cluster with these servers. Rejects with code `conflict` unless the log is empty.
+   * Pass the result of `createEpoch`, unless one of the servers runs a version without epochs.
    */
-  bootstrap(servers: readonly RaftConfigurationServer[]): Promise<void>;
+  bootstrap(servers: readonly RaftConfigurationServer[], epoch?: string): Promise<void>;
+  /** Tells a server outside the configuration that its log belongs to another epoch. */
+  refusePeer(id: NodeId, address: string): void;
+  /**
+   * Rereads this server's files, and repairs them from memory. Resolves with the damage that it
+   * repaired, and rejects if a repair failed.
+   */
+  checkStorage(): Promise<readonly string[]>;
+  /** Returns the applied entries after `index`, or `undefined` if some are no longer in the log. */
+  listAppliedAfter(index: number): readonly RaftLogEntry[] | undefined;
+  /** Registers a listener that is called after each batch of applied entries. */
+  onApplied(listener: () => void): Disposable;
   /** Takes a snapshot, compacts the log and resolves with the snapshot metadata. */
   snapshotNow(): Promise<SnapshotMeta>;
   status(): RaftStatus;

@@ -18,7 +18,7 @@ export async function startRaft(options: RaftOptions): Promise<RaftNode> {
   const restored =
     recover === undefined
       ? await restoreRaft(from)
-      : await recoverRaft({ ...from, configuration: recover });
+      : await recoverRaft({ ...from, configuration: recover, random: options.random });
   if (restored.appliedIndex > 0) {
     restore.add(1);
     log.info(recover === undefined ? "State restored" : "Recovered with a new configuration", {

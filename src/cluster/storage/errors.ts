@@ -3,13 +3,17 @@ import { KvorumError } from "../../lib/util/errors.ts";
 /** Thrown when stored data is damaged. The message names the file and explains how to recover. */
 export class CorruptError extends KvorumError {
   override readonly name = "CorruptError";
+  /** The file and its problem, without the remedy. */
+  readonly damage: string;
 
   constructor(path: string, problem: string, options?: { readonly cause?: unknown }) {
     super(
       "corrupt",
-      `Cannot use "${path}": ${problem}. Keep a copy of the data directory; then either restore it from a backup of this server, ` +
-        "or move it away and let this server join again as a new one while a majority of the others still runs",
+      `Cannot use "${path}": ${problem}. If a majority of the other servers still runs, move the data directory away ` +
+        "and let this server join again as a new one. Otherwise, run `kvorum operator raft salvage`. " +
+        "Never put back an older copy of the directory, which can lose acknowledged writes",
       options,
     );
+    this.damage = `"${path}": ${problem}`;
   }
 }

@@ -35,6 +35,8 @@ export class FormatVersionFile {
   readonly #files: FileSystem;
   readonly #directory: string;
   #lastUpdate: Promise<void> = Promise.resolve();
+  /** What this process last wrote to the file, or else first read from it. */
+  #content: Buffer | undefined;
 
   constructor(files: FileSystem, directory: string) {
     this.#files = files;
@@ -56,6 +58,7 @@ export class FormatVersionFile {
         `Cannot open data directory "${this.#directory}": format ${version} is newer than ${LATEST_DATA_FORMAT_VERSION}. Run the newer version of Kvorum that wrote it`,
       );
     }
+    this.#content ??= content;
     if (version > ENCRYPTED_FORMAT) return { logVersion: version - 1, encrypted };
     return { ...INITIAL_FORMAT, encrypted: version === ENCRYPTED_FORMAT };
   }
@@ -72,9 +75,23 @@ export class FormatVersionFile {
         logVersion > INITIAL_FORMAT.logVersion
           ? { version: logVersion + 1, encrypted }
           : { version: encrypted ? ENCRYPTED_FORMAT : PLAIN_FORMAT };
-      await this.#files.replace(this.path, Buffer.from(`${JSON.stringify(json)}\n`));
+      this.#content = Buffer.from(`${JSON.stringify(json)}\n`);
+      await this.#files.replace(this.path, this.#content);
     });
     this.#lastUpdate = done.catch(() => undefined); // The caller handles the error.
+    return done;
+  }
+
+  /** Rewrites the file if something else has changed it. Returns whether it did. */
+  repair(): Promise<boolean> {
+    const done = this.#lastUpdate.then(async () => {
+      const content = this.#content;
+      if (content === undefined || (await this.#files.read(this.path))?.equals(content))
+        return false;
+      await this.#files.replace(this.path, content);
+      return true;
+    });
+    this.#lastUpdate = Promise.allSettled([done]).then(() => undefined);
     return done;
   }
 

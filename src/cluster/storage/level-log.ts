@@ -3,6 +3,7 @@ import { assert, crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm, type LogIndex } from "../../lib/util/ids.ts";
 import type {
+  LogContent,
   LogWriteBatch,
   PersistedRaftState,
   RaftLog,
@@ -20,7 +21,15 @@ import {
 import { loadLog } from "./load-log.ts";
 import type { LevelDbRaftLogOptions, LogDatabase } from "./log-options.ts";
 import { decodeLogMetadata, encodeLogMetadata, type LogMetadata } from "./record.ts";
-import { encodeSegments, getSegmentAad, getSegmentLastIndex, type LogSegment } from "./segments.ts";
+import {
+  encodeSegments,
+  getSegmentAad,
+  getSegmentLastIndex,
+  isSegmentIntact,
+  type LogSegment,
+  sliceSegments,
+  splitEntries,
+} from "./segments.ts";
 
 type Operation =
   | { readonly type: "put"; readonly key: Buffer; readonly value: Buffer }
@@ -139,6 +148,71 @@ export class LevelDbRaftLog implements RaftLog {
     for (let done = false; !done && !signal.aborted; )
       done = await this.#exclusive(() => this.#encryptSlice());
     if (!signal.aborted) await this.#rewriteTables();
+  }
+
+  /**
+   * Reads every record back, between writes, and describes the first one that differs from what was
+   * written. `isOnDisk` reports whether the files hold a value that LevelDB may have only in memory.
+   */
+  async findDamagedRecord(
+    isOnDisk: (value: Buffer) => Promise<boolean>,
+  ): Promise<string | undefined> {
+    const { database, cipher } = this.#options;
+    const end = this.#head.lastIndex;
+    for (let after = 0; after < end; ) {
+      const damaged = await this.#exclusive(async () => {
+        const slice = this.#isSuspended ? [] : sliceSegments(this.#segments, after);
+        after = slice.at(-1)?.first ?? end;
+        if (slice.length === 0) return undefined;
+        const values = await database.getMany(slice.map(({ first }) => encodeLogEntryKey(first)));
+        return slice.find((segment, at) => !isSegmentIntact(segment, values[at], cipher));
+      });
+      if (damaged !== undefined) return `entry ${damaged.first} is missing or fails its checksum`;
+    }
+    return this.#exclusive(async () => {
+      if (this.#isSuspended || this.#head.sequence === 0) return undefined;
+      const bytes: Buffer | undefined = await database.get(LOG_METADATA_KEY);
+      const head = bytes && decodeLogMetadata(cipher.open(LOG_METADATA_AAD, bytes) ?? bytes);
+      const isIntact = bytes && head?.sequence === this.#head.sequence && (await isOnDisk(bytes));
+      return isIntact ? undefined : "the last batch is missing or fails its checksum";
+    });
+  }
+
+  /**
+   * Writes `content` to the empty database `fresh`, and closes it. Then calls `swap` to move its files
+   * to this log's directory. If writing fails, this log is unchanged.
+   */
+  rewrite(content: LogContent, fresh: LogDatabase, swap: () => Promise<void>): Promise<void> {
+    const { hardState, compactedTo, entries } = content;
+    const { database, mark, directory } = this.#options;
+    return this.#exclusive(async () => {
+      const copy = new LevelDbRaftLog({
+        ...this.#options,
+        database: fresh,
+        mark: { advance: () => {}, close: async () => {} },
+        removeOrphanedTables: async () => {},
+      });
+      copy.#head = { ...this.#head, hardState, compactedTo, lastIndex: compactedTo };
+      await copy.#commit([], {});
+      for (const part of splitEntries(entries))
+        await copy.#append({ hardState, truncateFrom: undefined, entries: part });
+      await fresh.close();
+      try {
+        this.#isSuspended = true;
+        await this.#reclaiming;
+        await database.close();
+        await swap();
+        this.#head = copy.#head;
+        this.#segments = copy.#segments;
+        this.#liveBytes = copy.#liveBytes;
+        this.#reclaimable = 0;
+        await this.#resume();
+        mark.advance(this.#head.sequence);
+      } catch (error) {
+        this.#state = "failed";
+        throw wrapError("disk", `Cannot replace the raft log in "${directory}"`, error);
+      }
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -385,9 +459,7 @@ export class LevelDbRaftLog implements RaftLog {
       this.#reclaimable = 0;
     }
     this.#reclaiming = (
-      shouldCompact
-        ? compactRange(this.#options.database, encodeLogEntryKey(0), upTo)
-        : Promise.resolve()
+      shouldCompact ? compactRange(this.#options, encodeLogEntryKey(0), upTo) : Promise.resolve()
     )
       .then(() => this.#options.onSpaceChanged())
       .catch((error: unknown) => {
@@ -419,7 +491,12 @@ function isTableSpaceError(error: unknown): boolean {
 }
 
 /** Calls LevelDB's `compactRange`, which the `level` types omit because browsers lack it. */
-async function compactRange(database: LogDatabase, start: Buffer, end: Buffer): Promise<void> {
+async function compactRange(
+  { database, mayCompact }: LevelDbRaftLogOptions,
+  start: Buffer,
+  end: Buffer,
+): Promise<void> {
+  if ((await mayCompact?.()) === false) return;
   const compactable = database as LogDatabase & {
     compactRange(start: Buffer, end: Buffer): Promise<void>;
   };

@@ -55,3 +55,6 @@ export const SNAPSHOTS_RETAINED = 2;
  */
 export const OVERSIZED_SNAPSHOT_BYTES = 2 * 1024 * 1024;
 export const OVERSIZED_SNAPSHOT_RATIO = 0.125;
+
+/** Number of sets of damaged files that are kept. A crash can split one set in two. */
+export const DAMAGED_SETS_RETAINED = 2;

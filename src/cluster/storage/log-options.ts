@@ -19,7 +19,7 @@ export interface LevelDbRaftLogOptions {
   readonly directory: string;
   /** Size of the database's files before it was opened. */
   readonly diskBytes: number;
-  readonly mark: SyncMarkerFile;
+  readonly mark: Pick<SyncMarkerFile, "advance" | "close">;
   /** Sequence number of the last synced batch, as read from `raft/synced` at startup. */
   readonly markedSequence: number | undefined;
   /** The intact snapshots on disk, newest first. */
@@ -32,6 +32,8 @@ export interface LevelDbRaftLogOptions {
   readonly listOrphanedTables: () => Promise<readonly string[]>;
   /** Deletes those files. The database must be closed. */
   readonly removeOrphanedTables: () => Promise<void>;
+  /** Returns false if a table is damaged, in which case compacting it could abort the process. */
+  readonly mayCompact?: () => Promise<boolean>;
   /** Called after the log is compacted and after disk space is reclaimed. */
   readonly onSpaceChanged: () => Promise<void>;
 }

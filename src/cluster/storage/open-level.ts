@@ -1,6 +1,7 @@
 import { copyFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { type FileSystem, getDiskReserveBytes, type Platform } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { RaftLog, RaftStorage, SnapshotStore } from "../raft/index.ts";
 import { applyAfterStartup } from "./data-directory.ts";
@@ -8,15 +9,12 @@ import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { DataKeyring } from "./encryption/data-keys.ts";
 import { CorruptError } from "./errors.ts";
 import { FormatVersionFile } from "./format.ts";
-import {
-  findDamagedTable,
-  inspectLevelDb,
-  type LevelDbStatus,
-  listOrphanedTables,
-} from "./level/inspect.ts";
+import { inspectLevelDb, type LevelDbStatus, listOrphanedTables } from "./level/inspect.ts";
 import { LevelDbRaftLog } from "./level-log.ts";
 import { BLOCK_CACHE_BYTES, WRITE_BUFFER_BYTES } from "./limits.ts";
 import type { LogDatabase } from "./log-options.ts";
+import { FileScrubber, finishLogRewrite } from "./scrubber.ts";
+import { getDamagedDirectory } from "./set-aside.ts";
 import { FileSnapshotStore } from "./snapshot-store.ts";
 import { SyncMarkerFile } from "./sync-marker.ts";
 
@@ -25,6 +23,8 @@ export interface LevelDbStorageOptions {
   /** The data directory, already locked by `openDataDirectory`. */
   readonly directory: string;
   readonly encryption?: DataEncryption | undefined;
+  /** The ID that the file `node-id` must hold. */
+  readonly nodeId?: string;
   /**
    * Reads the log version of entries and snapshots. If omitted, the data directory's format version
    * is never raised.
@@ -45,6 +45,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
   const raftDir = join(options.directory, "raft");
   const logDir = join(raftDir, "log");
   const markPath = join(raftDir, "synced");
+  await finishLogRewrite(files, options.directory);
   for (const path of [raftDir, logDir]) await files.makeDirectory(path, { private: true });
 
   const condition = await inspectLevelDb(files, logDir);
@@ -81,10 +82,6 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
   });
 
   const createCorruptionError = async (problem: string, cause?: unknown): Promise<KvorumError> => {
-    // Ignore errors from this diagnosis, so that the original problem is still reported.
-    const table = await findDamagedTable(files, logDir).catch(() => undefined);
-    if (table !== undefined)
-      return new CorruptError(table.path, `${table.error}, and ${problem}`, { cause });
     const backupNote =
       backupPath === undefined
         ? ""
@@ -103,7 +100,18 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
     createCorruptionError,
     listOrphanedTables: () => listOrphanedTables(files, logDir),
     removeOrphanedTables,
+    mayCompact: () => scrubber.areLogFilesIntact(),
     onSpaceChanged: measure,
+  });
+  const scrubber = new FileScrubber({
+    files,
+    directory: options.directory,
+    nodeId: options.nodeId,
+    encryption: options.encryption,
+    log: levelLog,
+    snapshots,
+    createDatabase: (path) =>
+      openDatabase(path, { isNew: true, torn: undefined, tornManifest: undefined }),
   });
   const guard = new FormatVersionUpgrader(
     options.encryption?.format ?? new FormatVersionFile(files, options.directory),
@@ -139,12 +147,19 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
       [Symbol.asyncDispose]: close,
     },
     snapshots: guard.wrapSnapshots(snapshots),
+    scrubber,
     measureSpace: async () => {
       const countDispensable = (): number => snapshots.dispensableBytes + levelLog.pendingFreeBytes;
       const before = countDispensable();
       const space = await files.space(raftDir);
       if (space !== undefined && space.freeBytes < getDiskReserveBytes(space) / 8)
         await levelLog.abandonCompaction();
+      // Damaged files must not take the room of the next snapshot.
+      if (
+        space !== undefined &&
+        space.freeBytes < 2 * getDiskReserveBytes(space) + snapshots.newestBytes
+      )
+        await files.remove(getDamagedDirectory(options.directory)).catch(crashOnBug);
       return (
         space && {
           freeBytes: space.freeBytes,

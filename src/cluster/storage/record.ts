@@ -15,7 +15,8 @@ import type {
  * Entry: crc u32 | previous crc u32 | kind u8 | term u48 | index u48 | payload
  *
  * Head record: crc u32 | sequence u48 | term u48 | last index u48 | last crc u32 | compacted to u48
- * | vote (UTF-8, remaining bytes)
+ * | vote (UTF-8, remaining bytes). The term and index of a vote floor follow the vote, after spaces.
+ * An earlier version reads that as a vote for an unknown server.
  *
  * Each CRC covers the rest of its record. Each entry stores the CRC of the previous entry, and the
  * head record stores the CRC of the last entry. This chain detects a lost entry, or a stale one
@@ -138,7 +139,9 @@ function decodeEntry(bytes: Buffer): EntryRecord | undefined {
 }
 
 export function encodeLogMetadata(head: LogMetadata): Buffer {
-  const vote = Buffer.from(head.hardState.votedFor ?? "", "utf8");
+  const { votedFor = "", floor } = head.hardState;
+  const text = floor === undefined ? votedFor : `${votedFor} ${floor.term} ${floor.index}`;
+  const vote = Buffer.from(text, "utf8");
   const bytes = Buffer.allocUnsafe(HEAD_HEADER_BYTES + vote.length);
   bytes.writeUIntBE(head.sequence, 4, 6);
   bytes.writeUIntBE(head.hardState.term, 10, 6);
@@ -153,12 +156,15 @@ export function encodeLogMetadata(head: LogMetadata): Buffer {
 /** Decodes the head record, or returns `undefined` if its checksum fails. */
 export function decodeLogMetadata(bytes: Buffer): LogMetadata | undefined {
   if (!hasValidChecksum(bytes, HEAD_HEADER_BYTES)) return undefined;
-  const vote = bytes.toString("utf8", HEAD_HEADER_BYTES);
+  const [vote = "", floorTerm, floorIndex] = bytes.toString("utf8", HEAD_HEADER_BYTES).split(" ");
   return {
     sequence: bytes.readUIntBE(4, 6),
     hardState: {
       term: asTerm(bytes.readUIntBE(10, 6)),
       votedFor: vote === "" ? undefined : asNodeId(vote),
+      ...(floorIndex !== undefined && {
+        floor: { term: asTerm(Number(floorTerm)), index: asLogIndex(Number(floorIndex)) },
+      }),
     },
     lastIndex: asLogIndex(bytes.readUIntBE(16, 6)),
     lastCrc: bytes.readUInt32BE(22),
@@ -170,7 +176,12 @@ export function decodeLogMetadata(bytes: Buffer): LogMetadata | undefined {
 export function decodeConfiguration(json: unknown): RaftConfiguration {
   const servers = field(json, "servers");
   if (!Array.isArray(servers)) throw new Error("servers is not a list");
-  return { servers: servers.map(decodeServer) };
+  const [epoch, recoveredAt] = [field(json, "epoch"), field(json, "recoveredAt")];
+  return {
+    servers: servers.map(decodeServer),
+    ...(typeof epoch === "string" && { epoch }),
+    ...(typeof recoveredAt === "number" && { recoveredAt }),
+  };
 }
 
 function decodeServer(json: unknown): RaftConfigurationServer {

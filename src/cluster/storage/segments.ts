@@ -1,8 +1,8 @@
 import { asLogIndex, type LogIndex } from "../../lib/util/ids.ts";
 import type { RaftLogEntry } from "../raft/index.ts";
-import { LOG_SEGMENT_TARGET_BYTES } from "./limits.ts";
+import { LOG_SEGMENT_TARGET_BYTES, SEGMENTS_PER_LOAD_BATCH } from "./limits.ts";
 import type { RecordCipher } from "./log-options.ts";
-import { encodeSegment } from "./record.ts";
+import { decodeSegment, encodeSegment } from "./record.ts";
 
 /** Consecutive entries stored as one value, keyed by the first one's index. */
 export interface LogSegment {
@@ -33,15 +33,7 @@ export function* encodeSegments(
   cipher: RecordCipher,
 ): Generator<{ readonly segment: LogSegment; readonly bytes: Buffer }> {
   let crc = previousCrc;
-  for (let from = 0; from < entries.length; ) {
-    let to = from;
-    for (
-      let size = 0;
-      to < entries.length && (to === from || size < LOG_SEGMENT_TARGET_BYTES);
-      to++
-    )
-      size += sizeHint(entries[to]);
-    const part = entries.slice(from, to);
+  for (const part of splitEntries(entries)) {
     const { bytes: plain, crcs } = encodeSegment(part, crc);
     const first = asLogIndex(part[0]?.index ?? 0);
     const bytes = cipher.seal(getSegmentAad(first), plain);
@@ -50,8 +42,43 @@ export function* encodeSegments(
       bytes,
     };
     crc = crcs.at(-1) ?? crc;
-    from = to;
   }
+}
+
+/** Splits entries into runs of about one segment's size. */
+export function* splitEntries(
+  entries: readonly RaftLogEntry[],
+): Generator<readonly RaftLogEntry[]> {
+  for (let from = 0, to = 0; from < entries.length; from = to) {
+    for (let size = 0; to < entries.length && size < LOG_SEGMENT_TARGET_BYTES; to++)
+      size += sizeHint(entries[to]);
+    yield entries.slice(from, to);
+  }
+}
+
+/** Returns the segments that start after `index`, as many as one short read can hold. */
+export function sliceSegments(segments: readonly LogSegment[], index: number): LogSegment[] {
+  const slice: LogSegment[] = [];
+  let sizeBytes = 0;
+  for (const segment of segments) {
+    if (segment.first <= index) continue;
+    slice.push(segment);
+    sizeBytes += segment.sizeBytes;
+    if (sizeBytes >= LOG_SEGMENT_TARGET_BYTES || slice.length >= SEGMENTS_PER_LOAD_BATCH) break;
+  }
+  return slice;
+}
+
+/** Reports whether a stored value holds the entries that were written as this segment. */
+export function isSegmentIntact(
+  { first, crcs }: LogSegment,
+  stored: Buffer | undefined,
+  cipher: RecordCipher,
+): boolean {
+  const plain = stored && cipher.open(getSegmentAad(first), stored);
+  if (plain === undefined) return false;
+  const records = [...decodeSegment(plain)];
+  return crcs.every((crc, at) => records[at]?.crc === crc);
 }
 
 function sizeHint(entry: RaftLogEntry | undefined): number {

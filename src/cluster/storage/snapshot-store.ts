@@ -8,7 +8,7 @@ import {
   type Logger,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
 import {
@@ -81,6 +81,8 @@ export class FileSnapshotStore implements SnapshotStore {
       if (name.startsWith("tmp-")) unusable.push(name);
       const number = /^\d+-\d+-(\d+)$/.exec(name)?.[1];
       if (number === undefined) continue;
+      // Sync the directory, in case the last process was killed after it had re-encrypted a file.
+      await files.makeDirectory(join(directory, name));
       try {
         snapshots.push({
           ...(await verify(files, join(directory, name))),
@@ -98,6 +100,7 @@ export class FileSnapshotStore implements SnapshotStore {
 
   /**
    * Removes the half-written snapshots that `open` found, and renames damaged ones to `damaged-…`.
+   * Only the last of those is kept.
    */
   async cleanUp(): Promise<void> {
     const { files, directory, logger } = this.#options;
@@ -106,7 +109,10 @@ export class FileSnapshotStore implements SnapshotStore {
     for (const name of names) {
       if (name.startsWith("tmp-")) await files.remove(join(directory, name));
       else {
-        await files.remove(join(directory, `damaged-${name}`));
+        const present = await files.list(directory);
+        if (!present.includes(name)) continue;
+        for (const older of present.filter((each) => each.startsWith("damaged-")))
+          await files.remove(join(directory, older));
         await files.rename(join(directory, name), join(directory, `damaged-${name}`));
         logger.warn("Set aside a damaged snapshot", {
           snapshot: join(directory, `damaged-${name}`),
@@ -115,9 +121,40 @@ export class FileSnapshotStore implements SnapshotStore {
     }
   }
 
+  /**
+   * Rereads the snapshots, sets the damaged ones aside and describes their damage. The newest one
+   * stays until `takeSnapshot` has replaced it.
+   */
+  async check(takeSnapshot: () => Promise<unknown>): Promise<readonly string[]> {
+    const { files, directory } = this.#options;
+    const found: string[] = [];
+    for (const snapshot of this.#snapshots) {
+      const path = join(directory, snapshot.name);
+      const error = await verify(files, path).then(
+        () => undefined,
+        (cause: unknown) =>
+          cause instanceof CorruptError ? cause : new CorruptError(path, getErrorMessage(cause)),
+      );
+      // A snapshot that was deleted meanwhile is not damaged.
+      if (error === undefined || !this.#snapshots.includes(snapshot)) continue;
+      if (this.#snapshots[0] === snapshot) await takeSnapshot();
+      if (this.#snapshots[0] === snapshot) throw new KvorumError("corrupt", error.damage);
+      found.push(error.damage);
+      if (!this.#snapshots.includes(snapshot)) continue;
+      this.#snapshots = this.#snapshots.filter((each) => each !== snapshot);
+      this.#unusable = [...this.#unusable, snapshot.name];
+      await this.cleanUp();
+    }
+    return found;
+  }
+
   /** The metadata of the intact snapshots, newest first. */
   get metas(): readonly SnapshotMeta[] {
     return this.#snapshots.map(({ meta }) => meta);
+  }
+
+  get newestBytes(): number {
+    return this.#snapshots[0]?.sizeBytes ?? 0;
   }
 
   /** Disk space that a new snapshot can take over: that of older and unfinished snapshots. */
@@ -184,7 +221,7 @@ export class FileSnapshotStore implements SnapshotStore {
 
   /** Deletes obsolete snapshots and those beyond the newest `retained`, unless they have readers. */
   #prune(retained = SNAPSHOTS_RETAINED): Promise<void> {
-    const newestBytes = this.#snapshots[0]?.sizeBytes ?? 0;
+    const { newestBytes } = this;
     const maxBytes =
       newestBytes + Math.max(OVERSIZED_SNAPSHOT_BYTES, newestBytes * OVERSIZED_SNAPSHOT_RATIO);
     const old = this.#snapshots.filter(

@@ -34,14 +34,7 @@ export class SyncMarkerFile {
       return open(path, "r+");
     });
     const { buffer, bytesRead } = await file.read(Buffer.alloc(MARK_BYTES), 0, MARK_BYTES, 0);
-    const isValid =
-      bytesRead === MARK_BYTES &&
-      buffer.readUInt32BE(0) === MAGIC &&
-      buffer.readUInt32BE(12) === crc32(buffer.subarray(0, 12));
-    return {
-      mark: new SyncMarkerFile(file),
-      sequence: isValid ? buffer.readUIntBE(4, 6) : undefined,
-    };
+    return { mark: new SyncMarkerFile(file), sequence: decodeMark(buffer.subarray(0, bytesRead)) };
   }
 
   /**
@@ -67,4 +60,13 @@ export class SyncMarkerFile {
     if (!this.#failed) await this.#file.sync().catch(() => {});
     await this.#file.close();
   }
+}
+
+/** Returns the sequence number in a marker file's content, or `undefined` if it is invalid. */
+export function decodeMark(bytes: Buffer): number | undefined {
+  const isValid =
+    bytes.length === MARK_BYTES &&
+    bytes.readUInt32BE(0) === MAGIC &&
+    bytes.readUInt32BE(12) === crc32(bytes.subarray(0, 12));
+  return isValid ? bytes.readUIntBE(4, 6) : undefined;
 }

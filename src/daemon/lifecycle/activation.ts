@@ -16,6 +16,7 @@ import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, REQUESTED_SAMPLING_MS } from "./limits.ts";
 import { fetchIsEnabled } from "./node/node-calls.ts";
+import type { RestartableAgent } from "./restartable-agent.ts";
 
 /**
  * Returns the directory for task state. If the agent has no data directory, the path is derived
@@ -50,6 +51,34 @@ export async function startsAsNode(
     crashOnBug(error);
     return true; // The task runner reports the error.
   }
+}
+
+interface ActivationDeps {
+  readonly platform: Omit<RealPlatform, "signals">;
+  readonly scope: Scope;
+  readonly dockerHost: string | undefined;
+}
+
+/** Answers the leader's requests until workloads are active or the signal aborts. */
+export function waitAcrossRestarts(
+  running: RestartableAgent,
+  { platform, scope, dockerHost }: ActivationDeps,
+  signal: AbortSignal,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    signal.addEventListener("abort", () => resolve(), { once: true });
+    running.onAgent((agent) => {
+      const replaced = new AbortController();
+      const wait = async (): Promise<void> => {
+        using _reports = reportOnRequest(agent, platform, scope, dockerHost);
+        await waitForActivation(agent, platform.clock, AbortSignal.any([signal, replaced.signal]));
+        if (!replaced.signal.aborted) resolve();
+      };
+      if (signal.aborted) resolve();
+      else wait().catch(reject);
+      return { [Symbol.dispose]: () => replaced.abort() };
+    });
+  });
 }
 
 /** Reports one usage sample or description whenever the leader asks, until disposed. */

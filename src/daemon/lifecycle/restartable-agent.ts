@@ -57,6 +57,9 @@ export class RestartableAgent implements AsyncDisposable {
   #state: MembershipState;
   #attached: Disposable[] = [];
   #changing = false;
+  #isStopped = false;
+  /** A restart that the agent itself has requested. */
+  #restarting: Promise<void> | undefined;
   #stop: (reason: StopReason) => void = () => undefined;
 
   private constructor(
@@ -82,8 +85,17 @@ export class RestartableAgent implements AsyncDisposable {
     state: MembershipState,
     id: string,
   ): Promise<RestartableAgent> {
-    const own = { ...options, readFloors: new Map<string, number>() };
-    return new RestartableAgent(own, state, await startWithMembership(own, state, { id }));
+    let started: RestartableAgent | undefined;
+    const restart = (between: () => Promise<void>): void => {
+      if (started === undefined || started.changing || started.#isStopped) return;
+      // `change` logs its failures.
+      started.#restarting = started
+        .change({ state: started.state, leaves: false, between })
+        .catch(crashOnBug);
+    };
+    const own = { ...options, restart, readFloors: new Map<string, number>() };
+    started = new RestartableAgent(own, state, await startWithMembership(own, state, { id }));
+    return started;
   }
 
   get agent(): RunningServer | RunningClient {
@@ -159,12 +171,13 @@ export class RestartableAgent implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#detach();
-    await this.#agent[Symbol.asyncDispose]();
+    this.#isStopped = true;
+    await this.#restarting;
+    await this.#stopAgent(false);
   }
 
   async #stopFor(reason: StopReason): Promise<void> {
-    await this[Symbol.asyncDispose]();
+    await this.#stopAgent(false);
     this.#stop(reason);
   }
 
@@ -176,7 +189,8 @@ export class RestartableAgent implements AsyncDisposable {
 
   /** Returns the minimum read indexes that keep reads monotonic across a change of role. */
   #inheritReadFloors(next: MembershipState): Map<string, number> {
-    if (typeof this.#state !== "object" || typeof next !== "object") return new Map();
+    const staysInSwarm = typeof this.#state === "object" && typeof next === "object";
+    if (!staysInSwarm && next !== this.#state) return new Map();
     // A server does not track its local reads, so assume that clients saw its last applied index.
     const applied = "state" in this.#agent ? this.#agent.state.lastIndex : 0;
     const getFloor = (group: string): number => this.#options.readFloors?.get(group) ?? 0;

@@ -6,7 +6,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { NetInterface } from "../config/index.ts";
 import { disposeWithinTimeout, type RunningAgent, type StopReason } from "../roles/index.ts";
-import { reportOnRequest, startsAsNode, waitForActivation } from "./activation.ts";
+import { startsAsNode, waitAcrossRestarts } from "./activation.ts";
 import { MembershipFile } from "./membership.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
 import type { AgentEnvironment } from "./node/task-runner.ts";
@@ -121,13 +121,8 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     if (!isNode)
       scope.spawn("activation", async (signal) => {
         const dockerHost = environment.env["DOCKER_HOST"];
-        using _reports = reportOnRequest(running.agent, platform, scope, dockerHost);
-        // The agent is replaced if it joins a swarm, so stop waiting once it is a node.
-        await waitForActivation(
-          running.agent,
-          platform.clock,
-          AbortSignal.any([signal, asNode.signal]),
-        );
+        const deps = { platform, scope, dockerHost };
+        await waitAcrossRestarts(running, deps, AbortSignal.any([signal, asNode.signal]));
         if (!isStopping) await startNode();
       });
     return {

@@ -29,6 +29,7 @@ export {
 } from "./recovery.ts";
 export { waitForSwap } from "./relay.ts";
 export { disposeWithinTimeout, StartupAbortedError } from "./shutdown.ts";
+export { recoverFromSnapshot } from "./snapshot-recovery.ts";
 export { startAgent, startServerAgent } from "./start.ts";
 export { openNodeStorage } from "./storage.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";

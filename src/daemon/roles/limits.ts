@@ -13,13 +13,6 @@ export const RENEWAL_CHECK_INTERVAL_MS = 60_000;
 /** Delay before the first retry of a failed renewal. It doubles up to the check interval. */
 export const CERTIFICATE_RENEWAL_RETRY_MS = 1_000;
 
-/** How often a server checks whether a scheduled backup is due. */
-export const BACKUP_CHECK_INTERVAL_MS = 5_000;
-/**
- * Delay before retrying a failed backup, so that retries do not keep filling a nearly full disk.
- */
-export const BACKUP_RETRY_MS = 60_000;
-
 /**
  * `limits.request_limits` allows a burst of this many seconds' worth of requests, as Consul does.
  */

@@ -61,6 +61,8 @@ export interface OpenStorageOptions {
   readonly directory: string;
   /** The configured node ID. If empty, the stored ID is used or a new one is generated. */
   readonly wantedId: string;
+  /** Whether the configuration suggests that the cluster has other servers. */
+  readonly expectsPeers?: boolean;
   readonly platform: NodePlatform;
   readonly encryption?: DataEncryption | undefined;
 }
@@ -77,6 +79,8 @@ export interface OpenedStorage extends AsyncDisposable {
 type StorageOpener = (request: OpenStorageOptions) => Promise<OpenedStorage>;
 
 export interface NodeOptions {
+  /** Stops the agent and starts it again in this process. Runs `between` while it is stopped. */
+  readonly restart?: (between: () => Promise<void>) => void;
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
   readonly openStorage?: StorageOpener;

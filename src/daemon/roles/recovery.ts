@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import {
+  getLastConfiguration,
   type PersistedRaftState,
   type RaftConfiguration,
   type RaftConfigurationServer,
@@ -9,17 +10,19 @@ import {
 import {
   DataEncryption,
   deletePeersFile,
+  type LevelDbStorageOptions,
   loadLevelDb,
   openDataDirectory,
-  openLevelDbStorage,
+  openTrustedStorage,
   readPeersFile,
   toRaftConfiguration,
 } from "../../cluster/storage/index.ts";
 import { type Platform, runAsDirectoryOwner } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { StateEventPublisher } from "../../server/index.ts";
-import { getEntryLogVersion, getSnapshotClusterVersion } from "../../server/state/index.ts";
+import { LOG_VERSION_READER } from "./storage.ts";
 
 export interface RecoveryOptions {
   readonly platform: Pick<Platform, "clock" | "files" | "log" | "random">;
@@ -64,11 +67,12 @@ export function planRecovery(options: RecoveryOptions): Promise<RecoveryPlan> {
  */
 export function recoverCluster(options: RecoveryOptions): Promise<RecoveryPlan> {
   return withRecoveryContext(options, async ({ plan, storage }) => {
-    const { clock, files } = options.platform;
+    const { clock, files, random } = options.platform;
     await recoverRaft({
       storage,
       machine: new StateEventPublisher({ clock }).state,
       clock,
+      random,
       configuration: { servers: plan.after },
     });
     await deletePeersFile(files, options.directory);
@@ -88,26 +92,29 @@ export async function readRecoveryConfiguration(at: {
   const file = at.directory === "" ? undefined : await readPeersFile(at.files, at.directory);
   return file === undefined
     ? undefined
-    : toRaftConfiguration(file, getLastRaftConfiguration(await at.storage.log.load()));
-}
-
-/** Returns the latest configuration in the log or snapshot. */
-function getLastRaftConfiguration({ entries, snapshot }: PersistedRaftState): RaftConfiguration {
-  for (let at = entries.length - 1; at >= 0; at--) {
-    const entry = entries[at];
-    if (entry?.kind === "config") return entry.configuration;
-  }
-  return snapshot?.configuration ?? { servers: [] };
+    : toRaftConfiguration(file, getLastConfiguration(await at.storage.log.load()));
 }
 
 interface RecoveryContext {
   readonly plan: RecoveryPlan;
-  readonly storage: Awaited<ReturnType<typeof openLevelDbStorage>>;
+  readonly storage: RaftStorage;
 }
 
-async function withRecoveryContext(
+function withRecoveryContext(
   options: RecoveryOptions,
   run: (found: RecoveryContext) => Promise<RecoveryPlan>,
+): Promise<RecoveryPlan> {
+  return withStoppedServer(options, async (storageOptions, id) => {
+    await using storage = await openTrustedStorage(storageOptions);
+    // Await the result here, so that the storage stays open until `run` finishes.
+    return await run({ plan: buildPlan(id, await storage.log.load(), options), storage });
+  });
+}
+
+/** Locks a server's data directory, and calls `run` as the directory's owner. */
+export async function withStoppedServer(
+  options: RecoveryOptions,
+  run: (storageOptions: LevelDbStorageOptions, id: NodeId) => Promise<RecoveryPlan>,
 ): Promise<RecoveryPlan> {
   const { directory, keyFile = "" } = options;
   // Open the key file before dropping privileges, because it may be readable only by root.
@@ -126,16 +133,7 @@ async function withRecoveryContext(
     await using scope = new Scope();
     const data = scope.use(await openDataDirectory({ platform, directory, encryption }));
     const id = await data.nodeId(undefined);
-    const storage = scope.use(
-      await openLevelDbStorage({
-        platform,
-        directory,
-        encryption,
-        versions: { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion },
-      }),
-    );
-    // Await the result here, so that the scope stays open until `run` finishes.
-    return await run({ plan: buildPlan(id, await storage.log.load(), options), storage });
+    return await run({ platform, directory, encryption, versions: LOG_VERSION_READER }, id);
   };
   if (options.encryption !== undefined) return open();
   // Check that the Raft directory exists, because opening a mistyped path would create a new data
@@ -149,12 +147,12 @@ async function withRecoveryContext(
   return runAsDirectoryOwner(raftDirectory, open);
 }
 
-function buildPlan(
+export function buildPlan(
   id: RaftConfigurationServer["id"],
-  stored: PersistedRaftState,
+  stored: Pick<PersistedRaftState, "entries" | "snapshot">,
   { directory, address }: RecoveryOptions,
 ): RecoveryPlan {
-  const before = getLastRaftConfiguration(stored).servers;
+  const before = getLastConfiguration(stored).servers;
   const own = before.find((server) => server.id === id);
   const last = stored.entries[stored.entries.length - 1] ?? stored.snapshot;
   if (last === undefined)

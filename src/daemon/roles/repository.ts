@@ -15,8 +15,8 @@ import { Backoff } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
-import type { BackupOptions } from "./backups.ts";
-import { ABANDONED_LOCK_AGE_MS, BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
+import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS, type BackupOptions } from "../backup/index.ts";
+import { ABANDONED_LOCK_AGE_MS } from "./limits.ts";
 
 /** Verifying the repository downloads its index and lists its files, so it runs once a day. */
 const BACKUP_VERIFY_INTERVAL_MS = 86_400_000;
@@ -46,7 +46,7 @@ export function createBackupStore(
 }
 
 export interface RepositorySchedulerOptions
-  extends Omit<BackupOptions, "dataDir" | "getSnapshotBytes"> {
+  extends Omit<BackupOptions, "dataDir" | "getSnapshotBytes" | "getEpoch"> {
   readonly nodeName: string;
   readonly repository: Pick<
     BackupRepository,

@@ -1,8 +1,8 @@
 import { tmpdir } from "node:os";
 import { type PoolMember, parseServerTags } from "../../cluster/gossip/index.ts";
-import { type RaftNode, startRaft } from "../../cluster/raft/index.ts";
+import { createEpoch, type RaftNode, startRaft } from "../../cluster/raft/index.ts";
 import { RpcTransport } from "../../cluster/rpc/index.ts";
-import { DataEncryption, deletePeersFile } from "../../cluster/storage/index.ts";
+import { DataEncryption, deletePeersFile, markForRefill } from "../../cluster/storage/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
@@ -51,6 +51,7 @@ import { type AgentHandle, createAgentHandle, createAgentScope } from "./running
 import { reportCertificateExpiry } from "./self-reports.ts";
 import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
+import { isAwaitingRestore, startBackups } from "./start-backups.ts";
 import { openNodeStorage } from "./storage.ts";
 import { parseConfiguredWatches } from "./watches.ts";
 
@@ -94,6 +95,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       await (options.openStorage ?? openNodeStorage)({
         directory: config.dataDir,
         wantedId: config.nodeId,
+        expectsPeers: config.bootstrapExpect > 1 || getJoinRpcAddresses(config).length > 0,
         platform,
         encryption,
       }),
@@ -148,6 +150,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     stopping.checkpoint();
     const renewal = { clock: platform.clock, autoReload: config.autoReload };
     if (pools !== undefined) scope.use(reportCertificateExpiry(pools.lan, security, renewal));
+    const awaitsRestore = await isAwaitingRestore(options, raft);
     const own: { tokens?: AgentTokenStore } = {};
     const server = scope.use(
       buildServer(options, {
@@ -157,6 +160,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         raft,
         pools,
         requestLimiter,
+        awaitsRestore,
         replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
       }),
     );
@@ -165,7 +169,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       pools !== undefined &&
       config.devMode &&
       [...config.join.startJoin, ...config.join.retryJoin].length > 0;
-    if (!joinsFirst) await bootstrap(config, raft, rpc);
+    if (!joinsFirst && !awaitsRestore) await bootstrap(options, raft, rpc);
     const relay = await openRelay(options, scope, pools, server.backend);
     const node = createRunningNode(options, relay?.backend ?? server.backend, {
       storage,
@@ -192,7 +196,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         onExhausted: () => stopping.begin("not-joined"),
       });
     if (joinsFirst && !(await foundExistingServers(pools, config)))
-      await bootstrap(config, raft, rpc);
+      await bootstrap(options, raft, rpc);
     stopping.checkpoint();
     stopping.markStarted({
       depart: () => node.depart(),
@@ -237,7 +241,7 @@ interface ServerComponents {
 }
 
 function buildServer(
-  { config, platform, orchestrator, identity, logVersion, readFloors }: NodeOptions,
+  { config, platform, orchestrator, identity, logVersion, readFloors, restart }: NodeOptions,
   {
     storage,
     rpc,
@@ -246,8 +250,10 @@ function buildServer(
     pools,
     requestLimiter,
     replicationToken,
+    awaitsRestore,
   }: Omit<ServerComponents, "server" | "stopping" | "security"> & {
     readonly replicationToken: () => string;
+    readonly awaitsRestore: boolean;
   },
 ): Server {
   const { datacenter } = config;
@@ -267,7 +273,12 @@ function buildServer(
       ...buildServerSettings(config, { id: storage.id, files: platform.files, replicationToken }),
       usesSwarmCertificates: identity !== undefined,
       logVersion,
+      awaitsRestore,
     },
+    refill:
+      config.dataDir === ""
+        ? undefined
+        : (reason) => restart?.(() => markForRefill(platform.files, config.dataDir, reason)),
     readFloors,
     platform,
     raft,
@@ -384,43 +395,18 @@ async function foundExistingServers(
     );
 }
 
-async function startBackups(
-  { config, platform, encryption }: NodeOptions,
-  components: Pick<ServerComponents, "server" | "raft" | "hub"> & { readonly scope: Scope },
-): Promise<void> {
-  const { server, raft, hub, scope } = components;
-  const common = {
-    settings: config.backup,
-    datacenter: config.datacenter,
-    platform,
-    isLeader: () => raft.status().role === "leader",
-    saveSnapshot: () => server.saveBackup(),
-    failures: server.backupFailures,
-    getMasterKey: () => encryption?.masterKey,
-  };
-  if (config.backup.directory !== "") {
-    const { BackupScheduler } = await import("./backups.ts");
-    const getSnapshotBytes = (): number => raft.estimateSnapshotBytes();
-    const scheduler = new BackupScheduler({ ...common, dataDir: config.dataDir, getSnapshotBytes });
-    scope.spawn("scheduled backups", (signal) => scheduler.run(signal));
-  }
-  if (config.backup.repository !== "") {
-    const { openRepository, RepositoryScheduler } = await import("./repository.ts");
-    const scheduler = new RepositoryScheduler({
-      ...common,
-      nodeName: config.nodeName,
-      repository: openRepository(config, platform),
-      getClusterId: () => hub.state.workloads.cluster().value?.id,
-    });
-    scope.spawn("repository backups", (signal) => scheduler.run(signal));
-  }
-}
-
 /** Bootstraps a new cluster if the server is configured to and has no Raft state. */
-async function bootstrap(config: RuntimeConfig, raft: RaftNode, rpc: RpcTransport): Promise<void> {
-  const { lastLogIndex, snapshotIndex, id } = raft.status();
-  if (!(config.bootstrap || config.devMode) || lastLogIndex > 0 || snapshotIndex > 0) return;
-  await raft.bootstrap([{ id, address: rpc.address, name: config.nodeName, suffrage: "voter" }]);
+async function bootstrap(
+  { config, platform }: NodeOptions,
+  raft: RaftNode,
+  rpc: RpcTransport,
+): Promise<void> {
+  const { lastLogIndex, id } = raft.status();
+  if (!(config.bootstrap || config.devMode) || lastLogIndex > 0 || raft.fault !== undefined) return;
+  await raft.bootstrap(
+    [{ id, address: rpc.address, name: config.nodeName, suffrage: "voter" }],
+    createEpoch(platform.random),
+  );
 }
 
 /**

@@ -1,13 +1,18 @@
 import {
   openDataDirectory,
   openInMemoryStorage,
-  openLevelDbStorage,
+  openRefillableStorage,
   writePeersInfo,
 } from "../../cluster/storage/index.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import { generateUuid } from "../../server/index.ts";
 import { getEntryLogVersion, getSnapshotClusterVersion } from "../../server/state/index.ts";
 import type { OpenedStorage, OpenStorageOptions } from "./options.ts";
+
+export const LOG_VERSION_READER = {
+  entryVersion: getEntryLogVersion,
+  snapshotVersion: getSnapshotClusterVersion,
+};
 
 /**
  * Opens on-disk storage, or in-memory storage if there is no data directory. Rejects with code
@@ -18,6 +23,7 @@ export async function openNodeStorage({
   wantedId,
   platform,
   encryption,
+  expectsPeers = false,
 }: OpenStorageOptions): Promise<OpenedStorage> {
   if (directory === "") {
     const memory = openInMemoryStorage();
@@ -30,12 +36,8 @@ export async function openNodeStorage({
   const data = await openDataDirectory({ platform, directory, encryption });
   try {
     const id = await data.nodeId(wantedId === "" ? undefined : wantedId);
-    const raft = await openLevelDbStorage({
-      platform,
-      directory,
-      encryption,
-      versions: { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion },
-    });
+    const options = { platform, directory, encryption, nodeId: id, versions: LOG_VERSION_READER };
+    const raft = await openRefillableStorage(options, expectsPeers);
     await writePeersInfo(platform.files, directory);
     const close = async (): Promise<void> => {
       await raft[Symbol.asyncDispose]();

@@ -313,6 +313,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Status.LogVersion": OPEN,
   "Status.Peers": OPEN,
   "Status.Pledge": OPEN,
+  "Status.CheckReplica": OPEN, // needs the random ID of a checkpoint, which only the log holds
+  "Status.ReplicaVerdict": OPEN, // likewise
   "Status.Server": OPEN,
   "Journal.Read": OPEN, // filters each event by read access
   "Internal.Overview": OPEN, // filters each entry by read access
@@ -344,6 +346,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Operator.RaftRemovePeer": operatorWrite,
   "Operator.RaftAddPeer": operatorWrite,
   "Operator.RaftTransferLeader": operatorWrite,
+  "Operator.Verify": operatorWrite,
   "Operator.AutopilotGetConfig": operatorRead,
   "Operator.AutopilotSetConfig": operatorWrite,
   "Operator.AutopilotHealth": operatorRead,

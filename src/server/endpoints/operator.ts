@@ -1,4 +1,4 @@
-import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
+import { isEpochReplacedBy, type RaftConfigurationServer } from "../../cluster/raft/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
@@ -137,7 +137,8 @@ function describeLastContact({ raft }: ServerContext, id: string): string {
 
 /**
  * Throws an error with code `conflict` if the server may not be added. A server with a log is
- * accepted only if its configuration overlaps this cluster's, which shows a shared history.
+ * accepted only if that has the same epoch, and is told otherwise. Logs that began before epochs
+ * must have a server in common instead.
  */
 export function checkServerCanJoin(
   context: ServerContext,
@@ -145,8 +146,14 @@ export function checkServerCanJoin(
   address: string,
 ): void {
   context.logVersions.checkCanJoin(stats);
-  const { servers } = context.raft.status().configuration;
-  if (!stats.empty && !stats.servers.some((id) => servers.some((known) => known.id === id))) {
+  const { servers, epoch } = context.raft.status().configuration;
+  const isMember = (id: string): boolean => servers.some((known) => known.id === id);
+  const hasLog = !stats.empty && stats.lastIndex > 0;
+  const sharesHistory = (): boolean =>
+    stats.epoch === epoch && (epoch !== undefined || stats.servers.some(isMember));
+  if (hasLog && !sharesHistory()) {
+    if (isEpochReplacedBy(stats.epoch ?? "", epoch ?? ""))
+      context.raft.refusePeer(asNodeId(stats.id), address);
     throw new KvorumError(
       "conflict",
       `Cannot add server at "${address}": it has a log of its own; start it with an empty data directory`,

@@ -1,6 +1,7 @@
 import type { ServerStats } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { LOG_VERSION } from "../state/index.ts";
+import { getDataCondition } from "../verification/problems.ts";
 
 /** Returns the leader's `ip:port`, or an empty string if there is no known leader. */
 export function getLeaderAddress(context: ServerContext): string {
@@ -22,6 +23,8 @@ export function getServerStats(context: ServerContext): ServerStats {
   const status = context.raft.status();
   const { settings, rpc } = context;
   const replication = context.replication.getHealth();
+  const { epoch } = status.configuration;
+  const condition = getDataCondition(context);
   return {
     id: settings.id,
     name: settings.nodeName,
@@ -43,6 +46,9 @@ export function getServerStats(context: ServerContext): ServerStats {
     capacity: context.quota.memory.ownCapacity,
     ...(context.members.hasLeft() && { hasLeft: true }),
     ...(replication && { replication }),
-    empty: status.lastLogIndex === 0 && status.snapshotIndex === 0,
+    ...(epoch !== undefined && { epoch }),
+    ...(condition && { condition }),
+    // A server that has lost its data must not pass for a new one, which could bootstrap a cluster.
+    empty: status.lastLogIndex === 0 && condition?.kind !== "damaged",
   };
 }

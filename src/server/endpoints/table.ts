@@ -29,6 +29,7 @@ import { listLeaderProblems } from "../overview/leader-problems.ts";
 import { readClusterOverview } from "../overview/overview.ts";
 import { readNodeUsageHistory, readServiceUsageHistory } from "../usage/history.ts";
 import { listNodeUsage, listServiceUsage, listTaskUsage } from "../usage/latest.ts";
+import type { VerificationCoordinator } from "../verification/coordinator.ts";
 import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
 import { createMissingBuiltInPolicies } from "./acl/built-in-policies.ts";
@@ -70,6 +71,7 @@ export interface LeaderDeps extends OrchestratorDeps {
   readonly timers: SessionTimers;
   readonly keyExpiry: KeyExpiry;
   readonly autopilot: Autopilot;
+  readonly verification: VerificationCoordinator;
   readonly coordinates: CoordinateUpdateBatcher;
   readonly replicator: AclReplicator;
   readonly notifier: OnDemandNotifier;
@@ -98,6 +100,8 @@ export const LOCAL_HANDLERS: {
   "Status.Peers": getVoterAddresses,
   "Status.Server": getServerStats,
   "Status.Pledge": ({ promises }, request) => promises.requestPromise(request),
+  "Status.CheckReplica": ({ verifier }, request) => verifier.check(request),
+  "Status.ReplicaVerdict": ({ verifier }, request) => verifier.acceptVerdict(request),
 };
 
 type LeaderEndpoint<M extends LeaderMethodName> = (
@@ -203,6 +207,7 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "Operator.RaftRemovePeer": ({ context }, request) => removePeer(context, request),
   "Operator.RaftAddPeer": ({ context }, request) => addPeer(context, request),
   "Operator.RaftTransferLeader": ({ context }, request) => transferLeader(context, request),
+  "Operator.Verify": ({ verification }) => verification.verify(),
   "Operator.AutopilotGetConfig": ({ autopilot }) => autopilot.config(),
   "Operator.AutopilotSetConfig": ({ context }, request) => setAutopilotConfig(context, request),
   "Operator.AutopilotHealth": ({ autopilot }) => autopilot.health(),

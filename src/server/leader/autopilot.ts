@@ -146,6 +146,9 @@ export class Autopilot {
     const stats = await Promise.all(
       members.map((member) => (member.id === context.settings.id ? own : this.#fetchStats(member))),
     );
+    context.verifier.peerConditions = new Map(
+      members.map(({ id }, at) => [id, stats[at]?.condition]),
+    );
     const config = this.config();
     const tracked = new Map<NodeId, TrackedHealth>();
     members.forEach((member, at) => {

@@ -4,7 +4,14 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { VERSION_NEGOTIATION_TIMEOUT_MS, VERSION_POLL_MS } from "../limits.ts";
-import { encodeCommand, FIRST_EXPLICIT_LOG_VERSION, LOG_VERSION } from "../state/index.ts";
+import {
+  deriveEpochId,
+  EPOCH_LOG_VERSION,
+  encodeCommand,
+  FIRST_EXPLICIT_LOG_VERSION,
+  LOG_VERSION,
+} from "../state/index.ts";
+import { generateUuid } from "../uuid.ts";
 import type { LeaderTask } from "./tasks.ts";
 
 /** Polls the servers in the background, and raises the cluster version once all are upgraded. */
@@ -74,7 +81,9 @@ async function negotiate(context: ServerContext, signal: AbortSignal): Promise<v
   const version = Math.min(LOG_VERSION, ...versions);
   logVersions.setReported(version);
   if (version >= FIRST_EXPLICIT_LOG_VERSION && version > state.clusterVersion) {
-    await raft.propose(encodeCommand({ type: "version.raise", body: { version } }, version));
+    const epoch = deriveEpochId(generateUuid(context.platform.random));
+    const body = version >= EPOCH_LOG_VERSION ? { version, epoch } : { version };
+    await raft.propose(encodeCommand({ type: "version.raise", body }, version));
     logger.info("Cluster version raised", { version });
   }
   if (!signal.aborted) logVersions.endNegotiation();

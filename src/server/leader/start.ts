@@ -17,6 +17,7 @@ import { CATALOG_TOMBSTONE_GC_INTERVAL_MS, CATALOG_TOMBSTONE_TTL_MS } from "../l
 import { OnDemandNotifier } from "../notifications.ts";
 import { createOrchestratorContext } from "../orchestrator.ts";
 import type { StateEvent } from "../state/index.ts";
+import { VerificationCoordinator } from "../verification/coordinator.ts";
 import { startAclMaintenance } from "./access.ts";
 import { AclReplicator } from "./acl-replication.ts";
 import { ServerAddressUpdater } from "./addresses.ts";
@@ -55,6 +56,7 @@ export function startLeaderTasks(
   const tombstones = new TombstoneGc(context);
   const keyExpiry = new KeyExpiry(context);
   const autopilot = new Autopilot(context);
+  const verification = new VerificationCoordinator(context);
   const addresses = new ServerAddressUpdater(context);
   const members = new MemberReconciler(context);
   const coordinates = new CoordinateUpdateBatcher(context);
@@ -75,6 +77,8 @@ export function startLeaderTasks(
         return; // `StateEventPublisher` tracks lock delays on every server.
       case "happened":
         return; // handled by the journal
+      case "checkpoint":
+        return; // `ReplicaVerifier` handles it on every server.
       case "restored":
         return; // A restore restarts all leader tasks; see below.
       default:
@@ -102,6 +106,7 @@ export function startLeaderTasks(
         start: (term) => members.start(term, restoredInTerm === context.raft.status().term),
       },
       { name: "autopilot", start: (term) => autopilot.start(term) },
+      { name: "verification", start: (term) => verification.start(term) },
       {
         name: "notifications",
         start: (term) => notifier.runWhenNeeded(term, (loaded) => loaded.lead(term.signal)),
@@ -148,6 +153,7 @@ export function startLeaderTasks(
     timers,
     keyExpiry,
     autopilot,
+    verification,
     coordinates,
     orchestrator,
     replicator,

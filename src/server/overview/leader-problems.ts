@@ -15,6 +15,7 @@ import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "../limits.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { listQuotaProblems } from "../quota/problems.ts";
 import type { WorkloadStateView } from "../state/index.ts";
+import { listDataProblems } from "../verification/problems.ts";
 import type { StoreEvidence } from "./store-health.ts";
 
 /** Returns the problems that this server knows of because it is the leader. */
@@ -25,6 +26,7 @@ export async function listLeaderProblems(
   const refusing = (await orchestrator?.listRefusingUpstreams()) ?? [];
   return [
     ...listQuotaProblems(context.quota),
+    ...listDataProblems(context),
     ...listBackupProblems(context),
     ...((await orchestrator?.listNodeProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),
     ...(refusing.length === 0 ? [] : listRefusalProblems(context.state.workloads.view(), refusing)),

@@ -32,6 +32,7 @@ import { MAX_OVERVIEW_ITEMS, MAX_OVERVIEW_NODES, MAX_PROBLEM_EFFECTS } from "../
 import type { OrchestratorService, WorkloadSummary } from "../orchestrator-service.ts";
 import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
+import { isDataProblem } from "../verification/problems.ts";
 import { fetchLeaderReport, listLeaderProblems } from "./leader-problems.ts";
 import {
   buildNodeProblem,
@@ -113,7 +114,7 @@ export async function readClusterOverview(
   );
   const fetched = report.problems;
   const evidence = { ...report, canReadNode: (name: string) => canRead("node", name) };
-  const leaderProblems = workloads ? fetched : fetched.filter(isQuotaProblem);
+  const leaderProblems = workloads ? fetched : fetched.filter(isStoreProblem);
   isPartial ||= leaderProblems.length < fetched.length;
   const otherProblems = [
     ...tenant.problems,
@@ -152,6 +153,12 @@ export async function readClusterOverview(
       },
     }),
   };
+}
+
+/** Reports whether a problem of the leader's reveals nothing about workloads. */
+function isStoreProblem(problem: ClusterProblem): boolean {
+  const isStoreBackup = problem.Code === "backup-failing" && problem.Node === "";
+  return isQuotaProblem(problem) || isDataProblem(problem) || isStoreBackup;
 }
 
 /** Returns the services' conditions, including the problems that only the leader knows of. */

@@ -102,11 +102,11 @@ export class ReadRouter {
   }
 
   /**
-   * Returns true if this server cannot serve a stale read yet: it is replaying, or it has applied
-   * nothing and would report an empty store. Diagnostic reads still work without a leader.
+   * Returns true if this server cannot serve a stale read yet: it is replaying, cannot trust its
+   * data, or has applied nothing and would report an empty store.
    */
   lacksDataFor(method: ReadMethodName | "Snapshot.Save"): boolean {
-    if (this.isReplaying) return true;
+    if (this.isReplaying || this.#deps.raft.fault !== undefined) return true;
     if (this.#hasCaughtUp) return false;
     const needsData = method === "Snapshot.Save" || RPC_METHODS[method].needsData;
     return needsData && this.#deps.raft.status().appliedIndex === 0;

@@ -19,7 +19,10 @@ interface SnapshotArchiveServerInfo {
 export interface ArchiveMeta {
   readonly index: LogIndex;
   readonly term: Term;
-  readonly configuration: { readonly servers: readonly SnapshotArchiveServerInfo[] };
+  readonly configuration: {
+    readonly servers: readonly SnapshotArchiveServerInfo[];
+    readonly epoch?: string;
+  };
   readonly configurationIndex: LogIndex;
 }
 
@@ -54,7 +57,10 @@ export function encodeArchiveMeta(header: Omit<ArchiveHeader, "version">): Buffe
     Configuration: { Servers: servers },
     ConfigurationIndex: configurationIndex,
     Size: sizeBytes,
-    Kvorum: stateFormat === undefined ? undefined : { StateFormat: stateFormat },
+    Kvorum:
+      stateFormat === undefined
+        ? undefined
+        : { StateFormat: stateFormat, LogEpoch: configuration.epoch },
   };
   return Buffer.from(`${JSON.stringify(json)}\n`, "utf8");
 }
@@ -65,12 +71,16 @@ export function decodeArchiveMeta(bytes: Buffer): ArchiveHeader {
   const servers = expectObject(json["Configuration"], "Configuration")["Servers"];
   if (!Array.isArray(servers)) throw new Error("Servers is not a list");
   const kvorum = json["Kvorum"];
+  const epoch = kvorum === undefined ? undefined : expectObject(kvorum, "Kvorum")["LogEpoch"];
   return {
     version: getUnsignedInteger(json, "Version"),
     id: getString(json, "ID"),
     index: asLogIndex(getUnsignedInteger(json, "Index")),
     term: asTerm(getUnsignedInteger(json, "Term")),
-    configuration: { servers: servers.map(decodeServer) },
+    configuration: {
+      servers: servers.map(decodeServer),
+      ...(typeof epoch === "string" && { epoch }),
+    },
     configurationIndex: asLogIndex(getUnsignedInteger(json, "ConfigurationIndex")),
     sizeBytes: getUnsignedInteger(json, "Size"),
     stateFormat:

@@ -44,6 +44,7 @@ const IGNORABLE = 0x80;
 /** Names of features in error messages. */
 const FEATURES: Partial<Record<CommandType, string>> = {
   "acl.write": "ACLs",
+  checkpoint: "verification",
   "config.write": "config entries",
   "notify.write": "notifications",
   "history.retain": "durable history",

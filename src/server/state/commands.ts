@@ -1,3 +1,4 @@
+import { CHECKPOINT_COMMANDS } from "./checkpoint.ts";
 import type { RaiseVersionCommand } from "./cluster-version.ts";
 import { HISTORY_COMMANDS } from "./history/commands.ts";
 import { OBJECT_COMMANDS } from "./objects/commands.ts";
@@ -26,6 +27,7 @@ export const STATE_MACHINE_COMMANDS = {
   ...COORDINATE_COMMANDS,
   ...OBJECT_COMMANDS,
   ...HISTORY_COMMANDS,
+  ...CHECKPOINT_COMMANDS,
 };
 
 type Commands = typeof STATE_MACHINE_COMMANDS;

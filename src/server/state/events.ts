@@ -24,5 +24,7 @@ export type StateEvent =
   | { readonly kind: "tombstone"; readonly index: number }
   /** An event to record in the journal. */
   | { readonly kind: "happened"; readonly what: JournalPayload }
+  /** The tables are now in the state that the servers compare. */
+  | { readonly kind: "checkpoint"; readonly id: string }
   /** The state was replaced, which invalidates all earlier events. */
   | { readonly kind: "restored" };

@@ -2,7 +2,13 @@ import type { ByteString } from "../../lib/util/byte-string.ts";
 import { decodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { checkMsgpack } from "../../lib/util/encoding/msgpack-check.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { bytesSchema, integerSchema, record, stringSchema } from "../../lib/util/schema.ts";
+import {
+  bytesSchema,
+  integerSchema,
+  optional,
+  record,
+  stringSchema,
+} from "../../lib/util/schema.ts";
 import { FIRST_EXPLICIT_LOG_VERSION } from "./cluster-version.ts";
 import type { LockDelay } from "./events.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
@@ -40,6 +46,7 @@ interface Header {
   readonly index: number;
   /** The offset that is added to Raft indexes to obtain state indexes. See `StateStore`. */
   readonly ahead: number;
+  readonly epoch?: string | undefined;
 }
 interface Staged {
   readonly id: string;
@@ -49,6 +56,7 @@ const headerSchema = record<Header>({
   format: integerSchema,
   index: integerSchema,
   ahead: (value, path) => (value === undefined ? 0 : integerSchema(value, path)),
+  epoch: optional(stringSchema),
 });
 const formatSchema = record<Pick<Header, "format">>({ format: integerSchema });
 const stagedSchema = record<Staged>({ id: stringSchema, bytes: bytesSchema });
@@ -67,9 +75,10 @@ export function takeSnapshot(
     readonly staged: readonly Staged[];
     readonly lockDelays?: readonly LockDelay[] | undefined;
     readonly clusterVersion: number;
+    readonly epoch?: string;
   },
 ): StateSnapshot {
-  const { index, ahead, staged, lockDelays = [], clusterVersion } = at;
+  const { index, ahead, staged, lockDelays = [], clusterVersion, epoch = "" } = at;
   let sections: readonly ((to: SnapshotChunkWriter) => Iterable<unknown>)[] | undefined = [
     ...tables.stored.map(([, table]) => table.freeze()),
     writeRecords(STAGED_RESTORE_RECORD_TYPE, staged),
@@ -82,6 +91,7 @@ export function takeSnapshot(
         format: Math.max(1, clusterVersion),
         index,
         ahead,
+        ...(epoch !== "" && { epoch }),
       } satisfies Header);
       for (const write of sections ?? []) {
         for (const _ of write(writer)) {
@@ -193,6 +203,7 @@ interface SnapshotSummary {
   /** Index of the last command in the snapshot. */
   readonly index: number;
   readonly format: number;
+  readonly epoch?: string | undefined;
   /** Statistics per record type, in snapshot order. */
   readonly kinds: readonly {
     readonly kind: string;

@@ -13,6 +13,7 @@ import {
   STATE_MACHINE_COMMANDS,
   type TableCommandType,
 } from "./commands.ts";
+import { deriveEpochId, EPOCH_LOG_VERSION, getEpochIndexStep } from "./epoch.ts";
 import type { LockDelay, StateEvent } from "./events.ts";
 import { type ConditionalCommandType, previewWrite, type WritePreview } from "./growth/preview.ts";
 import { recordHistory } from "./history/record.ts";
@@ -121,6 +122,7 @@ export class StateStore implements TableReadContext {
    * a backup does not change it.
    */
   #recordedVersion = 0;
+  #epoch = "";
 
   constructor(options: StateStoreOptions) {
     this.#options = options;
@@ -139,6 +141,11 @@ export class StateStore implements TableReadContext {
   /** The highest log version that every server in the cluster is known to support. */
   get clusterVersion(): number {
     return this.#recordedVersion > 0 ? this.#recordedVersion : getRequiredLogVersion(this.#tables);
+  }
+
+  /** The ID of the history that the indexes refer to. Empty before log version 9. */
+  get epoch(): string {
+    return this.#epoch;
   }
 
   /** The ID of the restore in progress, if any. */
@@ -215,6 +222,7 @@ export class StateStore implements TableReadContext {
     view.#catalogIndex = this.#catalogIndex;
     view.#generation = this.#generation;
     view.#recordedVersion = this.#recordedVersion;
+    view.#epoch = this.#epoch;
     return view;
   }
 
@@ -289,6 +297,7 @@ export class StateStore implements TableReadContext {
       return this.#continue(this.#restoreStep(index, command.body, stamp));
     if (command.type !== "version.raise") return this.#run(index, command, stamp);
     this.#lastIndex = index;
+    this.#epoch ||= command.body.epoch ?? "";
     return this.#raiseVersion(command.body.version);
   }
 
@@ -313,14 +322,16 @@ export class StateStore implements TableReadContext {
       staged,
       lockDelays: this.#options.listLockDelays?.(),
       clusterVersion: this.#recordedVersion,
+      epoch: this.#epoch,
     });
   }
 
   /**
    * Loads a snapshot into new tables, then swaps them in and wakes all watchers. The old state
-   * remains until then, and is kept if loading fails with code `corrupt`.
+   * remains until then, and is kept if loading fails with code `corrupt`. `meta` gives the
+   * position in the Raft log, which defaults to that of the snapshot's last command.
    */
-  async restore(read: () => Promise<Uint8Array>, meta: { readonly index: number }): Promise<void> {
+  async restore(read: () => Promise<Uint8Array>, meta?: { readonly index: number }): Promise<void> {
     const tables = new StateTables();
     const loader = new SnapshotLoader(tables, (delay) =>
       this.#options.onEvents?.([{ kind: "lock-freed", ...delay }]),
@@ -333,15 +344,27 @@ export class StateStore implements TableReadContext {
         if (++rows % RESTORE_ROWS_PER_TICK === 0) await this.#options.pause();
       }
     }
-    const { ahead, format } = loader.finish(reader.pendingBytes);
+    const { index, ahead, format, epoch = "" } = loader.finish(reader.pendingBytes);
     const staging = await this.#reloadStaging(loader);
     this.#unfinished = undefined;
     this.#indexOffset = ahead;
     this.#recordedVersion = getClusterVersionFromFormat(format);
-    this.#lastIndex = meta.index + this.#indexOffset;
+    this.#lastIndex = meta === undefined ? index : meta.index + ahead;
+    this.#epoch = epoch;
     this.#staging = staging;
     this.#replace(tables);
     this.hub.flush();
+  }
+
+  /** Starts an epoch for a recovery, whose log continues after `raftIndex`. */
+  beginEpoch(logEpoch: string, raftIndex: number): void {
+    this.#epoch = deriveEpochId(`${logEpoch} ${raftIndex}`);
+    // The last index depends on when a server loaded a snapshot, so it must not affect the result.
+    const recoveredIndex = raftIndex + this.#indexOffset;
+    this.#indexOffset += getEpochIndexStep(this.#epoch);
+    this.#lastIndex = raftIndex + this.#indexOffset;
+    recordRestore(this.#tables, recoveredIndex, this.#lastIndex);
+    this.#replace(this.#tables);
   }
 
   /** Returns a hash of the entire state, for comparing stores in tests. */
@@ -430,7 +453,10 @@ export class StateStore implements TableReadContext {
     { timeMs }: WriteStamp,
   ): Steps {
     const { tables, index: snapshotIndex } = staging.finish(chunks);
-    const index = Math.max(commandIndex, snapshotIndex + 1);
+    const startsEpoch = this.clusterVersion >= EPOCH_LOG_VERSION;
+    const epoch = startsEpoch ? deriveEpochId(staging.id) : this.#epoch;
+    const skipped = startsEpoch ? getEpochIndexStep(epoch) : 0;
+    const index = Math.max(commandIndex, snapshotIndex + 1) + skipped;
     yield* applyRestoreRules({
       current: this.#tables,
       restored: tables,
@@ -443,6 +469,7 @@ export class StateStore implements TableReadContext {
       recordRestore(tables, snapshotIndex, index);
     const lostLocks = yield* listLocksLostInRestore(this.#tables, tables);
     this.#indexOffset += index - commandIndex;
+    this.#epoch = epoch;
     this.#advanceTo(index, "restore");
     this.#staging = undefined;
     this.#replace(tables);

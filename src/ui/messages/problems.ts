@@ -18,6 +18,13 @@ export const PROBLEM_MESSAGES = {
     zh: "节点无法调用服务器",
   },
   "server-unhealthy": { en: "Server unhealthy", ru: "Сбой сервера", zh: "服务器异常" },
+  "data-damaged": { en: "Damaged data", ru: "Данные повреждены", zh: "数据损坏" },
+  "data-mismatch": { en: "Replicas differ", ru: "Реплики различаются", zh: "副本不一致" },
+  "data-replaced": {
+    en: "Server of a replaced history",
+    ru: "Сервер с заменённой историей",
+    zh: "服务器的历史已被替换",
+  },
   "disk-low": { en: "Disk nearly full", ru: "Диск почти заполнен", zh: "磁盘即将用尽" },
   "store-full": { en: "Store quota reached", ru: "Квота хранилища исчерпана", zh: "存储配额已满" },
   "store-nearly-full": {

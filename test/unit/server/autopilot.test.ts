@@ -131,6 +131,7 @@ class Leader {
       raft,
       members,
       rpc: { call },
+      verifier: {},
       replication: { getHealth: () => undefined },
       settings: this.settings,
       platform: { clock: this.clock },

@@ -61,6 +61,7 @@ export function createServerConfig(
       passwordFile: "",
       environmentFile: "",
       intervalMs: 0,
+      isContinuous: false,
       retain: 0,
     },
     engine: {

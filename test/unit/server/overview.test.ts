@@ -60,6 +60,8 @@ describe("the overview of a cluster without the orchestrator", () => {
       access: { settings: { enabled: false } },
       platform: { clock: realClock },
       backupFailures: new Map(),
+      verifier: {},
+      leadership: { view: {} },
       replication: { getHealth: () => ({ isStalled: false, followers: {} }) },
       problemStarts: new ProblemStartTracker(),
       computedReads: new FairQueue("computed", realClock),
@@ -91,6 +93,9 @@ function createLeaderContext(state: object): ServerContext {
   return {
     platform: { clock: realClock },
     backupFailures: new Map(),
+    verifier: {},
+    settings: {},
+    leadership: { view: {} },
     replication: { getHealth: () => ({ isStalled: false, followers: {} }) },
     problemStarts: new ProblemStartTracker(),
     quota: {

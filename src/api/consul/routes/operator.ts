@@ -100,6 +100,19 @@ export const operatorRoutes: readonly Route[] = [
   },
   {
     method: "PUT",
+    path: "/v1/operator/kvorum/verify",
+    description: "Compare the servers' data, and have each check and repair its files",
+    parameters: WRITE_PARAMETERS,
+    responses: {
+      200: "The result of each server",
+      500: "There is no leader, or a server is too old",
+    },
+    async handle(call, context) {
+      return jsonResponse(JSON.stringify(await callBackend(call, context, "Operator.Verify", {})));
+    },
+  },
+  {
+    method: "PUT",
     path: "/v1/operator/kvorum/transfer-leader",
     description: "Transfer leadership to another server",
     parameters: [

@@ -6,6 +6,7 @@ import {
   type NodeId,
   type Term,
 } from "../../../lib/util/ids.ts";
+import { awaitAdmission, beginAdmission, handleAdmitted } from "./admission.ts";
 import { getSnapshotMetaAtIndex, handleSnapshotSaved, trimLog } from "./compaction.ts";
 import type { RaftEffect } from "./effects.ts";
 import {
@@ -57,7 +58,13 @@ import { handleSnapshotAck, handleSnapshotMissing } from "./snapshot-sender.ts";
 import { RaftCoreState } from "./state.ts";
 import { canMessageAdvanceTerm, shouldAcceptHigherTerm } from "./terms.ts";
 import { advanceLeadershipTransfer } from "./transfer.ts";
-import type { RaftConfiguration, RaftLogEntry, RaftRole, SnapshotMeta } from "./types.ts";
+import type {
+  HardState,
+  RaftConfiguration,
+  RaftLogEntry,
+  RaftRole,
+  SnapshotMeta,
+} from "./types.ts";
 
 /** The leader's view of a peer's replication progress. */
 export interface PeerReplicationStatus {
@@ -101,6 +108,23 @@ export class RaftCore {
   }
   get leader(): NodeId | undefined {
     return this.#state.leader;
+  }
+  get hardState(): HardState {
+    return this.#state.hardState;
+  }
+  get needsAdmission(): boolean {
+    return this.#state.needsAdmission;
+  }
+  get isRecovering(): boolean {
+    return this.#state.isRecovering;
+  }
+  /** The index at which a leader admitted this server, or 0. */
+  get floorIndex(): number {
+    return this.#state.floor?.index ?? 0;
+  }
+  /** Whether the log ends with a bootstrap or a recovery, so that no leader has added to it. */
+  get isAtEpochStart(): boolean {
+    return this.lastIndex === 1 || this.#state.isAtEpochStart;
   }
   get commitIndex(): LogIndex {
     return this.#state.commit;
@@ -156,6 +180,11 @@ export class RaftCore {
     return (this.#state.lead?.list ?? []).flatMap((peer) =>
       peer.sending === undefined ? [] : [peer.sending.meta.index],
     );
+  }
+
+  /** Returns the entries from `first`, which must not be compacted, up to `last`. */
+  listEntries(first: number, last: number): readonly RaftLogEntry[] {
+    return this.#state.log.slice(first, last - first + 1, Number.POSITIVE_INFINITY);
   }
 
   entryAt(index: number): RaftLogEntry | undefined {
@@ -226,7 +255,16 @@ export class RaftCore {
         changeMembership(state, event.change);
         break;
       case "bootstrap":
-        bootstrap(state, event.servers);
+        bootstrap(state, event.servers, event.epoch);
+        break;
+      case "forgot":
+        awaitAdmission(state);
+        break;
+      case "admit":
+        beginAdmission(state, event.id);
+        break;
+      case "admitted":
+        handleAdmitted(state, event.leader, event.floor);
         break;
       case "read":
         requestReadIndex(state, event.batch);

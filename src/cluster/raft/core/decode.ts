@@ -5,7 +5,7 @@ import {
   MAX_RECEIVED_CHUNK_BYTES,
   MAX_SERVERS,
 } from "./limits.ts";
-import type { RaftMessage } from "./messages.ts";
+import type { WireMessage } from "./messages.ts";
 import type { RaftConfiguration, RaftLogEntry, SnapshotMeta } from "./types.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -14,9 +14,10 @@ type Fields = Readonly<Record<string, unknown>>;
  * Validates a received Raft message and returns the same object. Throws `BadRequestError` naming
  * the invalid field. Unknown fields are ignored.
  */
-export function decodeRaftMessage(raw: unknown): RaftMessage {
+export function decodeRaftMessage(raw: unknown): WireMessage {
   const message = expectObject(raw, "message");
   expectUint(message, "term");
+  if (message["epoch"] !== undefined) expectString(message, "epoch");
   switch (message["kind"]) {
     case "append":
       checkAppend(message);
@@ -64,10 +65,19 @@ export function decodeRaftMessage(raw: unknown): RaftMessage {
     case "timeout-now":
       expectUint(message, "sent");
       break;
+    case "wrong-epoch":
+      break;
+    case "admission-request":
+      expectString(message, "nonce");
+      break;
+    case "admission":
+      expectString(message, "nonce");
+      expectUint(message, "index");
+      break;
     default:
       throw new BadRequestError("Invalid raft message: unknown kind");
   }
-  return raw as RaftMessage;
+  return raw as WireMessage;
 }
 
 /** Validates a stored or received log entry. */
@@ -92,7 +102,10 @@ function decodeEntry(raw: unknown): RaftLogEntry {
 
 /** Validates a configuration: unique IDs, known suffrage and at most `MAX_SERVERS` servers. */
 export function decodeConfiguration(raw: unknown): RaftConfiguration {
-  const servers = expectObject(raw, "configuration")["servers"];
+  const fields = expectObject(raw, "configuration");
+  if (fields["epoch"] !== undefined) expectString(fields, "epoch");
+  if (fields["recoveredAt"] !== undefined) expectUint(fields, "recoveredAt");
+  const servers = fields["servers"];
   if (!Array.isArray(servers) || servers.length > MAX_SERVERS) return throwInvalid("servers");
   const seen = new Set<unknown>();
   for (const server of servers) {

@@ -110,7 +110,9 @@ export function shouldIgnoreVoteRequest(state: RaftCoreState, request: VoteReque
 }
 
 export function handleVoteRequest(state: RaftCoreState, from: NodeId, request: VoteRequest): void {
-  const upToDate = state.log.isUpToDate(request.lastIndex, request.lastTerm);
+  const upToDate =
+    state.log.isUpToDate(request.lastIndex, request.lastTerm) &&
+    state.reachesFloor(request.lastIndex, request.lastTerm);
   if (request.pre) {
     const granted = request.term > state.term && upToDate && !state.withholding;
     state.out.send(from, {
@@ -160,7 +162,7 @@ export function handleOwnVotePersisted(state: RaftCoreState, sequence: number): 
 }
 
 function countVotes(state: RaftCoreState): void {
-  const outcome = state.votes?.tally(state.configs.current);
+  const outcome = state.votes?.tally(state.configs.current, state.isAtEpochStart);
   if (outcome === "won") {
     if (state.role === "pre-candidate") campaign(state, false);
     else becomeLeader(state);
@@ -183,7 +185,8 @@ export function handleTimeoutNow(state: RaftCoreState, from: NodeId, message: Ti
     message.term !== state.term ||
     state.role !== "follower" ||
     state.leader !== from ||
-    !state.isVoter
+    !state.isVoter ||
+    state.isRecovering
   )
     return;
   if (state.lastHeartbeatSent >= 0 && message.sent >= state.lastHeartbeatSent)

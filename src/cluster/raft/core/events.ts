@@ -1,6 +1,11 @@
 import type { LogIndex, NodeId } from "../../../lib/util/ids.ts";
 import type { RaftMessage } from "./messages.ts";
-import type { MembershipChange, RaftConfigurationServer, SnapshotMeta } from "./types.ts";
+import type {
+  LogPosition,
+  MembershipChange,
+  RaftConfigurationServer,
+  SnapshotMeta,
+} from "./types.ts";
 
 /** An input to the Raft core. */
 export type RaftEvent =
@@ -20,7 +25,16 @@ export type RaftEvent =
    */
   | { readonly kind: "propose"; readonly commands: readonly Uint8Array[] }
   | { readonly kind: "change"; readonly change: MembershipChange }
-  | { readonly kind: "bootstrap"; readonly servers: readonly RaftConfigurationServer[] }
+  | {
+      readonly kind: "bootstrap";
+      readonly servers: readonly RaftConfigurationServer[];
+      readonly epoch?: string | undefined;
+    }
+  /** This server may have forgotten votes or entries, and must not campaign until `admitted`. */
+  | { readonly kind: "forgot" }
+  /** A peer asks this leader for admission. The core accepts with the index of the peer's floor. */
+  | { readonly kind: "admit"; readonly id: NodeId }
+  | { readonly kind: "admitted"; readonly leader: NodeId; readonly floor: LogPosition }
   /**
    * Requests a read index. Each request must use the next batch number. The core later emits
    * `read-ready`, unless this server loses leadership first.

@@ -96,10 +96,16 @@ function commitUpTo(state: RaftCoreState, index: number): void {
   if (known > state.commit) state.commit = asLogIndex(known);
 }
 
+/** Commits up to an index that the leader has limited by its record of this server's log. */
+function commitMatched(state: RaftCoreState, index: number): void {
+  // That record may date from before this server lost entries.
+  if (!state.isRecovering) commitUpTo(state, index);
+}
+
 export function handleHeartbeat(state: RaftCoreState, from: NodeId, message: Heartbeat): void {
   if (!acceptLeader(state, from, message.term)) return;
   if (message.sent > state.lastHeartbeatSent) state.lastHeartbeatSent = message.sent;
-  commitUpTo(state, message.commit);
+  commitMatched(state, message.commit);
   state.out.send(from, {
     kind: "heartbeat-ok",
     term: state.term,
@@ -113,7 +119,7 @@ export function handleCommit(
   from: NodeId,
   message: CommitIndexMessage,
 ): void {
-  if (acceptLeader(state, from, message.term)) commitUpTo(state, message.commit);
+  if (acceptLeader(state, from, message.term)) commitMatched(state, message.commit);
 }
 
 export function handleSnapshot(state: RaftCoreState, from: NodeId, message: SnapshotChunk): void {

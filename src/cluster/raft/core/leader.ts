@@ -62,7 +62,7 @@ export function appendConfiguration(
   for (const peer of lead.list) replicate(state, lead, peer);
 }
 
-function appendEntries(
+export function appendEntries(
   state: RaftCoreState,
   lead: LeaderState,
   entries: readonly RaftLogEntry[],

@@ -110,8 +110,10 @@ export function countVoters(configuration: RaftConfiguration): number {
 /** Builds a configuration with the servers sorted by ID. */
 export function buildRaftConfiguration(
   servers: Iterable<RaftConfigurationServer>,
+  epoch = "",
 ): RaftConfiguration {
-  return { servers: [...servers].sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0)) };
+  const sorted = [...servers].sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0));
+  return epoch === "" ? { servers: sorted } : { servers: sorted, epoch };
 }
 
 /** Validates a bootstrap configuration. Returns the problem, or `undefined` if it is valid. */
@@ -177,8 +179,8 @@ export function planMembershipChange(
     kind: "change",
     configuration:
       suffrage === undefined
-        ? { servers: others }
-        : buildRaftConfiguration([...others, { ...known, suffrage }]),
+        ? buildRaftConfiguration(others, current.epoch)
+        : buildRaftConfiguration([...others, { ...known, suffrage }], current.epoch),
   };
 }
 
@@ -204,9 +206,9 @@ function planAdd(
   };
   return {
     kind: "change",
-    configuration: buildRaftConfiguration([
-      ...current.servers.filter((server) => server !== known),
-      added,
-    ]),
+    configuration: buildRaftConfiguration(
+      [...current.servers.filter((server) => server !== known), added],
+      current.epoch,
+    ),
   };
 }

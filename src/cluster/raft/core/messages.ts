@@ -149,3 +149,23 @@ export interface TimeoutNow {
   readonly term: Term;
   readonly sent: number;
 }
+
+/** A message that the driver's `PeerGate` handles. The core never sees one. */
+export type GateMessage =
+  /** Tells the receiver that the sender's log has another epoch. */
+  | { readonly kind: "wrong-epoch"; readonly term: Term }
+  | { readonly kind: "admission-request"; readonly term: Term; readonly nonce: string }
+  /** Grants admission. The entry at `index` of this term is the receiver's floor. */
+  | {
+      readonly kind: "admission";
+      readonly term: Term;
+      readonly nonce: string;
+      readonly index: LogIndex;
+    };
+
+/** A message as it is sent. Earlier versions set neither of the added fields. */
+export type WireMessage = (RaftMessage | GateMessage) & {
+  readonly epoch?: string;
+  /** Set on a vote request if no leader has added to the candidate's log in this epoch. */
+  readonly isFirstElection?: boolean;
+};

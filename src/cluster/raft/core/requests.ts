@@ -108,9 +108,13 @@ function isCaughtUp(state: RaftCoreState, lead: LeaderState, id: NodeId): boolea
  * Bootstraps a new cluster by writing the first log entry. Every bootstrapped server writes an
  * identical entry.
  */
-export function bootstrap(state: RaftCoreState, servers: readonly RaftConfigurationServer[]): void {
+export function bootstrap(
+  state: RaftCoreState,
+  servers: readonly RaftConfigurationServer[],
+  epoch?: string,
+): void {
   const problem = validateRaftConfiguration(servers);
-  if (state.log.lastIndex > 0)
+  if (state.log.lastIndex > 0 || state.isRecovering)
     return refuse(state, "conflict", "Cannot bootstrap: this server has a log already");
   if (problem !== undefined) return refuse(state, "bad-request", `Cannot bootstrap: ${problem}`);
   const term = asTerm(1);
@@ -119,7 +123,7 @@ export function bootstrap(state: RaftCoreState, servers: readonly RaftConfigurat
     kind: "config",
     term,
     index: asLogIndex(1),
-    configuration: buildRaftConfiguration(servers),
+    configuration: buildRaftConfiguration(servers, epoch),
   };
   state.log.append([entry]);
   state.configs.append([entry]);

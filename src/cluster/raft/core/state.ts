@@ -1,13 +1,22 @@
 import { assert } from "../../../lib/util/assert.ts";
-import { asLogIndex, type LogIndex, type NodeId, type Term } from "../../../lib/util/ids.ts";
+import {
+  asLogIndex,
+  asTerm,
+  type LogIndex,
+  type NodeId,
+  type Term,
+} from "../../../lib/util/ids.ts";
 import type { LeaderState } from "./leadership.ts";
 import { MAX_RETAINED_LOG_BYTES } from "./limits.ts";
 import { InMemoryRaftLog } from "./log.ts";
 import { ConfigurationHistory, countVoters, isVoter } from "./membership.ts";
 import type { RaftCoreOptions, RaftTiming } from "./options.ts";
 import { RaftEffectBuffer } from "./outbox.ts";
-import type { HardState, RaftLogEntry, RaftRole, SnapshotMeta } from "./types.ts";
+import type { HardState, LogPosition, RaftLogEntry, RaftRole, SnapshotMeta } from "./types.ts";
 import type { VoteTracker } from "./votes.ts";
+
+/** The floor of a server that waits for admission. No log reaches it. */
+export const UNKNOWN_FLOOR: LogPosition = { term: asTerm(2 ** 48 - 1), index: asLogIndex(0) };
 
 export interface StoredSnapshot {
   readonly meta: SnapshotMeta;
@@ -46,6 +55,7 @@ export class RaftCoreState {
 
   term: Term;
   votedFor: NodeId | undefined;
+  floor: LogPosition | undefined;
   role: RaftRole = "follower";
   leader: NodeId | undefined;
   commit: LogIndex;
@@ -93,6 +103,7 @@ export class RaftCoreState {
     );
     this.term = stored.hardState.term;
     this.votedFor = stored.hardState.votedFor;
+    this.floor = stored.hardState.floor;
     const meta = stored.snapshot?.meta;
     const { entries } = stored;
     assert(
@@ -105,15 +116,43 @@ export class RaftCoreState {
     if (meta !== undefined) this.out.stableAt(meta.index);
     this.snapshot = stored.snapshot;
     this.commit = meta?.index ?? asLogIndex(0);
+    if (!this.isRecovering) this.floor = undefined;
     // This server may have renewed a leader's lease just before crashing. It therefore rejects vote
     // requests as if it had just heard from the leader.
     this.ticksSinceLeaderContact =
-      this.log.lastIndex > 0 && !this.soleVoter ? 0 : this.timing.withholdTicks;
+      this.isRecovering || (this.log.lastIndex > 0 && !this.soleVoter)
+        ? 0
+        : this.timing.withholdTicks;
     this.resetElectionTimer();
   }
 
   get hardState(): HardState {
-    return { term: this.term, votedFor: this.votedFor };
+    const { term, votedFor, floor } = this;
+    return floor !== undefined && this.isRecovering
+      ? { term, votedFor, floor }
+      : { term, votedFor };
+  }
+
+  /** Whether the log may lack entries that this server has acknowledged. */
+  get isRecovering(): boolean {
+    return this.floor !== undefined && !this.reachesFloor(this.log.lastIndex, this.log.lastTerm);
+  }
+
+  /** Returns whether a log that ends here has every entry that this server may have forgotten. */
+  reachesFloor(lastIndex: LogIndex, lastTerm: Term): boolean {
+    const { floor } = this;
+    if (floor === undefined) return true;
+    return lastTerm > floor.term || (lastTerm === floor.term && lastIndex >= floor.index);
+  }
+
+  /** Whether the log ends with the bootstrap or the recovery that began its epoch. */
+  get isAtEpochStart(): boolean {
+    const { epoch, recoveredAt = 1 } = this.configs.current;
+    return epoch !== undefined && recoveredAt === this.log.lastIndex;
+  }
+
+  get needsAdmission(): boolean {
+    return this.floor?.term === UNKNOWN_FLOOR.term;
   }
 
   get isVoter(): boolean {
@@ -126,6 +165,7 @@ export class RaftCoreState {
    * does not count (thesis §4.2.2).
    */
   get mayCampaign(): boolean {
+    if (this.isRecovering) return false;
     return (
       this.isVoter ||
       (this.configs.currentIndex > this.commit && isVoter(this.configs.previous, this.id))
@@ -133,7 +173,7 @@ export class RaftCoreState {
   }
 
   get soleVoter(): boolean {
-    return this.isVoter && countVoters(this.configs.current) === 1;
+    return !this.isRecovering && this.isVoter && countVoters(this.configs.current) === 1;
   }
 
   /** Whether votes must be refused because a leader lease may be valid (thesis §6.4.1, §4.2.3). */

@@ -42,12 +42,23 @@ export interface RaftConfigurationServer {
  */
 export interface RaftConfiguration {
   readonly servers: readonly RaftConfigurationServer[];
+  /** Identifies the log's history (see `../epoch.ts`). Absent if an earlier version began it. */
+  readonly epoch?: string;
+  /** The index of the recovery that forced this configuration, if one did. */
+  readonly recoveredAt?: number;
 }
 
 /** State that must be persisted before responding to RPCs (Raft paper, figure 2). */
 export interface HardState {
   readonly term: Term;
   readonly votedFor: NodeId | undefined;
+  /** The entry at which a leader admitted this server. It matters until the log reaches it. */
+  readonly floor?: LogPosition;
+}
+
+export interface LogPosition {
+  readonly term: Term;
+  readonly index: LogIndex;
 }
 
 /** Snapshot metadata: the last included index and term, and the configuration at that index. */

@@ -22,12 +22,13 @@ export class VoteTracker {
   }
 
   /** Returns the election result, counting only voters in `configuration`. */
-  tally(configuration: RaftConfiguration): VoteResult {
-    return tallyVotes(
-      countVoters(configuration),
-      count(this.#granted, configuration),
-      count(this.#refused, configuration),
-    );
+  tally(configuration: RaftConfiguration, needsEveryVote = false): VoteResult {
+    const voters = countVoters(configuration);
+    const granted = count(this.#granted, configuration);
+    const refused = count(this.#refused, configuration);
+    if (!needsEveryVote) return tallyVotes(voters, granted, refused);
+    if (refused > 0) return "lost";
+    return granted === voters ? "won" : "open";
   }
 }
 

@@ -19,7 +19,7 @@ const HEADER_BYTES = MAGIC.length + NONCE.length + KEY_BYTES + TAG_BYTES;
 const FILE_KEY_NUMBER = 0;
 
 export async function* encryptBackup(
-  chunks: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   master: MasterKey,
 ): AsyncGenerator<Uint8Array> {
   const key = randomBytes(KEY_BYTES);
@@ -40,7 +40,7 @@ export async function* encryptBackup(
  * decrypt the backup, or `corrupt` if the backup is damaged.
  */
 export async function* decryptBackup(
-  chunks: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   masters: readonly MasterKey[],
 ): AsyncGenerator<Uint8Array> {
   let pending = Buffer.alloc(0);

@@ -4,7 +4,9 @@ import type { FileSystem, Logger, Platform } from "../../../lib/platform/index.t
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { DeferredChanges } from "../deferred-changes.ts";
+import { CorruptError } from "../errors.ts";
 import { FormatVersionFile } from "../format.ts";
+import { getDamagedDirectory } from "../set-aside.ts";
 import {
   containsEncryptedRecord,
   DataKeyring,
@@ -15,6 +17,7 @@ import { EncryptedFileSystem } from "./encrypted-files.ts";
 import { isAgentFile, isQuarantinedFile, listEncryptableFiles } from "./layout.ts";
 import { type MasterKey, parseMasterKey, readMasterKeys } from "./master-key.ts";
 import {
+  encodeWrappedDataKeys,
   type KeyProtection,
   readWrappedDataKeys,
   unwrapKey,
@@ -108,6 +111,21 @@ export class DataEncryption {
     return encryption;
   }
 
+  /** Returns only the data keys, even if `format.json` is damaged. Rejects as `open` does. */
+  static async readKeys(options: DataEncryptionOptions): Promise<DataKeyring> {
+    const { platform, directory } = options;
+    const format = await new FormatVersionFile(platform.files, directory)
+      .read()
+      .catch((error: unknown) => {
+        if (!(error instanceof CorruptError)) throw error;
+      });
+    const stored = await readWrappedDataKeys(platform.files, directory);
+    if (stored === undefined && format?.encrypted !== true) return new DataKeyring();
+    const { keys, locked } = await DataEncryption.open(options);
+    if (!locked) return keys;
+    throw new KvorumError("config", `Cannot read "${directory}": it needs the swarm's unlock key`);
+  }
+
   /** The key that protects the data directory, or `undefined` if it is not encrypted. */
   get masterKey(): MasterKey | undefined {
     return this.#unlockKey ?? this.#configured;
@@ -191,6 +209,21 @@ export class DataEncryption {
         this.#log = undefined;
       },
     };
+  }
+
+  /** Rewrites `encryption.json` if it differs from the keys in use. Returns whether it did. */
+  repairKeyFile(): Promise<boolean> {
+    const { platform, directory } = this.#options;
+    const done = this.#queue.then(async () => {
+      if (this.#stored === undefined) return false;
+      const found = await readWrappedDataKeys(platform.files, directory).catch(crashOnBug);
+      if (found && encodeWrappedDataKeys(found).equals(encodeWrappedDataKeys(this.#stored)))
+        return false;
+      await writeWrappedDataKeys(platform.files, directory, this.#stored);
+      return true;
+    });
+    this.#queue = Promise.allSettled([done]).then(() => undefined);
+    return done;
   }
 
   /** Deletes the encrypted files and the keys. */
@@ -315,6 +348,8 @@ export class DataEncryption {
     if (this.#log !== undefined) await this.#log.reencrypt(signal);
     // the log has not been loaded yet
     else if ((await platform.files.list(join(directory, "raft", "log"))).length > 0) return;
+    // These files would otherwise stay readable without a key, or with the replaced one.
+    await platform.files.remove(getDamagedDirectory(directory));
     const done = this.#queue.then(async () => {
       // Compare the key sets by object identity to detect a change. The key number alone is not
       // enough, because it is 0 again after encryption has been turned on and then off.

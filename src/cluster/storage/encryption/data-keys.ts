@@ -156,6 +156,13 @@ export class DataKeyring {
     return key && decrypt(key, { count: at.number, location: at.location }, stored);
   }
 
+  /** Decrypts a block without authenticating it. The caller must verify the result. */
+  openDamagedBlock(header: Buffer, number: number, stored: Buffer): Buffer | undefined {
+    const key = this.#derive(header);
+    const ciphertext = stored.subarray(0, -TAG_BYTES);
+    return key && createDecipheriv("aes-256-gcm", key, buildNonce(number)).update(ciphertext);
+  }
+
   /** Derives the key for a header, or returns `undefined` if its data key is unknown. */
   #derive(header: Buffer): KeyObject | undefined {
     const id = header.toString("latin1", 0, ENCRYPTED_FILE_HEADER_BYTES);

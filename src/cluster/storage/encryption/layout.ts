@@ -13,7 +13,9 @@ const NEVER_ENCRYPTED: readonly RegExp[] = [
   /^(?:format\.json|encryption\.json|node-id|overlay\.json)(?:\.tmp)?$/,
   /^lock(?:\.|$)/,
   // The Raft log encrypts each record itself, and `raft/synced` holds only a sequence number.
-  /^raft\/(?:log(?:\/|$)|synced$)/,
+  /^raft\/(?:log(?:\.new)?(?:\/|$)|synced$)/,
+  // Damaged files stay as they were found, and `refill` only names one.
+  /^raft\/(?:damaged(?:\/|$)|refill)/,
   // The operator reads or writes these files directly.
   /^(?:acl-bootstrap-reset|raft\/peers\.(?:json|info))$/,
   // Serf snapshots hold only member names and addresses, and are appended to line by line.

@@ -55,10 +55,14 @@ export async function writeWrappedDataKeys(
 ): Promise<void> {
   const path = join(dataDir, FILE);
   if (stored === undefined) return files.remove(path);
+  await files.replace(path, encodeWrappedDataKeys(stored));
+}
+
+export function encodeWrappedDataKeys(stored: WrappedDataKeys): Buffer {
   const keys = Object.fromEntries(
     [...stored.keys].map(([number, key]) => [number, key.toString("base64")]),
   );
-  await files.replace(path, Buffer.from(`${JSON.stringify({ ...stored, keys })}\n`));
+  return Buffer.from(`${JSON.stringify({ ...stored, keys })}\n`);
 }
 
 export function wrapKey(master: MasterKey, number: number, key: Buffer): Buffer {

@@ -7,9 +7,15 @@ const TABLE = makeTable();
 /** Computes the CRC-32C of the bytes. To extend an earlier checksum, pass it as `start`. */
 export function computeCrc32c(bytes: Uint8Array, start = 0): number {
   let crc = ~start;
-  for (let at = 0; at < bytes.length; at++) {
-    crc = (TABLE[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
-  }
+  let at = 0;
+  // Four bytes per step, whose lookups do not depend on each other ("slicing by 4").
+  for (; at + 4 <= bytes.length; at += 4)
+    crc =
+      lookUp(3, crc ^ (bytes[at] ?? 0)) ^
+      lookUp(2, (crc >>> 8) ^ (bytes[at + 1] ?? 0)) ^
+      lookUp(1, (crc >>> 16) ^ (bytes[at + 2] ?? 0)) ^
+      lookUp(0, (crc >>> 24) ^ (bytes[at + 3] ?? 0));
+  for (; at < bytes.length; at++) crc = lookUp(0, crc ^ (bytes[at] ?? 0)) ^ (crc >>> 8);
   return ~crc >>> 0;
 }
 
@@ -21,10 +27,16 @@ export function maskCrc32c(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282_ead8) >>> 0;
 }
 
-function makeTable(): Uint32Array {
-  return Uint32Array.from({ length: 256 }, (_, byte) => {
-    let crc = byte;
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
-    return crc >>> 0;
+/** Returns the remainder of a byte that `followingBytes` zero bytes follow. */
+function lookUp(followingBytes: number, byte: number): number {
+  return TABLE[followingBytes * 256 + (byte & 0xff)] ?? 0;
+}
+
+function makeTable(): Int32Array {
+  return Int32Array.from({ length: 4 * 256 }, (_, at) => {
+    let crc = at & 0xff;
+    const bits = 8 * (1 + (at >> 8));
+    for (let bit = 0; bit < bits; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
+    return crc;
   });
 }

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { FileSystem } from "../../../lib/platform/index.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { CorruptError } from "../errors.ts";
 import { findRecordsAfter, scanLogFile } from "./log-file.ts";
 import { type LevelDbManifest, readManifest } from "./manifest.ts";
@@ -32,8 +32,8 @@ const MAX_SEQUENCE_STEP = 1 << 24;
 
 /**
  * Checks LevelDB's files read-only before they are opened, because LevelDB silently skips damaged
- * write-ahead log records and then deletes the log. Rejects with code `corrupt` for any damage
- * except a torn tail in the newest log.
+ * write-ahead log records and then deletes the log, and aborts the process on a damaged table.
+ * Rejects with code `corrupt` for any damage except a torn tail in the newest log.
  */
 export async function inspectLevelDb(files: FileSystem, directory: string): Promise<LevelDbStatus> {
   const names = await files.list(directory);
@@ -50,27 +50,52 @@ export async function inspectLevelDb(files: FileSystem, directory: string): Prom
   const manifestPath = join(directory, manifestName(directory, current));
   const manifest = await inspectManifest(files, manifestPath);
   for (const [number, sizeBytes] of manifest.tables)
-    await checkTableSize(files, directory, { number, sizeBytes });
+    await checkTable(files, directory, { number, sizeBytes });
   const torn = await inspectLogs(files, directory, { names, logNumber: manifest.logNumber });
   return { isNew: false, torn, tornManifest: manifest.isIntact ? undefined : manifestPath };
 }
 
 /**
- * Returns the first damaged table and its problem, if any. Reads every table in full, so use it
- * only to diagnose known corruption.
+ * Checks the files of an open database, and returns a description of their damage. LevelDB replaces
+ * files in the background, so a finding counts only if the next inspection repeats it.
  */
-export async function findDamagedTable(
+export async function findDamagedFile(
   files: FileSystem,
   directory: string,
-): Promise<{ readonly path: string; readonly error: string } | undefined> {
-  for (const name of await files.list(directory)) {
-    if (!/\.(ldb|sst)$/.test(name)) continue;
-    const path = join(directory, name);
-    const content = await files.read(path);
-    const error = content === undefined ? undefined : verifySstable(content);
-    if (error !== undefined) return { path, error };
+): Promise<string | undefined> {
+  for (let previous: string | undefined; ; ) {
+    try {
+      const { isNew, tornManifest } = await inspectLevelDb(files, directory);
+      if (tornManifest !== undefined) throw new CorruptError(tornManifest, "its end is damaged");
+      return isNew ? `"${directory}": it is empty` : undefined;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      const damage = error instanceof CorruptError ? error.damage : error.message;
+      if (damage === previous) return damage;
+      previous = damage;
+    }
   }
-  return undefined;
+}
+
+/**
+ * Reports whether the files of an open database hold its last write, which `inspectLevelDb` cannot
+ * tell from a torn one. No write may be in progress.
+ */
+export async function isValueStored(
+  files: FileSystem,
+  directory: string,
+  value: Buffer,
+): Promise<boolean> {
+  const names = await files.list(directory);
+  const newestFirst = names.filter((name) => /^\d+\.(log|ldb)$/.test(name)).reverse();
+  for (const name of newestFirst) {
+    const content = await files.read(join(directory, name));
+    // A compaction has moved the file's values meanwhile.
+    if (content === undefined) return isValueStored(files, directory, value);
+    const stored = name.endsWith(".log") ? scanLogFile(content).records.at(-1) : content;
+    if (stored?.includes(value) === true) return true;
+  }
+  return false;
 }
 
 /**
@@ -112,20 +137,18 @@ async function inspectManifest(
   }
 }
 
-async function checkTableSize(
+async function checkTable(
   files: FileSystem,
   directory: string,
   table: { readonly number: number; readonly sizeBytes: number },
 ): Promise<void> {
   const path = join(directory, `${String(table.number).padStart(6, "0")}.ldb`);
-  const sizeBytes = await files.size(path);
-  if (sizeBytes === table.sizeBytes) return;
-  throw new CorruptError(
-    path,
-    sizeBytes === undefined
-      ? "it is missing"
-      : `it has ${sizeBytes} bytes in place of ${table.sizeBytes}`,
-  );
+  const content = await files.read(path);
+  if (content === undefined) throw new CorruptError(path, "it is missing");
+  if (content.length !== table.sizeBytes)
+    throw new CorruptError(path, `it has ${content.length} bytes in place of ${table.sizeBytes}`);
+  const problem = verifySstable(content);
+  if (problem !== undefined) throw new CorruptError(path, problem);
 }
 
 async function inspectLogs(

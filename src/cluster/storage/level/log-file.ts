@@ -19,11 +19,11 @@ export interface LogFileScanResult {
 }
 
 /** Reads a LevelDB write-ahead log or manifest up to its first damaged record. */
-export function scanLogFile(file: Buffer): LogFileScanResult {
+export function scanLogFile(file: Buffer, from = 0): LogFileScanResult {
   const records: Buffer[] = [];
   let parts: Buffer[] = [];
   let recordAt = 0;
-  for (let at = 0; at < file.length; ) {
+  for (let at = from; at < file.length; ) {
     const left = BLOCK_BYTES - (at % BLOCK_BYTES);
     if (left < HEADER_BYTES) {
       at += left;
@@ -55,6 +55,20 @@ export function* findRecordsAfter(file: Buffer, from: number): Generator<Buffer>
     const fragment = readFragment(file, at);
     if (fragment !== undefined) yield fragment.data;
   }
+}
+
+/** Returns every intact record, including those after a damaged one, and where the damage starts. */
+export function salvageLogFile(file: Buffer): LogFileScanResult {
+  const first = scanLogFile(file);
+  const runs = [first.records];
+  for (let { brokenAt } = first; brokenAt !== undefined; ) {
+    const [next] = findRecordsAfter(file, brokenAt);
+    if (next === undefined) break;
+    const scan = scanLogFile(file, next.byteOffset - file.byteOffset - HEADER_BYTES);
+    runs.push(scan.records);
+    brokenAt = scan.brokenAt;
+  }
+  return { records: runs.flat(), brokenAt: first.brokenAt };
 }
 
 function readFragment(

@@ -1,9 +1,14 @@
-import { durationSetting, stringSetting, uintSetting } from "./entry.ts";
+import { boolSetting, durationSetting, stringSetting, uintSetting } from "./entry.ts";
 
 export const BACKUP_SETTINGS = {
   directory: stringSetting(
     "backup.directory",
     "Directory to which the leader saves verified snapshots. Set it on every server. See [backups](backup.md#scheduled-backups).",
+    { own: true },
+  ),
+  isContinuous: boolSetting(
+    "backup.continuous",
+    "Also saves every write to `backup.directory`, within seconds. See [continuous backup](backup.md#continuous-backup).",
     { own: true },
   ),
   repository: stringSetting(

@@ -232,6 +232,8 @@ export const PEER_AUTHORIZATION_RULES: {
   "Status.Peers": open,
   "Status.Server": open,
   "Status.Pledge": managers,
+  "Status.CheckReplica": managers,
+  "Status.ReplicaVerdict": managers,
 
   "Operator.RaftServers": open,
   "Operator.RaftConfiguration": open,
@@ -242,6 +244,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Operator.RaftRemovePeer": createAdminOnlyRule,
   "Operator.RaftAddPeer": createAdminOnlyRule,
   "Operator.RaftTransferLeader": createAdminOnlyRule,
+  "Operator.Verify": createAdminOnlyRule,
   "Operator.AutopilotSetConfig": createAdminOnlyRule,
 };
 

@@ -92,6 +92,7 @@ const ESTIMATORS: { readonly [T in CommandType]: Estimator<CommandBodies[T]> } =
   // The snapshot endpoint reserves memory for the whole restore before its first step.
   restore: addsNothing,
   "version.raise": addsNothing,
+  checkpoint: addsNothing,
 };
 
 /**

@@ -67,6 +67,7 @@ const ROUTES = {
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
     POST /v1/operator/raft/transfer-leader; PUT /v1/kubernetes/credentials;
     PUT /v1/operator/kvorum/transfer-leader; GET /v1/operator/kvorum/trace;
+    PUT /v1/operator/kvorum/verify;
     PUT /v1/operator/autopilot/configuration; GET,POST,PUT,DELETE /v1/operator/keyring;
     GET,PUT /v1/snapshot; GET /v1/agent/monitor; PUT /v1/agent/reload;
     PUT /v1/agent/join/*address; PUT /v1/agent/force-leave/*node; PUT /v1/agent/leave;
@@ -132,10 +133,11 @@ const METHODS = {
     Kubernetes.Delete; Stream.Open; Internal.Overview; Usage.Services; Usage.Tasks;
     Usage.ServiceHistory; Service.Describe; Service.CountReplicas; Workload.Explain;
     Workload.ExplainPort; Cluster.Inventory; Service.SetRunState; Project.List;
-    Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig;
+    Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig; Operator.Verify;
   `,
   managers: `
     Acl.Bootstrap; Acl.Introduce; Swarm.Admit; Status.Pledge; Kubernetes.Announce;
+    Status.CheckReplica; Status.ReplicaVerdict;
     Internal.LeaderProblems;
   `,
   own: `

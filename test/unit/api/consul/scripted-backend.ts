@@ -338,6 +338,9 @@ const DEFAULTS: Required<Script> = {
   "Acl.Logout": () => undefined,
   "Status.Leader": () => "10.0.0.1:8300",
   "Status.Peers": () => ["10.0.0.1:8300"],
+  "Operator.Verify": () => ({ Epoch: "", Index: 1, HasMajority: true, Servers: [] }),
+  "Status.CheckReplica": () => ({ hashes: {}, repaired: [] }),
+  "Status.ReplicaVerdict": () => undefined,
   "Status.Pledge": () => "",
   "Status.Server": () => {
     throw new KvorumError("internal", "no route asks this");

@@ -181,8 +181,7 @@ export class FakeDisk {
   }
 
   #write({ hardState, truncateFrom, entries }: LogWriteBatch): void {
-    if (hardState !== undefined)
-      this.hardState = { term: hardState.term, votedFor: hardState.votedFor };
+    if (hardState !== undefined) this.hardState = hardState;
     if (truncateFrom !== undefined)
       this.entries = this.entries.filter((entry) => entry.index < truncateFrom);
     const last = this.entries.at(-1);

@@ -153,7 +153,7 @@ describe("recoverRaft", () => {
     const world = await startSingleServer({ recover: { servers: [voter("a")] } }, disk);
     await world.until(() => world.node("a").status().role === "leader");
     assert.deepEqual(world.at("a").machine.list, ["x", "never acknowledged"]);
-    assert.deepEqual(world.node("a").status().configuration, { servers: [voter("a")] });
+    assert.deepEqual(world.node("a").status().configuration.servers, [voter("a")]);
     assert.equal(await world.finish(world.propose("a", "y")), 3);
     assert.deepEqual(disk.entries[0]?.index, (disk.snapshots.at(-1)?.meta.index ?? 0) + 1);
   });
@@ -167,11 +167,12 @@ describe("recoverRaft", () => {
         storage: disk.open(),
         machine,
         clock: world.clock,
+        random: world.random,
         configuration: { servers: [voter("a")] },
       });
       assert.deepEqual(
-        [machine.list, stored.entries, stored.snapshot?.configuration],
-        [["x", "never acknowledged"], [], { servers: [voter("a")] }],
+        [machine.list, stored.entries, stored.snapshot?.configuration.servers],
+        [["x", "never acknowledged"], [], [voter("a")]],
       );
     }
   });
@@ -182,6 +183,7 @@ describe("recoverRaft", () => {
       storage: disk.open(),
       machine: new ListMachine(),
       clock: world.clock,
+      random: world.random,
     });
     await assert.rejects(
       recoverRaft({ ...from(new FakeDisk()), configuration: { servers: [voter("a")] } }),

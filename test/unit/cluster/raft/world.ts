@@ -35,6 +35,11 @@ export class World {
   >();
   latencyMs = 1;
   #random = 12345;
+  #draws = 0;
+  readonly random = {
+    int: (below: number) => this.#nextRandom() % below,
+    bytes: (count: number) => new Uint8Array(count).fill(++this.#draws),
+  };
 
   #nextRandom(): number {
     this.#random = (this.#random * 1103515245 + 12345) % 2147483648;
@@ -70,10 +75,7 @@ export class World {
       transport: this.#transport(name),
       machine,
       clock: this.clock,
-      random: {
-        int: (below) => this.#nextRandom() % below,
-        bytes: (count) => new Uint8Array(count),
-      },
+      random: this.random,
       log: SILENT,
       metrics,
       raftMultiplier: 1,

@@ -3,7 +3,7 @@ import { createSecretKey, randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
-import { type BackupOptions, BackupScheduler } from "../../../../src/daemon/roles/backups.ts";
+import { type BackupOptions, BackupScheduler } from "../../../../src/daemon/backup/index.ts";
 import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/membership/rejoin-age.ts";
 import {
   RepositoryScheduler,
@@ -44,6 +44,7 @@ function createFixture(t: TestContext) {
       datacenter: "dc1",
       dataDir: root,
       getSnapshotBytes: () => 0,
+      getEpoch: () => "",
       platform,
       failures: new Map(),
       isLeader: () => true,

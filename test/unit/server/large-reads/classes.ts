@@ -178,6 +178,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.AutopilotGetConfig",
     "Status.Leader",
     "Status.Server",
+    "Status.CheckReplica",
     "Backup.Authorize",
     "Kubernetes.Allowed",
     "Kubelet.Enabled",

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { DEFAULT_TIMING, decodeRaftMessage } from "../../../../../src/cluster/raft/core/index.ts";
+import {
+  DEFAULT_TIMING,
+  decodeRaftMessage,
+  type RaftMessage,
+} from "../../../../../src/cluster/raft/core/index.ts";
 import { asLogIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { Cluster, emptyDisk, Server } from "./cluster.ts";
 import {
@@ -41,7 +45,7 @@ describe("RaftCore, log replication (Raft paper §5.3)", () => {
     const b = new Server("b", buildDisk([1], ["a", "b", "c"], 1), {});
     const chunk = Buffer.alloc(65_536, "x");
     const entries = [{ kind: "command", term: 1, index: 2, data: chunk.subarray(0, 3) }];
-    receive(b, "a", decodeRaftMessage({ ...append(1, [1, 1], [], 1), entries }));
+    receive(b, "a", decodeRaftMessage({ ...append(1, [1, 1], [], 1), entries }) as RaftMessage);
     const stored = b.disk.entries.at(-1);
     assert.ok(stored?.kind === "command");
     assert.equal(String(stored.data), "xxx");

@@ -88,7 +88,7 @@ export class ScriptedCore {
 
   /** Delivers a message, by default of the current term. */
   receive(from: string, kind: RaftMessage["kind"], fields: object): string {
-    const message = decodeRaftMessage({ kind, term: this.core.term, ...fields });
+    const message = decodeRaftMessage({ kind, term: this.core.term, ...fields }) as RaftMessage;
     return this.step({ kind: "receive", from: id(from), message });
   }
 

@@ -127,6 +127,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Status.Leader",
     "Status.Peers",
     "Status.Server",
+    "Status.CheckReplica",
   ],
   "compared in ../changes.test.ts": ["Kubernetes.List", "Kubernetes.Changes"],
   "needs acl:read": ["Acl.Read"],

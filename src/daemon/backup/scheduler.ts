@@ -2,45 +2,20 @@ import { join } from "node:path";
 import { decryptBackup, encryptBackup, type MasterKey } from "../../cluster/storage/index.ts";
 import {
   type Counter,
-  DiskSpaceGuard,
   type Gauge,
-  getDiskReserveBytes,
   type Logger,
-  type Platform,
-  parseJsonTime,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { type Explanation, explain } from "../../model/index.ts";
+import { explain } from "../../model/index.ts";
 import { inspectArchive, readFileChunks } from "../../server/snapshot-archive/index.ts";
-import type { BackupSettings } from "../config/index.ts";
+import { createBackupFile, listEpochFiles } from "./destination.ts";
 import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
+import { type BackupFile, formatBackupName, parseBackupName, selectByIndex } from "./names.ts";
+import type { BackupOptions } from "./options.ts";
 
 const PARTIAL_SUFFIX = ".partial";
-
-export interface BackupOptions {
-  readonly settings: Pick<BackupSettings, "directory" | "intervalMs" | "retain">;
-  readonly datacenter: string;
-  readonly platform: Pick<Platform, "clock" | "files" | "log" | "metrics">;
-  /** The server's data directory, whose disk space backups must not use up. Empty in dev mode. */
-  readonly dataDir: string;
-  /** Returns the disk space that Raft needs for its next snapshot. */
-  readonly getSnapshotBytes: () => number;
-  /** The current failures by their source, which the server lists as a problem. */
-  readonly failures: Map<string, Explanation>;
-  readonly isLeader: () => boolean;
-  /** Streams a snapshot archive that includes every acknowledged write. */
-  readonly saveSnapshot: () => Promise<AsyncIterable<Uint8Array>>;
-  /** Returns the key that protects the data directory, if it is encrypted. */
-  readonly getMasterKey: () => MasterKey | undefined;
-}
-
-interface BackupFile {
-  readonly name: string;
-  /** Unix time in milliseconds. */
-  readonly savedAt: number;
-}
 
 /**
  * Saves verified snapshots to a directory while this server is the leader. The times of earlier
@@ -52,7 +27,8 @@ export class BackupScheduler {
   readonly #logger: Logger;
   readonly #age: Gauge;
   readonly #failures: Counter;
-  readonly #prefix: string;
+  /** Settles when the backups that have been started are finished. */
+  #saving: Promise<unknown> = Promise.resolve();
   /**
    * Unix time of the newest known backup, or the time at which the scheduler started if there is no
    * backup.
@@ -66,7 +42,6 @@ export class BackupScheduler {
     const { log, metrics, clock } = options.platform;
     this.#options = options;
     this.#logger = log.logger.named("backup");
-    this.#prefix = `kvorum-${options.datacenter}-`;
     this.#newestAt = clock.wall();
     this.#age = metrics.gauge("backup.age_seconds", "Age of the newest backup in the directory");
     metrics
@@ -90,7 +65,7 @@ export class BackupScheduler {
     const { clock } = platform;
     try {
       if (clock.now() >= this.#retryAt) {
-        await this.#saveIfDue(signal);
+        await this.saveIfDue(signal);
         failures.delete("directory");
       }
     } catch (error) {
@@ -106,23 +81,36 @@ export class BackupScheduler {
     this.#age.set(Math.max(0, Math.floor((clock.wall() - this.#newestAt) / 1000)));
   }
 
-  async #saveIfDue(signal: AbortSignal): Promise<void> {
-    const { platform, settings, isLeader } = this.#options;
+  /** Saves a backup if the interval has passed, or if none includes `minIndex`. */
+  saveIfDue(signal: AbortSignal, minIndex = 0): Promise<void> {
+    const saved = this.#saving.then(() => this.#saveAndExpire(signal, minIndex));
+    this.#saving = Promise.allSettled([saved]);
+    return saved;
+  }
+
+  async #saveAndExpire(signal: AbortSignal, minIndex: number): Promise<void> {
+    const { platform, settings, isLeader, getEpoch } = this.#options;
     const now = platform.clock.wall();
+    const epoch = getEpoch();
+    if (epoch === undefined) return;
+    const found = await listEpochFiles(this.#options, epoch);
     // Ignore backups dated far in the future, which a wrong clock can produce. They would delay the
     // next backup until that date.
-    const all = await this.#list();
+    const all = found.filter(({ kind }) => kind === "snap");
     const backups = all.filter(({ savedAt }) => savedAt < now + settings.intervalMs);
     const newest = backups.at(-1);
     this.#newestAt = newest?.savedAt ?? Math.min(this.#newestAt, now);
-    if (!isLeader() || (newest !== undefined && now - newest.savedAt < settings.intervalMs)) return;
-    await this.#save(now, signal);
+    const isRecent = newest !== undefined && now - newest.savedAt < settings.intervalMs;
+    if (!isLeader() || (isRecent && newest.index >= minIndex)) return;
+    if (!(await this.#save(now, epoch, signal))) return;
     this.#newestAt = now;
     // Delete old backups only after the new one is verified and durable.
     const excess = settings.retain === 0 ? 0 : Math.max(0, backups.length + 1 - settings.retain);
     const superseded = this.#ageFutureBackups(all.slice(backups.length));
-    for (const { name } of [...backups.slice(0, excess), ...superseded])
-      await platform.files.remove(join(settings.directory, name));
+    for (const { path } of [...backups.slice(0, excess), ...superseded])
+      await platform.files.remove(path);
+    for (const { path } of listExpiredLogs(await listEpochFiles(this.#options, epoch)))
+      await platform.files.remove(path);
   }
 
   /**
@@ -131,43 +119,43 @@ export class BackupScheduler {
    */
   #ageFutureBackups(future: readonly BackupFile[]): readonly BackupFile[] {
     const { retain } = this.#options.settings;
-    const counts = new Map(future.map(({ name }) => [name, (this.#savedAfter.get(name) ?? 0) + 1]));
+    const counts = new Map(future.map(({ path }) => [path, (this.#savedAfter.get(path) ?? 0) + 1]));
     this.#savedAfter = counts;
-    return future.filter(({ name }) => retain > 0 && (counts.get(name) ?? 0) >= retain);
+    return future.filter(({ path }) => retain > 0 && (counts.get(path) ?? 0) >= retain);
   }
 
-  async #save(now: number, signal: AbortSignal): Promise<void> {
-    const { platform, settings, getMasterKey } = this.#options;
+  /** Returns false if a restore has ended the epoch, because the snapshot may belong to either. */
+  async #save(savedAt: number, epoch: string, signal: AbortSignal): Promise<boolean> {
+    const { platform, settings, datacenter, getMasterKey, getEpoch } = this.#options;
     const { files } = platform;
     await this.#prepareDirectory();
     const master = getMasterKey();
-    // biome-ignore lint/style/noRestrictedGlobals: converts a time without reading the clock
-    const time = new Date(now).toISOString().replace(/[-:]/g, "");
-    const name = `${this.#prefix}${time}.snap${master === undefined ? "" : ".enc"}`;
-    const path = join(settings.directory, name);
-    const partial = path + PARTIAL_SUFFIX;
+    const name = {
+      datacenter,
+      savedAt,
+      epoch,
+      kind: "snap",
+      isEncrypted: master !== undefined,
+    } as const;
+    const getPath = (index: number): string =>
+      join(settings.directory, formatBackupName({ ...name, index }));
+    const partial = getPath(0) + PARTIAL_SUFFIX;
     try {
       await this.#write(partial, master, signal);
       const stored = decryptBackup(readFileChunks(files, partial), master ? [master] : []);
       const { index } = await inspectArchive(stored);
+      if (getEpoch() !== epoch) return false;
+      const path = getPath(index);
       await files.rename(partial, path);
       this.#logger.info("Saved and verified a backup", { path, index });
+      return true;
     } finally {
       await files.remove(partial);
     }
   }
 
   async #write(path: string, master: MasterKey | undefined, signal: AbortSignal): Promise<void> {
-    const { platform, settings, dataDir, getSnapshotBytes } = this.#options;
-    const { files } = platform;
-    const dataDisk = dataDir === "" ? undefined : await files.space(dataDir);
-    const guard = new DiskSpaceGuard({
-      files,
-      directory: settings.directory,
-      getKeptBytes: (space) =>
-        space.device === dataDisk?.device ? getSnapshotBytes() + 2 * getDiskReserveBytes(space) : 0,
-    });
-    const file = guard.wrap(await files.create(path));
+    const file = await createBackupFile(this.#options, path);
     try {
       const archive = await this.#options.saveSnapshot();
       for await (const chunk of master === undefined ? archive : encryptBackup(archive, master)) {
@@ -189,22 +177,16 @@ export class BackupScheduler {
       await files.makeDirectory(directory, { private: true });
     for (const name of await files.list(directory)) {
       const isPartial = name.endsWith(PARTIAL_SUFFIX);
-      if (isPartial && this.#parseName(name.slice(0, -PARTIAL_SUFFIX.length)) !== undefined)
+      const parsed = parseBackupName(name.slice(0, -PARTIAL_SUFFIX.length));
+      if (isPartial && parsed?.datacenter === this.#options.datacenter)
         await files.remove(join(directory, name));
     }
   }
+}
 
-  /** Lists this datacenter's backups, oldest first. */
-  async #list(): Promise<readonly BackupFile[]> {
-    const names = await this.#options.platform.files.list(this.#options.settings.directory);
-    return names.flatMap((name) => this.#parseName(name) ?? []);
-  }
-
-  #parseName(name: string): BackupFile | undefined {
-    const pattern = /^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)\.snap(?:\.enc)?$/;
-    const rest = name.slice(this.#prefix.length);
-    if (!name.startsWith(this.#prefix) || !pattern.test(rest)) return undefined;
-    const savedAt = parseJsonTime(rest.replace(pattern, "$1-$2-$3:$4:$5"));
-    return Number.isNaN(savedAt) ? undefined : { name, savedAt };
-  }
+/** Returns the log files that end before the oldest snapshot. */
+function listExpiredLogs(files: readonly BackupFile[]): readonly BackupFile[] {
+  const oldest = selectByIndex(files, "snap")[0]?.index ?? 0;
+  const earlier = selectByIndex(files, "log").filter(({ index }) => index <= oldest);
+  return earlier.filter(({ index }) => index < (earlier.at(-1)?.index ?? 0));
 }

@@ -1,0 +1,54 @@
+import { type SalvageReport, salvage, saveStateFile } from "../../daemon/backup/index.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
+import type { Command } from "../command.ts";
+import { escapeControlCharacters } from "../escape.ts";
+import { runOffline } from "./offline.ts";
+
+export const raftSalvageCommand: Command = {
+  usage: "operator raft salvage -out=FILE [options] DATA_DIR...",
+  help: "Combines what is intact in the data directories of stopped servers into an unencrypted snapshot, and changes none of them.\nExits with 0 if it has every acknowledged write, and with 2 if something is missing or uncertain.",
+  flags: [
+    {
+      name: "data-key-file",
+      kind: "string",
+      help: "File with the directories' encryption keys or the swarm's unlock key, one on each line.",
+    },
+    { name: "out", kind: "string", help: "The snapshot file to create." },
+    {
+      name: "skip-gaps",
+      kind: "bool",
+      help: "Also applies the log entries that follow a missing one.",
+    },
+  ],
+  run: runOffline("Error salvaging", async (platform, flags, terminal) => {
+    const path = flags.string("out");
+    if (path === "" || flags.rest.length === 0)
+      throw new BadRequestError("specify -out=FILE, followed by at least one data directory");
+    const report = await salvage({
+      platform,
+      directories: flags.rest,
+      keyFile: flags.string("data-key-file"),
+      skipsGaps: flags.bool("skip-gaps"),
+    });
+    await saveStateFile(platform, path, report);
+    for (const line of formatReport(report, path)) terminal.print(escapeControlCharacters(line));
+    return isComplete(report) ? 0 : 2;
+  }),
+};
+
+function isComplete({ missing, uncertain }: SalvageReport): boolean {
+  return missing.length + uncertain.length === 0;
+}
+
+function formatReport(report: SalvageReport, path: string): string[] {
+  const { state, damage, missing, uncertain } = report;
+  const sections = Object.entries({ Damaged: damage, Missing: missing, Uncertain: uncertain });
+  return [
+    ...sections.flatMap(([title, lines]) =>
+      lines.length === 0 ? [] : [`${title}:`, ...lines.map((line) => `    ${line}`)],
+    ),
+    `Saved ${state.tables.kv.rows.size} keys at index ${state.lastIndex} to ${path}`,
+    ...(isComplete(report) ? ["No acknowledged write is missing."] : []),
+    "To continue from it, pass it to `kvorum operator raft recover -snapshot` on one server.",
+  ];
+}

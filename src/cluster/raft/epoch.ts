@@ -1,0 +1,41 @@
+// The epoch of a log is the text `CLUSTER.RECOVERIES.ID`. A log that an earlier version began has
+// the empty epoch, which reads as an empty cluster ID and no recoveries.
+import { createHash } from "node:crypto";
+import type { RandomSource } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+
+const ID_BYTES = 6;
+
+/** Returns the epoch of a new cluster. */
+export function createEpoch(random: RandomSource): string {
+  return `${Buffer.from(random.bytes(ID_BYTES)).toString("hex")}.0`;
+}
+
+/**
+ * Returns the epoch of a recovery. Servers that pass the same `seed` get the same epoch. With
+ * `isRepeated`, it takes the place of `previous`, in which nothing has happened.
+ */
+export function deriveRecoveryEpoch(previous: string, seed: string, isRepeated: boolean): string {
+  const { cluster, recoveries } = parseEpoch(previous);
+  const id = createHash("sha256").update(seed).digest().toString("hex", 0, ID_BYTES);
+  return `${cluster}.${isRepeated ? recoveries : recoveries + 1}.${id}`;
+}
+
+/** Reports whether `other` comes from a later recovery of the same cluster. */
+export function isEpochReplacedBy(own: string, other: string): boolean {
+  const [ours, theirs] = [parseEpoch(own), parseEpoch(other)];
+  return ours.cluster === theirs.cluster && ours.recoveries < theirs.recoveries;
+}
+
+export function createReplacedError(): KvorumError {
+  return new KvorumError(
+    "unavailable",
+    "The cluster was recovered without this server, whose data belongs to the replaced history. " +
+      'Stop it, move "raft" out of its data directory, and start it again',
+  );
+}
+
+function parseEpoch(epoch: string): { readonly cluster: string; readonly recoveries: number } {
+  const [cluster = "", recoveries = "0"] = epoch.split(".");
+  return { cluster, recoveries: Number(recoveries) };
+}

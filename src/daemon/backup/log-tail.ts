@@ -1,0 +1,84 @@
+import type { RaftNode } from "../../cluster/raft/index.ts";
+import type { StateStore } from "../../server/state/index.ts";
+import type { ArchivedCommand } from "./frames.ts";
+import { FRAME_TARGET_BYTES, MAX_UNARCHIVED_BYTES } from "./limits.ts";
+
+/** The memory that a waiting command uses beside its data. */
+const COMMAND_OVERHEAD_BYTES = 128;
+
+export interface LogSource {
+  readonly raft: Pick<RaftNode, "listAppliedAfter" | "onApplied">;
+  readonly state: Pick<StateStore, "epoch" | "lastIndex" | "toLogIndex">;
+}
+
+/** The commands of one frame. */
+export interface CommandBatch {
+  readonly after: number;
+  last: number;
+  readonly commands: ArchivedCommand[];
+  sizeBytes: number;
+}
+
+/** Collects the commands of one epoch as they are applied, before Raft can compact them. */
+export class LogTail implements Disposable {
+  readonly epoch: string;
+  readonly #source: LogSource;
+  readonly #subscription: Disposable;
+  readonly #batches: CommandBatch[] = [];
+  #position: number;
+  #sizeBytes = 0;
+  #hasEnded = false;
+
+  /** `after` is an index of the state's current epoch. */
+  constructor(source: LogSource, after: number) {
+    this.epoch = source.state.epoch;
+    this.#source = source;
+    this.#position = after;
+    this.#subscription = source.raft.onApplied(() => this.collect());
+    this.collect();
+  }
+
+  /** Whether no more commands will follow, because the epoch has ended or Raft has dropped them. */
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  get waitingBatches(): number {
+    return this.#batches.length;
+  }
+
+  shift(): CommandBatch | undefined {
+    const batch = this.#batches.shift();
+    this.#sizeBytes -= batch?.sizeBytes ?? 0;
+    return batch;
+  }
+
+  /** Takes the new entries from Raft. While the buffer is full, they stay in Raft's log. */
+  collect(): void {
+    if (this.#hasEnded || this.#sizeBytes >= MAX_UNARCHIVED_BYTES) return;
+    const { raft, state } = this.#source;
+    const entries =
+      state.epoch === this.epoch
+        ? raft.listAppliedAfter(state.toLogIndex(this.#position))
+        : undefined;
+    this.#hasEnded = entries === undefined;
+    for (const entry of entries ?? []) {
+      let batch = this.#batches.at(-1);
+      if (batch === undefined || batch.sizeBytes >= FRAME_TARGET_BYTES) {
+        if (this.#sizeBytes >= MAX_UNARCHIVED_BYTES) return;
+        batch = { after: this.#position, last: this.#position, commands: [], sizeBytes: 0 };
+        this.#batches.push(batch);
+      }
+      batch.last = ++this.#position;
+      if (entry.kind !== "command") continue;
+      const sizeBytes = COMMAND_OVERHEAD_BYTES + entry.data.length;
+      batch.commands.push({ index: batch.last, data: entry.data });
+      batch.sizeBytes += sizeBytes;
+      this.#sizeBytes += sizeBytes;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#subscription[Symbol.dispose]();
+  }
+}

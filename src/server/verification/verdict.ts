@@ -1,0 +1,59 @@
+import { createHash } from "node:crypto";
+import type { ReplicaCheck, ServerVerdict, VerificationReport } from "../../model/index.ts";
+
+export interface ServerAnswer {
+  readonly id: string;
+  readonly name: string;
+  readonly isVoter: boolean;
+  /** The server's findings, or the reason that it gave none. */
+  readonly check: ReplicaCheck | string;
+}
+
+/** Compares the answers of all servers of the configuration. */
+export function judgeReplicas(
+  answers: readonly ServerAnswer[],
+): Pick<VerificationReport, "HasMajority" | "Servers"> {
+  const listChecks = (servers: readonly ServerAnswer[]): ReplicaCheck[] =>
+    servers.flatMap(({ check }) => (typeof check === "string" ? [] : check));
+  const voters = answers.filter(({ isVoter }) => isVoter);
+  const healthy = listChecks(voters).filter(({ failure }) => failure === undefined);
+  const reference = healthy.find((check) => {
+    const equal = healthy.filter((other) => listDifferences(check, other).length === 0);
+    return equal.length > voters.length / 2;
+  });
+  const references = reference === undefined ? listChecks(answers) : [reference];
+  return {
+    HasMajority: reference !== undefined,
+    Servers: answers.map((answer) => judgeServer(answer, references)),
+  };
+}
+
+function judgeServer(
+  { id: ID, name: Name, check }: ServerAnswer,
+  references: readonly ReplicaCheck[],
+): ServerVerdict {
+  if (typeof check === "string")
+    return { ID, Name, Result: "unknown", Hash: "", Tables: [], Details: [check] };
+  const { hashes, repaired, failure } = check;
+  const Tables = [...new Set(references.flatMap((other) => listDifferences(check, other)))].sort();
+  const Details = failure === undefined ? repaired : [failure];
+  const text = Object.entries(hashes).sort().join();
+  const Hash = createHash("sha256").update(text).digest("hex").slice(0, 16);
+  return {
+    ID,
+    Name,
+    Result: Tables.length > 0 ? "mismatch" : judgeFiles(check),
+    Hash,
+    Tables,
+    Details,
+  };
+}
+
+function judgeFiles({ repaired, failure }: ReplicaCheck): ServerVerdict["Result"] {
+  if (failure !== undefined) return "damaged";
+  return repaired.length > 0 ? "repaired" : "ok";
+}
+
+function listDifferences({ hashes: a }: ReplicaCheck, { hashes: b }: ReplicaCheck): string[] {
+  return Object.keys({ ...a, ...b }).filter((table) => a[table] !== b[table]);
+}

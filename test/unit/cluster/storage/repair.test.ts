@@ -1,0 +1,137 @@
+import assert from "node:assert/strict";
+import { readdirSync, renameSync, rmSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import {
+  openRefillableStorage,
+  openTrustedStorage,
+  replaceStorage,
+} from "../../../../src/cluster/storage/index.ts";
+import { asLogIndex } from "../../../../src/lib/util/ids.ts";
+import { findFile, flipBit, hashDirectory, zeroBlock } from "./file-damage.ts";
+import {
+  assertEntries,
+  batch,
+  commands,
+  hardState,
+  metaAt,
+  StorageFixture,
+  saveSnapshot,
+} from "./fixture.ts";
+
+const CONTENT = {
+  hardState: hardState(1, "a"),
+  compactedTo: asLogIndex(0),
+  entries: commands(1, 205),
+};
+
+/** Opens storage that has 200 entries in a table, and five in its write-ahead log. */
+async function openFilled(fixture: StorageFixture) {
+  {
+    await using first = await openTrustedStorage(fixture);
+    await first.log.write(batch(commands(1, 200), { hardState: CONTENT.hardState }));
+  }
+  const storage = await openTrustedStorage(fixture);
+  for (const entry of commands(201, 205)) await storage.log.write(batch([entry]));
+  assert.ok(storage.scrubber !== undefined);
+  return { ...storage, scrubber: storage.scrubber };
+}
+
+const LOG_DAMAGE: Record<string, (directory: string) => void> = {
+  "a bit in the write-ahead log": (log) => flipBit(findFile(log, /\.log$/)),
+  "a bit in the last batch": (log) => flipBit(findFile(log, /\.log$/), 1),
+  "an emptied write-ahead log": (log) => truncateSync(findFile(log, /\.log$/)),
+  "a zeroed block in a table": (log) => zeroBlock(findFile(log, /\.ldb$/), 0),
+  "a missing table": (log) => rmSync(findFile(log, /\.ldb$/)),
+  "a bit in the manifest": (log) => flipBit(findFile(log, /MANIFEST/), 0.9),
+  "a missing directory": (log) => rmSync(log, { recursive: true }),
+};
+
+describe("repairing storage", () => {
+  for (const [name, damage] of Object.entries(LOG_DAMAGE)) {
+    it(`finds ${name} while open, and rewrites the log from memory`, async () => {
+      await using fixture = await StorageFixture.create();
+      {
+        await using storage = await openFilled(fixture);
+        assert.equal(await storage.scrubber.checkLog(), undefined);
+        damage(fixture.logDirectory);
+        assert.match((await storage.scrubber.checkLog()) ?? "", /raft\/log/);
+        await storage.scrubber.rewriteLog(CONTENT);
+        await storage.log.write(batch(commands(206, 206)));
+        assert.equal(await storage.scrubber.checkLog(), undefined);
+      }
+      const stored = await fixture.loadStored();
+      assertEntries(stored.entries, commands(1, 206));
+      assert.deepEqual(stored.hardState, CONTENT.hardState);
+    });
+
+    it(`starts empty with ${name} only if it expects peers`, async () => {
+      await using fixture = await StorageFixture.create();
+      await (await openFilled(fixture))[Symbol.asyncDispose]();
+      damage(fixture.logDirectory);
+      await assert.rejects(openRefillableStorage(fixture, false), /operator raft salvage/);
+      await using storage = await openRefillableStorage(fixture, true);
+      const { entries, damage: found } = await storage.log.load();
+      assert.deepEqual(entries, []);
+      assert.match(found?.description ?? "", /raft\/log/);
+    });
+  }
+
+  it("sets damaged files aside only at the first write, which keeps the vote floor", async () => {
+    await using fixture = await StorageFixture.create();
+    await (await openFilled(fixture))[Symbol.asyncDispose]();
+    flipBit(findFile(fixture.logDirectory, /\.ldb$/));
+    const before = hashDirectory(fixture.directory);
+    const admitted = {
+      ...hardState(3, "b"),
+      floor: { term: hardState(3).term, index: asLogIndex(300) },
+    };
+    {
+      await using storage = await openRefillableStorage(fixture, true);
+      assert.equal(hashDirectory(fixture.directory), before);
+      await storage.log.write(batch([], { hardState: admitted }));
+    }
+    await using storage = await openTrustedStorage(fixture);
+    assert.deepEqual((await storage.log.load()).hardState, admitted);
+    assert.deepEqual(readdirSync(join(fixture.directory, "raft/damaged/1/raft")), [
+      "log",
+      "snapshots",
+      "synced",
+    ]);
+  });
+
+  it("does not pass for a new server after an interrupted replacement", async () => {
+    await using fixture = await StorageFixture.create();
+    await (await openFilled(fixture))[Symbol.asyncDispose]();
+    await assert.rejects(replaceStorage(fixture, () => Promise.reject(new Error("crash"))));
+    await assert.rejects(openTrustedStorage(fixture), /interrupted/);
+  });
+
+  it("keeps two sets of damaged files, and finishes an interrupted swap", async () => {
+    await using fixture = await StorageFixture.create();
+    {
+      await using storage = await openFilled(fixture);
+      for (let round = 0; round < 3; round++) await storage.scrubber.rewriteLog(CONTENT);
+    }
+    assert.deepEqual(readdirSync(join(fixture.directory, "raft/damaged")), ["2", "3"]);
+    renameSync(fixture.logDirectory, `${fixture.logDirectory}.new`);
+    assertEntries((await fixture.loadStored()).entries, CONTENT.entries);
+  });
+
+  it("keeps a damaged snapshot until a new one has replaced it", async () => {
+    await using fixture = await StorageFixture.create();
+    await using storage = await openFilled(fixture);
+    await saveSnapshot(storage, metaAt(100));
+    flipBit(findFile(fixture.directory, /state\.bin$/));
+    await assert.rejects(
+      storage.scrubber.repairOtherFiles(async () => {}),
+      /state\.bin/,
+    );
+    const found = await storage.scrubber.repairOtherFiles(() => saveSnapshot(storage, metaAt(205)));
+    assert.match(found.join(), /1-100-1\/state\.bin/);
+    assert.deepEqual(readdirSync(join(fixture.directory, "raft/snapshots")), [
+      "1-205-2",
+      "damaged-1-100-1",
+    ]);
+  });
+});

@@ -157,8 +157,7 @@ export async function readClusterOverview(
 
 /** Reports whether a problem of the leader's reveals nothing about workloads. */
 function isStoreProblem(problem: ClusterProblem): boolean {
-  const isStoreBackup = problem.Code === "backup-failing" && problem.Node === "";
-  return isQuotaProblem(problem) || isDataProblem(problem) || isStoreBackup;
+  return isQuotaProblem(problem) || isDataProblem(problem);
 }
 
 /** Returns the services' conditions, including the problems that only the leader knows of. */

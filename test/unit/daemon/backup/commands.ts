@@ -1,0 +1,17 @@
+import { encodeCommand, LOG_VERSION, type StateStore } from "../../../../src/server/state/index.ts";
+import { bytes, key } from "../../server/state/harness.ts";
+
+export const EPOCH = "0123456789ab";
+
+export function raiseVersion(epoch = EPOCH): Uint8Array {
+  return encodeCommand({ type: "version.raise", body: { version: LOG_VERSION, epoch } });
+}
+
+export function put(name: string, value = "v", timeMs = 1_000): Uint8Array {
+  const body = { verb: "set", key: key(name), value: bytes(value), flags: 0n } as const;
+  return encodeCommand({ type: "kv.write", body }, LOG_VERSION, { timeMs, writer: "" });
+}
+
+export function listKeys(state: StateStore): string[] {
+  return [...state.tables.kv.rows.entries()].map(([name]) => name);
+}

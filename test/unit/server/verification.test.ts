@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { StateStore } from "../../../src/server/state/index.ts";
+import { hashTables } from "../../../src/server/verification/table-hashes.ts";
+import { judgeReplicas } from "../../../src/server/verification/verdict.ts";
+import { StoreHarness } from "./state/harness.ts";
+
+function hash({ tables }: StateStore): Record<string, string> {
+  for (const steps = hashTables(tables); ; ) {
+    const step = steps.next();
+    if (step.done) return step.value;
+  }
+}
+
+function createStore(meta: Record<string, string> = { a: "1", b: "2" }): StateStore {
+  const harness = new StoreHarness();
+  harness.node("n1", { meta });
+  harness.set("a", "é", 7n);
+  return harness.store;
+}
+
+/** Judges one server for each letter, which is its hash. `?` is silent, and a capital a learner. */
+function judge(servers: string) {
+  const { HasMajority, Servers } = judgeReplicas(
+    [...servers].map((letter, at) => ({
+      id: `${at}`,
+      name: `${at}`,
+      isVoter: !/[A-Z]/.test(letter),
+      check:
+        letter === "?"
+          ? "silent"
+          : { hashes: { nodes: "n", kv: letter.toLowerCase() }, repaired: [] },
+    })),
+  );
+  return [HasMajority, ...Servers.map(({ Result, Tables }) => [Result, ...Tables].join(" "))];
+}
+
+describe("the hashes of the tables", () => {
+  it("keep the values that servers of version 0.5.0 compute", () => {
+    const { kv, nodes } = hash(createStore());
+    assert.deepEqual(
+      { kv, nodes },
+      { kv: "095004880acbe3ba1efc359609e23013", nodes: "cb61544d40afaa6b537220b640827bb5" },
+    );
+  });
+
+  it("ignore the order of fields, but not their values", () => {
+    assert.deepEqual(hash(createStore({ b: "2", a: "1" })), hash(createStore()));
+    assert.notDeepEqual(hash(createStore({ a: "12", b: "" })), hash(createStore()));
+  });
+
+  it("cover every field of a key", () => {
+    const store = createStore();
+    const entry = store.tables.kv.rows.get("a");
+    assert.ok(entry !== undefined);
+    const hashes = new Set([hash(store)["kv"]]);
+    const fields = [...Object.keys(entry), "expiresAfterMs"].filter((name) => name !== "key");
+    for (const field of fields) {
+      store.tables.kv.put({
+        ...entry,
+        [field]: typeof Reflect.get(entry, field) === "string" ? "x" : 99,
+      });
+      hashes.add(hash(store)["kv"]);
+    }
+    assert.equal(hashes.size, new Set(fields).size + 1);
+  });
+});
+
+describe("the verdict of a verification", () => {
+  it("names the server and the table that differ from a majority", () => {
+    assert.deepEqual(judge("aba"), [true, "ok", "mismatch kv", "ok"]);
+  });
+
+  it("counts neither a silent server nor a learner toward the majority", () => {
+    assert.deepEqual(judge("ab?"), [false, "mismatch kv", "mismatch kv", "unknown"]);
+    assert.deepEqual(judge("abA"), [false, "mismatch kv", "mismatch kv", "mismatch kv"]);
+  });
+});

@@ -10,7 +10,7 @@
 // the generated parts of docs/reference/benchmarks.md and README.md.
 //
 // Sections (see bench/README.md): rates, costs, keys, streams, waiting, locks, failover, start,
-// gossip, million, expiry, pressure, migration, cutover,
+// gossip, million, expiry, integrity, pressure, migration, cutover,
 // growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
 // agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies, ingress,
 // kubernetes, volumes, usage, usage-queries.
@@ -30,6 +30,7 @@ import { benchFlips } from "./bench/flips.ts";
 import { benchGossip } from "./bench/gossip.ts";
 import { GROWTH_SECTIONS } from "./bench/growth.ts";
 import { benchIngress } from "./bench/ingress.ts";
+import { benchIntegrity } from "./bench/integrity.ts";
 import { benchKeys } from "./bench/keys.ts";
 import { benchKubernetes } from "./bench/kubernetes/index.ts";
 import { Loader } from "./bench/loader.ts";
@@ -63,6 +64,7 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   gossip: benchGossip,
   million: benchMillion,
   expiry: benchExpiry,
+  integrity: benchIntegrity,
   pressure: benchPressure,
   migration: benchMigration,
   cutover: benchCutover,

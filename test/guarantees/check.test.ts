@@ -162,6 +162,8 @@ const EXAMPLES: Record<RuleName, { readonly rejects: Examples; readonly accepts:
     rejects: {
       "overlapping commands": (h) => h.command(0, 20).command(19, 30),
       "an overlap after a loss": (h) => h.command(0, 20, 15).command(19, 30),
+      "a start under a held lock, although a loss and an upgrade follow": (h) =>
+        h.command(0, 20).command(10, 30, 25).upgrade(),
       "an overlap without a loss before an upgrade": (h) =>
         h.command(0, 20).command(19, 30).upgrade(),
     },

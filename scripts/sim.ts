@@ -1,6 +1,7 @@
 import { parseArgs } from "node:util";
 import { getErrorMessage } from "../src/lib/util/errors.ts";
 import { replayCommand, runSeed, type SeedRun, WORLD_KINDS } from "../test/sim/run-seed.ts";
+import { shrinkRun } from "../test/sim/shrink.ts";
 
 const USAGE = `npm run sim -- [OPTIONS]
 Runs simulated clusters. A failure prints the command that replays it.
@@ -9,6 +10,7 @@ Runs simulated clusters. A failure prints the command that replays it.
   --first S, --seeds N     Run N seeds from S on (100 from 1)
   --cpu-seconds N          Start no further seed after this much CPU time
   --keep-going             Continue after a failure, and print one line for each
+  --shrink                 With --seed, find a smaller run in which the same invariant fails
   --trace                  Print logs, requests and faults
   --with A,B, --without C  Force features on or off; an unknown name lists them
   --only A,B               Run these features and no others
@@ -42,6 +44,7 @@ const { values } = parseArgs({
     exactly: { type: "string" },
     uncovered: { type: "string" },
     coverage: { type: "boolean", default: false },
+    shrink: { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
     "keep-going": { type: "boolean", default: false },
     help: { type: "boolean", default: false },
@@ -49,6 +52,7 @@ const { values } = parseArgs({
 });
 
 if (values.help) console.log(USAGE);
+else if (values.shrink) await shrinkSeed();
 else if (values.coverage || values.uncovered !== undefined) {
   const { startCoverage } = await import("../test/sim/sandbox/coverage.ts");
   const report = await startCoverage();
@@ -81,6 +85,19 @@ async function runAll(): Promise<void> {
     `${totals.seeds} seeds from ${first}, ${totals.failed} failed; ${totals.events} events in ` +
       `${(totals.virtualMs / 1000).toFixed(0)} s of virtual time; ${getCpuSeconds().toFixed(1)} CPU seconds`,
   );
+}
+
+async function shrinkSeed(): Promise<void> {
+  const seed = readNumber("seed");
+  if (seed === undefined || values.world !== "agents")
+    throw new Error(`--shrink needs --seed, and the world "agents"\n${USAGE}`);
+  let summary = `seed ${seed} passes, so there is nothing to shrink`;
+  for await (const { run, failure } of shrinkRun(describeRun(seed), runSeed)) {
+    process.exitCode = 1;
+    console.log(`"${failure.rule}" fails in: ${replayCommand(run)}`);
+    summary = formatFailure(run, failure.message);
+  }
+  console.log(summary);
 }
 
 function describeRun(seed: number): SeedRun {

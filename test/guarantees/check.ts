@@ -44,6 +44,8 @@ const RULES = {
 
 export type RuleName = keyof typeof RULES;
 
+export const RULE_NAMES = Object.keys(RULES) as readonly RuleName[];
+
 export interface RuleResult {
   readonly rule: string;
   /** How many cases the rule examined. With 0, the history says nothing about it. */

@@ -19,6 +19,8 @@ export interface SeedResult {
   readonly virtualMs: number;
   readonly terms: number;
   readonly committed: number;
+  /** The number of cases of each invariant that the run should exercise. */
+  readonly cases?: Readonly<Record<string, number>>;
 }
 
 const RAFT_STORM_MS = 8_000;
@@ -39,11 +41,14 @@ export async function runSeed(run: SeedRun): Promise<SeedResult> {
 }
 
 function runAgentSeed(run: SeedRun): Promise<SeedResult> {
-  return runInSandbox({ ...run, reusesModules: true }, async ({ AgentWorld }, sandbox) => {
-    const world = new AgentWorld(sandbox, run);
-    await world.run();
-    return summarize(world);
-  });
+  return runInSandbox(
+    { ...run, reusesModules: true },
+    async ({ AgentWorld, readCases }, sandbox) => {
+      const world = new AgentWorld(sandbox, run);
+      await world.run();
+      return { ...summarize(world), cases: readCases(world.chosen) };
+    },
+  );
 }
 
 async function runRaftSeed(run: SeedRun): Promise<SeedResult> {

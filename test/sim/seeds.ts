@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { getErrorMessage } from "../../src/lib/util/errors.ts";
+import { CaseCoverage } from "./case-coverage.ts";
+import { listRuns, type RunGroup } from "./ci-runs.ts";
 import {
   replayCommand,
   runSeed,
@@ -23,6 +25,18 @@ export function seedRangeTests(world: WorldKind, from: number, to: number): void
         await runOrFail({ seed, world, stormMs: STORM_MS });
     });
   }
+}
+
+/** Defines a test for each of a group's runs, and one for the cases of their invariants. */
+export function runGroupTests(group: RunGroup): void {
+  const coverage = new CaseCoverage(runOrFail);
+  for (const run of listRuns(group))
+    it(`maintains its invariants with ${run.exactly?.join(", ")}`, () => coverage.run(run));
+  it("gives each invariant a case to examine", async (t) => {
+    await coverage.complete();
+    const totals = [...coverage.totals].map((total) => total.join(" "));
+    t.diagnostic(`${coverage.extraSeeds} extra seeds; cases: ${totals.join(", ")}`);
+  });
 }
 
 /** Runs a seed, and adds its replay command to a failure. */

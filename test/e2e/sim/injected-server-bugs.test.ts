@@ -48,13 +48,13 @@ function overrideCall<M extends MethodName>(
 /** Edits each command, as Latin-1 text, before a server applies it. */
 function editCommands(edit: (command: string, isFirstServer: boolean) => string): Plant {
   return (world, { StateStore }) => {
-    const { apply } = StateStore.prototype;
-    StateStore.prototype.apply = function (index, data) {
+    const { applyPart } = StateStore.prototype;
+    StateStore.prototype.applyPart = function (index, data) {
       const isFirstServer = world.getAgent(0).server?.state === this;
       const offset = getCommandOffset(data);
       const text = Buffer.from(data).toString("latin1");
       const edited = text.slice(0, offset) + edit(text.slice(offset), isFirstServer);
-      return apply.call(this, index, Buffer.from(edited, "latin1"));
+      return applyPart.call(this, index, Buffer.from(edited, "latin1"));
     };
   };
 }

@@ -3,5 +3,3 @@ import { seedRangeTests } from "../../sim/seeds.ts";
 
 // `npm test` runs the seeds below this range.
 describe("Raft under random faults", () => seedRangeTests("raft", 4, 150));
-
-describe("whole agents under random faults", () => seedRangeTests("agents", 1, 5));

@@ -18,6 +18,8 @@ export class SimProcess implements Clock, EventOwner {
   readonly name: string;
   /** Server number, starting at 1. Unchanged across restarts. */
   readonly number: number;
+  /** The duration of an event-loop tick, in which other events can precede a `soon` callback. */
+  tickMs = 0;
   readonly #scheduler: Scheduler;
   #alive = true;
   #isStalled = false;
@@ -45,10 +47,7 @@ export class SimProcess implements Clock, EventOwner {
     return (readAs + (this.#scheduler.now - sinceMs) * rate) as MonotonicMs;
   }
 
-  /**
-   * Sets the speed of the monotonic clock relative to simulation time. Raft is only required to
-   * work correctly at a rate of 1.
-   */
+  /** Sets the speed of the monotonic clock relative to simulation time. */
   runClockAt(rate: number): void {
     if (rate !== this.#clock.rate)
       this.#clock = { rate, sinceMs: this.#scheduler.now, readAs: this.now() };
@@ -72,7 +71,7 @@ export class SimProcess implements Clock, EventOwner {
   }
 
   soon(run: () => void): void {
-    this.schedule(0, "soon", run);
+    this.schedule(this.tickMs, "soon", run);
   }
 
   schedule(delayMs: number, kind: SimEvent["kind"], run: () => void): SimEvent {

@@ -9,6 +9,12 @@ const TURNS_PER_BATCH = 64;
 /** Reports which invariant a simulation violated, and when. */
 export class SimFailure extends Error {
   override readonly name = "SimFailure";
+  readonly rule: string;
+
+  constructor(rule: string, details: string) {
+    super(`${rule}: ${details}`);
+    this.rule = rule;
+  }
 }
 
 /**
@@ -108,7 +114,7 @@ export class Scheduler {
   /** Fails the run with an invariant violation. Only the first failure is recorded. */
   fail(rule: string, what: string): void {
     if (this.#failure !== undefined) return;
-    this.#failure = new SimFailure(`${rule}: ${what} (at ${this.#now.toFixed(3)} ms)`);
+    this.#failure = new SimFailure(rule, `${what} (at ${this.#now.toFixed(3)} ms)`);
     this.trace(`FAILED ${this.#failure.message}`);
   }
 

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { build, type Plugin } from "esbuild";
+import { makeLimitsVariable } from "./variable-limits.ts";
 
 export const ROOT = join(import.meta.dirname, "../../..");
 
@@ -48,7 +49,7 @@ export async function bundleWorld(): Promise<string> {
       "process.env": "{}",
       "import.meta.url": '"file:///kvorum/agent.mjs"',
     },
-    plugins: [substitutions],
+    plugins: [makeLimitsVariable(ROOT), substitutions],
     logLevel: "error",
   });
   return outputFiles.map(({ text }) => text).join("");

@@ -302,23 +302,19 @@ export class SimAgent implements WorldAgent, FaultTarget {
 
   #createMachine(run: Run, hub: StateEventPublisher, logVersion: number | undefined): StateMachine {
     const { scheduler, rules, features } = this.#world;
-    const machine = observeMachine(hub.state, run.process, rules);
-    return {
-      ...machine,
-      apply: (index, data) => {
+    return observeMachine(hub.state, run.process, rules, {
+      beforeCommand: (index, data) => {
         if (logVersion !== undefined && getEntryLogVersion(data) > logVersion)
           scheduler.fail(
             "log version",
             `${this.name} cannot read entry ${index} before its upgrade`,
           );
-        return machine.apply(index, data);
       },
-      applied: (upTo) => {
-        machine.applied(upTo);
+      afterBatch: () => {
         this.#observeRaft();
         for (const feature of features.values()) feature.onApplied?.(this, hub.state);
       },
-    };
+    });
   }
 
   /** Reports the current server's elections to Raft's invariants. A role change replaces it. */

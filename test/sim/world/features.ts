@@ -1,5 +1,6 @@
 import { engineFaultsFeature, engineFeature } from "../docker/feature.ts";
 import { backupsFeature } from "./backups/feature.ts";
+import { clockRatesFeature, slowTicksFeature } from "./clocks.ts";
 import { catalogFeature } from "./discovery/catalog.ts";
 import { externalChecksFeature } from "./discovery/external-checks.ts";
 import { lastAnswersFeature } from "./discovery/last-answers.ts";
@@ -29,6 +30,8 @@ export const FEATURES: readonly Feature[] = [
   // This one sets up its data before other features fill the store.
   objectsFeature,
   historyFeature,
+  clockRatesFeature,
+  slowTicksFeature,
   slowTermsFeature,
   engineFeature,
   engineFaultsFeature,

@@ -5,8 +5,16 @@ export { Client } from "../../../src/client.ts";
 /** @public */
 export { LockDelayTracker } from "../../../src/server/locks/lock-delays.ts";
 /** @public */
+export { ChangeLog } from "../../../src/server/state/change-log.ts";
+/** @public */
 export { StateStore, WatchSet } from "../../../src/server/state/index.ts";
 /** @public */
 export { RaftWorld } from "../raft/raft-world.ts";
+/** @public */
+export { listInvariants, readCases } from "./cases.ts";
+/** @public */
+export { FEATURES } from "./features.ts";
+/** @public */
+export { chooseFeatures, createPlan, listChoices } from "./plan.ts";
 /** @public */
 export { AgentWorld } from "./world.ts";

@@ -1,6 +1,7 @@
 import { LOG_VERSION } from "../../../src/server/state/index.ts";
 import { SimRandom } from "../engine/random.ts";
 import { FAULTS, type FaultProfile, generateFaultProfile, NO_FAULTS } from "../fault-profile.ts";
+import { SMALL_LIMITS } from "../small-limits.ts";
 import type { Feature, WorldPlan } from "./interfaces.ts";
 
 type Choice = Pick<Feature, "name" | "share" | "requires" | "excludes" | "minServers">;
@@ -14,6 +15,7 @@ const CHOICES: readonly Choice[] = [
   { name: "quota", share: 0.35 },
   { name: "restores", share: 0.25 },
   { name: "old-version", share: 0.15 },
+  ...Object.keys(SMALL_LIMITS).map((name) => ({ name, share: 0.35 })),
   ...Object.values(FAULTS).map((fault) => ({ ...fault, requires: ["faults"] })),
   { name: "leaves", share: 0.8, requires: ["membership-changes"], excludes: ["swarm"] },
   { name: "force-leaves", share: 0.6, requires: ["membership-changes"], excludes: ["swarm"] },

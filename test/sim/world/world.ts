@@ -11,8 +11,10 @@ import { type FaultAttempt, FaultInjector } from "../faults.ts";
 import { Links } from "../platform/links.ts";
 import { SimInternet } from "../platform/network.ts";
 import type { SocketNetwork } from "../sandbox/socket-network.ts";
+import { applyLimits } from "../small-limits.ts";
 import { SimAgent } from "./agent.ts";
 import { findDisagreement } from "./agreement.ts";
+import { resetCases } from "./cases.ts";
 import { FEATURES } from "./features.ts";
 import { formCluster } from "./formation.ts";
 import type {
@@ -101,6 +103,9 @@ export class AgentWorld implements World {
       onFault: (kind, targets) => this.recordFault(kind, targets),
     });
     scheduler.trace(`${servers} servers, ${clients} clients: ${[...this.chosen].join(" ")}`);
+    for (const [id, value] of applyLimits(options.seed, this.chosen))
+      scheduler.trace(`limit: ${id} = ${value}`);
+    resetCases();
     for (const feature of FEATURES.filter(({ name }) => this.has(name))) {
       const own = new SimRandom(options.seed, `feature ${feature.name}`);
       this.features.set(feature.name, feature.create(this, own));
@@ -286,21 +291,20 @@ export class AgentWorld implements World {
     for (let stablePolls = 0; stablePolls < STABLE_POLLS; ) {
       const { committedUpTo } = this.rules;
       await scheduler.sleep(1_000);
-      const divergence =
-        findDisagreement(this) ??
-        findLaggingReplica(this, committedUpTo) ??
-        (await this.#findFeatureDivergence());
+      const divergence = await this.#findDivergence(committedUpTo);
       stablePolls = divergence === undefined ? stablePolls + 1 : 0;
       if (divergence === undefined) continue;
-      scheduler.trace(`not converged: ${divergence}`);
-      if (scheduler.now > deadline) scheduler.fail("convergence", divergence);
+      scheduler.trace(`not converged: ${divergence.join(": ")}`);
+      if (scheduler.now > deadline) scheduler.fail(...divergence);
     }
   }
 
-  async #findFeatureDivergence(): Promise<string | undefined> {
+  async #findDivergence(index: number): Promise<[rule: string, details: string] | undefined> {
+    const ofCluster = findDisagreement(this) ?? findLaggingReplica(this, index);
+    if (ofCluster !== undefined) return ["convergence", ofCluster];
     for (const [name, feature] of this.features) {
       const divergence = await feature.findDivergence?.();
-      if (divergence !== undefined) return `${name}: ${divergence}`;
+      if (divergence !== undefined) return [`convergence of ${name}`, divergence];
     }
     return undefined;
   }

@@ -8,11 +8,14 @@ import type { SimContainer } from "../../docker/container.ts";
 import { getEngine } from "../../docker/feature.ts";
 import { TORN } from "../../docker/volume-worker.ts";
 import type { SimRandom } from "../../engine/random.ts";
+import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, Settings, World } from "../interfaces.ts";
 import { VolumeUser } from "../volumes/user.ts";
 import { ComposeClient } from "../workloads/compose-client.ts";
 import { buildCallOptions } from "../workloads/connection.ts";
 import { snapshots } from "./restic.ts";
+
+const countHook = defineCases("restored volume", ["backups"]);
 
 const PROJECT = "backedup";
 const VOLUME = `${PROJECT}_data`;
@@ -94,6 +97,7 @@ class BackupsRun implements FeatureRun {
     scheduler.trace(`backups: ${container.name} starts on ${contents}`);
     if (contents.includes(TORN) && (isBackup || !container.isHelper))
       scheduler.fail("restored volume", `${container.name} uses inconsistent files`);
+    if (isHook) countHook();
     if (isHook && contents.at(-1) === USED)
       scheduler.fail("restored volume", "a hook replaces data that a task has written");
     if (!container.isHelper) contents.push(USED);

@@ -1,8 +1,11 @@
 import type { Check } from "../../../../src/model/index.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import { mayBeRestoredSince } from "../api.ts";
+import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, World } from "../interfaces.ts";
 import { addCheckTargets, CHECK_DEFINITIONS } from "./targets.ts";
+
+const countEdit = defineCases("external checks", ["external-checks"]);
 
 const NODE = "outside";
 const TARGETS = 6;
@@ -80,7 +83,9 @@ function createExternalChecks(world: World, random: SimRandom): FeatureRun {
       for (const target of targets) {
         const { id, notes, isCertain, editedMs, isHealthy } = target;
         const check = findCheck(target);
-        if (isCertain && !mayBeRestoredSince(world, editedMs) && check?.notes !== notes)
+        const isKnown = isCertain && !mayBeRestoredSince(world, editedMs);
+        if (isKnown) countEdit();
+        if (isKnown && check?.notes !== notes)
           return `${id} has the registration ${check?.notes} instead of ${notes}`;
         if (check !== undefined && check.status !== (isHealthy ? "passing" : "critical"))
           return `${id} is ${check.status}`;

@@ -1,6 +1,9 @@
 import type { StateStore } from "../../../../src/server/state/index.ts";
 import { mayBeRestoredSince } from "../api.ts";
+import { defineCases } from "../cases.ts";
 import type { World, WorldAgent } from "../interfaces.ts";
+
+const countCheck = defineCases("returning node", ["registrations", "node-outages"]);
 
 /** How long the leader waits for a returning agent's sync, and how long a sync stays valid. */
 const SYNC_WAIT_MS = 3_000;
@@ -66,6 +69,7 @@ export class ReturningNodeRule {
       const isPassing = stored.some(
         (each) => each.checkId === checkId && each.status === "passing",
       );
+      if (status === "critical" && ageMs > OLD_FAILURE_MS) countCheck();
       if (status === "critical" && ageMs > OLD_FAILURE_MS && isPassing)
         scheduler.fail(
           "returning node",

@@ -1,6 +1,7 @@
 import type { StateStore } from "../../../../src/server/state/index.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import { mayBeRestoredSince, select } from "../api.ts";
+import { defineCases } from "../cases.ts";
 import type {
   AgentPlatform,
   AgentRun,
@@ -12,6 +13,9 @@ import type {
 } from "../interfaces.ts";
 import { ReturningNodeRule } from "./returning-nodes.ts";
 import { addCheckTargets, CHECK_DEFINITIONS } from "./targets.ts";
+
+const countStatus = defineCases("registrations/status", ["registrations"]);
+const countRemoval = defineCases("registrations/removal", ["registrations"]);
 
 const SERVICE = "owned";
 const CACHED_PATH = `/v1/health/service/${SERVICE}?passing&cached`;
@@ -32,6 +36,7 @@ interface Instance {
   isRegistered: boolean | undefined;
   isInMaintenance: boolean | undefined;
   removedFromCatalogMs?: number;
+  removalEndedMs?: number;
 }
 
 /** Registers services with agents, changes their health, and removes some from the catalog. */
@@ -169,6 +174,7 @@ class ServiceOwners implements FeatureRun {
     const body = { Node: instance.agent.name, ServiceID: instance.id };
     const via = this.#random.pick(this.#world.agents);
     const { status } = await via.http("PUT", "/v1/catalog/deregister", { body });
+    instance.removalEndedMs = this.#world.scheduler.now;
     instance.isRegistered = status === 200 ? false : undefined;
   }
 
@@ -178,6 +184,7 @@ class ServiceOwners implements FeatureRun {
     if (this.#mustBeListed(instance) === !isListed)
       return isListed ? "is in the catalog" : "is not in the catalog";
     if (!isListed) return undefined;
+    countStatus();
     const statuses = this.#readStatuses(instance);
     if (isInMaintenance === !statuses.has(`_service_maintenance:${id}`))
       return isInMaintenance ? "is not in maintenance" : "is in maintenance";
@@ -188,22 +195,28 @@ class ServiceOwners implements FeatureRun {
   }
 
   /**
-   * A removal from the catalog can be undone by a restore, or by the removal of the whole node.
-   * After a clock jump, a restarted agent cannot tell whether it preceded the registration.
+   * A removal from the catalog can be undone by a restore, or if a clock has jumped and its agent
+   * restarts. It has no effect if the node has just left (services.md#permanent-deregistration).
    */
   #mustBeListed({
     agent,
     agentId,
     isRegistered,
     removedFromCatalogMs,
+    removalEndedMs = 0,
   }: Instance): boolean | undefined {
     if (agent.id !== agentId) return false;
     if (removedFromCatalogMs === undefined) return isRegistered;
     const world = this.#world;
+    const hasJumped = world.faults.some(({ kind }) => kind === "clock-jump");
+    const hasRestarted = agent.runs.some(({ startedMs }) => startedMs > removedFromCatalogMs);
+    const mayHaveLeft = world.faults.some(
+      ({ kind, agents, fromMs }) =>
+        kind.endsWith("leave") && agents.includes(agent.name) && fromMs < removalEndedMs,
+    );
     const mayReturn =
-      world.has("clock-jumps") ||
-      world.plan.membershipChanges ||
-      mayBeRestoredSince(world, removedFromCatalogMs);
+      mayHaveLeft || (hasJumped && hasRestarted) || mayBeRestoredSince(world, removedFromCatalogMs);
+    if (!mayReturn && isRegistered === false) countRemoval();
     return mayReturn ? undefined : isRegistered;
   }
 

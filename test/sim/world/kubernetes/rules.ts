@@ -12,6 +12,7 @@ import {
 import type { TaskRow } from "../../../../src/model/workload/index.ts";
 import { isPodFinished, isPodReady } from "../../../../src/orchestrator/kubernetes/pod-status.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import { defineCases } from "../cases.ts";
 import {
   compare,
   describeTask,
@@ -27,6 +28,9 @@ import {
 import { listWrites, type StoreStep } from "../workloads/store-history.ts";
 import { NAMESPACES } from "./front-end.ts";
 import { getPodImage, readObjectRelease, SERVICE_KINDS } from "./workloads.ts";
+
+const countEvent = defineCases("events", ["kubernetes"]);
+const countPod = defineCases("pods agree with tasks", ["kubernetes"]);
 
 /** The tables whose rows are translated from objects. */
 const DERIVED_TABLES = [
@@ -58,6 +62,7 @@ export class EventRule {
         yield `${name} has the event "${event.message}", but that object was never stored`;
       const pod = getResource(after.resources, "Pod", namespace, name)?.object;
       if (event.reason !== "Started" || pod === undefined || pod.metadata.uid !== uid) continue;
+      countEvent();
       if (!this.#startedTasks.has(getTaskId(pod)))
         yield `${name} has the event "${event.message}", but no engine started it`;
     }
@@ -81,6 +86,7 @@ function* checkPods(view: WorkloadStateView): Violations {
     if (ownerReferences === undefined && !isPodReady(pod) && !(task && isServing(view, task)))
       continue;
     if (task === undefined || !isLive(task)) return yield `pod ${name} has no live task`;
+    countPod();
     const shown = [getPodImage(pod.spec), isPodReady(pod), isPlaced(task) && pod.spec.nodeName];
     const nodeName = isPlaced(task) && view.nodes.get(task.nodeId)?.description?.Hostname;
     yield* compare(`pod ${name}`, shown, [getImage(task.spec), isServing(view, task), nodeName]);

@@ -1,5 +1,8 @@
 import { Api, mayBeRestoredSince, select } from "../api.ts";
+import { defineCases } from "../cases.ts";
 import type { Feature } from "../interfaces.ts";
+
+const countRead = defineCases("objects", ["objects"]);
 
 /** An object with one field that serves as a register. */
 interface ObjectKind {
@@ -139,6 +142,7 @@ class ObjectEditor {
     const allowed = mayBeRestoredSince(world, sentMs)
       ? this.#written
       : [value, ...this.#unconfirmed];
+    if (allowed.length < this.#written.length) countRead();
     if (!allowed.includes(String(actual)))
       world.scheduler.fail("objects", `${this.#readPath} has ${actual} instead of ${allowed}`);
   }

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import type { SimRandom } from "../../engine/random.ts";
 import { Api, select } from "../api.ts";
+import { defineCases } from "../cases.ts";
+import { MIN_CLOCK_RATE } from "../clocks.ts";
 import type { Feature, World } from "../interfaces.ts";
+
+const countExpiry = defineCases("expiry/never early", ["expiry"]);
 
 const PREFIX = "expiring/";
 
@@ -33,6 +37,7 @@ export const expiryFeature: Feature = {
     };
     const assertMayExpire = (key: string): void => {
       const earlyMs = (earliestExpiry.get(key) ?? 0) - scheduler.now;
+      if (earliestExpiry.has(key)) countExpiry();
       assert.ok(earlyMs <= 0, `${key} expired ${earlyMs} ms early`);
     };
     return {
@@ -62,13 +67,16 @@ async function checkHealthyCluster(world: World, random: SimRandom): Promise<voi
   const keys = ["a", "b", "c"].map((name) => PREFIX + name);
   const ops = keys.map((Key) => ({ KV: { Verb: "set", Key, ExpiresAfter: "10s" } }));
   const written = await api.send("PUT", "txn", ops);
-  const dueAt = world.scheduler.now + 10_000;
+  const dueAt = world.scheduler.now + 10_000 / (world.has("clock-rates") ? MIN_CLOCK_RATE : 1);
   const index = Number(written.headers["x-kvorum-index"]);
   assert.equal(select(written.json(), "Results.0.KV.ModifyIndex"), index);
   const page = await api.send("GET", `kv/${PREFIX}?keys&limit=2`);
   const rest = await api.get(`kv/${PREFIX}?keys&after=${page.headers["x-kvorum-next"]}`);
   assert.deepEqual([page.json(), rest].flat(), keys);
-  await api.expectStatus(404, "GET", `kv/${PREFIX}?recurse&index=${index}`);
+  // A small batch deletes the keys one by one.
+  for (const key of keys) {
+    await api.expectStatus(404, "GET", `kv/${key}?index=${index}`);
+  }
   const lateMs = world.scheduler.now - dueAt;
   assert.ok(lateMs <= 1_000, `keys expired ${lateMs} ms late`);
 }

@@ -1,10 +1,16 @@
-import { checkGuarantees, formatCaseCounts } from "../../../guarantees/check.ts";
+import {
+  checkGuarantees,
+  formatCaseCounts,
+  RULE_NAMES,
+  type RuleName,
+} from "../../../guarantees/check.ts";
 import type { Conditions, Period } from "../../../guarantees/history.ts";
 import { Recorder } from "../../../guarantees/workload/recorder.ts";
 import { createFirstSession, SESSION_TTL_MS } from "../../../guarantees/workload/sessions.ts";
 import type { TargetAgent } from "../../../guarantees/workload/target.ts";
 import { Workload } from "../../../guarantees/workload/workload.ts";
 import type { SimRandom } from "../../engine/random.ts";
+import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, World, WorldAgent } from "../interfaces.ts";
 import { runLockCommands } from "./lock-commands.ts";
 
@@ -12,6 +18,23 @@ const WAKE_WITHIN_MS = 500;
 /** How long elections, failure detection and hung connections can outlast a fault. */
 const AFTERMATH_MS = 60_000;
 const PACES_MS = [100, 200, 200, 400] as const;
+
+/** That of 0.4.0, from which snapshots keep lock delays and deletes keep their indexes. */
+const GUARANTEES_LOG_VERSION = 6;
+
+/** The choices that a rule needs for its cases, and those that leave it none. */
+const NEEDS: Partial<Record<RuleName, { requires?: string[]; excludes?: string[] }>> = {
+  "locks/kept": { excludes: ["faults", "restores"] },
+  "new/tokens": { requires: ["acls"] },
+  "quota/non-growing": { requires: ["quota"] },
+};
+
+const CASE_COUNTERS = new Map<string, (cases: number) => void>(
+  RULE_NAMES.map((rule) => {
+    const { requires = [], excludes } = NEEDS[rule] ?? {};
+    return [rule, defineCases(rule, ["store", ...requires], excludes)];
+  }),
+);
 
 /** Runs the clients of test/guarantees, and checks their history. */
 export const storeFeature: Feature = { name: "store", share: 0.7, create: createStoreRun };
@@ -31,11 +54,18 @@ function createStoreRun(world: World, random: SimRandom): FeatureRun {
   const workload = new Workload(recorder);
   const lockUser = random.chance(0.6) ? "command" : "election";
   let stormFromMs = 0;
+  let upgradedMs = 0;
+  const upgraded = new Set<WorldAgent>();
   return {
     settings: () => ({ session_ttl_min: `${SESSION_TTL_MS}ms` }),
     extendPlatform({ agent }) {
       void createFirstSession(recorder, toTargetAgent(agent));
       return {};
+    },
+    onApplied(agent, { clusterVersion }) {
+      if (upgraded.has(agent) || clusterVersion < GUARANTEES_LOG_VERSION) return;
+      upgraded.add(agent);
+      upgradedMs = scheduler.now;
     },
     setUp: () => workload.setUp(),
     async run(signal) {
@@ -46,8 +76,9 @@ function createStoreRun(world: World, random: SimRandom): FeatureRun {
     async check() {
       const storm = { fromMs: stormFromMs, toMs: scheduler.now };
       await workload.finish(WAKE_WITHIN_MS);
-      const results = checkGuarantees(recorder.history, getConditions(world, storm));
+      const results = checkGuarantees(recorder.history, getConditions(world, storm, upgradedMs));
       scheduler.trace(`cases of the guarantees: ${formatCaseCounts(results)}`);
+      for (const { rule, cases } of results) CASE_COUNTERS.get(rule)?.(cases);
       for (const { rule, violations } of results)
         for (const violation of violations) scheduler.fail(rule, violation);
     },
@@ -75,7 +106,8 @@ function toTargetAgent(agent: WorldAgent): TargetAgent {
 }
 
 /** `storm` lasts from the first possible fault until the cluster has converged. */
-function getConditions(world: World, storm: Period): Conditions {
+function getConditions(world: World, storm: Period, upgradedMs: number): Conditions {
+  const { oldLogVersion = GUARANTEES_LOG_VERSION } = world.plan;
   const restores = world.restores
     .filter(({ outcome }) => outcome !== "refused")
     .map(({ fromMs, toMs, snapshot, outcome }) => ({
@@ -89,7 +121,7 @@ function getConditions(world: World, storm: Period): Conditions {
   return {
     restores,
     calm: listCalmPeriods(disturbances, storm.toMs),
-    mixedVersionsUntilMs: world.plan.oldLogVersion === undefined ? 0 : storm.toMs,
+    mixedVersionsUntilMs: oldLogVersion < GUARANTEES_LOG_VERSION ? upgradedMs : 0,
     wakeWithinMs: WAKE_WITHIN_MS,
   };
 }

@@ -1,71 +1,132 @@
 import assert from "node:assert/strict";
+import { formatDurationMs } from "../../../../src/lib/util/duration.ts";
+import type { StateStore } from "../../../../src/server/state/index.ts";
 import { Api, mayBeRestoredSince } from "../api.ts";
-import type { Feature } from "../interfaces.ts";
+import { defineCases } from "../cases.ts";
+import type { Feature, FeatureRun, WorldAgent } from "../interfaces.ts";
+import { checkKeyRestore } from "./key-restore.ts";
+import { buildReaderRules, KeyWriter } from "./keys.ts";
 
 interface Entry {
   readonly Key: string;
-  readonly ModifyIndex: number;
+  readonly KeyBase64?: string;
+  readonly Session?: string;
+  readonly ExpiresAfterMs?: number;
 }
 
 /** The result of a consistent list. */
 interface Observation {
+  readonly reader: Api;
   readonly index: number;
   readonly entries: readonly Entry[];
-  readonly sentMs: number;
+  /** The list's index is from this time or later, unless a restore has followed. */
+  readonly writtenMs: number;
 }
 
 const PREFIX = "history/";
-const MEAN_PAUSE_MS = 600;
+const MEAN_PAUSE_MS = 300;
+
+const countLocked = defineCases("key-history/locked keys", ["key-history"]);
+const countExpiring = defineCases("key-history/expiring keys", ["key-history"]);
+const countBinary = defineCases("key-history/binary keys", ["key-history"]);
+const countRestricted = defineCases("key-history/restricted reads", ["key-history", "acls"]);
+const countRefusal = defineCases("key-history/refusals", ["key-history", "small-logs"]);
 
 /** Writes and lists a prefix during the faults, and later reads it as of the lists' indexes. */
 export const historyFeature: Feature = {
   name: "key-history",
   share: 0.3,
-  create(world, random) {
-    const api = new Api(world, random);
-    const observations: Observation[] = [];
-    let isDurable = false;
-
-    async function observe(): Promise<void> {
-      const sentMs = world.scheduler.now;
-      const result = await api.send("GET", `kv/${PREFIX}?recurse&consistent`);
-      const index = Number(result.headers["x-consul-index"]);
-      if (result.status === 200) observations.push({ index, entries: result.json(), sentMs });
-    }
-
-    async function verify({ index, entries, sentMs }: Observation): Promise<void> {
-      const result = await api.send("GET", `kv-history/entries/${PREFIX}?recurse&at=${index}`);
-      if (result.status === 200) assert.deepEqual(result.json(), entries, `as of index ${index}`);
-      // After a restore, a list has an index from the backup, which precedes the history.
-      const mustReach = isDurable && !world.has("quota") && !mayBeRestoredSince(world, 0);
-      if (result.status === 409 && mustReach)
-        world.scheduler.fail("key-history", `lost index ${index} of ${sentMs} ms: ${result.text}`);
-    }
-
-    return {
-      async setUp() {
-        if (random.pick([true, false]))
-          isDurable = (await api.send("PUT", `kv-history/rule/${PREFIX}`)).status === 200;
-      },
-      async run(signal) {
-        for (let step = 0; !signal.aborted; step++) {
-          const path = `kv/${PREFIX}${random.pick(["a", "a/1", "a/2", "b"])}`;
-          if (step % 3 < 2) await api.send("PUT", path, `v${step}`);
-          else await api.send("DELETE", path + random.pick(["", "?recurse"]));
-          await observe();
-          if (observations.length > 0) await verify(random.pick(observations));
-          await world.scheduler.sleep(random.exponential(MEAN_PAUSE_MS));
-        }
-      },
-      async check() {
-        for (const observation of observations) await verify(observation);
-        if (!world.has("quota")) await checkUndo(api);
-      },
-    };
-  },
+  create: (world, random) => new HistoryRun(new Api(world, random)),
 };
 
+class HistoryRun implements FeatureRun {
+  readonly #api: Api;
+  readonly #readers: Api[];
+  readonly #observations: Observation[] = [];
+  #isDurable = false;
+  #hasLackedRoom = false;
+  #writtenMs = 0;
+
+  constructor(api: Api) {
+    this.#api = api;
+    this.#readers = [api];
+  }
+
+  onApplied(_agent: WorldAgent, { sizeBytes, tables }: StateStore): void {
+    const { quotaBytes = Number.POSITIVE_INFINITY } = this.#api.world.plan;
+    this.#hasLackedRoom ||= sizeBytes + tables.history.rows.bytesUnder(PREFIX) > quotaBytes;
+  }
+
+  async setUp(): Promise<void> {
+    const api = this.#api;
+    if (api.world.plan.acls)
+      this.#readers.push(await api.withRules("historian", buildReaderRules(PREFIX)));
+    if (api.random.chance(0.5))
+      this.#isDurable = (await api.send("PUT", `kv-history/rule/${PREFIX}`)).status === 200;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { world, random } = this.#api;
+    const writer = new KeyWriter(this.#api, PREFIX);
+    while (!signal.aborted) {
+      await (random.chance(0.8) ? writer.writeAtRandom() : this.#advanceIndex());
+      await this.#observe(random.pick(this.#readers));
+      const candidates = this.#observations.slice(random.pick([0, -3]));
+      if (candidates.length > 0) await this.#verify(random.pick(candidates));
+      await world.scheduler.sleep(random.exponential(MEAN_PAUSE_MS));
+    }
+  }
+
+  async check(): Promise<void> {
+    for (const observation of this.#observations)
+      assert.ok(await this.#verify(observation), "a healthy cluster does not serve its history");
+    if (this.#api.world.has("quota")) return;
+    await checkUndo(this.#api);
+    await checkKeyRestore(this.#api);
+  }
+
+  async #advanceIndex(): Promise<void> {
+    const { now } = this.#api.world.scheduler;
+    const { status } = await this.#api.send("PUT", `kv/${PREFIX}time`, String(now));
+    if (status === 200) this.#writtenMs = now;
+  }
+
+  async #observe(reader: Api): Promise<void> {
+    const result = await reader.send("GET", `kv/${PREFIX}?recurse&consistent&expiry`);
+    if (result.status !== 200) return;
+    const index = Number(result.headers["x-consul-index"]);
+    this.#observations.push({ reader, index, entries: result.json(), writtenMs: this.#writtenMs });
+  }
+
+  /** Returns whether the cluster gave a result or a refusal. */
+  async #verify({ reader, index, entries, writtenMs }: Observation): Promise<boolean> {
+    const result = await reader.send("GET", `kv-history/entries/${PREFIX}?recurse&at=${index}`);
+    if (result.status === 409) {
+      // Durable history needs free quota, and a restore empties it (keys.md#keep-history-for-longer).
+      const mayBeLost =
+        !this.#isDurable || this.#hasLackedRoom || mayBeRestoredSince(reader.world, writtenMs);
+      const startIndex = Number(/only to index (\d+)/.exec(result.text)?.[1]);
+      assert.ok(mayBeLost && startIndex > index, `index ${index} is lost: ${result.text}`);
+      countRefusal();
+      return true;
+    }
+    if (result.status !== 200) return false;
+    const past = result.json<readonly Entry[]>();
+    assert.deepEqual(past.map(toListedEntry), entries);
+    countLocked(past.filter(({ Session }) => Session).length);
+    countExpiring(past.filter(({ ExpiresAfterMs }) => ExpiresAfterMs).length);
+    countBinary(past.filter(({ KeyBase64 }) => KeyBase64).length);
+    if (reader !== this.#api) countRestricted();
+    return true;
+  }
+}
+
+function toListedEntry({ KeyBase64: _, ExpiresAfterMs, ...entry }: Entry): object {
+  return { ...entry, ...(ExpiresAfterMs && { ExpiresAfter: formatDurationMs(ExpiresAfterMs) }) };
+}
+
 async function checkUndo(api: Api): Promise<void> {
+  if (api.world.has("small-logs")) await api.put("kv-history/rule/undo/");
   for (const name of ["a", "b"]) await api.put(`kv/undo/${name}`, "old");
   await api.delete("kv/undo/?recurse");
   const versions = "kv-history/versions/undo/?recurse";

@@ -4,10 +4,11 @@ import {
   type HeldLock,
   TransportError,
 } from "../../../../src/api/client/index.ts";
-import { realClock, sleepUnlessAborted } from "../../../../src/lib/platform/index.ts";
+import { type Clock, realClock, sleepUnlessAborted } from "../../../../src/lib/platform/index.ts";
 import { waitForAbort } from "../../../../src/lib/util/async/abort.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Recorder } from "../../../guarantees/workload/recorder.ts";
+import { createHolderClock } from "../clocks.ts";
 import type { World, WorldAgent } from "../interfaces.ts";
 
 const LOCK = "jobs/nightly/.lock";
@@ -37,6 +38,7 @@ export async function runLockCommands(
 class Contender {
   readonly #world: World;
   readonly #recorder: Recorder;
+  readonly #clock: Clock;
   readonly #name: string;
   readonly #agent: WorldAgent;
   readonly #isElection: boolean;
@@ -45,6 +47,7 @@ class Contender {
   constructor(world: World, recorder: Recorder, name: string, user: LockUser) {
     this.#isElection = user === "election";
     this.#world = world;
+    this.#clock = createHolderClock(world);
     this.#recorder = recorder;
     this.#agent = recorder.target.random.pick(world.agents);
     this.#name = `${name} on ${this.#agent.name}`;
@@ -53,7 +56,7 @@ class Contender {
   async run(signal: AbortSignal): Promise<void> {
     const token = this.#world.managementToken;
     using client = new Client({ address: this.#agent.httpAddress, token });
-    const environment = { clock: realClock, transport: this.#makeInterruptible(client) };
+    const environment = { clock: this.#clock, transport: this.#makeInterruptible(client) };
     const timing = this.#isElection ? { ttlMs: ELECTION_TTL_MS } : { stopMs: STOP_MS };
     const request = { key: LOCK, name: this.#name, limit: 1, ...timing, signal };
     while (!signal.aborted) {
@@ -91,7 +94,8 @@ class Contender {
       await waitForAbort(lock.lost);
     }
     const lostMs = lock.lost.aborted ? scheduler.now : undefined;
-    if (lostMs !== undefined && !this.#isElection) await scheduler.sleep(STOP_MS);
+    if (lostMs !== undefined && !this.#isElection)
+      await new Promise<void>((resolve) => this.#clock.after(STOP_MS, resolve));
     scheduler.trace(`${client} ${lostMs === undefined ? "ends" : "is killed"}`);
     const command = { client, lock: LOCK, fromMs, toMs: scheduler.now, lostMs, isCutOff };
     this.#recorder.history.commands.push(command);

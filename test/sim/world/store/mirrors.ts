@@ -1,16 +1,42 @@
-import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { writeInstanceWithChecks, writeKvEntry } from "../../../../src/model/index.ts";
 import type { StateStore } from "../../../../src/server/state/index.ts";
 import { ChangeMirror } from "../../../support/change-mirror.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import { Api } from "../api.ts";
+import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, World, WorldAgent } from "../interfaces.ts";
+import { buildReaderRules, KeyWriter } from "./keys.ts";
 
 const PREFIX = "mirror/a/";
 const SERVICE = { service: "mirrored", connect: false, tags: [], nodeMeta: {} };
-const NODES = ["mirrored-1", "mirrored-2"];
-const KEYS = ["mirror/a/1", "mirror/a/2", "mirror/a/b/1", "mirror/a/b/2", "mirror/c"];
+const NODES = ["mirrored-1", "mirrored-2", "mirrored-hidden"];
+const KEYS = ["mirror/a/1", "mirror/a/2", "mirror/a/b/1", "mirror/a/b/hidden", "mirror/c"];
+/** The restricted token sees exactly the rows without "hidden" in their key or node. */
+const READER_RULES = `${buildReaderRules(PREFIX)}
+  service "${SERVICE.service}" { policy = "read" }
+  node_prefix "mirrored-" { policy = "read" }
+  node "mirrored-hidden" { policy = "deny" }`;
+const HIDDEN_ROW = /"(Key|Node)":"[^"]*hidden/;
+
+const countLocked = defineCases("mirrors/locked keys", ["mirrors"]);
+const countBinary = defineCases("mirrors/binary keys", ["mirrors"]);
+const countHiddenKey = defineCases("mirrors/hidden keys", ["mirrors", "acls"]);
+const countHiddenNode = defineCases("mirrors/hidden nodes", ["mirrors", "acls"]);
+const countOverrun = defineCases(
+  "mirrors/overrun log",
+  ["mirrors", "small-logs"],
+  ["faults", "small-pages"],
+);
+
+interface Follower {
+  readonly subject: string;
+  readonly reader: Api;
+  readonly mirror: ChangeMirror;
+  /** The mirror's contents at each index that it reported. */
+  readonly reports: { index: number; rows: readonly unknown[] }[];
+}
 
 /** Reads each subject from the tables, as JSON rows. */
 const SUBJECTS: Readonly<Record<string, (state: StateStore) => readonly string[]>> = {
@@ -34,14 +60,22 @@ class MirrorRun implements FeatureRun {
   readonly #observed = new WeakSet<StateStore>();
   /** The subjects from each index on. They are unknown for entries that were applied unobserved. */
   readonly #versions: { index: number; rows?: Readonly<Record<string, readonly string[]>> }[] = [];
-  readonly #mirrors: ChangeMirror[] = [];
-  readonly #reports: { subject: string; index: number; rows: readonly unknown[] }[] = [];
+  readonly #followers: Follower[] = [];
+  readonly #api: Api;
+  readonly #keys: KeyWriter;
+  #restricted: Api | undefined;
   #finalIndex = 0;
   #isDone = false;
 
   constructor(world: World, random: SimRandom) {
     this.#world = world;
     this.#random = random;
+    this.#api = new Api(world, random);
+    this.#keys = new KeyWriter(this.#api, PREFIX);
+  }
+
+  async setUp(): Promise<void> {
+    if (this.#world.plan.acls) this.#restricted = await this.#api.withRules("mirror", READER_RULES);
   }
 
   onApplied(_agent: WorldAgent, state: StateStore): void {
@@ -49,38 +83,68 @@ class MirrorRun implements FeatureRun {
       this.#observed.add(state);
       const next = (this.#versions.at(-1)?.index ?? 0) + 1;
       if (next < state.lastIndex) this.#versions.push({ index: next });
-      state.changes.onAppend((position) => this.#record(state, state.changes.getIndex(position)));
+      const { changes } = state;
+      // A command that is larger than the log leaves it at once.
+      changes.onAppend((position) =>
+        this.#record(state, position < changes.end ? changes.getIndex(position) : changes.floor),
+      );
     }
     this.#record(state, state.lastIndex);
   }
 
   async run(signal: AbortSignal): Promise<void> {
     for (const subject of Object.keys(SUBJECTS))
-      for (const query of ["", "?stale", "?stale"]) void this.#follow(subject, query);
+      for (const query of ["", "?stale"])
+        for (const reader of [this.#api, this.#restricted ?? this.#api])
+          void this.#follow(subject, query, reader);
     while (!signal.aborted) {
       void this.#write(this.#random.pick(this.#world.agents));
-      if (this.#random.int(8) === 0) this.#random.pick(this.#mirrors).disconnect();
-      await this.#world.scheduler.sleep(this.#random.int(500));
+      if (this.#random.int(4) === 0) this.#random.pick(this.#followers).mirror.disconnect();
+      await this.#world.scheduler.sleep(this.#random.int(300));
     }
     this.#finalIndex = this.#versions.at(-1)?.index ?? 0;
   }
 
-  findDivergence(): string | undefined {
-    const late = this.#mirrors.find(({ index }) => index < this.#finalIndex);
-    return late && `a mirror is at index ${late.index} instead of ${this.#finalIndex}`;
+  async findDivergence(): Promise<string | undefined> {
+    for (const follower of this.#followers) this.#checkReports(follower);
+    for (const { subject, reader, mirror } of this.#followers) {
+      if (mirror.index < this.#finalIndex)
+        return `a mirror is at index ${mirror.index} instead of ${this.#finalIndex}`;
+      const path = subject.startsWith("kv/") ? `${subject}?recurse` : `health/${subject}`;
+      const result = await reader.send("GET", path);
+      const listed = result.status === 404 ? [] : result.status === 200 && result.json();
+      if (!isDeepStrictEqual(mirror.list, listed))
+        return `the mirror of ${subject} differs from its token's list: ${result.text}`;
+    }
+    return undefined;
   }
 
   async check(): Promise<void> {
     this.#isDone = true;
-    for (const mirror of this.#mirrors) mirror.disconnect();
-    for (const { subject, index, rows } of this.#reports) {
+    for (const follower of this.#followers) {
+      follower.mirror.disconnect();
+      this.#checkReports(follower);
+      countOverrun(follower.mirror.resets.filter((reason) => reason === "too-old").length);
+    }
+    for (const Node of NODES) await this.#api.put("catalog/deregister", { Node });
+  }
+
+  #checkReports({ subject, reader, reports }: Follower): void {
+    for (const { index, rows } of reports.splice(0)) {
       const stored = this.#versions.findLast((version) => version.index <= index)?.rows?.[subject];
       if (stored === undefined) continue;
-      const message = `the mirror of ${subject} differs from the store at index ${index}`;
-      assert.deepEqual(rows, JSON.parse(`[${stored.join()}]`), message);
+      const visible = stored.filter((row) => reader !== this.#restricted || !HIDDEN_ROW.test(row));
+      const expected: { Key?: string; Session?: string }[] = JSON.parse(`[${visible.join()}]`);
+      if (!isDeepStrictEqual(rows, expected))
+        this.#world.scheduler.fail(
+          "mirrors",
+          `${subject} at index ${index} is ${JSON.stringify(rows)} instead of [${visible}]`,
+        );
+      countLocked(expected.filter(({ Session }) => Session).length);
+      countBinary(expected.filter(({ Key }) => Key?.includes("\ufffd")).length);
+      const countHidden = subject.startsWith("kv/") ? countHiddenKey : countHiddenNode;
+      countHidden(stored.length - visible.length);
     }
-    for (const Node of NODES)
-      await new Api(this.#world, this.#random).put("catalog/deregister", { Node });
   }
 
   #record(state: StateStore, index: number): void {
@@ -89,19 +153,21 @@ class MirrorRun implements FeatureRun {
     this.#versions.push({ index, rows: Object.fromEntries(rows) });
   }
 
-  async #follow(subject: string, query: string): Promise<void> {
-    const { agents, scheduler, managementToken } = this.#world;
+  async #follow(subject: string, query: string, reader: Api): Promise<void> {
+    const { agents, scheduler } = this.#world;
     const mirror = new ChangeMirror(subject + query);
-    mirror.onIndex = () => this.#reports.push({ subject, index: mirror.index, rows: mirror.list });
-    this.#mirrors.push(mirror);
+    const reports: Follower["reports"] = [];
+    mirror.onIndex = () => reports.push({ index: mirror.index, rows: mirror.list });
+    this.#followers.push({ subject, reader, mirror, reports });
     while (!this.#isDone) {
-      await this.#random.pick(agents).follow(mirror, managementToken);
+      await this.#random.pick(agents).follow(mirror, reader.token);
       await scheduler.sleep(100 + this.#random.int(2_000));
     }
   }
 
   #write(agent: WorldAgent): Promise<unknown> {
     const random = this.#random;
+    if (random.chance(0.4)) return this.#keys.writeAtRandom();
     const put = (path: string, body: unknown) => agent.http("PUT", `/v1/${path}`, { body });
     const createOp = () => {
       const Verb = random.pick(["set", "set", "set", "set", "delete", "delete-tree"]);

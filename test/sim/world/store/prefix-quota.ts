@@ -1,5 +1,9 @@
 import type { SimRandom } from "../../engine/random.ts";
+import { mayBeRestoredSince } from "../api.ts";
+import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, World } from "../interfaces.ts";
+
+const countNearLimit = defineCases("the quota of a prefix", ["prefix-quota"]);
 
 const PREFIX = "limited.app/";
 const QUOTA_BYTES = 8000;
@@ -13,6 +17,8 @@ export const prefixQuotaFeature: Feature = {
 };
 
 function createPrefixQuotaRun(world: World, random: SimRandom): FeatureRun {
+  const getTerm = (): number | undefined => world.leader()?.server?.raft.status().term;
+  let firstTerm: number | undefined;
   const pickKey = (): string => `${PREFIX}${random.int(12)}`;
   const write = (): Promise<unknown> => {
     const agent = random.pick(world.agents);
@@ -29,14 +35,16 @@ function createPrefixQuotaRun(world: World, random: SimRandom): FeatureRun {
     settings: () => ({ limits: { kv_prefix_quota_bytes: { [PREFIX]: QUOTA_BYTES } } }),
     onApplied(agent, state) {
       const bytes = state.tables.kv.rows.bytesUnder(PREFIX);
-      // Writes in flight during an election or a restore were admitted against another state.
-      const isUndisturbed =
-        world.plan.faults.lossRate === 0 && world.faults.length + world.restores.length === 0;
+      // Writes in flight during an election or a restore can exceed the limit
+      // (limits.md#limits-for-one-application).
+      const isUndisturbed = getTerm() === firstTerm && !mayBeRestoredSince(world, 0);
       const marginBytes = isUndisturbed ? 0 : QUOTA_BYTES / 2;
+      if (bytes > 0.75 * QUOTA_BYTES) countNearLimit();
       if (bytes > QUOTA_BYTES + marginBytes)
         world.scheduler.fail("the quota of a prefix", `${agent.name} holds ${bytes} bytes`);
     },
     async run(signal) {
+      firstTerm = getTerm();
       while (!signal.aborted) {
         await write();
         await world.scheduler.sleep(500);

@@ -3,6 +3,7 @@ import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import type { StateStore, WorkloadStateView } from "../../../../src/server/state/index.ts";
 import { getEngine } from "../../docker/feature.ts";
 import type { SimRandom } from "../../engine/random.ts";
+import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, Settings, World, WorldAgent } from "../interfaces.ts";
 import { describeTask, isPlaced, type Violations } from "../workloads/rows.ts";
 import { checkPreparedStops } from "../workloads/serving-rules.ts";
@@ -12,7 +13,11 @@ import { MissingDataPolicy } from "./missing-data.ts";
 import { type Activity, VolumeOperator } from "./operator.ts";
 import { WorkloadOwner } from "./owner.ts";
 import { VolumeUser } from "./user.ts";
+import { WaitPolicy } from "./waits.ts";
 import { listWorkloads } from "./workloads.ts";
+
+const countPlacement = defineCases("volumes/placement", ["volumes"]);
+const countMove = defineCases("volumes/move", ["volumes"]);
 
 const WORKLOADS_PER_SEED = 3;
 const OWNER_PAUSE_MS = 6000;
@@ -31,14 +36,15 @@ class VolumesRun implements FeatureRun {
   readonly #world: World;
   readonly #random: SimRandom;
   readonly #history: StoreHistory = new StoreHistory((step) => {
+    this.#waits.observe(step);
     this.#checkPlacements(step);
     for (const violation of this.#checkStops(step))
       this.#world.scheduler.fail("prepare, then stop", violation);
   });
-  readonly #ledger: DataLedger;
   readonly #owners: readonly WorkloadOwner[];
   readonly #operator: VolumeOperator;
   readonly #missingData: MissingDataPolicy;
+  readonly #waits: WaitPolicy;
   readonly #protectsIdleVolumes: boolean;
   /** When each workload was last deployed after the faults. */
   readonly #redeployedMs = new Map<WorkloadOwner, number>();
@@ -56,7 +62,7 @@ class VolumesRun implements FeatureRun {
     );
     this.#world = world;
     this.#random = random;
-    this.#ledger = ledger;
+    this.#waits = new WaitPolicy(ledger);
     this.#owners = workloads.map((one) => new WorkloadOwner(one, { user, ledger, random }));
     this.#operator = new VolumeOperator(world, random, user, ledger);
     this.#missingData = new MissingDataPolicy(world, ledger, this.#owners);
@@ -108,11 +114,7 @@ class VolumesRun implements FeatureRun {
     );
     const isDue = redeployedMs === undefined || now - redeployedMs > REDEPLOY_INTERVAL_MS;
     if (isDue && (await owner.deploy())) this.#redeployedMs.set(owner, now);
-    const isLost = this.#ledger.wasDeleted(name);
-    if (isLost && tasks.some(({ status }) => /is missing on/.test(status.error))) return undefined;
-    // While a DaemonSet is removed, its claim can be moved off the only node that it selects.
-    const isMoved = tasks.some(({ status }) => status.error.startsWith("its volumes are on node"));
-    if (isMoved && owner.removedRevision > 0) return undefined;
+    if (this.#waits.excuses(owner.workload, tasks, view)) return undefined;
     const states = tasks.map(({ id, status }) => `${id} ${status.state} ${status.error}`);
     return `${name} does not run: ${states.join(", ")}`;
   }
@@ -124,6 +126,7 @@ class VolumesRun implements FeatureRun {
       for (const { Name, Persistent } of task.spec.Volumes ?? []) {
         const { volumeId = "" } = task.volumes?.find(({ name }) => name === Name) ?? {};
         const isBound = after.volumes.get(volumeId)?.binding?.nodeId === task.nodeId;
+        if (Persistent !== undefined) countPlacement();
         if (Persistent !== undefined && !isBound)
           this.#world.scheduler.fail("placement", `${describeTask(task)} lacks the volume ${Name}`);
       }
@@ -144,6 +147,7 @@ class VolumesRun implements FeatureRun {
         const isWanted =
           after.services.get(serviceId)?.spec.Suspended !== true &&
           after.services.get(serviceId) !== undefined;
+        if (isWanted) countMove();
         if (!hasRun && isWanted && tasks.some(shouldTaskRun))
           yield `${row.spec.Name} has moved, but its tasks are ${tasks.map(describeTask)}`;
       }

@@ -2,7 +2,11 @@ import type { SimContainer } from "../../docker/container.ts";
 import type { EngineEvent, SimEngine } from "../../docker/engine.ts";
 import type { SimVolume } from "../../docker/volume.ts";
 import type { Scheduler } from "../../engine/scheduler.ts";
+import { defineCases } from "../cases.ts";
 import { DATA_PATH, type StatefulWorkload } from "./workloads.ts";
+
+const countStart = defineCases("current data", ["volumes"]);
+const countDeletion = defineCases("no data loss", ["volumes"]);
 
 type Owner = Pick<StatefulWorkload, "name" | "scope">;
 
@@ -94,6 +98,7 @@ export class DataLedger {
     const isWanted = revision > (this.#deletedRevisions.get(write.workload) ?? 0);
     const continuesData = last !== undefined && write.volume.contents.includes(last.record);
     const isStart = event.action === "start";
+    if (isStart && isWanted && last !== undefined) countStart();
     if (isStart) this.#checkOnlyWriter(write);
     if (isStart && isWanted && last !== undefined && !continuesData)
       this.#checkStartWithoutData(write, last);
@@ -140,6 +145,7 @@ export class DataLedger {
   }
 
   #checkDeletion(engine: SimEngine, { name, labels, contents, createdAt }: SimVolume): void {
+    countDeletion();
     if (this.#isPruning) this.#prunedTexts.push(name, ...Object.values(labels), ...contents);
     for (const data of this.dataSets.values()) {
       if (!contents.includes(data.record) || this.#prunedLatest.has(data.record)) continue;

@@ -12,6 +12,8 @@ import { VolumeClient } from "./client.ts";
 export const DATA_PATH = "/data";
 /** Also the name of its volume on each node. */
 export const GLOBAL_SERVICE = "volglobal";
+/** Also the name of its claim. It selects one node. */
+export const DAEMON_SET = "voldaemonset";
 const NAMESPACE = "volumes";
 const STOP_GRACE_SECONDS = 4;
 const IMAGES = ["sim/serve", "sim/database", "sim/slow-stop", "sim/slow-stop"];
@@ -136,7 +138,7 @@ function createKubernetesWorkload(
   kind: "StatefulSet" | "DaemonSet",
   nodeSelector: object,
 ): StatefulWorkload {
-  const name = `vol${kind.toLowerCase()}`;
+  const name = kind === "DaemonSet" ? DAEMON_SET : "volstatefulset";
   const image = random.pick(IMAGES);
   const labels = { app: name };
   const hasOneClaim = kind !== "StatefulSet";

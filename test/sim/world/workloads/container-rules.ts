@@ -7,6 +7,7 @@ import {
 } from "../../../../src/model/workload/index.ts";
 import { isTaskTerminal } from "../../../../src/orchestrator/plan/index.ts";
 import type { SimContainer } from "../../docker/container.ts";
+import { defineCases } from "../cases.ts";
 import type { Cluster } from "./cluster.ts";
 import { getSurgeLimit, isStopFirst } from "./plan-rules.ts";
 import {
@@ -24,6 +25,10 @@ import {
 } from "./rows.ts";
 import type { StoreStep } from "./store-history.ts";
 import { isBrokenImage } from "./workload.ts";
+
+const countStart = defineCases("slots", ["front-ends"]);
+const countTask = defineCases("tasks agree with the engines", ["front-ends"]);
+const countService = defineCases("workloads converge", ["front-ends"]);
 
 /**
  * A slot with an identity never runs two tasks at once. Neither does a stop-first slot, unless one
@@ -45,6 +50,7 @@ export class SlotRule {
     if (task === undefined || service === undefined || started.isHelper) return;
     const hasIdentity = service.spec.Identity !== undefined;
     if (!hasIdentity && !isStopFirst(service)) return;
+    countStart();
     const mayOverlap = ({ id, slot, nodeId }: TaskRow): boolean =>
       view.nodes.get(nodeId) === undefined ||
       (!hasIdentity && slot !== 0 && this.#lostTasks.has(id));
@@ -74,6 +80,7 @@ export function* checkTasks(cluster: Cluster, service: ServiceRow): Violations {
   const running = cluster.listContainers();
   const tasks = view.tasksOfService(service.id).filter((task) => isReachable(view, task));
   for (const task of tasks) {
+    countTask();
     const { state, containerId, containers: statuses } = task.status;
     const containers = running.filter(({ taskId }) => taskId === task.id);
     const shown =
@@ -95,6 +102,7 @@ export function* checkTasks(cluster: Cluster, service: ServiceRow): Violations {
 export function* checkReplicas({ view }: Cluster, service: ServiceRow): Violations {
   const { Name, Mode, TaskTemplate, Suspended } = service.spec;
   if (runsToCompletion(service)) return;
+  countService();
   const nodes = listRows(view.nodes).filter((node) => acceptsTask(node, TaskTemplate));
   const expected = Suspended === true ? 0 : (Mode.Replicated?.Replicas ?? nodes.length);
   const tasks = view

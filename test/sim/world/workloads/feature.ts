@@ -4,6 +4,7 @@ import type { StateStore, WorkloadStateView } from "../../../../src/server/state
 import type { EngineEvent } from "../../docker/engine.ts";
 import { getEngine } from "../../docker/feature.ts";
 import type { SimRandom } from "../../engine/random.ts";
+import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, World, WorldAgent } from "../interfaces.ts";
 import { createKubernetesFrontEnd, NAMESPACES } from "../kubernetes/front-end.ts";
 import { checkStatuses, checkTranslations, EventRule } from "../kubernetes/rules.ts";
@@ -27,6 +28,8 @@ import { StoreHistory, type StoreStep } from "./store-history.ts";
 import { createSwarmFrontEnd } from "./swarm.ts";
 import { findConditionMismatch, findPublishedMismatch } from "./view-rules.ts";
 import type { Operation, Workload } from "./workload.ts";
+
+const countElection = defineCases("a new leader changes nothing", ["front-ends"]);
 
 /** A seed runs only a few workloads, which keeps it cheap and gives each more operations. */
 const WORKLOADS_PER_SEED = 4;
@@ -254,6 +257,7 @@ class FrontEndsRun implements FeatureRun {
     );
     if (Math.max(...times) - Math.min(...times) > IDLE_MS) return;
     const change = await findChange(() => this.#operator.transferLeadership());
+    countElection();
     cluster.require("a new leader changes nothing", change);
   }
 

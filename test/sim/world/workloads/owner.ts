@@ -1,9 +1,13 @@
 import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
 import type { ServiceRow } from "../../../../src/model/workload/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import { mayBeRestoredSince } from "../api.ts";
+import { defineCases } from "../cases.ts";
 import type { Cluster } from "./cluster.ts";
 import { listRows, type Violations } from "./rows.ts";
 import { isBrokenImage, REPOSITORIES, type Release, type Workload } from "./workload.ts";
+
+const countChange = defineCases("acknowledged changes", ["front-ends"]);
 
 /** The only user who changes a workload, and who therefore knows what the store must hold. */
 export class WorkloadOwner {
@@ -72,15 +76,14 @@ export class WorkloadOwner {
 
   /** The store holds the last acknowledged change, unless a rollback or a restore has undone it. */
   *checkAcknowledged(view: WorkloadStateView): Violations {
-    const { scheduler, restores } = this.#cluster.world;
+    const { scheduler } = this.#cluster.world;
     if (this.workload.isOverridden(view)) this.#overriddenMs = scheduler.now;
     if (this.#acknowledged === undefined) return;
     const { release: expected, sentMs } = this.#acknowledged;
-    const mayBeRestored = restores.some(
-      ({ outcome, toMs }) => outcome === "unknown" || toMs >= sentMs,
-    );
+    const mayBeRestored = mayBeRestoredSince(this.#cluster.world, sentMs);
     if (mayBeRestored || this.#overriddenMs >= sentMs) return;
     const stored = this.workload.readRelease(view);
+    countChange();
     const candidates = [this.#acknowledged, ...this.#unresolved];
     if (!candidates.some(({ release }) => deepEqual(release, stored)))
       yield `${this.workload.name} is ${describe(stored)}, not ${describe(expected)}`;

@@ -8,6 +8,7 @@ import {
 } from "../../../../src/model/workload/index.ts";
 import { isTaskTerminal, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import { defineCases } from "../cases.ts";
 import {
   acceptsTask,
   canStay,
@@ -24,6 +25,15 @@ import {
   type Violations,
 } from "./rows.ts";
 import { listWrites, type StoreHistory, type StoreStep } from "./store-history.ts";
+
+const countSlot = defineCases("planning/slot size", ["front-ends"]);
+const countStop = defineCases("planning/cause of a stop", ["front-ends"]);
+const countIdentity = defineCases("planning/identity", ["kubernetes"]);
+const countRevision = defineCases("planning/revision", ["compose"]);
+const countPlacement = defineCases("planning/placement", ["front-ends"]);
+const countSurge = defineCases("planning/surge", ["kubernetes"]);
+const countDependency = defineCases("planning/dependencies", ["compose"]);
+const countBudget = defineCases("planning/availability", ["kubernetes"]);
 
 interface Decision {
   /** The task as the planner wrote it. */
@@ -93,13 +103,17 @@ export class PlanRules {
         (each) =>
           each.desiredState === "running" && isLive(each) && !this.#wasDisturbed(after, each),
       );
+    countSlot();
     if (running.length > (isStopFirst(service) ? 1 : 2)) yield "is one too many for its slot";
   }
 
   /** A running task stops only for a user's request, or a change to its service or its nodes. */
   *#checkStop({ task, basis, service }: Decision): Violations {
+    countStop();
     const isRequested = task.reason?.by === "user" || task.reason?.by === "rebalance";
-    const hasOwnRules = service.job ?? task.networkTaskId ?? task.volumes;
+    const isHeld = task.volumes?.some(({ volumeId = "" }) => basis.volumes.get(volumeId)?.hold);
+    // A job ends as a whole, a sidecar follows its owner, and a move or a restore holds a volume.
+    const hasOwnRules = service.job ?? task.networkTaskId ?? isHeld;
     const slot = listSlot(basis, task).filter(shouldTaskRun);
     const isOutdated = slot.some(({ specIndex }) => specIndex !== service.specIndex);
     const wasEdited = (this.#changes.get(service.id) ?? 0) > (this.#origins.get(task.id) ?? 0);
@@ -133,6 +147,7 @@ function* checkCreation({ task, basis, service, after }: Decision): Violations {
   const { Suspended, Identity } = service.spec;
   if (Suspended === true) yield "was created while its service is suspended";
   if (Identity === undefined) return;
+  countIdentity();
   const holdsIdentity = (each: TaskRow): boolean =>
     isPlaced(each) ? after.nodes.get(each.nodeId) !== undefined : isLive(each);
   if (listSlot(after, task).filter(holdsIdentity).length > 1) yield "shares its identity";
@@ -155,6 +170,7 @@ function* checkRevision({ task, basis, service }: Decision): Violations {
   const last = replicas.toSorted((a, b) => b.createIndex - a.createIndex)[0];
   const isReplacement = replicas.some(shouldTaskRun) || last?.reason?.by === "user";
   const images = listSlot(basis, task).map(({ spec }) => getImage(spec));
+  if (isReplacement) countRevision();
   if (isReplacement && !images.includes(getImage(task.spec)))
     yield "left the revision of its replica";
 }
@@ -163,6 +179,7 @@ function* checkRevision({ task, basis, service }: Decision): Violations {
 function* checkPlacement(decision: Decision): Violations {
   const { task, basis, after } = decision;
   const node = basis.nodes.get(task.nodeId);
+  countPlacement();
   const isSidecar = task.networkTaskId !== undefined;
   if (node === undefined || !(isSidecar || acceptsTask(node, task.spec)))
     yield `was assigned to ${node?.agentName}, which does not accept it`;
@@ -200,6 +217,7 @@ function* checkSurge({ task, basis, service, after }: Decision): Violations {
   const placed = after.tasksOfService(service.id).filter((each) => isLive(each) && isPlaced(each));
   const staying = placed.filter((each) => canStay(basis, each));
   const isExtra = staying.some((each) => each.id !== task.id && each.slot === task.slot);
+  if (isExtra && Number.isFinite(getSurgeLimit(service))) countSurge();
   if (isExtra && staying.length > getSurgeLimit(service)) yield "exceeds the surge limit";
 }
 
@@ -227,6 +245,7 @@ function* checkStartOrder({ task, basis, service }: Decision): Violations {
     const hasCompleted = basis
       .tasksOfService(dependency?.id ?? "")
       .some(({ spec, status }) => status.state === "complete" && getImage(spec) === image);
+    if (Condition === "completed") countDependency();
     if (Condition === "completed" && !hasCompleted) yield `starts before ${Service} has completed`;
   }
 }
@@ -238,6 +257,7 @@ function* checkAvailability({ task, basis, service, after }: Decision): Violatio
   const isStoppedByUpdate = (each: TaskRow | undefined): boolean =>
     each?.reason?.kind === "stopped" && ["update", "rollback"].includes(each.reason.by);
   if (budget === undefined || replicas === undefined || !isStoppedByUpdate(task)) return;
+  countBudget();
   const minReadyMs = (service.spec.UpdateConfig?.MinReady ?? 0) / 1e6;
   const isAvailable = (each: TaskRow): boolean =>
     isServing(basis, each) &&

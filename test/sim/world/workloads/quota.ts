@@ -1,10 +1,13 @@
 import { getReserveBytes } from "../../../../src/server/quota/capacity.ts";
 import type { SimRandom } from "../../engine/random.ts";
+import { defineCases } from "../cases.ts";
 import type { Connection } from "./connection.ts";
 import { listSlot, type Violations } from "./rows.ts";
 import { listWrites, type StoreStep } from "./store-history.ts";
 import { SwarmClient } from "./swarm-client.ts";
 import { HELPER_IMAGE } from "./workload.ts";
+
+const countStep = defineCases("the quota's reserve", ["front-ends", "quota"]);
 
 const FLOOD = "flood";
 /** Few large tasks fill the store at less cost than many small ones. */
@@ -39,6 +42,7 @@ export function* checkReserve(
   quotaBytes: number,
 ): Violations {
   const share = (sizeBytes - quotaBytes) / getReserveBytes(quotaBytes);
+  if (share > 0) countStep();
   if (share <= MAX_WORKLOAD_SHARE) return;
   for (const { row: task } of listWrites(before.tasks, after.tasks)) {
     if (task.serviceName === FLOOD && listSlot(before, task).length === 0)

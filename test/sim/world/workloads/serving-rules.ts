@@ -12,8 +12,12 @@ import {
 } from "../../../../src/orchestrator/plan/index.ts";
 import { VersionedRoutingTable } from "../../../../src/orchestrator/routing/routing-table.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import { defineCases } from "../cases.ts";
 import { canStay, describeTask, isServing, listSlot, type Violations } from "./rows.ts";
 import { listWrites, type StoreHistory, type StoreStep } from "./store-history.ts";
+
+const countStop = defineCases("prepare, then stop", ["front-ends"]);
+const countBackend = defineCases("traffic follows the container", ["front-ends"]);
 
 /** A drain, update or rollback stops a working replica only for a prepared successor. */
 export function* checkPreparedStops(
@@ -33,6 +37,7 @@ export function* checkPreparedStops(
     const hasSuccessor = listSlot(basis, task).some(
       ({ id, status }) => id !== task.id && ["ready", "starting", "running"].includes(status.state),
     );
+    if (isPlanned && isWorking) countStop();
     // A sidecar follows the owner of its network.
     if (isPlanned && isWorking && !hasSuccessor && task.networkTaskId === undefined)
       yield `${describeTask(task)} was stopped without a prepared successor`;
@@ -60,6 +65,7 @@ export class TrafficRule {
       if (entry.tasks.length === 0 && own.some(mayWork))
         yield `${entry.name} has lost its last backend`;
       for (const { id } of entry.tasks) {
+        countBackend();
         const task = view.tasks.get(id);
         if (task === undefined || isTaskTerminal(task) || hasTaskContainerExited(task))
           yield `${entry.name} sends traffic to ${id}, which has ended`;

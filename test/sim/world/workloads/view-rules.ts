@@ -24,6 +24,7 @@ import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import { listApplications } from "../../../../src/orchestrator/queries/applications/summaries.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import { finish, listUntranslated } from "../../../unit/orchestrator/support/views.ts";
+import { defineCases } from "../cases.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Connection } from "./connection.ts";
 import {
@@ -36,6 +37,10 @@ import {
   type Violations,
 } from "./rows.ts";
 import { SwarmClient } from "./swarm-client.ts";
+
+const countViews = defineCases("views/conditions", ["front-ends"]);
+const countFailure = defineCases("views/evidence", ["front-ends"]);
+const countPublished = defineCases("views/catalog and DNS", ["front-ends"]);
 
 const MAX_UDP_ANSWERS = 3;
 const FAILURE_CODES = ["crash-loop", "task-failed", "task-unhealthy", "out-of-memory"];
@@ -96,6 +101,7 @@ function* checkServiceViews(
   { conditions }: DetailedSummary,
   { listed, details, why }: ServiceViews,
 ): Violations {
+  countViews();
   const { ID, Name, RunningTasks } = details;
   const expected = conditions.find((each) => each.Name === Name)?.Condition;
   yield* compare(`${Name} in the list`, listed?.Condition, expected);
@@ -146,6 +152,7 @@ function* checkEvidence(view: WorkloadStateView, { problems }: DetailedSummary):
   for (const { Code, Service, TaskID = "", ExitCode, Since, Count } of problems) {
     const task = view.tasks.get(TaskID);
     if (task === undefined || !FAILURE_CODES.includes(Code)) continue;
+    countFailure();
     const subject = `${Code} of ${Service}`;
     const exits = listExits(task);
     if (ExitCode !== undefined && !exits.some(({ code }) => code === ExitCode))
@@ -232,6 +239,7 @@ export async function findPublishedMismatch(
   if (health.status !== 200) return `${agent.name} has no catalog: ${health.status} ${health.text}`;
   const { view } = cluster;
   const serving = view.tasksOfService(id).filter((task) => isServing(view, task));
+  if (serving.length > 0) countPublished();
   const groups = overview.json<ClusterOverview>().Nodes.flatMap(({ Tasks }) => Tasks);
   const ready = groups.reduce((sum, each) => sum + (each.Service === Name ? each.Ready : 0), 0);
   const instances = health.json<readonly CatalogInstance[]>();

@@ -1,0 +1,4 @@
+import { describe } from "node:test";
+import { runGroupTests } from "../../sim/seeds.ts";
+
+describe("a cluster with streams, history and expiry in simulation", () => runGroupTests("keys"));

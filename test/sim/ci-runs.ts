@@ -1,0 +1,55 @@
+import type { SeedRun } from "./run-seed.ts";
+
+const STORM_MS = 20_000;
+const SMALL = "small-logs small-pages small-batches small-buffers slow-ticks";
+const LOSSY = "message-loss duplicates reordering resets";
+
+/** The choices, faults and features of each run that CI makes, by file in `test/e2e/sim`. */
+const RUNS = {
+  store: [
+    `store acls clock-rates ${SMALL}`,
+    "store crashes blackouts restarts compactions slow-disks small-logs small-buffers",
+    "store partitions server-partitions pauses transfers clock-rates",
+    "store acls restores crashes small-batches slow-ticks",
+    "store prefix-quota key-history full-disks transfers",
+    `store old-version ${LOSSY}`,
+    "store hung-disks blackouts small-batches",
+    "store leaves force-leaves replacements small-logs",
+  ],
+  keys: [
+    "mirrors key-history expiry acls small-logs",
+    `mirrors key-history acls crashes partitions transfers ${SMALL}`,
+    "mirrors key-history expiry restores restarts compactions small-logs small-buffers",
+    "mirrors expiry clock-jumps clock-rates pauses blackouts small-batches slow-ticks",
+    "mirrors key-history objects acls old-version resets small-pages",
+  ],
+  operations: [
+    "registrations external-checks node-outages catalog local-agent",
+    "registrations objects clock-jumps restarts leaves departures",
+    `objects access logins operator catalog archive consul-import crashes ${SMALL}`,
+    "notifications last-answers partitions",
+    "large-lists",
+    "objects engine tenants promotions demotions transfers",
+  ],
+  workloads: [
+    "swarm swarm-services engine-faults crashes slow-terms",
+    "compose partitions restarts small-logs small-batches",
+    "kubernetes acls transfers small-logs small-pages slow-ticks",
+    "front-ends quota pauses",
+    "volumes restarts",
+    "volumes restores crashes",
+    "backups blackouts",
+  ],
+} as const;
+
+export type RunGroup = keyof typeof RUNS;
+export const RUN_GROUPS = Object.keys(RUNS) as readonly RunGroup[];
+
+export function listRuns(group: RunGroup): readonly SeedRun[] {
+  return RUNS[group].map((names, at) => ({
+    world: "agents",
+    seed: 100 * RUN_GROUPS.indexOf(group) + at + 1,
+    stormMs: STORM_MS,
+    exactly: names.split(" "),
+  }));
+}

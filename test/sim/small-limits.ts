@@ -50,7 +50,6 @@ export const SMALL_LIMITS: Readonly<Record<string, LimitValues>> = {
     "server/leader/key-expiry.ts": { MIN_BATCH_KEYS: [1, 2], MAX_BATCH_KEYS: [2, 4] },
     "server/leader/reconcile-members.ts": { RECONCILE_BATCH_SIZE: [1, 2] },
     "server/history/trimmer.ts": { ENTRIES_PER_TRIM: [1, 4] },
-    "api/client/history.ts": { MAX_BATCH_KEYS: [1, 2] },
     "api/consul/changes/feed.ts": { SUBSCRIBERS_PER_STEP: [1] },
     "orchestrator/controllers.ts": { MAX_PLAN_CHANGES: [1, 8] },
     "agent/tasks/limits.ts": { MAX_STATUSES_PER_REPORT: [1, 3] },

@@ -75,12 +75,20 @@ describe("stopping the agent of a node that runs a task", { timeout: 240_000 }, 
     assert.equal(await listTasks(), tasks);
   });
 
-  it("marks the node down without a grace period after kvorum leave", async () => {
+  it("marks the node down without a grace period if it leaves just after a restart", async () => {
     assert.match(
       await (await fetch(`http://${manager.address}:8500/v1/engine/swarm`)).text(),
       /"kvorum.restart-grace":\s*"10m0s"/,
     );
-    await worker.run(["leave"]);
+    await worker.stop();
+    await untilWorkerIs("Unknown");
+    // The paused manager cannot admit the node before the request to leave arrives.
+    manager.program.signal("SIGSTOP");
+    await worker.start();
+    const leaving = fetch(`http://${worker.address}:8500/v1/agent/leave`, { method: "PUT" });
+    await worker.run(["members"]);
+    manager.program.signal("SIGCONT");
+    assert.equal((await leaving).status, 200);
     await untilWorkerIs("Down");
     await until("the agent has exited", () => !worker.program.running);
   });

@@ -44,12 +44,14 @@ export async function notifyLeaderOfShutdown(
   clock: Clock,
   isPermanent: boolean,
 ): Promise<void> {
-  const nodeId = admission.admitted?.nodeId;
   // Do not announce a temporary stop if there is no data directory. Such an agent restarts as a
   // different node and cannot resume its tasks.
-  if (nodeId === undefined || (!isPermanent && agent.config.dataDir === "")) return;
+  if (admission.rejection !== "" || (!isPermanent && agent.config.dataDir === "")) return;
+  const timeoutMs = isPermanent ? NODE_DRAIN_TIMEOUT_MS : SHUTDOWN_NOTIFY_TIMEOUT_MS;
   const announce = async (): Promise<void> => {
     try {
+      // An agent that has just restarted has tasks from its previous run before it is admitted.
+      const { nodeId } = await admission.wait(timeoutMs);
       if ((await tasks?.isIdle()) === false)
         await sendNodeReport(agent.ownBackend, {
           nodeId,
@@ -62,7 +64,7 @@ export async function notifyLeaderOfShutdown(
       logger.warn("Failed to announce the stop to the leader", { error });
     }
   };
-  await waitAtMost(clock, SHUTDOWN_NOTIFY_TIMEOUT_MS, announce());
+  await waitAtMost(clock, timeoutMs, announce());
 }
 
 /** Revokes the ACL token of a node that is leaving. */

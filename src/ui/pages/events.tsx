@@ -89,7 +89,7 @@ function TimeLine({ journal: { events, state, error } }: { readonly journal: Jou
       ) : null}
       <ol class="timeline">
         {collapseRepeats(events).map(({ event, times, since }) => (
-          <li key={event.ID} class={getEventStatus(event)}>
+          <li key={event.FirstID ?? event.ID} class={getEventStatus(event)}>
             <time dateTime={event.Time} title={formatElapsed(Date.now() - Date.parse(event.Time))}>
               {formatTime(Date.parse(event.Time))}
             </time>

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, it } from "node:test";
 import { assertAccessible } from "./accessibility.ts";
 import { click, DevAgent, useBrowser } from "./fixture.ts";
@@ -34,6 +36,7 @@ describe("the event and notification pages of the web UI", { timeout: 300_000 },
     await click(page, "Add silence");
     await dialog.getByLabel("node or volume").fill("service/web");
     await click(dialog, "Add silence");
+    await dialog.waitFor({ state: "detached" });
     await page.getByRole("rowheader", { name: "service/web" }).waitFor();
     await assertAccessible(page);
     await click(page, "End now");
@@ -60,16 +63,22 @@ describe("the event and notification pages of the web UI", { timeout: 300_000 },
   it("updates one line for a task that keeps failing, and links to its logs", async (t) => {
     const page = await open(t, `${agent.origin}/ui/dc1/events?show=tasks`);
     if (page === undefined) return;
+    // Every task but the first waits for the file `resume`.
+    const pause = `cd ${agent.directory}; mkdir first || until [ -e resume ]; do sleep 0.1; done`;
     await deploy("crm", {
-      command: ["sh", "-c", "echo no database; exit 3"],
+      command: ["sh", "-c", `${pause}; echo no database; exit 3`],
       deploy: { restart_policy: { delay: "500ms", max_attempts: 3 } },
     });
     const failures = page.getByRole("listitem").filter({ hasText: "crm_app had a task fail" });
+    const link = failures.getByRole("link", { name: "Last log lines" });
+    await link.focus();
+    writeFileSync(join(agent.directory, "resume"), "");
     await failures.getByText(/[3-9] times/).waitFor();
+    assert(await link.evaluate((element) => element.matches(":focus")), "the link keeps the focus");
     assert.equal(await failures.count(), 1);
     assert.match(await failures.innerText(), /node n1.*exit code 3/);
     await assertAccessible(page);
-    await failures.getByRole("link", { name: "Last log lines" }).click();
+    await link.click();
     await page.getByRole("region", { name: "Logs" }).getByText("no database").waitFor();
   });
 });

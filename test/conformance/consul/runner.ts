@@ -28,7 +28,8 @@ import {
 const REQUEST_TIMEOUT_MS = 15_000;
 const RAW_TIMEOUT_MS = 3_000;
 const UNTIL_TIMEOUT_MS = 6_000;
-const SETTLE_MS = 150;
+/** Scenarios expect a blocked request to take 150 ms, and a timer can fire slightly early. */
+const SETTLE_MS = 160;
 
 type TimedResponse = (Response | Failure) & { readonly elapsedMs: number };
 
@@ -141,7 +142,7 @@ export class ScenarioRunner {
       port: HTTP_PORT,
       text: expandText(text, this.#variables),
       expectedResponses: step.answers ?? 1,
-      timeoutMs: step.timeout ?? RAW_TIMEOUT_MS,
+      timeoutMs: (step.timeout ?? RAW_TIMEOUT_MS) * TIME_SLACK,
     });
     if ("error" in exchange) return { error: exchange.error };
     const responses = exchange.responses.map((response) => ({

@@ -38,8 +38,8 @@ export default {
     { do: "GET /v1/kv/${p}/a?index=+5&wait=300ms", time: [0, 1000] },
     { do: "GET /v1/kv/${p}/a?index=1.0&wait=300ms", time: [0, 1000] },
     { do: "GET /v1/kv/${p}/a?index=0x10&wait=300ms", time: [0, 1000] },
-    { do: "GET /v1/kv/${p}/a?index=0&wait=300ms", time: [0, 280], note: "index=0 never blocks" },
-    { do: "GET /v1/kv/${p}/a?index=1&wait=300ms", time: [0, 280] },
+    { do: "GET /v1/kv/${p}/a?index=0&wait=20s", time: [0, 3000], note: "index=0 never blocks" },
+    { do: "GET /v1/kv/${p}/a?index=1&wait=20s", time: [0, 3000] },
     {
       do: "GET /v1/kv/${p}/missing?index=${i}&wait=300ms",
       time: [295, 1300],

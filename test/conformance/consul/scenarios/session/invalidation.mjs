@@ -69,7 +69,7 @@ export default {
     { do: "GET /v1/kv/${p}/l" },
     {
       do: "PUT /v1/session/create",
-      body: { Name: "${p}-ld", LockDelay: "1s" },
+      body: { Name: "${p}-ld", LockDelay: "4s" },
       capture: { s: "body.ID" },
     },
     {
@@ -91,7 +91,7 @@ export default {
       body: "y",
       note: "the lock-delay applies per key",
     },
-    { sleep: 1300 },
+    { sleep: 4300 },
     { do: "PUT /v1/kv/${p}/delay?acquire=${s2}", body: "y", note: "after the lock-delay" },
     { do: "PUT /v1/kv/${p}/delay?release=${s2}", body: "y" },
     {

@@ -46,6 +46,7 @@ const CONFIG = {
   limits: { http_max_conns_per_client: 12_000 },
   log_level: "err",
   enable_debug: true,
+  performance: { raft_multiplier: 1 },
 };
 
 /**

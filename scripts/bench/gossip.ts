@@ -8,7 +8,7 @@ import { sleep, until } from "../../test/support/until.ts";
 import { alternate, type BenchContext, type Contestant } from "./contestants.ts";
 
 const CLIENTS = 4;
-const CONFIG = { log_level: "err" };
+const CONFIG = { log_level: "err", performance: { raft_multiplier: 1 } };
 const ALIVE = 1;
 const FAILED = 4;
 /** Both programs report metrics for the last complete 10-second interval. */

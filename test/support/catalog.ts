@@ -1,14 +1,14 @@
 import type { ServerProcess } from "./server-process.ts";
 
 /**
- * Gossip settings that detect a failed node within two seconds. `retransmit_mult` is raised because
- * four retransmissions occasionally miss a node in a small pool, and that node would wait a minute
- * for the next push/pull sync.
+ * Gossip settings that detect a failed node within four seconds, but tolerate a pause of three.
+ * `retransmit_mult` is raised because four retransmissions occasionally miss a node in a small
+ * pool, and that node would wait a minute for the next push/pull sync.
  */
 const QUICK = {
   probe_interval: "200ms",
   probe_timeout: "100ms",
-  suspicion_mult: 3,
+  suspicion_mult: 15,
   gossip_interval: "50ms",
   retransmit_mult: 20,
 } as const;

@@ -6,6 +6,12 @@ import { getProgramFamily, PROGRAM } from "./programs.ts";
 import { ServerProcess } from "./server-process.ts";
 import { until } from "./until.ts";
 
+/**
+ * Gives elections a timeout of 1.5 to 3 s. With a multiplier of 1, a pause of half a second or a
+ * sync of one second deposes the leader, and both happen on a busy machine.
+ */
+export const RAFT_MULTIPLIER = 3;
+
 export interface ClusterOptions {
   readonly servers: number;
   readonly program?: string;
@@ -51,7 +57,7 @@ export class Cluster implements AsyncDisposable {
         namespace: undefined,
       };
       const config = {
-        performance: { raft_multiplier: 1 },
+        performance: { raft_multiplier: options.servers === 1 ? 1 : RAFT_MULTIPLIER },
         autopilot: { server_stabilization_time: "100ms" },
         ...options.config,
       };
@@ -114,9 +120,12 @@ export class Cluster implements AsyncDisposable {
     );
     for (const server of this.servers)
       if (server.running)
+        // The leader lists a voter before the others know of it. They need that for an election.
         await until(
-          `${server.name} knows the leader`,
-          async () => (await server.api.leader()) !== "",
+          `${server.name} knows the leader and the voters`,
+          async () =>
+            (await server.api.leader()) !== "" &&
+            (await getVoterIds(server, "?stale")).length === this.servers.length,
           timeoutMs,
         );
   }
@@ -172,8 +181,8 @@ export class Cluster implements AsyncDisposable {
 }
 
 /** Returns the IDs of the voters in the Raft configuration of `server`. */
-export async function getVoterIds(server: ServerProcess): Promise<readonly string[]> {
-  const response = (await server.api.json("GET", "/v1/operator/raft/configuration")) as {
+export async function getVoterIds(server: ServerProcess, query = ""): Promise<readonly string[]> {
+  const response = (await server.api.json("GET", `/v1/operator/raft/configuration${query}`)) as {
     readonly Servers: readonly { readonly ID: string; readonly Voter: boolean }[];
   };
   return response.Servers.filter((one) => one.Voter).map((one) => one.ID);

@@ -10,9 +10,9 @@ const DEFAULT_TIMEOUT_MS = 90_000;
 const MAX_BACKOFF_MS = 1_000;
 
 /**
- * Polls `condition` until it returns a value other than `undefined` or `false`, and returns that
- * value. An error thrown by `condition` counts as "not yet". Fails after `timeoutMs` (90 s by
- * default), reporting `what` and the last error.
+ * Polls `condition` until it returns a truthy value, and returns that value. An error thrown by
+ * `condition` counts as "not yet". Fails after `timeoutMs` (90 s by default), reporting `what` and
+ * the last error.
  */
 export async function until<T>(
   what: string,
@@ -26,7 +26,7 @@ export async function until<T>(
     const startedAt = performance.now();
     try {
       const value = await condition();
-      if (value !== undefined && value !== false) return value;
+      if (value) return value;
       last = undefined;
     } catch (error) {
       last = error;
@@ -37,4 +37,15 @@ export async function until<T>(
     const costMs = Math.min(performance.now() - startedAt, MAX_BACKOFF_MS);
     await sleep(Math.max(intervalMs, costMs));
   }
+}
+
+/** Repeats `action` until it does not throw, and returns its result, which may be empty. */
+export async function untilSucceeds<T>(
+  what: string,
+  action: () => Promise<T> | T,
+  timeoutMs?: number,
+  intervalMs?: number,
+): Promise<T> {
+  const attempt = async () => ({ result: await action() });
+  return (await until(what, attempt, timeoutMs, intervalMs)).result;
 }

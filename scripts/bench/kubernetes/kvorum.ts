@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import type { Host } from "../../../test/e2e/docker/host.ts";
-import { until } from "../../../test/support/until.ts";
+import { untilSucceeds } from "../../../test/support/until.ts";
 import type { ClusterHosts, Distribution } from "./cluster.ts";
 
 /** Describes a Kvorum cluster of one manager, whose workers use Docker Engine. */
@@ -42,7 +42,7 @@ async function start({ control, nodes, kubeconfig }: ClusterHosts): Promise<void
 }
 
 async function waitForAgent(host: Host): Promise<void> {
-  await until(`the agent on ${host.name} responds`, () => callAgent(host, "/_ping"));
+  await untilSucceeds(`the agent on ${host.name} responds`, () => callAgent(host, "/_ping"));
 }
 
 /** Calls the agent's Engine API, with POST if there is a body. Returns the response's body. */

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Host } from "../../../test/e2e/docker/host.ts";
-import { until } from "../../../test/support/until.ts";
+import { untilSucceeds } from "../../../test/support/until.ts";
 import type { ClusterHosts } from "./cluster.ts";
 
 export const CNI_DIRECTORY = "/usr/lib/cni";
@@ -34,7 +34,7 @@ export async function prepareNodes(hosts: ClusterHosts, archive: string): Promis
     writeKubeletConfig(node, directory);
     writeNetworkConfig(directory, `10.244.${at + 1}.0/24`);
     node.spawn("containerd", ["containerd", "--config", writeContainerdConfig(directory)]);
-    await until(`${node.name} has the images`, () =>
+    await untilSucceeds(`${node.name} has the images`, () =>
       node.command("ctr", "--namespace=k8s.io", "images", "import", images),
     );
   }

@@ -8,7 +8,7 @@ import { Cluster } from "../../support/cluster.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 
 const UNKNOWN_ID = "00000000-0000-0000-0000-000000000009";
 const SERVICE = '"Service":"web","ID":"web-$me","Port":80';
@@ -123,7 +123,7 @@ const REQUESTS: readonly (readonly [
     200,
     "PUT",
     "operator/autopilot/configuration",
-    '{"LastContactThreshold":"200.5ms","MaxTrailingLogs":250,"ServerStabilizationTime":"1.5ms"}',
+    '{"LastContactThreshold":"60000.5ms","MaxTrailingLogs":250,"ServerStabilizationTime":"1.5ms"}',
   ],
   [
     200,
@@ -163,6 +163,8 @@ const AREAS =
   /^\/v1\/(kv|txn|session|catalog|health|internal\/ui|query|status|operator|snapshot|coordinate)(\/|$)/;
 /** Routes not covered here: "method not allowed" handlers and service mesh stubs. */
 const EXCLUDED_ROUTES = /^(OPTIONS|\*) |gateway|ingress/;
+/** Reads whose result can change without a request from the test. */
+const CHANGING_READS = /stale|^(operator|usage|coordinate|health|internal\/ui)\//;
 /** Patterns that mask values that differ between servers or between writes. */
 const VOLATILE_PATTERNS = [
   [/[0-9a-f]{8}-[0-9a-f-]{27}/g, "UUID"],
@@ -175,14 +177,16 @@ const VOLATILE_PATTERNS = [
   [/(rpc error making call: )+/g, ""],
 ] as const;
 
-describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
+describe("a request to any agent of a cluster", { timeout: 400_000 }, () => {
   let cluster: Cluster;
   let agents: readonly (readonly [name: string, agent: ServerProcess])[];
   let client: ServerProcess;
   let directory: string;
 
   before(async () => {
-    cluster = await Cluster.form({ servers: 2, config: QUICK_GOSSIP });
+    // The agents must keep their roles, and with two servers a pause of either causes an election.
+    const config = { ...QUICK_GOSSIP, performance: { raft_multiplier: 8 } };
+    cluster = await Cluster.form({ servers: 2, config });
     directory = createTempDirectory("any-agent");
     const address = `${await freeLoopback()}.1`;
     client = new ServerProcess({
@@ -244,13 +248,17 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
 
   for (const request of REQUESTS) {
     const [status, method, path, body = ""] = request;
-    it(`returns ${status} on every agent: ${method} ${path} ${body}`, async () => {
+    const compare = async (): Promise<void> => {
       const responses: string[] = [];
       for (const [me, agent] of agents)
         responses.push(await getNormalizedResponse(me, agent, request));
       assert.match(responses[0] ?? "", new RegExp(`^${status} `));
       assert.deepEqual(responses.slice(1), [responses[0], responses[0]]);
-    });
+    };
+    // A stale read may lag, and health, usage and coordinates may change between two requests.
+    const isSettling = method === "GET" && CHANGING_READS.test(path);
+    it(`returns ${status} on every agent: ${method} ${path} ${body}`, () =>
+      isSettling ? untilSucceeds("the agents agree", compare, 30_000) : compare());
   }
 
   it("has a test case for every route that servers handle", () => {

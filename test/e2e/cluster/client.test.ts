@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { getSerfHealth, holdKey, isHeld, QUICK_GOSSIP } from "../../support/catalog.ts";
-import { Cluster } from "../../support/cluster.ts";
+import { Cluster, RAFT_MULTIPLIER } from "../../support/cluster.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
@@ -12,7 +12,7 @@ import { queryDns } from "../../unit/api/dns/client.ts";
 
 const SETTINGS = {
   ...QUICK_GOSSIP,
-  performance: { raft_multiplier: 1, leave_drain_time: "100ms" },
+  performance: { raft_multiplier: RAFT_MULTIPLIER, leave_drain_time: "100ms" },
 };
 
 describe("a client agent", { timeout: 400_000 }, () => {

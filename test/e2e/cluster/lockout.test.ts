@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { SimRandom } from "../../sim/engine/random.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import { Operator, usesKeyFile } from "./lockout/operator.ts";
 
 const SEED = Number(process.env["KVORUM_TEST_SEED"] ?? 1);
@@ -65,7 +65,7 @@ const STEP_TABLE: Readonly<Record<string, Step>> = {
   "rotate the CA": {
     run: ({ managers }, pick) => {
       const manager = pick(managers);
-      return until("the previous rotation has ended", () =>
+      return untilSucceeds("the previous rotation has ended", () =>
         manager.run(["swarm", "ca", "--rotate"]),
       );
     },

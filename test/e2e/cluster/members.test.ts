@@ -10,7 +10,7 @@ import {
   isHeld,
   QUICK_GOSSIP,
 } from "../../support/catalog.ts";
-import { Cluster, getVoterIds } from "../../support/cluster.ts";
+import { Cluster, getVoterIds, RAFT_MULTIPLIER } from "../../support/cluster.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
@@ -18,7 +18,7 @@ import { until } from "../../support/until.ts";
 
 const SETTINGS = {
   ...QUICK_GOSSIP,
-  performance: { raft_multiplier: 1, leave_drain_time: "100ms" },
+  performance: { raft_multiplier: RAFT_MULTIPLIER, leave_drain_time: "100ms" },
 };
 
 function findOtherServer(cluster: Cluster, than: ServerProcess): ServerProcess {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { getSerfHealth, QUICK_GOSSIP } from "../../support/catalog.ts";
-import { Cluster } from "../../support/cluster.ts";
+import { Cluster, RAFT_MULTIPLIER } from "../../support/cluster.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement, Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
@@ -14,7 +14,7 @@ import { until } from "../../support/until.ts";
 
 const SETTINGS = {
   ...QUICK_GOSSIP,
-  performance: { raft_multiplier: 1, leave_drain_time: "100ms" },
+  performance: { raft_multiplier: RAFT_MULTIPLIER, leave_drain_time: "100ms" },
 };
 const missing = findMissingNetworkRequirement();
 

@@ -59,13 +59,15 @@ describe("restarting servers", { timeout: 400_000 }, () => {
   it("lets a paused follower catch up without a restart or a leader change", async () => {
     // failed servers remain voters
     const autopilot = { server_stabilization_time: "100ms", cleanup_dead_servers: false };
-    await using cluster = await Cluster.form({ servers: 3, config: { autopilot } });
+    // A leader whose disk stalls steps down, which must not be mistaken for the follower's doing.
+    const performance = { raft_multiplier: 5 };
+    await using cluster = await Cluster.form({ servers: 3, config: { autopilot, performance } });
     const leader = await cluster.leader();
     const [follower] = await cluster.followers();
     assert(follower !== undefined);
     follower.freeze();
-    // Gossip needs a probe and a suspicion timeout to mark a member failed, which spans several
-    // election timeouts.
+    // Gossip needs a probe and a suspicion timeout to mark a member failed, which outlasts an
+    // election timeout.
     await until("the follower is marked failed", async () => {
       const members = (await leader.api.json("GET", "/v1/agent/members")) as readonly {
         readonly Name: string;

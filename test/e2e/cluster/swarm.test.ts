@@ -6,7 +6,7 @@ import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
-import { sleep, until } from "../../support/until.ts";
+import { sleep, until, untilSucceeds } from "../../support/until.ts";
 
 interface CliResult {
   readonly code: number | null;
@@ -310,7 +310,7 @@ describe("a swarm of three agents", { timeout: 400_000 }, () => {
     };
     await until("three tasks", () => allRun(3));
     for (const number of [1, 2, 3])
-      await until(`port of n${number}`, () => fetchPublishedPort(`${net}.${number}`));
+      await untilSucceeds(`port of n${number}`, () => fetchPublishedPort(`${net}.${number}`));
 
     using requests = new RequestLoop([1, 2, 3].map((number) => `${net}.${number}`));
     await runCommand(1, "service", "scale", "-d", "shop=5");

@@ -10,7 +10,7 @@ import { oldProgram } from "../../support/old-builds.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import { cli, readFormat, removeServices, waitUntilHealthy, withLogs } from "./upgrade-support.ts";
 import { readAllKeys, Writers } from "./writers.ts";
 
@@ -208,7 +208,7 @@ async function rotateKeys(swarm: Swarm): Promise<void> {
   const newKey = randomBytes(32).toString("base64");
   // A keyring operation fails if a member responds too late, and is safe to repeat.
   for (const flag of [`-install=${newKey}`, `-use=${newKey}`, `-remove=${oldKey}`])
-    await until(`keyring ${flag}`, () => swarm.run("keyring", flag));
+    await untilSucceeds(`keyring ${flag}`, () => swarm.run("keyring", flag));
 
   // The rotated keys must also work after a restart.
   const restarted = swarm.servers[1] ?? assert.fail();

@@ -4,7 +4,7 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import { missingForSite, PGBENCH_SUMS, readRecipe, Site } from "./bad-day/site.ts";
 import { buildPostgresArchive, POSTGRES_ENV } from "./postgres-cluster.ts";
 
@@ -96,7 +96,7 @@ describe("the manual's recipe", { timeout: 600_000 }, () => {
       const { service, create, update, readSums, checkHookRan } = DATABASES[heading];
       const name = `${heading.toLowerCase()}_${service}`;
       await deploy(heading);
-      await until("the tables exist", () => exec(name, create));
+      await untilSucceeds("the tables exist", () => exec(name, create));
       await exec(name, update, "--detach");
       await until("the updates run", async () => /[1-9]/.test(await exec(name, readSums)));
       const list = `kvorum volume ls --filter service=${name}`;
@@ -106,7 +106,7 @@ describe("the manual's recipe", { timeout: 600_000 }, () => {
         await site.shell(`kvorum volume restore --force $(${list} -q)`),
         /restored from/,
       );
-      const sums = await until("the database answers", () => exec(name, readSums));
+      const sums = await untilSucceeds("the database answers", () => exec(name, readSums));
       assert.match(sums, /^(-?[1-9]\d*)([|\t]\1)+$/);
       await exec(name, checkHookRan);
     });
@@ -119,7 +119,10 @@ describe("the manual's recipe", { timeout: 600_000 }, () => {
     await site.shell("kvorum service update -d --force sqlite_app");
     await until("it is missing", async () => /missing/.test(await site.shell("kvorum volume ls")));
     await site.shell("kvorum volume restore --missing");
-    assert.equal(await until("the database answers", () => exec("sqlite_app", readSums)), sums);
+    assert.equal(
+      await untilSucceeds("the database answers", () => exec("sqlite_app", readSums)),
+      sums,
+    );
   });
 
   it("replaces a recorded hook that fails, and no task starts before that", async (t) => {
@@ -136,6 +139,6 @@ describe("the manual's recipe", { timeout: 600_000 }, () => {
     assert.equal(await site.host("h1").engine("ps", "-qf", "name=sqlite_app"), "");
     await deploy("SQLite");
     await site.shell("kvorum volume confirm --hook $PWD/data");
-    await until("the task runs", () => exec("sqlite_app", DATABASES.SQLite.checkHookRan));
+    await untilSucceeds("the task runs", () => exec("sqlite_app", DATABASES.SQLite.checkHookRan));
   });
 });

@@ -6,7 +6,7 @@ import { after, before, describe, it } from "node:test";
 import type { ReportedProblem } from "../../../src/model/index.ts";
 import type { StoredBackup } from "../../../src/model/workload/index.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { sleep, until } from "../../support/until.ts";
+import { sleep, until, untilSucceeds } from "../../support/until.ts";
 import { missingForSite, PGBENCH_SUMS, readRecipe, Site } from "./bad-day/site.ts";
 import { type Activity, runClient, Visitor } from "./bad-day/visitor.ts";
 import { loadImages, missingForImages } from "./compose-week/images.ts";
@@ -90,7 +90,9 @@ describe("a site on a bad day", { timeout: 1_100_000 }, () => {
     site.write("postgres.env", variables.join("\n"));
     await startMachines();
     await site.shell("kvorum backup init; kvorum compose up -d --wait");
-    await until("the tables exist", () => runClient(site.host("h1").address, "pgbench", "-iq"));
+    await untilSucceeds("the tables exist", () =>
+      runClient(site.host("h1").address, "pgbench", "-iq"),
+    );
     databaseHost = await findVolumeHost();
     otherWorker = site.host(databaseHost.name === "h2" ? "h3" : "h2");
     visitor = new Visitor(site.host("h1").address);
@@ -186,7 +188,7 @@ describe("a site on a bad day", { timeout: 1_100_000 }, () => {
       kvorum compose up -d --build`);
     // The first answer counts, because the database must never serve the files as they were read.
     assert.match(
-      await until("the database answers", () => query(PGBENCH_SUMS)),
+      await untilSucceeds("the database answers", () => query(PGBENCH_SUMS)),
       /^(-?\d+)(\|\1){3}$/,
     );
     assert.ok((await countTransactions()) >= committed);

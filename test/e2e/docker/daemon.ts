@@ -16,7 +16,7 @@ import { promisify } from "node:util";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
 import { RunningProgram } from "../../support/processes.ts";
 import { findCurrentProgram, findPeerProgram } from "../../support/programs.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 
 const DOCKERD = "usr/sbin/dockerd";
 const DOCKER = "usr/bin/docker";
@@ -212,7 +212,7 @@ export class Daemon implements AsyncDisposable {
    * before retrying.
    */
   async startContainer(name: string, network: string): Promise<string> {
-    await until(
+    await untilSucceeds(
       `container ${name} starts`,
       async () => {
         try {

@@ -9,7 +9,7 @@ import type { StoredBackup } from "../../../src/model/workload/index.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, RunningProgram } from "../../support/processes.ts";
 import { findCurrentProgram } from "../../support/programs.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import { FAST_ELECTION_HCL } from "./host.ts";
 import {
   missingForPostgres,
@@ -93,6 +93,8 @@ class Site implements AsyncDisposable {
 
   async start(store: string): Promise<void> {
     const { cluster } = this;
+    // Nothing expires. At this interval, a slow machine would spend much of its time deleting
+    // snapshots, under an exclusive lock that the backups of volumes wait for.
     await cluster.startHosts(() => [
       `-hcl=${FAST_ELECTION_HCL}`,
       `-hcl=backup {
@@ -100,7 +102,7 @@ class Site implements AsyncDisposable {
         password_file = "${store}/password"
         environment_file = "${store}/s3.env"
         interval = "20s"
-        retain = 2
+        retain = 0
       }`,
     ]);
     const { address, namespace } = cluster.spare;
@@ -121,7 +123,7 @@ class Site implements AsyncDisposable {
 
   inPod(script: string): Promise<string> {
     const run = async (): Promise<string> => this.kubectl(`exec notes-0 -- sh -c '${script}'`);
-    return until("the pod runs a command", run, WAIT_MS, 500);
+    return untilSucceeds("the pod runs a command", run, WAIT_MS, 500);
   }
 
   async listBackups(): Promise<readonly StoredBackup[]> {
@@ -150,7 +152,7 @@ describe("a Compose project and a StatefulSet", { timeout: 900_000 }, () => {
     return cluster.shell("kvorum compose up -d");
   };
   const query = (sql: string): Promise<string> =>
-    until("the database answers", () => site.cluster.query(sql), WAIT_MS, 200);
+    untilSucceeds("the database answers", () => site.cluster.query(sql), WAIT_MS, 200);
 
   after(() => site[Symbol.asyncDispose]());
 
@@ -170,7 +172,7 @@ describe("a Compose project and a StatefulSet", { timeout: 900_000 }, () => {
     await compose("up", "-d");
     const sql = "create table orders as select 'from docker compose' as item";
     const create = (): Promise<string> => host.engine("exec", "shop-db-1", "psql", "-c", sql);
-    await until("the database takes a write", create, WAIT_MS, 500);
+    await untilSucceeds("the database takes a write", create, WAIT_MS, 500);
     await compose("down");
 
     await cluster.formSwarm();
@@ -260,7 +262,7 @@ describe("a Compose project and a StatefulSet", { timeout: 900_000 }, () => {
     const readDump = (): Promise<string> =>
       cluster.shell(`kvorum service exec shop_db cat ${POSTGRES_DATA}/dump.sql`);
     assert.match(
-      await until("the dump can be read", readDump, WAIT_MS, 500),
+      await untilSucceeds("the dump can be read", readDump, WAIT_MS, 500),
       /from docker compose/,
     );
     assert.equal(await site.inPod("cat /data/note /data/copy"), "remember\nremember\n");

@@ -6,7 +6,7 @@ import type { ClusterOverview } from "../../../src/model/index.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
 import { Host } from "./host.ts";
 import { Registry } from "./registry.ts";
@@ -184,7 +184,9 @@ describe("a node with a small disk", { timeout: 600_000 }, () => {
     engineCommand.push("--log-opt=max-size=3m");
     await on.startEngine();
     await on.startAgent();
-    await until("the service is created", () => create(on, "plain", "base:1", "sleep", "1000"));
+    await untilSucceeds("the service is created", () =>
+      create(on, "plain", "base:1", "sleep", "1000"),
+    );
     assert.deepEqual(await readLogOptions(on, "plain"), { "max-size": "3m" });
   });
 });

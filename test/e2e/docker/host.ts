@@ -29,9 +29,9 @@ export interface HostOptions {
   readonly agentFlags?: readonly string[];
 }
 
-/** Settings that speed up voter promotion and elections. */
+/** Settings that speed up voter promotion and elections, but tolerate a pause of a second. */
 export const FAST_ELECTION_HCL =
-  'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 1 }';
+  'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 3 }';
 
 /**
  * A script that sets up the host and then reaps orphaned processes as PID 1. The host is its own

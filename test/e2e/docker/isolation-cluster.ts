@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
 import { FAST_ELECTION_HCL, Host } from "./host.ts";
 
@@ -107,7 +107,7 @@ export class IsolationCluster implements AsyncDisposable {
   async apply(...items: readonly object[]): Promise<string> {
     const file = join(this.#directory, "objects.json");
     writeFileSync(file, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
-    return until("the objects are stored", () =>
+    return untilSucceeds("the objects are stored", () =>
       this.kubectl("apply", "--validate=false", "-f", file),
     );
   }

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createCa, issueCertificate } from "../../../src/lib/pki/index.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import type { Host } from "./host.ts";
 
 /** The program that `Pebble` needs and this machine lacks, if any. */
@@ -60,7 +60,7 @@ export class Pebble {
   async addRecord(host: string, address: string): Promise<void> {
     const body = JSON.stringify({ host, addresses: [address] });
     const url = `http://${this.#host.address}:8055/add-a`;
-    await until("the DNS server responds", () => this.curl("-d", body, url));
+    await untilSucceeds("the DNS server responds", () => this.curl("-d", body, url));
   }
 
   /** Runs curl on Pebble's host. By default it trusts only the certificates that Pebble issues. */

@@ -4,7 +4,7 @@ import { it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import { IDLE_SCRIPT, quickProbe } from "../../unit/agent/tasks/supervised.ts";
 import { buildBusyboxArchive, missingForEngine } from "./daemon.ts";
 import { Host } from "./host.ts";
@@ -79,7 +79,7 @@ it("updates catalog health from a readiness probe on an internal overlay network
   await untilHealth("passing");
   await host.stopAgent();
   await host.startAgent();
-  await until("the agent accepts changes", () => apply("other"), WAIT_MS);
+  await untilSucceeds("the agent accepts changes", () => apply("other"), WAIT_MS);
   await untilHealth("critical");
   await apply("ready");
   await untilHealth("passing");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import type { Host } from "./host.ts";
 import {
   assertReaches,
@@ -157,7 +157,7 @@ describe("reachability across real hosts", { timeout: 400_000 }, () => {
     const [target = ""] = /fd10:[\da-f:]+/.exec(await pong.run("ip -6 addr")) ?? [];
     const countEchoes = async (): Promise<number> =>
       Number(await pong.run("awk '$1 == \"Icmp6InEchos\" { print $2 }' /proc/net/snmp6"));
-    await until("the tasks reach each other", () => ping.run(`ping -c1 -W1 ${target}`));
+    await untilSucceeds("the tasks reach each other", () => ping.run(`ping -c1 -W1 ${target}`));
     const before = await countEchoes();
     await manager.engine(
       ...["run", "--rm", `--network=container:${ping.id}`, "--cap-add=NET_ADMIN", "busybox:1"],

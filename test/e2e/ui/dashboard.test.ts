@@ -13,7 +13,7 @@ import {
   TestApi,
 } from "../../support/kubernetes-api.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import { assertAccessible } from "./accessibility.ts";
 import { useBrowser } from "./fixture.ts";
 import { createScriptService, getUiUrl, send } from "./requests.ts";
@@ -139,7 +139,7 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
     await page.getByRole("row", { name: "shop.test/api HTTP route 8080" }).waitFor();
 
     const path = "/v1/engine/services/shop_web";
-    await until("the service is updated", async () => {
+    await untilSucceeds("the service is updated", async () => {
       const { Spec, Version } = (await send(server, `GET ${path}`)) as EngineService;
       Spec.TaskTemplate.ContainerSpec.Env = ["RELEASE=2"];
       return send(server, `POST ${path}/update?version=${Version.Index}`, Spec);

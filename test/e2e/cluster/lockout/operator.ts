@@ -6,7 +6,7 @@ import { DataEncryption } from "../../../../src/cluster/storage/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { findUnlockKey, Machine } from "../../../support/machine.ts";
-import { until } from "../../../support/until.ts";
+import { until, untilSucceeds } from "../../../support/until.ts";
 
 /** The prefix of every stored value. Tests search the disk for it to detect plaintext. */
 const VALUE_MARKER = "confidential-value";
@@ -188,7 +188,7 @@ export class Operator {
   }
 
   async #checkValues(member: Machine): Promise<void> {
-    const output = await until(`${member.name} can read`, () =>
+    const output = await untilSucceeds(`${member.name} can read`, () =>
       member.run(["kv", "get", "-recurse"]),
     );
     const expected = [...this.#values].map(([key, value]) => `${key}:${value}`).sort();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import type { RunningProgram } from "../../../support/processes.ts";
 import { PROGRAM } from "../../../support/programs.ts";
-import { until } from "../../../support/until.ts";
+import { until, untilSucceeds } from "../../../support/until.ts";
 import { CONSUL, type Host, ROOT_TOKEN, type Site } from "./site.ts";
 
 const TEXT = readFileSync(new URL("../../../../docs/guides/migration.md", import.meta.url), "utf8");
@@ -51,7 +51,7 @@ export class Guide {
     await this.run(host, "kvorum validate");
     // A Consul follower that forwards a snapshot request sometimes gets a connection reset.
     for (const command of ["kvorum migrate check", "consul snapshot save"])
-      await until(command, () => this.run(host, command));
+      await untilSucceeds(command, () => this.run(host, command));
     writeFileSync(this.#site.path("migration-policy.hcl"), this.#getFile(host, "key_prefix"));
     await this.run(host, "consul acl policy create");
     this.token =

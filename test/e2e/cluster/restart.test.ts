@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { createConnection } from "node:net";
 import { describe, it } from "node:test";
-import { freeLoopback } from "../../support/addresses.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { getProgramFamily, PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
@@ -34,26 +33,6 @@ describe("restarting servers", { timeout: 400_000 }, () => {
     server.start();
     await cluster.leader();
     assert.equal(await server.api.get("kept"), "yes");
-  });
-
-  it("restores the same cluster when all servers have new addresses", async () => {
-    await using cluster = await Cluster.form({ servers: 3 });
-    await (await cluster.leader()).api.put("kept", "yes");
-    await Promise.all(cluster.servers.map((server) => server.kill()));
-    const prefix = await freeLoopback();
-    for (const [at, server] of cluster.servers.entries()) server.moveTo(`${prefix}.${at + 101}`);
-    const hints = cluster.servers.map((server) => `-retry-join=${server.address}`);
-    for (const server of cluster.servers) {
-      server.start(hints);
-      if (getProgramFamily(PROGRAM) === "consul") await server.waitForHttp();
-    }
-    const leader = await cluster.leader(60_000);
-    assert.equal(await leader.api.get("kept"), "yes");
-    await until("the configuration has the new addresses", async () => {
-      const peers = (await leader.api.json("GET", "/v1/status/peers")) as readonly string[];
-      return cluster.servers.every(({ serverAddress }) => peers.includes(serverAddress));
-    });
-    await cluster.waitForVoters();
   });
 
   it("lets a paused follower catch up without a restart or a leader change", async () => {

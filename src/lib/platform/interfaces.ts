@@ -195,11 +195,11 @@ export interface FileSystem {
   replace(path: string, content: Uint8Array): Promise<void>;
   /** Renames a file and syncs the directory. Atomic within one directory. */
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file or directory tree. A missing path is not an error. */
+  /** Removes a file or directory tree durably. A missing path is not an error. */
   remove(path: string): Promise<void>;
   /**
-   * Creates a directory. With `private`, restricts access to the owner, even if the directory
-   * already exists.
+   * Creates a directory unless it exists, and makes it and its entries durable. With `private`,
+   * restricts access to the owner, even if the directory already exists.
    */
   makeDirectory(path: string, options?: { readonly private?: boolean }): Promise<void>;
   /** Returns the sorted entry names, or an empty list if the directory does not exist. */

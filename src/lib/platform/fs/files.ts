@@ -10,7 +10,7 @@ import {
   stat,
   statfs,
 } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import { getSystemErrorCode, KvorumError, wrapError } from "../../util/errors.ts";
 import type { DiskSpace, FileSystem, FileWriter } from "../interfaces.ts";
 import { lockDataDirectory } from "./directory-lock.ts";
@@ -20,6 +20,8 @@ import { lockDataDirectory } from "./directory-lock.ts";
  */
 const PRIVATE_FILE_MODE = 0o600;
 const PRIVATE_DIRECTORY_MODE = 0o700;
+/** The parent of a data directory may be unreadable, or on a read-only file system. */
+const UNSYNCABLE_CODES: ReadonlySet<unknown> = new Set(["EACCES", "EPERM", "EINVAL", "EROFS"]);
 
 /** The local file system. Failures have code `disk` and include the path. */
 export class LocalFileSystem implements FileSystem {
@@ -71,7 +73,9 @@ export class LocalFileSystem implements FileSystem {
   }
 
   async remove(path: string): Promise<void> {
-    await withDiskError("remove", path, () => rm(path, { recursive: true, force: true }));
+    await withDiskError("remove", path, async () => {
+      await unlessMissing(rm(path, { recursive: true }).then(() => syncDirectory(dirname(path))));
+    });
   }
 
   async makeDirectory(
@@ -83,8 +87,10 @@ export class LocalFileSystem implements FileSystem {
         recursive: true,
         mode: isPrivate ? PRIVATE_DIRECTORY_MODE : 0o755,
       });
-      if (first !== undefined) await syncDirectory(dirname(path));
-      else if (isPrivate) await restrictToOwner(path);
+      if (first === undefined && isPrivate) await restrictToOwner(path);
+      // Sync an existing directory too. A process that was killed before its sync leaves entries
+      // that the caller can see, but that a power loss would still undo.
+      await syncUpTo(resolve(path), dirname(resolve(first ?? path)));
     });
   }
 
@@ -132,6 +138,14 @@ async function restrictToOwner(path: string): Promise<void> {
 async function syncDirectory(path: string): Promise<void> {
   await using directory = await open(path, "r");
   await directory.sync();
+}
+
+/** Syncs a directory and its ancestors up to `top`, except those that cannot be synced at all. */
+async function syncUpTo(path: string, top: string): Promise<void> {
+  await syncDirectory(path).catch((error: unknown) => {
+    if (!UNSYNCABLE_CODES.has(getSystemErrorCode(error))) throw error;
+  });
+  if (path.length > top.length) await syncUpTo(dirname(path), top);
 }
 
 async function readFully(file: FileHandle, offset: number, length: number): Promise<Buffer> {

@@ -17,6 +17,8 @@ import { operatorFeature } from "./operations/operator.ts";
 import { archiveFeature, consulImportFeature } from "./operations/snapshots.ts";
 import { tenantsFeature } from "./operations/tenants.ts";
 import { slowTermsFeature } from "./slow-terms.ts";
+import { bitFlipsFeature } from "./storage/bit-flips.ts";
+import { encryptionFeature, keyRotationsFeature } from "./storage/encryption.ts";
 import { expiryFeature } from "./store/expiry.ts";
 import { storeFeature } from "./store/feature.ts";
 import { historyFeature } from "./store/key-history.ts";
@@ -32,6 +34,9 @@ export const FEATURES: readonly Feature[] = [
   historyFeature,
   clockRatesFeature,
   slowTicksFeature,
+  encryptionFeature,
+  keyRotationsFeature,
+  bitFlipsFeature,
   slowTermsFeature,
   engineFeature,
   engineFaultsFeature,

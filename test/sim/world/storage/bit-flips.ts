@@ -1,0 +1,73 @@
+import type { SimRandom } from "../../engine/random.ts";
+import type { Feature, World, WorldAgent } from "../interfaces.ts";
+
+const DAMAGE_EVERY_MS = 8_000;
+const MAX_UNNOTICED_MS = 5_000;
+const RECOVERS_WITHIN_MS = 300_000;
+
+/**
+ * Damages the synced Raft files of one server at a time. `StorageLedger` and the comparison of the
+ * replicas detect a server that uses the damaged bytes.
+ */
+export const bitFlipsFeature: Feature = {
+  name: "bit-flips",
+  share: 0.6,
+  requires: ["faults"],
+  // The damaged server must remain a minority, and its replacement must not lose volumes.
+  excludes: ["membership-changes", "workloads"],
+  minServers: 3,
+  create(world, random) {
+    const servers = world.agents.slice(0, world.plan.servers);
+    let isRecovering = false;
+    const attempt = async (): Promise<boolean> => {
+      if (isRecovering || !servers.every((server) => isVoter(world, server))) return false;
+      isRecovering = true;
+      const agent = random.pick(servers);
+      damageFile(world, agent, random);
+      await world.scheduler.sleep(random.between(0, MAX_UNNOTICED_MS));
+      await restartAndRecover(world, agent);
+      isRecovering = false;
+      return true;
+    };
+    return {
+      settings: () => ({ autopilot: { cleanup_dead_servers: false } }),
+      run: async () => world.repeatFault("bit-flips", DAMAGE_EVERY_MS, attempt),
+    };
+  },
+};
+
+function damageFile(world: World, { disk, name }: WorldAgent, random: SimRandom): void {
+  const paths = disk.listFiles(`${disk.dataDir}/raft`);
+  const path = random.pick(paths.filter((each) => !each.endsWith("peers.info")));
+  const damage = random.chance(0.8) ? "flipBit" : "zeroBlock";
+  world.scheduler.trace(`${name} disk is damaged: ${damage} ${path}`);
+  disk[damage](path);
+}
+
+/** Makes a server read its files, and waits until it runs as a voter again. */
+async function restartAndRecover(world: World, agent: WorldAgent): Promise<void> {
+  agent.crash(false);
+  agent.start();
+  const hasRecovered = (): boolean => {
+    replaceIfCorrupt(agent);
+    return isVoter(world, agent);
+  };
+  if (!(await world.until(hasRecovered, RECOVERS_WITHIN_MS)))
+    world.scheduler.fail("bit-flips", `${agent.name} has not recovered from a damaged file`);
+  agent.disk.isDamaged = false;
+}
+
+/** Acts as the operator, who lets a server that refuses to start join again as a new one. */
+function replaceIfCorrupt(agent: WorldAgent): void {
+  if (!agent.reportsCorruption) return;
+  agent.wipe();
+  agent.start();
+}
+
+/** Returns whether both the leader and the server itself count the server as a voter. */
+function isVoter(world: World, agent: WorldAgent): boolean {
+  return [world.leader(), agent].every((observer) => {
+    const members = observer?.server?.raft.status().configuration.servers ?? [];
+    return members.some(({ id, suffrage }) => id === agent.id && suffrage === "voter");
+  });
+}

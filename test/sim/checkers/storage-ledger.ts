@@ -20,7 +20,8 @@ export interface StorageWatcher {
 
 /**
  * Records what one server's storage has acknowledged, and checks that each later start loads all of
- * it unchanged. The obligation ends when the `raft` directory is removed or renamed.
+ * it unchanged. The obligation ends when the `raft` directory is removed or renamed, or when the
+ * server reports damage that a test has caused.
  */
 export class StorageLedger {
   /** Contiguous log entries. */
@@ -98,7 +99,10 @@ export class StorageLedger {
     this.#isDiscarded = () => directory.unlinks > unlinks;
   }
 
-  #findLoss({ hardState, entries, snapshot }: PersistedRaftState): string | undefined {
+  #findLoss({ hardState, entries, snapshot, damage }: PersistedRaftState): string | undefined {
+    // A refill would hide that a crash or a power loss has made the files unusable.
+    if (damage !== undefined)
+      return this.#disk.isDamaged ? undefined : `its files: ${damage.description}`;
     const { term, votedFor } = this.#hardState;
     if (hardState.term < term) return `term ${term}`;
     if (hardState.term === term && votedFor !== undefined && hardState.votedFor !== votedFor)

@@ -53,6 +53,13 @@ export const DURABILITY_CHECKS: Readonly<Record<string, Check>> = {
       },
       1,
     ),
+  "keeps its log if the power fails while the log is rewritten [slow]": (modules) =>
+    checkCrashPoints(
+      modules,
+      (machine) => machine.disk.losePower(),
+      SEEDS_PER_CRASH_POINT,
+      (machine) => machine.withStorage(rewriteLog),
+    ),
 };
 
 /** Creates a check that a power loss after `change` alters nothing. */
@@ -101,12 +108,13 @@ async function checkCrashPoints(
   modules: StorageModules,
   afterCrash: (machine: StorageMachine) => void | Promise<void>,
   seedsPerPoint = SEEDS_PER_CRASH_POINT,
+  run = runLifetime,
 ): Promise<void> {
   for (let seed = 0, hasFinished = false; !hasFinished; seed++) {
     const machine = new StorageMachine(modules, seed);
     machine.syncsUntilCrash = Math.floor(seed / seedsPerPoint);
     try {
-      hasFinished = await runLifetime(machine);
+      hasFinished = await run(machine);
       await afterCrash(machine);
       machine.syncsUntilCrash = Number.POSITIVE_INFINITY;
       await machine.withStorage(startTerm);
@@ -154,6 +162,13 @@ async function writeAndCompact(storage: RaftStorage): Promise<void> {
   await sink.write(CONTENT);
   await sink.commit();
   await storage.log.compact(meta.index);
+}
+
+async function rewriteLog(storage: RaftStorage): Promise<void> {
+  const { log, scrubber = assert.fail("there is no scrubber") } = storage;
+  await startTerm(storage);
+  await scrubber.rewriteLog({ ...(await log.load()), compactedTo: asLogIndex(0) });
+  await startTerm(storage);
 }
 
 function buildEntry(term: number, index: number): RaftLogEntry {

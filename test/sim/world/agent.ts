@@ -73,7 +73,6 @@ export class SimAgent implements WorldAgent, FaultTarget {
   readonly runs: Run[] = [];
   id: NodeId;
   run: Run | undefined;
-  reportsCorruption = false;
   /** The log version of the installed build, if it is an older one. Applies from the next start. */
   logVersion: number | undefined;
   readonly #world: WorldInternals;
@@ -206,7 +205,6 @@ export class SimAgent implements WorldAgent, FaultTarget {
     this.#recordOutage("replace");
     this.crash(true);
     this.disk.wipe();
-    this.reportsCorruption = false;
     this.id = asNodeId(generateUuid(this.#random));
   }
 
@@ -231,13 +229,11 @@ export class SimAgent implements WorldAgent, FaultTarget {
     try {
       await using started = await this.#boot(run);
       run.started = started;
-      this.reportsCorruption = false;
       this.#observeRaft();
       for (const recordEnd of this.#onUp.splice(0)) recordEnd();
       scheduler.trace(`${this.name} has stopped: ${await started.stopped}`);
     } catch (error) {
-      this.reportsCorruption = this.disk.isDamaged && hasCode(error, "corrupt");
-      if (!this.reportsCorruption && !hasCode(error, "disk")) throw error;
+      if (!isDiskError(error)) throw error;
       scheduler.trace(`${this.name} fails: ${error}`);
     }
     if (this.run !== run) return;
@@ -333,8 +329,8 @@ export class SimAgent implements WorldAgent, FaultTarget {
   }
 }
 
-/** Returns whether a start or a stop failed only with errors of this code. */
-function hasCode(error: unknown, code: KvorumError["code"]): boolean {
-  if (error instanceof AggregateError) return error.errors.every((each) => hasCode(each, code));
-  return error instanceof KvorumError && error.code === code;
+/** Returns whether a start or a stop failed only because of the disk. */
+function isDiskError(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.every(isDiskError);
+  return error instanceof KvorumError && error.code === "disk";
 }

@@ -123,8 +123,6 @@ export interface WorldAgent {
   /** The address for the real client library, which runs on virtual sockets and time. */
   readonly httpAddress: string;
   readonly disk: SimDisk;
-  /** Whether the agent refuses to start because its disk was damaged. */
-  readonly reportsCorruption: boolean;
   /** The current process, if any. */
   readonly run: AgentRun | undefined;
   readonly runs: readonly AgentRun[];

@@ -1,9 +1,11 @@
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import type { Feature, World, WorldAgent } from "../interfaces.ts";
 
 const DAMAGE_EVERY_MS = 8_000;
 const MAX_UNNOTICED_MS = 5_000;
 const RECOVERS_WITHIN_MS = 300_000;
+const UNUSED_FILE = /\/raft\/(peers\.info|damaged\/)/;
 
 /**
  * Damages the synced Raft files of one server at a time. `StorageLedger` and the comparison of the
@@ -11,10 +13,10 @@ const RECOVERS_WITHIN_MS = 300_000;
  */
 export const bitFlipsFeature: Feature = {
   name: "bit-flips",
-  share: 0.6,
+  share: 0.3,
   requires: ["faults"],
-  // The damaged server must remain a minority, and its replacement must not lose volumes.
-  excludes: ["membership-changes", "workloads"],
+  // The damaged server must remain a minority.
+  excludes: ["membership-changes"],
   minServers: 3,
   create(world, random) {
     const servers = world.agents.slice(0, world.plan.servers);
@@ -24,6 +26,7 @@ export const bitFlipsFeature: Feature = {
       isRecovering = true;
       const agent = random.pick(servers);
       damageFile(world, agent, random);
+      if (random.chance(0.5)) startScrub(world, agent);
       await world.scheduler.sleep(random.between(0, MAX_UNNOTICED_MS));
       await restartAndRecover(world, agent);
       isRecovering = false;
@@ -38,34 +41,33 @@ export const bitFlipsFeature: Feature = {
 
 function damageFile(world: World, { disk, name }: WorldAgent, random: SimRandom): void {
   const paths = disk.listFiles(`${disk.dataDir}/raft`);
-  const path = random.pick(paths.filter((each) => !each.endsWith("peers.info")));
+  const path = random.pick(paths.filter((each) => !UNUSED_FILE.test(each)));
   const damage = random.chance(0.8) ? "flipBit" : "zeroBlock";
   world.scheduler.trace(`${name} disk is damaged: ${damage} ${path}`);
   disk[damage](path);
+}
+
+/** Lets a running server repair its files from memory, which other faults may interrupt. */
+function startScrub({ scheduler }: World, agent: WorldAgent): void {
+  agent.run?.process.soon(() =>
+    agent.server?.raft.checkStorage().catch((error: unknown) => {
+      if (!(error instanceof KvorumError)) scheduler.failWith("bit-flips", error);
+    }),
+  );
 }
 
 /** Makes a server read its files, and waits until it runs as a voter again. */
 async function restartAndRecover(world: World, agent: WorldAgent): Promise<void> {
   agent.crash(false);
   agent.start();
-  const hasRecovered = (): boolean => {
-    replaceIfCorrupt(agent);
-    return isVoter(world, agent);
-  };
-  if (!(await world.until(hasRecovered, RECOVERS_WITHIN_MS)))
+  if (!(await world.until(() => isVoter(world, agent), RECOVERS_WITHIN_MS)))
     world.scheduler.fail("bit-flips", `${agent.name} has not recovered from a damaged file`);
   agent.disk.isDamaged = false;
 }
 
-/** Acts as the operator, who lets a server that refuses to start join again as a new one. */
-function replaceIfCorrupt(agent: WorldAgent): void {
-  if (!agent.reportsCorruption) return;
-  agent.wipe();
-  agent.start();
-}
-
-/** Returns whether both the leader and the server itself count the server as a voter. */
+/** Returns whether a server has all its data, and both it and the leader count it as a voter. */
 function isVoter(world: World, agent: WorldAgent): boolean {
+  if (agent.server?.raft.fault !== undefined) return false;
   return [world.leader(), agent].every((observer) => {
     const members = observer?.server?.raft.status().configuration.servers ?? [];
     return members.some(({ id, suffrage }) => id === agent.id && suffrage === "voter");

@@ -15,6 +15,8 @@ const RUNS = {
     `store old-version ${LOSSY}`,
     "store hung-disks blackouts small-batches",
     "store leaves force-leaves replacements small-logs",
+    "store key-rotations blackouts compactions",
+    "store bit-flips encryption crashes compactions",
   ],
   keys: [
     "mirrors key-history expiry acls small-logs",

@@ -2,23 +2,20 @@ import { Packr, RESET_BUFFER_MODE, Unpackr } from "msgpackr";
 import { KvorumError, wrapError } from "../errors.ts";
 import { checkMsgpack } from "./msgpack-check.ts";
 
-const packr = new Packr({
+const PACK_OPTIONS = {
   useRecords: false,
   mapsAsObjects: true,
   encodeUndefinedAsNil: false,
   int64AsType: "bigint",
-});
+  // Users choose the keys of metadata, so `toJSON` is data.
+  useToJSON: false,
+} as const;
+const packr = new Packr(PACK_OPTIONS);
 /**
  * Fallback encoder for objects with more than 65,535 keys, which the faster default encoder cannot
  * write.
  */
-const widePackr = new Packr({
-  useRecords: false,
-  mapsAsObjects: true,
-  encodeUndefinedAsNil: false,
-  int64AsType: "bigint",
-  variableMapSize: true,
-});
+const widePackr = new Packr({ ...PACK_OPTIONS, variableMapSize: true });
 const unpackr = new Unpackr({ useRecords: false, mapsAsObjects: true, int64AsType: "bigint" });
 /** Decoder for data with a `__proto__` key, which the default decoder would rename. */
 const mapUnpackr = new Unpackr({ useRecords: false, mapsAsObjects: false, int64AsType: "bigint" });

@@ -10,6 +10,11 @@ describe("MessagePack", () => {
     assert.equal(decodeMsgpack(first), "a".repeat(100_000));
   });
 
+  it("keeps keys that are named like the methods of objects", () => {
+    const meta = { constructor: "a", toJSON: "b", hasOwnProperty: "c", toString: "d" };
+    assert.deepEqual(decodeMsgpack(encodeMsgpack({ meta })), { meta });
+  });
+
   for (const value of [
     0,
     -1,

@@ -19,7 +19,7 @@ export interface ChildProcessOptions {
 type ChildProcessResult =
   | { readonly kind: "done" }
   | { readonly kind: "not-started"; readonly reason: string }
-  | { readonly kind: "failed"; readonly reason: string };
+  | { readonly kind: "failed"; readonly reason: string; readonly wasKilled: boolean };
 
 export interface ChildProcessHandle {
   /** `undefined` if the child did not start. */
@@ -75,6 +75,7 @@ function waitForExit(child: ChildProcess, program: string): Promise<ChildProcess
       else
         resolve({
           kind: "failed",
+          wasKilled: code === null,
           reason: code === null ? `signal: ${describeSignal(signal)}` : `exit status ${code}`,
         });
     });

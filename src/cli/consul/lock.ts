@@ -166,13 +166,13 @@ class LockRun {
     if (lock.lost.aborted)
       this.#terminal.error("The lock was lost, so the command is being stopped");
     if (typeof first === "string") this.#printVerbose(`${first}, killing child`);
-    // Leave the children of a successful command running, because it may have started a daemon.
-    else if (first.kind === "done") return false;
-    else
+    else if (first.kind !== "done")
       this.#terminal.error(
         `Error ${first.kind === "failed" ? "running" : "starting"} handler: ${first.reason}`,
       );
-    if (pid !== undefined) await stopProcessTree(pid, STOP_GRACE_MS);
+    // A command that exits may have started a daemon. A killed shell leaves its actual work behind.
+    const isUnfinished = typeof first === "string" || (first.kind === "failed" && first.wasKilled);
+    if (isUnfinished && pid !== undefined) await stopProcessTree(pid, STOP_GRACE_MS);
     return (await ended).kind !== "done";
   }
 

@@ -197,6 +197,14 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
     assert.match(out, /Lock lost, killing child\ntold\n/);
   });
 
+  it("leaves the daemon of a failed command running", async () => {
+    const proof = join(directory, "survived");
+    const daemon = `${waitForFileScript("released")}; touch ${proof}`;
+    await kvorum("lock", "l/daemon", `(${daemon}) >/dev/null 2>&1 & exit 1`).ended;
+    writeFileSync(join(directory, "released"), "");
+    await until("the daemon has continued", () => existsSync(proof));
+  });
+
   it("exits with 2 when the child fails and -child-exit-code is set", async () => {
     assert.deepEqual(await kvorum("lock", "-child-exit-code", "l/f", "exit 3").ended, {
       code: 2,

@@ -10,6 +10,8 @@ const POLL_MS = 100;
 const IDLE_POLL_MS = 3_600_000;
 /** How often the clock is recorded while timers exist. A restart loses the time since then. */
 const CHECKPOINT_MS = 5_000;
+/** How much faster one server's monotonic clock may run than another's. NTP causes up to 0.1%. */
+const MAX_CLOCK_DRIFT = 0.005;
 /** Keys per command. Later writes wait for the command, so it must take only milliseconds. */
 const MIN_BATCH_KEYS = 512;
 const MAX_BATCH_KEYS = 4_096;
@@ -22,6 +24,7 @@ export class KeyExpiry {
   readonly #context: ServerContext;
   /** The expiry clock minus this server's monotonic clock. */
   #offsetMs = 0;
+  #lastReading: { readonly clockId: string | undefined; readonly appliedAt: number } | undefined;
   /** Writes with a lifetime since the last batch. Batches grow by as much, in order to keep up. */
   #recentWrites = 0;
   #idleLoop: RecurringTask | undefined;
@@ -31,9 +34,19 @@ export class KeyExpiry {
     this.setClock();
   }
 
-  /** Continues from a recorded reading. It was taken earlier, so this can only delay an expiry. */
-  setClock(clockMs = readExpiryClock(this.#context.state.tables).clockMs): void {
-    this.#offsetMs = clockMs - this.#context.platform.clock.now();
+  /**
+   * Continues from a recorded reading. It was taken earlier, so this can only delay an expiry. Each
+   * reading of one clock is a lower bound for it, so a late one does not undo a better bound.
+   */
+  setClock(clockMs = readExpiryClock(this.#context.state.tables).clockMs, clockId?: string): void {
+    const now = this.#context.platform.clock.now();
+    const last = this.#lastReading;
+    const isSameClock = clockId !== undefined && clockId === last?.clockId;
+    const knownOffsetMs = isSameClock
+      ? this.#offsetMs - (now - last.appliedAt) * MAX_CLOCK_DRIFT
+      : Number.NEGATIVE_INFINITY;
+    this.#offsetMs = Math.max(clockMs - now, knownOffsetMs);
+    this.#lastReading = { clockId, appliedAt: now };
   }
 
   recordWrite(): void {
@@ -91,11 +104,12 @@ export class KeyExpiry {
   }
 
   async #proposeBatch(): Promise<void> {
-    const { state } = this.#context;
+    const { raft, state } = this.#context;
     const offsetMs = this.#offsetMs;
+    const clockId = `${raft.status().term}/${offsetMs}`;
     const limit = Math.min(MIN_BATCH_KEYS + this.#recentWrites, MAX_BATCH_KEYS);
     this.#recentWrites = 0;
-    const body = { clockMs: this.#readClock(), appliedIndex: state.lastIndex, limit };
+    const body = { clockMs: this.#readClock(), clockId, appliedIndex: state.lastIndex, limit };
     const index = unwrapWriteOutcome(await propose(this.#context, "kv.expire", body));
     // This server knows when it took its own reading, so the commit's duration is not lost.
     const isLatest = index > 0 && index === readExpiryClock(state.tables).index;

@@ -72,7 +72,7 @@ export function startLeaderTasks(
       case "key-timer":
         return keyExpiry.recordWrite();
       case "expiry-clock":
-        return keyExpiry.setClock(event.clockMs);
+        return keyExpiry.setClock(event.clockMs, event.clockId);
       case "lock-freed":
         return; // `StateEventPublisher` tracks lock delays on every server.
       case "happened":

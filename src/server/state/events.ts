@@ -19,7 +19,11 @@ export type StateEvent =
   | { readonly kind: "session-ended"; readonly id: string }
   /** A key was written with a lifetime. */
   | { readonly kind: "key-timer" }
-  | { readonly kind: "expiry-clock"; readonly clockMs: number }
+  | {
+      readonly kind: "expiry-clock";
+      readonly clockMs: number;
+      readonly clockId: string | undefined;
+    }
   /** Tombstones were created at this index. `kv.reap` deletes them later. */
   | { readonly kind: "tombstone"; readonly index: number }
   /** An event to record in the journal. */

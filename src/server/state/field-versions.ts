@@ -98,6 +98,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["expiresAfterMs"],
   ),
   ...declareRequired(7, ["catalog.keyTimers/"], ["key", "index", "deadlineMs"]),
+  "kv.expire/clockId": [9, "omit"],
 
   // Sessions. Without these fields, a lock passes on later, which is safe.
   "session.create/session.isLease": [7, "omit"],

@@ -22,6 +22,20 @@ describe("a key with a lifetime [slow]", () => {
       assert.ok(ms >= 15_000 && ms < 16_000, `${ms} ms`);
     }));
 
+  for (const seed of [1, 2, 3])
+    it(`expires on time after the followers stalled with a reading in flight (seed ${seed})`, () =>
+      runScenario({ seed, clients: 1 }, async (world, api) => {
+        await api.put("kv/k?expires-after=40s");
+        const startedAt = world.scheduler.now;
+        await world.scheduler.sleep(4_000);
+        await api.put("kv/other?expires-after=1h");
+        const leader = world.leader();
+        for (const server of world.servers) if (server !== leader) world.pause(server, 14_000);
+        await measureLifetime(world, 5_000, () => undefined);
+        const ms = world.scheduler.now - startedAt;
+        assert.ok(ms >= 40_000 && ms < 41_000, `${ms} ms`);
+      }));
+
   it("expires although the only server restarts more often", () =>
     runScenario({ seed: 1, servers: 1, clients: 1 }, async (world, api) => {
       await api.put("kv/k?expires-after=30s");

@@ -1,4 +1,4 @@
-import { integerSchema, record } from "../../../lib/util/schema.ts";
+import { integerSchema, optional, record, stringSchema } from "../../../lib/util/schema.ts";
 import { defineCommand } from "../command.ts";
 import type { CommandOutcome } from "../outcome.ts";
 import type { RestoreOptions } from "../restore/context.ts";
@@ -19,6 +19,8 @@ const CLOCK_INDEX_ROW = "kv-expiry.index";
 
 interface ExpireCommand {
   readonly clockMs: number;
+  /** Equal for readings between which the leader's clock was not set. It affects no table. */
+  readonly clockId?: string | undefined;
   /** The last command that the leader had applied when it read the clock. */
   readonly appliedIndex: number;
   /** Maximum number of timers to start, and of keys to delete. */
@@ -32,6 +34,7 @@ export const KV_EXPIRY_COMMANDS = {
     since: 7,
     body: record<ExpireCommand>({
       clockMs: integerSchema,
+      clockId: optional(stringSchema),
       appliedIndex: integerSchema,
       limit: integerSchema,
     }),
@@ -39,7 +42,7 @@ export const KV_EXPIRY_COMMANDS = {
       if (readExpiryClock(tx.tables).index > body.appliedIndex) return { kind: "done", value: 0 };
       tx.tables.indexes.rows.set(CLOCK_MS_ROW, body.clockMs);
       tx.tables.indexes.rows.set(CLOCK_INDEX_ROW, tx.index);
-      tx.emit({ kind: "expiry-clock", clockMs: body.clockMs });
+      tx.emit({ kind: "expiry-clock", clockMs: body.clockMs, clockId: body.clockId });
       tx.defer(runTimers(tx, body));
       return { kind: "done", value: tx.index };
     },

@@ -20,9 +20,22 @@ const MAX_CONFLICT_PAUSE_MS = 500;
 export interface KeyUpdate {
   /** Returns a key's value, including this attempt's writes, or `undefined` if it is absent. */
   get(key: string): Promise<Buffer | undefined>;
-  /** Sets a key's value when the attempt commits. The key's flags become 0. */
-  put(key: string, value: Uint8Array | string): void;
+  /**
+   * Sets a key's value when the attempt commits. The key's flags become 0. It becomes permanent
+   * unless `expiresAfter` is a lifetime, or `keep`, which restarts the lifetime that it has.
+   */
+  put(
+    key: string,
+    value: Uint8Array | string,
+    options?: { readonly expiresAfter?: string | undefined },
+  ): void;
   delete(key: string): void;
+}
+
+/** A write without a value deletes the key. */
+interface Write {
+  readonly value?: Buffer;
+  readonly expiresAfter?: string | undefined;
 }
 
 /**
@@ -39,33 +52,38 @@ export async function updateKeys<T>(
   for (let pauseMs = FIRST_CONFLICT_PAUSE_MS; ; pauseMs *= 2) {
     signal?.throwIfAborted();
     const reads = new Map<string, Promise<KvPair | undefined>>();
-    const writes = new Map<string, Buffer | undefined>();
+    const writes = new Map<string, Write>();
     let hasEnded = false;
-    const write = (key: string, value: Buffer | undefined): void => {
+    const write = (key: string, pending: Write): void => {
       if (hasEnded) warnOnce("A write after the end of its update has no effect. Add an await");
-      writes.set(key, value);
+      writes.set(key, pending);
+    };
+    const read = (key: string): Promise<KvPair | undefined> => {
+      // The read would drop the slash, and so return another key than the commit checks.
+      if (key.startsWith("/"))
+        throw new KvorumError("bad-request", `The key must not begin with a slash: ${key}`);
+      const pair =
+        reads.get(key) ?? kv.get(key, { ...options, expiry: true }).then(({ value }) => value);
+      reads.set(key, pair);
+      return pair;
     };
     const keys: KeyUpdate = {
-      async get(key) {
-        if (writes.has(key)) return writes.get(key);
-        // The read would drop the slash, and so return another key than the commit checks.
-        if (key.startsWith("/"))
-          throw new KvorumError("bad-request", `The key must not begin with a slash: ${key}`);
-        const read = reads.get(key) ?? kv.get(key, options).then(({ value }) => value);
-        reads.set(key, read);
-        return (await read)?.value;
-      },
-      put: (key, value) => write(key, toBytes(value)),
-      delete: (key) => write(key, undefined),
+      get: async (key) => (writes.get(key) ?? (await read(key)))?.value,
+      put: (key, value, lifetime) =>
+        write(key, { value: toBytes(value), expiresAfter: lifetime?.expiresAfter }),
+      delete: (key) => write(key, {}),
     };
     const attempt = asPromise(() => change(keys));
     // `change` may have thrown because a key changed between two of its reads.
     await attempt.catch(() => writes.clear());
-    const checks = await Promise.all(
-      [...reads].map(async ([key, read]) => buildCheck(key, await read)),
-    );
-    const operations = [...checks, ...[...writes].map(buildWrite)];
+    // Callbacks of reads that `change` did not await can still add writes.
+    await Promise.allSettled(reads.values());
     hasEnded = true;
+    const steps = await Promise.all([...writes].map(([key, each]) => buildWrite(key, each, read)));
+    const checks = await Promise.all(
+      [...reads].map(async ([key, pair]) => buildCheck(key, await pair)),
+    );
+    const operations = [...checks, ...steps];
     if (operations.length === 0) return attempt;
     const outcome = await runTransaction(client, operations, options);
     if (outcome.committed) return attempt;
@@ -85,6 +103,12 @@ function buildCheck(key: string, pair: KvPair | undefined): KvOperation {
   return { verb: "check-index", key, index: pair.modifyIndex };
 }
 
-function buildWrite([key, value]: readonly [string, Buffer | undefined]): KvOperation {
-  return value === undefined ? { verb: "delete", key } : { verb: "set", key, value };
+async function buildWrite(
+  key: string,
+  { value, expiresAfter: lifetime }: Write,
+  read: (key: string) => Promise<KvPair | undefined>,
+): Promise<KvOperation> {
+  if (value === undefined) return { verb: "delete", key };
+  const expiresAfter = lifetime === "keep" ? (await read(key))?.expiresAfter : lifetime;
+  return { verb: "set", key, value, ...(expiresAfter !== undefined && { expiresAfter }) };
 }

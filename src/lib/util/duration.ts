@@ -85,6 +85,11 @@ export function tryParseDurationMs(text: string): number | undefined {
   }
 }
 
+/** Converts the days at the start of a duration to hours, which is Go's largest unit. */
+export function convertDaysToHours(text: string): string {
+  return text.replace(/^([\d.]+)d/, (_, days: string) => `${Number(days) * 24}h`);
+}
+
 /** Like `parseDuration`, but throws the result of `toError` if the text is invalid. */
 export function requireDuration(text: string, toError: (cause: Error) => Error): Nanoseconds {
   try {

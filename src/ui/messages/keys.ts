@@ -49,6 +49,13 @@ export const KV_MESSAGES = {
   noTextDiff: { en: "Binary value.", ru: "Двоичное значение.", zh: "二进制值。" },
   size: { en: "Size", ru: "Размер", zh: "大小" },
   changedAtIndex: { en: "Changed at index", ru: "Индекс изменения", zh: "修改索引" },
+  keyLifetime: { en: "Lifetime", ru: "Срок жизни", zh: "有效期" },
+  afterLastWrite: {
+    en: "{time} after the last write",
+    ru: "{time} после последней записи",
+    zh: "最后一次写入后 {time}",
+  },
+  permanentKey: { en: "Permanent", ru: "Бессрочно", zh: "永久" },
   createdAtIndex: { en: "Created at index", ru: "Индекс создания", zh: "创建索引" },
   lockedBy: { en: "Locked by", ru: "Заблокирован", zh: "锁定者" },
   sessionOnNode: {

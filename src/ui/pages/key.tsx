@@ -15,6 +15,7 @@ interface Entry {
   readonly Key: string;
   readonly Value: string | null;
   readonly Flags: number;
+  readonly ExpiresAfter?: string | undefined;
   readonly Session?: string;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
@@ -52,7 +53,7 @@ const ACTION_TEXTS = {
  */
 export function KvEditorPage({ name }: { readonly name: string }) {
   const live = useLiveQuery(
-    [buildKeyApiPath(name)],
+    [buildKeyApiPath(name, "expiry")],
     ([entries]) => (entries as readonly Entry[])[0],
   );
   return (
@@ -62,18 +63,19 @@ export function KvEditorPage({ name }: { readonly name: string }) {
       <LoadingBoundary live={live} missing={t("noSuchKey")}>
         {(entry) => (entry === undefined ? null : <Value entry={entry} />)}
       </LoadingBoundary>
-      <Versions name={name} index={live.value?.ModifyIndex ?? 0} />
+      <Versions name={name} current={live.value} />
     </>
   );
 }
 
 async function write(
-  { Key, Flags }: Pick<Entry, "Key" | "Flags">,
+  { Key, Flags, ExpiresAfter }: Pick<Entry, "Key" | "Flags" | "ExpiresAfter">,
   body: string | Uint8Array<ArrayBuffer>,
   index: number,
 ): Promise<boolean> {
+  const lifetime = ExpiresAfter ? `&expires-after=${encodeURIComponent(ExpiresAfter)}` : "";
   return (
-    await fetchJson<boolean>(buildKeyApiPath(Key, `cas=${index}&flags=${Flags}`), {
+    await fetchJson<boolean>(buildKeyApiPath(Key, `cas=${index}&flags=${Flags}${lifetime}`), {
       method: "PUT",
       body,
     })
@@ -167,6 +169,12 @@ function Value({ entry }: { readonly entry: Entry }) {
       <PropertyList
         of={[
           [t("size"), formatBytes(decodeBase64(entry.Value ?? "").length)],
+          [
+            t("keyLifetime"),
+            entry.ExpiresAfter
+              ? t("afterLastWrite", { time: entry.ExpiresAfter })
+              : t("permanentKey"),
+          ],
           [t("changedAtIndex"), String(entry.ModifyIndex)],
           [t("createdAtIndex"), String(entry.CreateIndex)],
           [
@@ -221,14 +229,21 @@ function Editor({
 }
 
 /** Lists the key's history. Each earlier value can be restored. */
-function Versions({ name, index }: { readonly name: string; readonly index: number }) {
+function Versions({
+  name,
+  current,
+}: {
+  readonly name: string;
+  readonly current: Entry | undefined;
+}) {
+  const index = current?.ModifyIndex ?? 0;
   const path = buildKeyApiPath(name, `limit=${MAX_VERSIONS + 1}`);
   const versionsPath = path.replace("v1/kv/", "v1/kv-history/versions/");
   const versions = useFetchedList<Version>(versionsPath, String(index));
   const [run, error] = useMutation();
   const restore = ({ Value = "", Flags = 0 }: Version): void =>
     run(async () =>
-      (await write({ Key: name, Flags }, decodeBase64(Value), index))
+      (await write({ ...current, Key: name, Flags }, decodeBase64(Value), index))
         ? undefined
         : t("changedMeanwhile"),
     );

@@ -100,6 +100,18 @@ describe("the web UI", { timeout: 600_000 }, () => {
     assert.match(at.url(), /\/services\/orders\/instances\/n1\/orders\/health-checks$/);
   });
 
+  it("shows a key's lifetime, and keeps it in an edit", async (t) => {
+    const at = await open(t, "dc1/kv");
+    if (at === undefined) return;
+    await put("kv/debugging?expires-after=1h", "on");
+    await at.getByRole("link", { name: "debugging" }).click();
+    await at.getByRole("button", { name: "Edit" }).click();
+    await at.getByRole("textbox", { name: "New value" }).fill("verbose");
+    await at.getByRole("button", { name: "Save" }).click();
+    await at.locator("pre.value", { hasText: "verbose" }).waitFor();
+    await at.getByText("1h0m0s after the last write").waitFor();
+  });
+
   it("does not overwrite a concurrent change to a key, and supports undo", async (t) => {
     const at = await open(t, "dc1/kv");
     if (at === undefined) return;

@@ -291,6 +291,11 @@ const kvExpiringPutRoute: Route = {
   ...kvPutRoute,
   path: "/v1/expiry/kv/*key",
   description: "Write a key. Agents that would ignore `expires-after` lack this route",
+  handle(call, context) {
+    if (call.query.has("ttl") && !call.query.has("expires-after"))
+      throw new BadRequestError("A key has no ttl parameter. Use expires-after");
+    return kvPutRoute.handle(call, context);
+  },
 };
 
 export const kvRoutes: readonly Route[] = [

@@ -30,7 +30,13 @@ describe("lifetimes, indexes and pages of keys [slow]", () => {
       assert.equal((await send(`${method} expiry/kv/l/a`, undefined, "")).status, 403);
   });
 
+  it("takes a lifetime in days", async () => {
+    await kvorum("kv put -expires-after=7d12h week 1");
+    assert.equal((await json("GET expiry/kv/week")).ExpiresAfter, "180h0m0s");
+  });
+
   it("rejects invalid lifetimes", async () => {
+    assert.equal((await send("PUT expiry/kv/bad?ttl=3s")).status, 400);
     for (const text of ["", "0", "-1s", "30", "1s&acquire=x"]) {
       assert.equal((await send(`PUT kv/bad?expires-after=${text}`)).status, 400, text);
       const ops = [{ KV: { Verb: "set", Key: "bad", ExpiresAfter: text } }];

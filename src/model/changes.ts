@@ -57,14 +57,25 @@ export interface BatchWriteConflict {
 
 /** The data that a change stream follows. */
 export type ChangeSubject =
-  | { readonly kind: "kv"; readonly prefix: ByteString }
+  | {
+      readonly kind: "kv";
+      readonly prefix: ByteString;
+      /** Reports each deleted key by itself, with its last entry. */
+      readonly withPrevious?: boolean | undefined;
+    }
   | { readonly kind: "service"; readonly service: string };
 
 export type WatchedRow = KvEntry | InstanceWithChecks;
 
 export type ChangeOp =
   | { readonly op: "set"; readonly row: WatchedRow }
-  | { readonly op: "delete-key"; readonly key: ByteString }
+  | {
+      readonly op: "delete-key";
+      readonly key: ByteString;
+      /** Set if the store deleted the key by itself. */
+      readonly cause?: "expiry" | "session";
+      readonly previous?: KvEntry;
+    }
   | { readonly op: "delete-tree"; readonly prefix: ByteString }
   | { readonly op: "delete-instance"; readonly node: string; readonly id: string };
 
@@ -77,12 +88,20 @@ export interface ChangeEvent {
 /** Why the client of a change stream needs a listing. */
 export type ResetReason = "start" | "too-old" | "restored" | "permissions";
 
-export interface ChangePage {
-  /** The events are complete up to this index, from which the next read continues. */
+/** Identifies a state of the store, also across restores and clusters. */
+export interface StreamPosition {
   readonly index: number;
+  /** Absent before log version 9, and for clients that know only an index. */
+  readonly epoch?: string | undefined;
+}
+
+/** The events up to a position, from which the next read continues. */
+export interface ChangePage extends StreamPosition {
   readonly events: readonly ChangeEvent[];
   /** Identifies the versions of the caller's token, roles and policies. */
   readonly permissions: string;
   /** Set if the changes up to `index` are not available. */
   readonly reset?: ResetReason;
+  /** With `reset`: the permission without which the caller sees nothing of the subject. */
+  readonly missingPermission?: string;
 }

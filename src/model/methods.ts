@@ -273,13 +273,18 @@ export const RPC_METHODS = {
     { ...KV_READ, readFloor: "changes" },
     {
       subject: discriminatedUnion<ChangeSubject>("kind", {
-        kv: record<ChangeSubject & { kind: "kv" }>({ kind: oneOf("kv"), prefix: byteStringSchema }),
+        kv: record<ChangeSubject & { kind: "kv" }>({
+          kind: oneOf("kv"),
+          prefix: byteStringSchema,
+          withPrevious: optional(booleanSchema),
+        }),
         service: record<ChangeSubject & { kind: "service" }>({
           kind: oneOf("service"),
           service: stringSchema,
         }),
       }),
       after: nonNegativeIntSchema,
+      epoch: optional(stringSchema),
       permissions: optional(stringSchema),
     },
     returns<ChangePage>(),

@@ -19,6 +19,7 @@ type Op =
 
 interface EventData {
   readonly Index: number;
+  readonly Epoch?: string;
   readonly Reason: string;
   readonly Status: number;
   readonly Entries: readonly Row[];
@@ -36,6 +37,9 @@ export class ChangeMirror {
   readonly changes: (readonly Op[])[] = [];
   /** The index that `rows` reflect, or 0 during a listing. */
   index = 0;
+  /** The rest of the last event ID, if the path has `?epoch`. */
+  idSuffix = "";
+  epoch: string | undefined;
   /** The status of the last response, or of its `end` event. */
   status = 0;
   isSynced = false;
@@ -59,7 +63,7 @@ export class ChangeMirror {
     this.isSynced = false;
     const headers = {
       "x-consul-token": token,
-      "last-event-id": this.index,
+      "last-event-id": `${this.index}${this.idSuffix}`,
       "accept-encoding": "gzip",
     };
     const sent = request({ ...target, path: this.#path, headers }, (response) => {
@@ -83,8 +87,11 @@ export class ChangeMirror {
   }
 
   #receive(event: string): void {
-    const [, name, id, json = ""] = /^event: (\w+)\n(?:id: (\d+)\n)?data: (.*)$/.exec(event) ?? [];
+    const [, name, id, suffix = "", json = ""] =
+      /^event: (\w+)\n(?:id: (\d+)(-\w+)?\n)?data: (.*)$/.exec(event) ?? [];
     const data = JSON.parse(json) as EventData;
+    if (id !== undefined) this.idSuffix = suffix;
+    this.epoch = data.Epoch ?? this.epoch;
     if (name === "end") this.status = data.Status;
     if (name === "list") for (const row of data.Entries) this.rows.set(getRowKey(row), row);
     if (name === "reset") {

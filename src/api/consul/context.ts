@@ -67,6 +67,7 @@ export function createHttpContext({
     config,
     platform,
     log: platform.log.logger.named("http"),
+    clientLimits,
     routes: HTTP_API_ROUTES,
     writes: new WriteQueue(platform.clock, config.datacenter),
   };

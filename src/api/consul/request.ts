@@ -19,6 +19,7 @@ export interface RequestTransportInfo {
    * this is missing.
    */
   readonly request?: IncomingMessage | undefined;
+  readonly response?: ServerResponse | undefined;
   /**
    * Returns the first value of a header, or an empty string if it is absent. `name` must be
    * lowercase.
@@ -112,6 +113,10 @@ export class NodeHttpTransportInfo implements RequestTransportInfo {
 
   get request(): IncomingMessage {
     return this.#request;
+  }
+
+  get response(): ServerResponse {
+    return this.#response;
   }
 
   get method(): string {

@@ -1,6 +1,7 @@
 import type { Logger } from "../../lib/platform/index.ts";
 import type { MaybeAsync } from "../../lib/util/async/maybe-async.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
+import type { PerClientLimiter } from "./connections/client-limits.ts";
 import type { AgentAclService, HttpConfig, HttpOptions } from "./interfaces.ts";
 import type { HttpApiRequest } from "./request.ts";
 import type { RouteResponse } from "./responses/route-response.ts";
@@ -11,6 +12,7 @@ export type RouteContext = Pick<
   HttpOptions,
   "backend" | "agent" | "callers" | "cache" | "config" | "platform"
 > & {
+  readonly clientLimits: PerClientLimiter;
   readonly writes: WriteQueue;
   readonly access: AgentAclService;
   /**

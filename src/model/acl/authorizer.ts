@@ -21,6 +21,8 @@ export interface Authorizer {
   allowsGlobal(resource: GlobalResource, access: "read" | "write"): boolean;
   /** Checks write access to every key under the prefix, taking more specific rules into account. */
   allowsWriteUnder(prefix: string): boolean;
+  /** Reports whether the token may read at least one name that starts with the prefix. */
+  allowsAnyReadUnder(resource: NamedResource, prefix: string): boolean;
   /** Checks access to the intentions whose destination is this service. */
   allowsIntentions(service: string, access: "read" | "write"): boolean;
   /** Whether the token may save and restore snapshots. */
@@ -107,6 +109,20 @@ export class LayeredAuthorizer implements Authorizer {
       this.#areKeyRulesWritable("exact", prefix) &&
       this.#areKeyRulesWritable("prefixes", prefix);
     return isAllowed || this.#deny("key_prefix", prefix, "write");
+  }
+
+  allowsAnyReadUnder(resource: NamedResource, prefix: string): boolean {
+    const allowsPrefix = (name: string): boolean =>
+      this.#decide(this.#findPrefix(resource, name), "read");
+    if (allowsPrefix(prefix)) return true;
+    for (const { tables } of this.#layers) {
+      const rules = tables.get(resource);
+      for (const [name] of rules?.prefixes ?? [])
+        if (name.startsWith(prefix) && allowsPrefix(name)) return true;
+      for (const [name] of rules?.exact ?? [])
+        if (name.startsWith(prefix) && this.allows(resource, name, "read")) return true;
+    }
+    return this.#deny(`${resource}_prefix`, prefix, "read");
   }
 
   allowsIntentions(service: string, access: "read" | "write"): boolean {

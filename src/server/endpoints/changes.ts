@@ -32,8 +32,8 @@ const MAX_VISITED_ROWS = 8_192;
 const MAX_EVENT_OPS = 8_192;
 const MAX_EVENT_BYTES = 8 * 1024 * 1024;
 
-/** Returns the operation that a client sees, `undefined` for none, or `relist` if it cannot tell. */
-type ChangeSelector = (change: Change) => ChangeOp | "relist" | undefined;
+/** Returns the operations that a client sees, `undefined` for none, or `relist` if it cannot tell. */
+type ChangeSelector = (change: Change) => readonly ChangeOp[] | "relist" | undefined;
 
 /**
  * Returns the subject's changes after an index. As a blocking query, it also returns when the
@@ -54,14 +54,17 @@ export function readChanges(
   const changedIndex = getSubjectIndex(state, subject, watch);
   watch?.add(state.hub, "topic", WATCH_TOPICS.changeLog);
   const index = Math.max(1, after, state.lastIndex);
-  const empty: ChangePage = { index, permissions, events: [] };
+  const empty: ChangePage = { index, epoch: state.epoch || undefined, permissions, events: [] };
   const reset = (reason: ResetReason): IndexedResult<ChangePage> => ({
     index,
-    value: { ...empty, reset: reason },
+    value: { ...empty, reset: reason, ...findMissingPermission(subject, authorizer) },
   });
 
   if (after === 0) return reset("start");
-  if (after < getRestoreIndex(state.tables)) return reset("restored");
+  const isOtherHistory = request.epoch
+    ? request.epoch !== state.epoch
+    : after < getRestoreIndex(state.tables);
+  if (isOtherHistory) return reset("restored");
   const isResuming = request.permissions === undefined;
   const hasNewPermissions = isResuming
     ? (version?.index ?? 0) > after
@@ -75,12 +78,25 @@ export function readChanges(
 
   const select =
     subject.kind === "kv"
-      ? selectKeys(subject.prefix, authorizer)
+      ? selectKeys(subject, authorizer, log, after)
       : selectInstances(subject.service, authorizer);
   const found = collectEvents(log, after, changedIndex, select);
   if (found === undefined) return reset("too-old");
-  const value = { index: found.stoppedAt ?? index, permissions, events: found.events };
+  const value = { ...empty, index: found.stoppedAt ?? index, events: found.events };
   return { index: value.index, value };
+}
+
+/** Explains why the subject looks empty. It consults only the rules, so it reveals no data. */
+function findMissingPermission(
+  subject: ChangeSubject,
+  authorizer: Authorizer,
+): Pick<ChangePage, "missingPermission"> {
+  const isReadable =
+    subject.kind === "kv"
+      ? authorizer.allowsAnyReadUnder("key", subject.prefix)
+      : authorizer.allows("service", subject.service, "read") &&
+        authorizer.allowsAnyReadUnder("node", "");
+  return isReadable ? {} : { missingPermission: authorizer.lastDenial };
 }
 
 /** Returns an index that no change to the subject exceeds, and watches the subject. */
@@ -113,11 +129,13 @@ function collectEvents(
     const index = log.getIndex(position);
     const ops: ChangeOp[] = [];
     for (; position < end && log.getIndex(position) === index; position++) {
-      const op = select(log.get(position));
-      if (op === undefined) continue;
-      if (op === "relist") return undefined;
-      ops.push(op);
-      bytes += MIN_LIGHT_ROW_BYTES + estimateSizeBySampling(op);
+      const selected = select(log.get(position));
+      if (selected === undefined) continue;
+      if (selected === "relist") return undefined;
+      for (const op of selected) {
+        ops.push(op);
+        bytes += MIN_LIGHT_ROW_BYTES + estimateSizeBySampling(op);
+      }
       if (ops.length > MAX_EVENT_OPS || bytes > MAX_EVENT_BYTES) return undefined;
     }
     if (ops.length > 0) events.push({ index, ops });
@@ -127,28 +145,53 @@ function collectEvents(
   return { events };
 }
 
-function selectKeys(prefix: ByteString, authorizer: Authorizer): ChangeSelector {
+function selectKeys(
+  { prefix, withPrevious = false }: ChangeSubject & { readonly kind: "kv" },
+  authorizer: Authorizer,
+  log: ChangeLog,
+  afterIndex: number,
+): ChangeSelector {
   const canRead = (key: string): boolean => authorizer.allows("key", key, "read");
+  const showsPrevious = withPrevious && log.showsOldValues;
   let hiddenRows = 0;
+  let isPurged: boolean | undefined;
   const selectTree = (tree: TreeChange): ReturnType<ChangeSelector> => {
     const deleted = prefix.startsWith(tree.prefix) ? prefix : tree.prefix;
     if (!deleted.startsWith(prefix)) return undefined;
+    const ops: ChangeOp[] = [];
     // The name of the prefix is revealed only to a client that could read a key under it.
-    for (const [key] of tree.before.entries(deleted)) {
+    for (const [key, previous] of tree.before.entries(deleted)) {
       if (!key.startsWith(deleted)) break;
-      if (canRead(key)) return { op: "delete-tree", prefix: deleted };
-      if (++hiddenRows > MAX_VISITED_ROWS) return "relist";
+      if (!canRead(key)) hiddenRows++;
+      else if (showsPrevious) ops.push({ op: "delete-key", key: previous.key, previous });
+      else return [{ op: "delete-tree", prefix: deleted }];
+      if (hiddenRows > MAX_VISITED_ROWS || ops.length > MAX_EVENT_OPS) return "relist";
     }
-    return undefined;
+    if (ops.length === 0) return undefined;
+    // A purge does not erase the entries of a deleted tree from the log.
+    isPurged ??= hasPurge(log, afterIndex, prefix);
+    return isPurged ? "relist" : ops;
   };
   return (change) => {
     if (change.kind === "tree") return selectTree(change);
     if (change.kind !== "key" && change.kind !== "erased") return undefined;
     if (!change.key.startsWith(prefix) || !canRead(change.key)) return undefined;
     if (change.kind !== "key") return "relist";
-    const { key, after } = change;
-    return after === undefined ? { op: "delete-key", key } : { op: "set", row: after };
+    const { key, after, cause } = change;
+    if (after !== undefined) return [{ op: "set", row: after }];
+    const previous = showsPrevious ? change.before : undefined;
+    return [{ op: "delete-key", key, ...(cause && { cause }), ...(previous && { previous }) }];
   };
+}
+
+/** Reports whether the history of a key under the prefix may have been purged after an index. */
+function hasPurge(log: ChangeLog, afterIndex: number, prefix: ByteString): boolean {
+  for (let position = log.findAfter(afterIndex); position < log.end; position++) {
+    const change = log.get(position);
+    if (change.kind !== "purge") continue;
+    if (change.key.startsWith(prefix) || prefix.startsWith(change.key)) return true;
+  }
+  return false;
 }
 
 function selectInstances(name: string, authorizer: Authorizer): ChangeSelector {
@@ -160,8 +203,8 @@ function selectInstances(name: string, authorizer: Authorizer): ChangeSelector {
     const { instance, after } = change;
     if (instance.service.toLowerCase() !== foldedName) return undefined;
     if (after !== undefined && canRead(after.node.node, after.service.service))
-      return { op: "set", row: after };
+      return [{ op: "set", row: after }];
     const { node, service, id } = instance;
-    return canRead(node, service) ? { op: "delete-instance", node, id } : undefined;
+    return canRead(node, service) ? [{ op: "delete-instance", node, id }] : undefined;
   };
 }

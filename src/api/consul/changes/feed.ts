@@ -1,10 +1,10 @@
 import { type Clock, sleepUnlessAborted, TimeSlicer } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { ChangePage } from "../../../model/index.ts";
+import type { ChangePage, StreamPosition } from "../../../model/index.ts";
 import { createSharedChunk } from "../responses/event-stream.ts";
 import type { SharedChunk } from "../responses/route-response.ts";
-import { formatPage, isFromOldServer, type RowWriter } from "./events.ts";
+import { type EventFormat, formatPage, isFromOldServer } from "./events.ts";
 import type { ChangeSource } from "./source.ts";
 
 /** A feed that fails for longer than a few elections ends, so that clients try another agent. */
@@ -28,8 +28,10 @@ export interface FeedSubscriber {
 export interface FeedOptions {
   readonly clock: Clock;
   readonly source: ChangeSource;
-  readonly writeRow: RowWriter;
-  /** The agent's running feeds, by the ID of their source. */
+  readonly format: EventFormat;
+  /** Equal for feeds that send the same bytes. */
+  readonly id: string;
+  /** The agent's running feeds, by ID. */
   readonly feeds: Map<string, ChangeFeed>;
   /** The servers' current position, at which a new feed starts. */
   readonly head: ChangePage;
@@ -45,7 +47,7 @@ export class ChangeFeed {
 
   /** Adds a subscriber to the source's feed, which is started if necessary. */
   static subscribe(options: FeedOptions, subscriber: FeedSubscriber): ChangeFeed {
-    const feed = options.feeds.get(options.source.id) ?? new ChangeFeed(options);
+    const feed = options.feeds.get(options.id) ?? new ChangeFeed(options);
     feed.#subscribers.add(subscriber);
     return feed;
   }
@@ -53,7 +55,7 @@ export class ChangeFeed {
   private constructor(options: FeedOptions) {
     this.#options = options;
     this.#last = options.head;
-    options.feeds.set(options.source.id, this);
+    options.feeds.set(options.id, this);
     const followed = this.#follow().catch((error: unknown) => {
       this.#close();
       if (!(error instanceof KvorumError)) throw error;
@@ -64,9 +66,9 @@ export class ChangeFeed {
     });
   }
 
-  /** The index at which the next batch starts. */
-  get index(): number {
-    return this.#last.index;
+  /** The position at which the next batch starts. */
+  get position(): StreamPosition {
+    return this.#last;
   }
 
   unsubscribe(subscriber: FeedSubscriber): void {
@@ -76,17 +78,17 @@ export class ChangeFeed {
 
   #close(): void {
     if (this.#stop.signal.aborted) return;
-    this.#options.feeds.delete(this.#options.source.id);
+    this.#options.feeds.delete(this.#options.id);
     this.#stop.abort();
     this.#cancelRead?.();
   }
 
   async #follow(): Promise<void> {
     while (!this.#stop.signal.aborted) {
-      const after = this.index;
+      const after = this.#last.index;
       const page = await this.#readWithRetries();
       this.#last = page;
-      const chunk = createSharedChunk(formatPage(page, after, this.#options.writeRow));
+      const chunk = createSharedChunk(formatPage(page, after, this.#options.format));
       const batch = { after, page, chunk };
       await this.#notify((subscriber) => subscriber.deliver(batch));
     }

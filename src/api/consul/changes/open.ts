@@ -1,12 +1,14 @@
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
-import {
-  type ChangePage,
-  type ChangeSubject,
-  type ReadOptions,
-  type RpcBackend,
-  writeInstanceWithChecks,
-  writeKvEntry,
+import type {
+  ChangePage,
+  ChangeSubject,
+  ReadOptions,
+  RpcBackend,
+  StreamPosition,
 } from "../../../model/index.ts";
+import { HTTP_STATUS_BY_ERROR_CODE } from "../errors.ts";
+import type { HttpApiRequest } from "../request.ts";
 import {
   bytesResponse,
   type EventStreamBody,
@@ -14,45 +16,64 @@ import {
   textResponse,
 } from "../responses/route-response.ts";
 import type { RouteContext } from "../route.ts";
-import { needsWanTranslation, translateInstanceAddresses } from "../translate-addresses.ts";
 import {
+  type EventFormat,
+  formatEndEvent,
   isFromOldServer,
   OLD_SERVERS_MESSAGE,
   OLD_SERVERS_STATUS,
-  type RowWriter,
 } from "./events.ts";
 import type { ChangeFeed } from "./feed.ts";
 import { ChangeSource } from "./source.ts";
 import { ChangeWatcher } from "./watcher.ts";
 
+const CONTENT_TYPE = "text/event-stream; charset=utf-8";
 const HEADERS = ["Cache-Control", "no-store", "X-Accel-Buffering", "no"];
 
 const getFeeds = memoizeByObject((_backend: RpcBackend) => new Map<string, ChangeFeed>());
 
-/** Responds with a stream that starts after `options.minIndex`, once a server has authorized it. */
+interface StreamRequest {
+  readonly subject: ChangeSubject;
+  readonly options: ReadOptions;
+  readonly after: StreamPosition;
+  readonly format: EventFormat;
+}
+
+/** Responds with a stream, once a server has authorized it. */
 export async function openChangeStream(
-  context: RouteContext,
-  subject: ChangeSubject,
-  options: ReadOptions,
+  call: HttpApiRequest,
+  { backend, platform, clientLimits }: RouteContext,
+  { subject, options, after, format }: StreamRequest,
 ): Promise<RouteResponse> {
-  const { backend, platform } = context;
   const source = new ChangeSource(backend, subject, options);
   let head: ChangePage;
   try {
-    head = await source.read(0);
+    if (call.source.response) clientLimits.admitStream(call.source.response);
+    head = await source.read({ index: 0 });
   } catch (error) {
-    if (!isFromOldServer(error)) throw error;
-    return textResponse(OLD_SERVERS_STATUS, OLD_SERVERS_MESSAGE);
+    if (isFromOldServer(error)) return textResponse(OLD_SERVERS_STATUS, OLD_SERVERS_MESSAGE);
+    // An `EventSource` reconnects after a stream has ended, but never after an error status.
+    const isEventSource = call.header("accept") === "text/event-stream";
+    if (!isEventSource || !isTransient(error)) throw error;
+    return bytesResponse(CONTENT_TYPE, Buffer.from(formatEndEvent(error)), HEADERS);
   }
-  const isRemote = needsWanTranslation(context, options.datacenter);
-  const writeRow: RowWriter = (row) =>
-    "key" in row
-      ? writeKvEntry(row)
-      : writeInstanceWithChecks(isRemote ? translateInstanceAddresses(row) : row);
-  const feed = { clock: platform.clock, source, writeRow, feeds: getFeeds(backend), head };
+  const feed = {
+    id: source.id + JSON.stringify(format),
+    clock: platform.clock,
+    source,
+    format,
+    feeds: getFeeds(backend),
+    head,
+  };
   const body: EventStreamBody = {
     sharesChunks: true,
-    listen: (sink) => new ChangeWatcher(feed, sink, options.minIndex),
+    listen: (sink) => new ChangeWatcher(feed, sink, after),
   };
-  return bytesResponse("text/event-stream; charset=utf-8", body, HEADERS);
+  return bytesResponse(CONTENT_TYPE, body, HEADERS);
+}
+
+function isTransient(error: unknown): boolean {
+  if (!(error instanceof KvorumError)) return false;
+  const status = HTTP_STATUS_BY_ERROR_CODE[error.code];
+  return status === 429 || status >= 500;
 }

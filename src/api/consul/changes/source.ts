@@ -7,6 +7,7 @@ import type {
   MethodRequest,
   ReadOptions,
   RpcBackend,
+  StreamPosition,
   WatchedRow,
 } from "../../../model/index.ts";
 import { STREAM_HEARTBEAT_MS } from "../limits.ts";
@@ -31,18 +32,18 @@ export class ChangeSource {
     this.id = JSON.stringify([subject, this.#options]);
   }
 
-  /** Returns the changes after an index without waiting. For 0, returns the current index. */
-  read(after: number): Promise<ChangePage> {
+  /** Returns the changes after a position without waiting. For index 0, returns the current one. */
+  read({ index: after, epoch }: StreamPosition): Promise<ChangePage> {
     const options = { ...this.#options, minAppliedIndex: after };
-    return this.#call({ subject: this.#subject, after, options });
+    return this.#call({ subject: this.#subject, after, epoch, options });
   }
 
   /** Waits for the page that follows `previous`. It is empty if a heartbeat is due first. */
   readNext(previous: ChangePage, onCancel: OnCancel): Promise<ChangePage> {
-    const { index: after, permissions } = previous;
+    const { index: after, epoch, permissions } = previous;
     const maxStaleMs = Math.min(this.#options.maxStaleMs ?? MAX_STALE_MS, MAX_STALE_MS);
     const options = { ...this.#options, maxStaleMs, minIndex: after, minAppliedIndex: after };
-    return this.#call({ subject: this.#subject, after, permissions, options }, onCancel);
+    return this.#call({ subject: this.#subject, after, epoch, permissions, options }, onCancel);
   }
 
   /** Returns all rows, and an index of at least `minAppliedIndex` at which they were current. */
@@ -70,10 +71,11 @@ export class ChangeSource {
     try {
       return (await toAwaitable(this.#backend.call("Changes.Read", request, onCancel))).value;
     } catch (error) {
+      // A server refuses an index that is ahead of it before it compares epochs.
       const isFromOtherCluster =
         error instanceof KvorumError && error.detail === UNKNOWN_INDEX_DETAIL;
       if (!isFromOtherCluster || request.after === 0) throw error;
-      return { ...(await this.read(0)), reset: "restored" };
+      return { ...(await this.read({ index: 0 })), reset: "restored" };
     }
   }
 }

@@ -1,13 +1,13 @@
 import { runPageStep } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import type { ChangePage, ResetReason } from "../../../model/index.ts";
+import type { ChangePage, ResetReason, StreamPosition } from "../../../model/index.ts";
 import type { EventStreamWriter } from "../responses/route-response.ts";
 import {
   formatEndEvent,
-  formatIndexEvent,
   formatListEvent,
   formatPage,
   formatResetEvent,
+  formatSyncedEvent,
 } from "./events.ts";
 import { type ChangeBatch, ChangeFeed, type FeedOptions, type FeedSubscriber } from "./feed.ts";
 
@@ -24,27 +24,29 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
   readonly #sink: EventStreamWriter;
   readonly #feed: ChangeFeed;
   #state: "behind" | "live" | "closed" = "behind";
-  /** The client has been sent every change up to this index. */
+  /** The client has been sent every change up to this position. */
   #index: number;
-  /** Set if the client needs a listing, which must be at least as new as `index`. */
-  #reset: { readonly reason: ResetReason; readonly index: number } | undefined;
+  #epoch: string | undefined;
+  /** Set if the client needs a listing, which must be at least as new as `page`. */
+  #reset: { readonly reason: ResetReason; readonly page: ChangePage } | undefined;
   #pending: ChangeBatch[] = [];
   #pendingBytes = 0;
   #cancelListing: (() => void) | undefined;
 
-  /** Starts the stream after `index`, or with a listing if that is 0. */
-  constructor(options: FeedOptions, sink: EventStreamWriter, index: number) {
+  /** Starts the stream after a position, or with a listing if its index is 0. */
+  constructor(options: FeedOptions, sink: EventStreamWriter, { index, epoch }: StreamPosition) {
     this.#options = options;
     this.#sink = sink;
     this.#index = index;
+    this.#epoch = epoch;
     this.#feed = ChangeFeed.subscribe(options, this);
     runInBackground(this.#start(), (error) => this.fail(error));
   }
 
   deliver(batch: ChangeBatch): void {
     const { after, page, chunk } = batch;
-    const isNext = this.#state === "live" && after === this.#index && page.reset === undefined;
-    if (isNext && this.#sink.writeShared(chunk)) {
+    const isNext = after === this.#index && page.epoch === this.#epoch && page.reset === undefined;
+    if (this.#state === "live" && isNext && this.#sink.writeShared(chunk)) {
       this.#index = page.index;
       return;
     }
@@ -54,7 +56,7 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
       while (this.#pendingBytes > MAX_PENDING_BYTES || this.#pending.length > MAX_PENDING_BATCHES)
         this.#takePending();
     } else {
-      this.#reset = { reason: page.reset, index: page.index };
+      this.#reset = { reason: page.reset, page };
       this.#pending = [];
       this.#pendingBytes = 0;
     }
@@ -78,25 +80,33 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
     return this.#state === "closed" || this.#reset !== undefined;
   }
 
+  get #position(): StreamPosition {
+    return { index: this.#index, epoch: this.#epoch };
+  }
+
   async #start(): Promise<void> {
-    const { head, source } = this.#options;
+    const { head, source, format } = this.#options;
     // The servers also validate an index that is not behind, because it may be another cluster's.
-    do await this.#sendPage(this.#index === 0 ? head : await source.read(this.#index));
+    do await this.#sendPage(this.#index === 0 ? head : await source.read(this.#position));
     while (!this.#isInterrupted && this.#index < head.index);
-    await this.#send(() => formatIndexEvent("synced", this.#index));
+    await this.#send(() => formatSyncedEvent(this.#position, format));
     await this.#catchUp();
   }
 
   async #catchUp(): Promise<void> {
+    const { source } = this.#options;
     while (this.#state === "behind") {
       const next = this.#pending[0];
+      const feed = next ? { index: next.after, epoch: next.page.epoch } : this.#feed.position;
+      const isSameEpoch = feed.epoch === this.#epoch;
       if (this.#reset !== undefined) {
-        await this.#sendListing(this.#reset.reason, this.#reset.index);
-      } else if (this.#index < (next?.after ?? this.#feed.index)) {
-        await this.#sendPage(await this.#options.source.read(this.#index));
+        await this.#sendListing(this.#reset.reason, this.#reset.page);
+      } else if (isSameEpoch && this.#index < feed.index) {
+        await this.#sendPage(await source.read(this.#position));
       } else if (next !== undefined) {
         this.#takePending();
-        await this.#sendPage(next.page);
+        // Only the servers know which of two epochs is current.
+        await this.#sendPage(isSameEpoch ? next.page : await source.read(this.#position));
       } else {
         this.#state = "live";
       }
@@ -107,29 +117,33 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
     this.#pendingBytes -= this.#pending.shift()?.chunk.framed.length ?? 0;
   }
 
-  async #sendListing(reason: ResetReason, minIndex: number): Promise<void> {
-    const { source, writeRow } = this.#options;
+  async #sendListing(reason: ResetReason, page: ChangePage): Promise<void> {
+    const { source, format } = this.#options;
     this.#reset = undefined;
     await this.#send(() => formatResetEvent(reason));
     if (this.#isInterrupted) return;
-    const listing = await source.list(minIndex, (cancel) => {
+    const listing = await source.list(page.index, (cancel) => {
       this.#cancelListing = cancel;
     });
     this.#cancelListing = undefined;
     using pages = listing.pages;
+    let { missingPermission } = page;
     while (!this.#isInterrupted) {
       const rows = await pages.next();
       if (rows === undefined) break;
-      await this.#send(() => formatListEvent(rows, writeRow));
+      if (rows.length > 0) missingPermission = undefined;
+      await this.#send(() => formatListEvent(rows, format));
     }
     this.#index = listing.index;
-    await this.#send(() => formatIndexEvent("synced", listing.index));
+    this.#epoch = page.epoch;
+    await this.#send(() => formatSyncedEvent(this.#position, format, missingPermission));
   }
 
   async #sendPage(page: ChangePage): Promise<void> {
-    if (page.reset !== undefined) this.#reset ??= { reason: page.reset, index: page.index };
-    await this.#send(() => formatPage(page, this.#index, this.#options.writeRow));
+    if (page.reset !== undefined) this.#reset ??= { reason: page.reset, page };
+    await this.#send(() => formatPage(page, this.#index, this.#options.format));
     this.#index = Math.max(this.#index, page.index);
+    this.#epoch = page.epoch;
   }
 
   /** Encodes events in the shared time slice, and waits until the client has accepted them. */

@@ -1,6 +1,12 @@
-import type { Server } from "node:http";
+import type { Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { Clock, Counter, Gauge, Metrics } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Counter,
+  type Gauge,
+  type Metrics,
+  setKeptAlive,
+} from "../../../lib/platform/index.ts";
 import { TokenBucket } from "../../../lib/util/async/token-bucket.ts";
 import { unmapIpv4Address } from "../../../lib/util/net/ip.ts";
 import { ClientLimitError } from "../errors.ts";
@@ -8,9 +14,13 @@ import type { ClientLimitSettings } from "../interfaces.ts";
 import { CLIENT_PRUNE_INTERVAL_MS, TRAFFIC_ACCOUNTING_INTERVAL_MS } from "../limits.ts";
 import { ExcessConnections } from "./excess-connections.ts";
 
+const STREAM_RETRY_MS = 1_000;
+
 interface Client {
   /** The client's open connections, each with the number of bytes counted so far. */
   readonly sockets: Map<Socket, number>;
+  /** The connections that carry a change stream. */
+  readonly streams: Set<Socket>;
   readonly requests: TokenBucket;
   readonly bytes: TokenBucket;
   /** When the client's traffic was last counted. */
@@ -86,6 +96,26 @@ export class PerClientLimiter {
       throw this.#createLimitError("requests", client.requests.waitMs);
   }
 
+  /**
+   * Counts a connection as a change stream until it closes. Streams have an allowance of
+   * their own, so that they leave room for other requests. Throws `ClientLimitError` beyond it.
+   */
+  admitStream(response: ServerResponse): void {
+    const { socket } = response.req;
+    const client = this.#clients.get(unmapIpv4Address(socket.remoteAddress ?? ""));
+    if (client === undefined || socket.destroyed) return;
+    const { connections } = this.#settings;
+    if (connections > 0 && client.streams.size >= connections) {
+      this.#exceeded.connections.add(1);
+      const message = `Too many change streams: limits.http_max_conns_per_client is ${connections}`;
+      throw new ClientLimitError(message, STREAM_RETRY_MS);
+    }
+    client.streams.add(socket);
+    // Otherwise the connection would return to the other allowance without being admitted.
+    setKeptAlive(response, false);
+    socket.once("close", () => client.streams.delete(socket));
+  }
+
   #createLimitError(limit: "requests" | "bytes", waitMs: number): ClientLimitError {
     this.#exceeded[limit].add(1);
     return new ClientLimitError(
@@ -98,7 +128,10 @@ export class PerClientLimiter {
     const address = unmapIpv4Address(socket.remoteAddress ?? "");
     const client = this.#clients.get(address);
     const { connections } = this.#settings;
-    const isFull = connections > 0 && client !== undefined && client.sockets.size >= connections;
+    const isFull =
+      connections > 0 &&
+      client !== undefined &&
+      client.sockets.size - client.streams.size >= connections;
     if (isFull && !this.excess.evictIdle(client.sockets.keys())) {
       this.#exceeded.connections.add(1);
       this.excess.refuse(socket, connections);
@@ -116,6 +149,7 @@ export class PerClientLimiter {
     const { requests, bytes } = this.#settings;
     return {
       sockets: new Map([[socket, 0]]),
+      streams: new Set(),
       requests: new TokenBucket(toBucketRate(requests), this.#clock),
       bytes: new TokenBucket(toBucketRate(bytes), this.#clock),
       countedAt: 0,

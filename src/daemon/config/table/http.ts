@@ -96,7 +96,7 @@ export const UI_SETTINGS = {
 export const LIMIT_SETTINGS = {
   httpMaxConnsPerClient: intSetting(
     "limits.http_max_conns_per_client",
-    "Maximum number of HTTP connections per client address, or 0 for no limit.",
+    "Maximum number of HTTP connections per client address, or 0 for no limit. An address can also have as many change streams.",
     {
       default: 200,
       reloads: true,

@@ -1,4 +1,4 @@
-import type { ChangeSubject } from "../../../../model/index.ts";
+import type { ChangeSubject, StreamPosition } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { parseReadOptions, READ_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
@@ -10,6 +10,7 @@ import {
   type RouteContext,
   type RouteParameter,
 } from "../../route.ts";
+import { needsWanTranslation } from "../../translate-addresses.ts";
 import { requirePathParam } from "../catalog.ts";
 
 /** A client that sends one of these would mistake the stream for a filtered one. */
@@ -17,13 +18,24 @@ const SELECTION_PARAMETERS = ["tag", "passing", "filter", "node-meta", "near"];
 
 const STREAM_PARAMETERS: readonly RouteParameter[] = [
   queryParam("index", "integer", "Resume after this index, instead of listing the current state"),
-  { name: "Last-Event-ID", in: "header", kind: "integer", description: "Overrides `index`" },
+  queryParam(
+    "epoch",
+    "text",
+    "The epoch of `index`. Even if empty, it adds the epoch to event IDs",
+  ),
+  {
+    name: "Last-Event-ID",
+    in: "header",
+    kind: "text",
+    description: "Overrides `index` and `epoch`",
+  },
   ...READ_PARAMETERS.filter(({ name }) => name === "dc" || name === "stale"),
 ];
 
 const RESPONSES = {
   200: "Server-sent events: `reset` and `list` for the current state, `synced`, then a `change` for each transaction, `progress` while nothing changes, and `end` with an error",
   400: "A parameter is invalid",
+  429: "The client's address has too many streams",
   501: "A server is too old to stream changes",
 };
 
@@ -32,9 +44,17 @@ export const changeRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/changes/kv/*prefix",
     description: "Stream the keys under a prefix, and then each change to them",
-    parameters: [pathParam("prefix", "The key prefix, which may be empty"), ...STREAM_PARAMETERS],
+    parameters: [
+      pathParam("prefix", "The key prefix, which may be empty"),
+      queryParam("previous", "presence", "Report each deleted key by itself, with its last entry"),
+      queryParam("expiry", "presence", "Add ExpiresAfter to the entries of keys that expire"),
+      ...STREAM_PARAMETERS,
+    ],
     responses: RESPONSES,
-    handle: (call, context) => streamChanges(call, context, { kind: "kv", prefix: call.rest }),
+    handle(call, context) {
+      const withPrevious = call.query.has("previous");
+      return streamChanges(call, context, { kind: "kv", prefix: call.rest, withPrevious });
+    },
   },
   {
     method: "GET",
@@ -60,9 +80,24 @@ async function streamChanges(
       `A change stream does not support "${selection}": filter in the client`,
     );
   const options = parseReadOptions(call, context);
-  const lastId = call.header("last-event-id");
-  if (!/^\d{0,15}$/.test(lastId)) throw createBadRequestError("Last-Event-ID must be an index");
-  const minIndex = lastId === "" ? options.minIndex : Number(lastId);
+  const after = parsePosition(call, options.minIndex);
+  const format = {
+    hasEpochInIds: call.query.has("epoch"),
+    hasLifetimes: call.query.has("expiry"),
+    translatesAddresses: needsWanTranslation(context, options.datacenter),
+  };
   const { openChangeStream } = await import("../../changes/open.ts");
-  return openChangeStream(context, subject, { ...options, minIndex });
+  return openChangeStream(call, context, { subject, options, after, format });
+}
+
+function parsePosition(call: HttpApiRequest, queryIndex: number): StreamPosition {
+  const queryEpoch = call.query.get("epoch");
+  if (!/^([0-9a-f]{12})?$/.test(queryEpoch))
+    throw createBadRequestError("epoch must be empty, or the Epoch of an event");
+  const lastId = call.header("last-event-id");
+  if (lastId === "") return { index: queryIndex, epoch: queryEpoch || undefined };
+  const [, index, epoch] = /^(\d{1,15})(?:-([0-9a-f]{12}))?$/.exec(lastId) ?? [];
+  if (index === undefined)
+    throw createBadRequestError("Last-Event-ID must be an index, or the ID of an event");
+  return { index: Number(index), epoch };
 }

@@ -22,9 +22,19 @@ const manifest = {
   private: main.private,
   type: "module",
   engines: main.engines,
-  // All supported versions of Node can `require` an ES module.
+  // For TypeScript's `node10` resolution, which ignores `exports`.
+  main: "./client.cjs",
+  types: "./types/client.d.ts",
   exports: {
-    ".": { types: "./types/client.d.ts", default: "./client.js" },
+    ".": {
+      // Node itself can `require` the ES module, so a program gets one copy of the error classes.
+      require: {
+        types: "./types/client.d.ts",
+        "module-sync": "./client.js",
+        default: "./client.cjs",
+      },
+      default: { types: "./client.d.ts", default: "./client.js" },
+    },
     "./package.json": "./package.json",
   },
 };
@@ -32,21 +42,29 @@ const manifest = {
 const target = resolve(process.argv[2] ?? join(root, "release"));
 const work = mkdtempSync(join(tmpdir(), "kvorum-client-"));
 try {
-  const { metafile } = await build({
+  const options = {
     absWorkingDir: root,
     entryPoints: ["src/client.ts"],
     outdir: work,
     bundle: true,
-    splitting: true,
     platform: "node",
     target: "node20",
-    format: "esm",
     plugins: [directImports()],
     logLevel: "warning",
-    metafile: true,
+  };
+  const { metafile } = await build({ ...options, format: "esm", splitting: true, metafile: true });
+  await build({
+    ...options,
+    format: "cjs",
+    outExtension: { ".js": ".cjs" },
+    // Jest supports `import()` only with an experimental flag.
+    supported: { "dynamic-import": false },
   });
   const inputs = Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs));
   writeDeclarations("client.ts", join(work, "types"));
+  // An ES module can import CommonJS declarations in every module mode, but not the reverse.
+  writeFileSync(join(work, "types/package.json"), '{ "type": "commonjs" }\n');
+  writeFileSync(join(work, "client.d.ts"), 'export * from "./types/client.js";\n');
   writeFileSync(join(work, "LICENSE"), noticesOf(root, inputs, [readSource("LICENSE")]));
   writeFileSync(join(work, "README.md"), readSource("packaging/client/README.md"));
   writeFileSync(join(work, "package.json"), JSON.stringify(manifest, undefined, 2));

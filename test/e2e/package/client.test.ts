@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
+import ts from "typescript";
 import * as library from "../../../src/index.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
@@ -65,7 +66,7 @@ describe("the client-only package installed in an empty directory", () => {
     for (const file of files) writeFileSync(join(cwd, file), PROGRAM);
     const compilerOptions = {
       target: "es2022",
-      module: "nodenext",
+      module: "node16",
       strict: true,
       types: ["node"],
       typeRoots: [join(ROOT, "node_modules/@types")],
@@ -75,9 +76,33 @@ describe("the client-only package installed in an empty directory", () => {
     await run(process.execPath, join(ROOT, "node_modules/typescript/bin/tsc"));
     await using agent = await library.startAgent();
     const { startAgent: _start, loadConfig: _load, ...shared } = library;
-    for (const file of ["main.mjs", "main.cjs"]) {
-      const result = JSON.parse(await run(process.execPath, file, agent.httpAddress));
+    // With the flag, Node loads the package as Jest does.
+    for (const args of [
+      ["main.mjs"],
+      ["main.cjs"],
+      ["--no-experimental-require-module", "main.cjs"],
+    ]) {
+      const result = JSON.parse(await run(process.execPath, ...args, agent.httpAddress));
       assert.deepEqual(result, { leader: "me", servers: 1, names: Object.keys(shared) });
+    }
+  });
+
+  it("gives import and require the same classes", async () => {
+    const program = `import("kvorum-client").then(({ Client }) =>
+      console.log(Client === require("kvorum-client").Client))`;
+    assert.equal(await run(process.execPath, "-e", program), "true");
+  });
+
+  it("has declarations in every resolution mode", () => {
+    const { Node10, Node16, NodeNext, Bundler } = ts.ModuleResolutionKind;
+    for (const moduleResolution of [Node10, Node16, NodeNext, Bundler]) {
+      const found = ts.resolveModuleName(
+        "kvorum-client",
+        join(cwd, "main.ts"),
+        { moduleResolution },
+        ts.sys,
+      );
+      assert.equal(found.resolvedModule?.extension, ".d.ts", String(moduleResolution));
     }
   });
 });

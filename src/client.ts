@@ -4,6 +4,7 @@ export {
   type Answer,
   type CallOptions,
   type ChangeEvent,
+  type ChangePosition,
   type ClientOptions,
   clientOptionsOf,
   type ExternalService,
@@ -50,6 +51,7 @@ export type {
 export type {
   ChangeOptions,
   KeyChange,
+  KeyChangeOptions,
   KeyEvent,
   ServiceChange,
   ServiceEvent,

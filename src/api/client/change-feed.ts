@@ -1,29 +1,51 @@
-import { createTimeoutSignal, Timer } from "../../lib/platform/dial/index.ts";
+import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
-import { asJsonObject, asString, isJsonArray, type JsonValue } from "../../lib/util/json.ts";
+import { ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
+import {
+  asJsonObject,
+  asString,
+  isJsonArray,
+  type JsonObject,
+  type JsonValue,
+} from "../../lib/util/json.ts";
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 import { runBlockingQuery } from "./blocking.ts";
 import { Client, type Query } from "./client.ts";
-import { isTransient, StatusError, TransportError } from "./errors.ts";
+import {
+  isAgentAbsent,
+  isRateLimited,
+  isTransient,
+  StatusError,
+  TransportError,
+} from "./errors.ts";
+import type { ServerEvent } from "./server-events.ts";
 import { sleepUnlessAborted } from "./sleep.ts";
+import { SILENCE_TIMEOUT_MS, StreamConnection } from "./stream-connection.ts";
 
-const NEWLINE = 0x0a;
+/** A state of the store, from which a later stream can resume. */
+export interface ChangePosition {
+  readonly index: string;
+  /** Tells equal indexes of different clusters apart. Older agents and servers report none. */
+  readonly epoch?: string | undefined;
+}
 
-/** An event of a change stream. A later stream can resume from any `index`. */
+/** An event of a change stream. */
 export type ChangeEvent<Entry, Change> =
   /** A listing begins, because of `start`, `too-old`, `restored`, `permissions` or `no-stream`. */
   | { readonly type: "reset"; readonly reason: string }
   /** A page of the listing. */
   | { readonly type: "list"; readonly entries: readonly Entry[] }
   /** The listing is complete, or a resumed stream has caught up. */
-  | { readonly type: "synced"; readonly index: string }
+  | ({ readonly type: "synced" } & ChangePosition)
   /** The changes of one write or transaction, in order. */
-  | { readonly type: "change"; readonly index: string; readonly changes: readonly Change[] }
+  | ({ readonly type: "change"; readonly changes: readonly Change[] } & ChangePosition)
   /** Nothing has changed up to `index`. */
-  | { readonly type: "progress"; readonly index: string };
+  | ({ readonly type: "progress" } & ChangePosition);
 
 type JsonEvent = ChangeEvent<JsonValue, JsonValue>;
+
+/** `periodic` queries hold no connection, for an agent that has none to spare. */
+type PollMode = "blocking" | "periodic";
 
 export interface FeedRequest {
   readonly kind: "kv" | "service";
@@ -31,12 +53,21 @@ export interface FeedRequest {
   readonly name: string;
   readonly query: Query;
   readonly index?: string | undefined;
-  /** Receives each error that is retried. */
+  readonly epoch?: string | undefined;
+  /** If false, the feed uses only blocking queries. */
+  readonly stream?: boolean | undefined;
+  /** Receives listings at full speed, for a consumer that may be slow. */
+  readonly readsAhead?: boolean;
+  /** Receives each error that is retried, and each `denial`. */
   readonly onError: (error: KvorumError) => void;
 }
 
-/** Several times the interval between the `progress` events of an idle stream. */
-const SILENCE_TIMEOUT_MS = 20_000;
+/** How long an event may be overdue. It is longer if falling back would lose the position. */
+const PATIENCE_MS = { listing: 500, resuming: 5_000 };
+/** How often a first listing is retried if it breaks off, or meets a rate limit. */
+const MAX_START_RETRIES = 3;
+/** The statuses with which a proxy reports its own failures. */
+const GATEWAY_STATUSES = [502, 503, 504];
 const RETRY_DELAY_MS = 1_000;
 /** Avoids a busy loop if a query returns the same index without blocking. */
 const UNCHANGED_DELAY_MS = 100;
@@ -53,110 +84,162 @@ const BLOCKING_LIMITS = {
  * result of a blocking query as a new listing.
  */
 export class ChangeFeed {
+  /** Set while the data is empty because the token may read none of it. */
+  denial: KvorumError | undefined;
+  /** Whether the consumer has data. From then on, all failures are retried. */
+  hasStarted = false;
   readonly #client: Client;
   readonly #request: FeedRequest;
+  readonly #canStream: boolean;
   /** Where a stream resumes, or `undefined` if it must list first. */
-  #index: string | undefined;
-  #hasSynced = false;
-  #canStream: boolean;
+  #position: ChangePosition | undefined;
+  /** The token for which the position is valid. */
+  #token: string | undefined;
+  /** Whether the current attempt has received an event. */
+  #hasEvents = false;
+  /** Blocking queries replace the stream until `end` aborts. */
+  #fallback: { readonly mode: PollMode; readonly end: AbortSignal } | undefined;
 
   constructor(client: Client, request: FeedRequest) {
+    const { index = "0", epoch, query, stream = true } = request;
     this.#client = client;
     this.#request = request;
-    this.#index = request.index;
-    this.#canStream = !request.query["near"] && !request.query["filter"];
+    this.#position = index === "0" ? undefined : { index, epoch };
+    this.#token = Client.getOptions(client).token;
+    this.#canStream = stream && !query["near"] && !query["filter"];
   }
 
   /**
    * Yields events until `signal` aborts. A later call continues after them. Rejects with a client
-   * error if it fails or is canceled before the feed's first `synced` event.
+   * error if it fails or is canceled before the feed has started.
    */
   async *follow(signal: AbortSignal): AsyncGenerator<JsonEvent, void, undefined> {
+    let startRetries = MAX_START_RETRIES;
     do {
+      this.#hasEvents = false;
+      if (this.#fallback?.end.aborted) this.#fallback = undefined;
       try {
-        if (this.#canStream) yield* this.#stream(signal);
-        yield* this.#poll(signal);
+        const mode = this.#fallback?.mode ?? (yield* this.#stream(signal));
+        yield* this.#poll(mode, signal);
       } catch (error) {
-        if (!this.#hasSynced || !(error instanceof KvorumError)) throw error;
+        if (!signal.aborted) this.#fallback = undefined;
+        const isInterrupted = this.#hasEvents ? isTransient(error) : isRateLimited(error);
+        const retries = this.hasStarted || (isInterrupted && startRetries-- > 0);
+        if (!retries || !(error instanceof KvorumError)) throw error;
         if (!signal.aborted) this.#request.onError(error);
         await sleepUnlessAborted(RETRY_DELAY_MS, signal);
+        if (signal.aborted && !this.hasStarted) throw error;
       }
     } while (!signal.aborted);
   }
 
-  /** Yields the events of one connection, and rejects when it ends. Returns if there is no stream. */
-  async *#stream(signal: AbortSignal): AsyncGenerator<JsonEvent> {
-    using slot = Client.reserveStream(this.#client);
-    if (slot === undefined) return;
-    const silence = new AbortController();
-    let hasEvents = false;
-    try {
-      for await (const fields of parseServerEvents(this.#receive(signal, silence))) {
-        const event = decodeEvent(fields);
-        if (event === undefined) continue;
-        hasEvents = true;
-        if (signal.aborted) break;
-        this.#index = "index" in event ? event.index : undefined;
-        this.#hasSynced ||= event.type === "synced";
-        yield event;
+  /** Yields a stream's events, and rejects when it ends. Returns if there is no stream. */
+  async *#stream(signal: AbortSignal): AsyncGenerator<JsonEvent, PollMode> {
+    using slot = this.#canStream ? Client.reserveStream(this.#client) : undefined;
+    if (slot === undefined) return "blocking";
+    for (let isRetry = false; ; isRetry = true) {
+      const connection = this.#createConnection();
+      try {
+        yield* this.#readEvents(connection, signal);
+        return "blocking";
+      } catch (error) {
+        if (this.#isUnsupported(connection, error)) return "blocking";
+        if (this.#hasEvents || connection.stall || !mayAffectOnlyStreams(error)) throw error;
+        // Two failures with a successful read between them are not an outage.
+        if (isRetry) return isRateLimited(error) ? "periodic" : "blocking";
+        if (!(await this.#probe(signal))) throw error;
       }
-      if (hasEvents) throw new TransportError("The stream has ended", { cause: signal.reason });
-    } catch (error) {
-      // A proxy that buffers responses never delivers the first event.
-      if (silence.signal.aborted && !hasEvents && !this.#hasSynced) this.#canStream = false;
-      else if (!isRefusal(error)) throw error;
     }
   }
 
-  /** Yields the response body. Only the wait for the agent counts as silence. */
-  async *#receive(signal: AbortSignal, silence: AbortController): AsyncGenerator<Buffer> {
-    const { kind, name, query } = this.#request;
-    const path =
-      kind === "kv"
-        ? buildKvUrlPath(name).replace("/v1/", "/v1/changes/")
-        : `/v1/changes/service/${encodeURIComponent(name)}`;
-    const chunks = this.#client.stream(path, {
-      query: { ...query, index: this.#index },
-      signal: AbortSignal.any([signal, silence.signal]),
+  #isUnsupported({ stall }: StreamConnection, error: unknown): boolean {
+    if (stall !== undefined) return stall === "buffered" || this.#position === undefined;
+    return isRefusal(error) && Client.getOptions(this.#client).token === this.#token;
+  }
+
+  #createConnection(): StreamConnection {
+    const { kind, name, query, readsAhead = false } = this.#request;
+    const { token } = Client.getOptions(this.#client);
+    // Another token may see other rows.
+    if (token !== this.#token) this.#position = undefined;
+    this.#token = token;
+    return new StreamConnection(this.#client, {
+      path:
+        kind === "kv"
+          ? buildKvUrlPath(name).replace("/v1/", "/v1/changes/")
+          : `/v1/changes/service/${encodeURIComponent(name)}`,
+      query: { ...query, index: this.#position?.index, epoch: this.#position?.epoch ?? "" },
+      readsAhead,
+      probe: (signal) => this.#probe(signal),
+      getPatienceMs: () => (this.#position ? PATIENCE_MS.resuming : PATIENCE_MS.listing),
     });
-    const giveUp = (): void => silence.abort();
-    let timer = new Timer(SILENCE_TIMEOUT_MS, giveUp);
-    try {
-      for await (const chunk of chunks) {
-        timer[Symbol.dispose]();
-        yield chunk;
-        timer = new Timer(SILENCE_TIMEOUT_MS, giveUp);
-      }
-    } catch (cause) {
-      if (!silence.signal.aborted) throw cause;
-      throw new TransportError(`Get "${path}": no data for ${SILENCE_TIMEOUT_MS} ms`, { cause });
-    } finally {
-      timer[Symbol.dispose]();
+  }
+
+  async *#readEvents(connection: StreamConnection, signal: AbortSignal): AsyncGenerator<JsonEvent> {
+    for await (const fields of connection.read(signal)) {
+      const data = asJsonObject(parseSingleJsonValue(fields.get("data") ?? ""));
+      const event = decodeEvent(fields, data);
+      if (event === undefined) continue;
+      this.#hasEvents = true;
+      if (signal.aborted) break;
+      this.#position = "index" in event ? { index: event.index, epoch: event.epoch } : undefined;
+      this.hasStarted ||= event.type === "synced";
+      this.#updateDenial(event, asString(data["MissingPermission"]));
+      yield event;
     }
+    if (this.#hasEvents) throw new TransportError("The stream has ended", { cause: signal.reason });
+  }
+
+  #updateDenial({ type }: JsonEvent, detail: string): void {
+    if (type === "reset" || type === "change") this.denial = undefined;
+    if (detail === "") return;
+    const message = `Permission denied: ACLs hide all results. Missing permission: ${detail}`;
+    this.denial = new KvorumError("permission-denied", message, { detail });
+    this.#request.onError(this.denial);
+  }
+
+  get #readPath(): string {
+    const { kind, name } = this.#request;
+    return kind === "kv" ? buildKvUrlPath(name) : `/v1/health/service/${encodeURIComponent(name)}`;
+  }
+
+  /** Reports whether an ordinary read gets a response, which may be a refusal. */
+  async #probe(signal: AbortSignal): Promise<boolean> {
+    const options = { query: this.#request.query, signal, timeoutMs: SILENCE_TIMEOUT_MS };
+    // The agent would refuse an empty key without asking the servers.
+    const path = this.#readPath === "/v1/kv/" ? "/v1/kv/_" : this.#readPath;
+    const response = await this.#client.call("GET", path, options).catch(ignoreOperationalError);
+    return response !== undefined && response.status < 500 && response.status !== 429;
   }
 
   /** Yields the results of blocking queries, until it is time to try a stream again. */
-  async *#poll(signal: AbortSignal): AsyncGenerator<JsonEvent> {
-    const { kind, name, query } = this.#request;
+  async *#poll(mode: PollMode, signal: AbortSignal): AsyncGenerator<JsonEvent> {
+    const { kind, query } = this.#request;
     const { wait, timeoutMs } = BLOCKING_LIMITS[kind];
-    const isKv = kind === "kv";
+    const isPeriodic = mode === "periodic";
     const endpoint = {
-      path: isKv ? buildKvUrlPath(name) : `/v1/health/service/${encodeURIComponent(name)}`,
-      query: { ...query, wait, recurse: isKv },
+      path: this.#readPath,
+      query: { ...query, wait: isPeriodic ? "1ms" : wait, recurse: kind === "kv" },
       blocking: "index",
-      mayBeAbsent: isKv,
+      mayBeAbsent: kind === "kv",
     } as const;
-    const retryStream = createTimeoutSignal(FALLBACK_MS);
+    this.#fallback ??= { mode, end: createTimeoutSignal(FALLBACK_MS) };
+    const { end } = this.#fallback;
     let previous: string | undefined;
-    while (!retryStream.aborted || !this.#canStream) {
+    while (!end.aborted || !this.#canStream) {
       const options = { index: previous, signal, timeoutMs };
       const { value, index } = await runBlockingQuery(this.#client, endpoint, options);
-      this.#index = undefined;
-      this.#hasSynced = true;
-      yield { type: "reset", reason: "no-stream" };
-      yield { type: "list", entries: asList(value) };
-      yield { type: "synced", index };
-      if (index === previous) await sleepUnlessAborted(UNCHANGED_DELAY_MS, signal);
+      const entries = asList(value);
+      this.#position = undefined;
+      this.hasStarted = true;
+      if (entries.length > 0) this.denial = undefined;
+      if (!isPeriodic || index !== previous) {
+        yield { type: "reset", reason: "no-stream" };
+        yield { type: "list", entries };
+        yield { type: "synced", index };
+      }
+      if (isPeriodic) await sleepUnlessAborted(RETRY_DELAY_MS, signal);
+      else if (index === previous) await sleepUnlessAborted(UNCHANGED_DELAY_MS, signal);
       previous = index;
     }
   }
@@ -167,21 +250,28 @@ function isRefusal(error: unknown): boolean {
   return error instanceof StatusError && (error.status === 501 || !isTransient(error));
 }
 
+/** Reports whether a failure can be specific to streams, because of a proxy or a limit. */
+function mayAffectOnlyStreams(error: unknown): boolean {
+  if (error instanceof StatusError)
+    return isRateLimited(error) || GATEWAY_STATUSES.includes(error.status);
+  return error instanceof TransportError && !isAgentAbsent(error);
+}
+
 /** Returns `undefined` for an unknown event. Throws `StatusError` for the last one of a stream. */
-function decodeEvent(fields: ServerEvent): JsonEvent | undefined {
+function decodeEvent(fields: ServerEvent, data: JsonObject): JsonEvent | undefined {
   const type = fields.get("event");
-  const index = fields.get("id") ?? "";
-  const data = asJsonObject(parseSingleJsonValue(fields.get("data") ?? ""));
+  const [index = "", epoch] = (fields.get("id") ?? "").split("-");
+  const position = epoch === undefined ? { index } : { index, epoch };
   switch (type) {
     case "reset":
       return { type, reason: asString(data["Reason"]) };
     case "list":
       return { type, entries: asList(data["Entries"]) };
     case "change":
-      return { type, index, changes: asList(data["Changes"]) };
+      return { type, ...position, changes: asList(data["Changes"]) };
     case "synced":
     case "progress":
-      return { type, index };
+      return { type, ...position };
     case "end":
       throw new StatusError(Number(data["Status"]), asString(data["Message"]));
     default:
@@ -191,27 +281,4 @@ function decodeEvent(fields: ServerEvent): JsonEvent | undefined {
 
 function asList(value: JsonValue | undefined): readonly JsonValue[] {
   return isJsonArray(value) ? value : [];
-}
-
-/** The fields of a server-sent event, such as `event`, `id` and `data`. */
-type ServerEvent = ReadonlyMap<string, string>;
-
-/** Parses server-sent events whose data is one line. Drops an incomplete last event. */
-export async function* parseServerEvents(
-  chunks: AsyncIterable<Buffer>,
-): AsyncGenerator<ServerEvent, void, undefined> {
-  let fields = new Map<string, string>();
-  const partialLine: Buffer[] = [];
-  for await (let chunk of chunks) {
-    for (let end = chunk.indexOf(NEWLINE); end >= 0; end = chunk.indexOf(NEWLINE)) {
-      const line = Buffer.concat([...partialLine.splice(0), chunk.subarray(0, end)]).toString();
-      chunk = chunk.subarray(end + 1);
-      const colon = line.indexOf(":");
-      if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 1).trim());
-      if (line.trim() !== "") continue;
-      if (fields.has("data")) yield fields;
-      fields = new Map();
-    }
-    partialLine.push(chunk);
-  }
 }

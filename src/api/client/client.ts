@@ -1,13 +1,14 @@
-import { Agent, type ClientRequest, type IncomingMessage, request } from "node:http";
+import { type ClientRequest, type IncomingMessage, request } from "node:http";
 import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
 import { waitForDrain } from "../../lib/util/async/drain.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { type Endpoint, parseEndpoint } from "./address.ts";
-import { HttpConnectionPool, type TlsClientOptions, toTlsDialOptions } from "./dial-agent.ts";
-import { createTransportError, StatusError } from "./errors.ts";
+import type { Endpoint } from "./address.ts";
+import { AgentList, type AgentTarget } from "./agent-list.ts";
+import { HttpConnectionPool, type TlsClientOptions } from "./dial-agent.ts";
+import { createTransportError, isConnectFailure, StatusError, TransportError } from "./errors.ts";
 import { MAX_CLIENT_RESPONSE_BYTES, MAX_ERROR_TEXT_CHARS } from "./limits.ts";
 import { NotSentError } from "./request-queue.ts";
 import { RequestScheduler } from "./request-scheduler.ts";
@@ -19,6 +20,8 @@ export type { TlsClientOptions };
 export interface ClientOptions {
   /** Same format as `-http-addr`. Defaults to `127.0.0.1:8500`. */
   readonly address?: string;
+  /** Other agents of the datacenter, which are used in turn when the current one fails. */
+  readonly fallbackAddresses?: readonly string[];
   /** Uses HTTPS if the address has no scheme. */
   readonly ssl?: boolean;
   /** TLS options for HTTPS connections. */
@@ -54,33 +57,49 @@ export interface Answer {
   readonly body: Buffer;
 }
 
+interface Call {
+  readonly method: string;
+  readonly path: string;
+  readonly options: CallOptions;
+}
+
 /**
- * HTTP client for one agent. The client reuses its connections, and idle connections do not keep
+ * HTTP client for an agent. The client reuses its connections, and idle connections do not keep
  * the process alive.
  */
 export class Client implements Disposable {
   readonly endpoint: Endpoint;
-  /** A copy of the options for subclasses. Overriding it does not affect requests. */
+  /** Subclasses can change the token here. Replacing the whole object does not affect requests. */
   declare protected readonly options: ClientOptions;
   readonly #options: ClientOptions;
-  readonly #agent: Agent;
+  readonly #agents: AgentList;
+  readonly #responders = new WeakMap<IncomingMessage, AgentTarget>();
   #scheduler = new RequestScheduler();
+  #readNewToken: (() => string | undefined) | undefined;
 
-  /** Throws `KvorumError` with code `config` if the address is invalid. */
+  /** Throws `KvorumError` with code `config` if an address is invalid. */
   constructor(options: ClientOptions = {}) {
-    this.#options = options;
+    this.#options = hideCredentials(options);
     if (!Reflect.has(this, "options"))
       Object.defineProperty(this, "options", {
-        value: hideCredentials(options),
+        value: this.#options,
         writable: true,
         configurable: true,
       });
-    this.endpoint = parseEndpoint(options.address ?? "127.0.0.1:8500", options.ssl);
-    const { endpoint } = this;
-    this.#agent =
-      endpoint.kind === "unix"
-        ? new Agent({ keepAlive: true })
-        : new HttpConnectionPool(endpoint, toTlsDialOptions(options.tls));
+    this.#agents = new AgentList(options);
+    this.endpoint = this.#agents.primary.endpoint;
+  }
+
+  /** @internal Sets a function that can replace the token before each request. */
+  static setTokenSource(client: Client, readNewToken: () => string | undefined): void {
+    client.#readNewToken = readNewToken;
+    Client.getOptions(client);
+  }
+
+  /** @internal Returns the options that the next request would use. */
+  static getOptions(client: Client): ClientOptions {
+    const token = client.#readNewToken?.();
+    return token === undefined ? client.#options : Object.assign(client.#options, { token });
   }
 
   /** @internal Counts a change stream as one of the client's blocking queries, if there is room. */
@@ -92,7 +111,7 @@ export class Client implements Disposable {
     this.#scheduler.close();
     // A client can still be used afterwards.
     this.#scheduler = new RequestScheduler();
-    this.#agent.destroy();
+    this.#agents[Symbol.dispose]();
   }
 
   /** Returns a new client for the same agent that uses the given ACL token. */
@@ -121,8 +140,7 @@ export class Client implements Disposable {
       return await this.#scheduler.run({ query, isUrgent, signal, send });
     } catch (error) {
       if (!(error instanceof NotSentError)) throw error;
-      const url = this.#displayUrl(this.#url(path, query));
-      throw createTransportError(error, { method, url, endpoint: this.endpoint });
+      throw this.#wrapError(error, { method, path, options });
     }
   }
 
@@ -163,8 +181,7 @@ export class Client implements Disposable {
     try {
       yield* message as AsyncIterable<Buffer>;
     } catch (error) {
-      const url = this.#displayUrl(this.#url(path, options.query));
-      throw createTransportError(error, { method, url, endpoint: this.endpoint });
+      throw this.#wrapError(error, { method, path, options }, this.#responders.get(message));
     }
   }
 
@@ -172,41 +189,62 @@ export class Client implements Disposable {
    * Sends a request and returns the response stream as soon as the headers arrive. The caller must
    * consume or destroy the stream.
    */
-  open(method: string, requestPath: string, options: CallOptions = {}): Promise<IncomingMessage> {
-    const url = this.#url(requestPath, options.query);
-    const { endpoint } = this;
-    const path = endpoint.basePath + url;
+  async open(method: string, path: string, options: CallOptions = {}): Promise<IncomingMessage> {
+    validateBody(options.body);
+    const { signal } = buildSignalOption(options);
+    const call = { method, path, options };
+    const targets = this.#agents.select(path);
+    let failure: unknown;
+    for (const target of targets) {
+      const scheduler = this.#scheduler;
+      try {
+        const response = await this.#openAt(target, call, signal);
+        if (!isServerFailure(response) || targets.length === 1) return response;
+        this.#agents.demote(target);
+        if (method !== "GET" || target === targets.at(-1)) return response;
+        response.destroy();
+      } catch (error) {
+        const wasDisposed = scheduler !== this.#scheduler;
+        if (signal?.aborted || wasDisposed || !canResend(call, error)) throw error;
+        failure = error;
+      }
+    }
+    throw failure;
+  }
+
+  #openAt(target: AgentTarget, call: Call, signal?: AbortSignal): Promise<IncomingMessage> {
+    const { endpoint, pool } = target;
+    const { method, options } = call;
+    const path = endpoint.basePath + this.#url(call.path, options.query);
     return new Promise((resolve, reject) => {
-      validateBody(options.body);
-      const proxy = this.#agent instanceof HttpConnectionPool ? this.#agent.proxy : undefined;
+      const proxy = pool instanceof HttpConnectionPool ? pool.proxy : undefined;
       const sent: ClientRequest = request({
         method,
         path: proxy === undefined ? path : proxy.origin + path,
-        agent: this.#agent,
+        agent: pool,
         headers: { ...this.#headers(options.body), ...options.headers, ...proxy?.headers },
         ...(endpoint.kind === "unix"
           ? { socketPath: endpoint.path }
           : { host: endpoint.host, port: endpoint.port, defaultPort: endpoint.secure ? 443 : 80 }),
-        ...buildSignalOption(options),
+        signal,
       });
-      sent.on("response", (response) => resolve(hideRequest(response)));
-      sent.on("error", (error) =>
-        reject(createTransportError(error, { method, url: this.#displayUrl(url), endpoint })),
-      );
+      sent.on("response", (response) => {
+        this.#responders.set(response, target);
+        resolve(hideRequest(response));
+      });
+      sent.on("error", (error) => {
+        const isCanceled = signal?.aborted && signal.reason?.name !== "TimeoutError";
+        if (!isCanceled) this.#agents.demote(target);
+        reject(this.#wrapError(error, call, target));
+      });
       sendBody(sent, options.body).catch((error: unknown) =>
         sent.destroy(error instanceof Error ? error : new Error(String(error))),
       );
     });
   }
 
-  async #body(
-    message: IncomingMessage,
-    {
-      method,
-      path,
-      options,
-    }: { readonly method: string; readonly path: string; readonly options: CallOptions },
-  ): Promise<Buffer> {
+  async #body(message: IncomingMessage, call: Call): Promise<Buffer> {
+    const { method, path } = call;
     const tooLarge = (): Error =>
       new KvorumError(
         "too-large",
@@ -216,11 +254,7 @@ export class Client implements Disposable {
       return await collectBytes(message, MAX_CLIENT_RESPONSE_BYTES, tooLarge);
     } catch (error) {
       if (error instanceof KvorumError) throw error;
-      throw createTransportError(error, {
-        method,
-        url: this.#displayUrl(this.#url(path, options.query)),
-        endpoint: this.endpoint,
-      });
+      throw this.#wrapError(error, call, this.#responders.get(message));
     }
   }
 
@@ -242,13 +276,14 @@ export class Client implements Disposable {
     return parts.length === 0 ? path : `${path}?${parts.join("&")}`;
   }
 
-  /** Returns the full URL for error messages. */
-  #displayUrl(url: string): string {
-    return this.endpoint.origin + this.endpoint.basePath + hideTokenParameter(url);
+  #wrapError(error: unknown, call: Call, { endpoint } = this.#agents.primary): TransportError {
+    const path = hideTokenParameter(this.#url(call.path, call.options.query));
+    const url = endpoint.origin + endpoint.basePath + path;
+    return createTransportError(error, { method: call.method, url, endpoint });
   }
 
   #headers(body: CallOptions["body"]): Record<string, string | number> {
-    const { token, auth } = this.#options;
+    const { token, auth } = Client.getOptions(this);
     const headers: Record<string, string | number> = { "user-agent": "kvorum" };
     if (token) headers["x-consul-token"] = token;
     if (auth) headers["authorization"] = `Basic ${Buffer.from(auth).toString("base64")}`;
@@ -281,6 +316,21 @@ export function getMissingPermission(headers: Answer["headers"]): string {
   return String(headers["x-kvorum-missing-permission"] ?? "");
 }
 
+/** Reports whether the agent may have lost its servers, or a proxy its agent. */
+function isServerFailure({ statusCode = 0 }: IncomingMessage): boolean {
+  return statusCode >= 500 && statusCode <= 504 && statusCode !== 501;
+}
+
+/** Reports whether another agent can get a failed request without the risk of applying it twice. */
+function canResend({ method, options: { body } }: Call, error: unknown): boolean {
+  if (!isBuffered(body)) return false;
+  return method === "GET" ? error instanceof TransportError : isConnectFailure(error);
+}
+
+function isBuffered(body: CallOptions["body"]): body is Uint8Array | string | undefined {
+  return body === undefined || typeof body === "string" || body instanceof Uint8Array;
+}
+
 function isList(value: Query[string]): value is readonly string[] {
   return Array.isArray(value);
 }
@@ -295,7 +345,7 @@ function buildSignalOption({ timeoutMs, signal }: CallOptions): { readonly signa
 }
 
 async function sendBody(sent: ClientRequest, body: CallOptions["body"]): Promise<void> {
-  if (body === undefined || typeof body === "string" || body instanceof Uint8Array) {
+  if (isBuffered(body)) {
     sent.end(body);
     return;
   }

@@ -8,7 +8,7 @@ import {
   type TlsIdentity,
 } from "../../lib/platform/dial/index.ts";
 import type { Endpoint } from "./address.ts";
-import { CONNECT_TIMEOUT_MS, MAX_IDLE_CONNECTIONS } from "./limits.ts";
+import { MAX_IDLE_CONNECTIONS } from "./limits.ts";
 
 /** The CAs that an HTTPS client trusts and its client certificate, in PEM format. */
 export interface TlsClientOptions {
@@ -25,6 +25,15 @@ export interface TlsClientOptions {
 /** Placeholder that is passed to the connection callback along with an error. It is never used. */
 const NO_SOCKET = new Duplex();
 
+export function createConnectionPool(
+  endpoint: Endpoint,
+  tls: TlsClientOptions | undefined,
+  connectTimeoutMs: number,
+): Agent {
+  if (endpoint.kind === "unix") return new Agent({ keepAlive: true });
+  return new HttpConnectionPool(endpoint, toTlsDialOptions(tls), connectTimeoutMs);
+}
+
 /**
  * Connection pool for one agent. Dials like Go's HTTP client: it resolves host names, tries
  * multiple addresses, and uses the system CAs and the proxy environment variables.
@@ -37,10 +46,12 @@ export class HttpConnectionPool extends Agent {
   readonly #url: URL;
   readonly #identity: TlsIdentity | undefined;
   readonly #skipVerify: boolean;
+  readonly #connectTimeoutMs: number;
 
   constructor(
     { host, port, secure }: Endpoint & { readonly kind: "tcp" },
     { identity, skipVerify }: TlsDialOptions,
+    connectTimeoutMs: number,
   ) {
     super({ keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS });
     this.#url = new URL(
@@ -48,6 +59,7 @@ export class HttpConnectionPool extends Agent {
     );
     this.#identity = identity;
     this.#skipVerify = skipVerify;
+    this.#connectTimeoutMs = connectTimeoutMs;
     const proxy = secure ? undefined : getProxyForUrl(this.#url);
     if (proxy === undefined) return;
     const credentials = buildProxyAuthorization(proxy);
@@ -63,8 +75,8 @@ export class HttpConnectionPool extends Agent {
     done?: (error: Error | null, socket: Duplex) => void,
   ): undefined {
     const deadline = {
-      timeoutMs: CONNECT_TIMEOUT_MS,
-      signal: createTimeoutSignal(CONNECT_TIMEOUT_MS),
+      timeoutMs: this.#connectTimeoutMs,
+      signal: createTimeoutSignal(this.#connectTimeoutMs),
     };
     dialUrl(this.#url, { identity: this.#identity, skipVerify: this.#skipVerify }, deadline).then(
       ({ socket }) => done?.(null, socket.setNoDelay(true)),
@@ -79,7 +91,7 @@ interface TlsDialOptions {
 }
 
 /** Converts the client's TLS options to the form that the dialer expects. */
-export function toTlsDialOptions(
+function toTlsDialOptions(
   { authorities, cert, key, serverName = "", skipVerify = false }: TlsClientOptions = {
     authorities: [],
   },

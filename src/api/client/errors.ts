@@ -61,6 +61,13 @@ export function isAgentAbsent(error: unknown): boolean {
   );
 }
 
+/** Reports whether a request failed before it had a connection, so that it had no effect. */
+export function isConnectFailure(error: unknown): boolean {
+  return (
+    error instanceof TransportError && (error.cause instanceof DialError || isAgentAbsent(error))
+  );
+}
+
 /**
  * Formats a system error like Consul's client does, so that scripts can match on text such as
  * `connection refused`.

@@ -2,7 +2,12 @@ export { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 export { type Endpoint, parseEndpoint } from "./address.ts";
 export * from "./arguments.ts";
 export { runBlockingQuery } from "./blocking.ts";
-export { type ChangeEvent, ChangeFeed } from "./change-feed.ts";
+export {
+  type ChangeEvent,
+  ChangeFeed,
+  type ChangePosition,
+  type FeedRequest,
+} from "./change-feed.ts";
 export {
   type Answer,
   type CallOptions,

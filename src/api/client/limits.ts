@@ -1,5 +1,7 @@
 /** Connection timeout. Matches Go's default dialer, which Consul's client uses. */
 export const CONNECT_TIMEOUT_MS = 30_000;
+/** Applies instead if the client has another agent to try. It allows for one lost packet. */
+export const FAILOVER_CONNECT_TIMEOUT_MS = 2_500;
 /**
  * Maximum size of a buffered response body. It fits a list of a million keys but stops a runaway
  * response from exhausting memory. Snapshots are streamed instead.

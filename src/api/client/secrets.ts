@@ -19,8 +19,13 @@ export function hideCredentials<T extends object>(options: T): T {
       get: () => secrets.get(name),
       set: (value: unknown) => secrets.set(name, value),
     });
-  const placeholders = Object.fromEntries([...secrets.keys()].map((name) => [name, HIDDEN]));
-  return printAs(copy, () => ({ ...copy, ...placeholders }));
+  return printAs(copy, () => {
+    const placeholders = SECRET_OPTIONS.filter((name) => name in copy).map((name) => [
+      name,
+      HIDDEN,
+    ]);
+    return { ...copy, ...Object.fromEntries(placeholders) };
+  });
 }
 
 /** Makes a response print without its request and socket, which hold the token and the TLS key. */

@@ -1,5 +1,6 @@
 import { ChangeFeed } from "../../api/client/index.ts";
 import { formatAddress } from "../../lib/platform/index.ts";
+import type { KvorumError } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
   asString,
@@ -11,6 +12,13 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
+import type { FlagSpec } from "../flags.ts";
+
+const PREVIOUS_FLAG: FlagSpec = {
+  name: "previous",
+  kind: "bool",
+  help: "Prints the last value of each deleted key, and whether its lifetime or session ended.",
+};
 
 export const kvWatchCommand: Command = {
   usage: "kv watch [options] [PREFIX]",
@@ -29,7 +37,9 @@ function createWatchCommand(
   describeRow: (row: JsonValue) => string,
 ): Omit<Command, "usage" | "help"> {
   const describeChange = (change: JsonValue): string => {
-    const { Op, Entry, Key, Prefix, Node, ServiceID } = asJsonObject(change);
+    const { Op, Entry, Key, Prefix, Node, ServiceID, Previous, Cause } = asJsonObject(change);
+    if (Previous !== undefined)
+      return `delete ${describeRow(Previous)}${Cause ? ` (${asString(Cause)})` : ""}`;
     const name = Key ?? Prefix ?? `${asString(Node)}/${asString(ServiceID)}`;
     return `${asString(Op)} ${Entry === undefined ? asString(name) : describeRow(Entry)}`;
   };
@@ -37,6 +47,12 @@ function createWatchCommand(
     api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
     flags: [
       { name: "index", kind: "string", help: "Starts after this index, without listing first." },
+      {
+        name: "epoch",
+        kind: "string",
+        help: "The epoch of -index, which -json prints. If the store has another, it is listed again.",
+      },
+      ...(kind === "kv" ? [PREVIOUS_FLAG] : []),
       { name: "json", kind: "bool", help: "Prints each event as one line of JSON." },
     ],
     async run(flags, terminal) {
@@ -46,20 +62,26 @@ function createWatchCommand(
         return failCommand(terminal, "Missing SERVICE argument");
       const index = flags.string("index", "0");
       if (!/^\d+$/.test(index)) return failCommand(terminal, "-index must be a whole number");
+      const epoch = flags.string("epoch", "");
+      if (!/^([0-9a-f]{12})?$/.test(epoch))
+        return failCommand(terminal, "-epoch must be the 12 hex digits that -json prints");
       return withApiClient({ flags, terminal, errorPrefix: "Error watching" }, async (client) => {
         const stop = new AbortController();
         using _ = terminal.onInterrupt(() => stop.abort());
         const print = (line: string): void => terminal.print(escapeToSingleLine(line));
-        const onError = ({ message }: Error): void => terminal.error(`Retrying: ${message}`);
+        const onError = (error: KvorumError): void =>
+          terminal.error(`${error === feed.denial ? "Warning" : "Retrying"}: ${error.message}`);
         const feed = new ChangeFeed(client, {
           kind,
           name,
           index,
-          query: client.readQuery,
+          epoch,
+          query: { ...client.readQuery, previous: kind === "kv" && flags.bool("previous") },
+          readsAhead: true,
           onError,
         });
         for await (const event of feed.follow(stop.signal)) {
-          if (flags.bool("json")) terminal.print(writeJson(event));
+          if (flags.bool("json")) terminal.print(writeJson({ ...event }));
           else if (event.type === "reset") print(`listing (${event.reason})`);
           else if (event.type === "synced") print(`${event.index} synced`);
           else if (event.type === "list")

@@ -1,4 +1,5 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
+import { resolve } from "node:path";
 import {
   type ClientOptions,
   decodeKvPair,
@@ -26,6 +27,7 @@ import {
   createFeed,
   decodeKeyEvent,
   decodeServiceEvent,
+  type KeyChangeOptions,
   type KeyEvent,
   type ServiceEvent,
   streamChanges,
@@ -42,7 +44,17 @@ import { type Resolver, type ResolverOptions, resolveService } from "./resolver.
 import { type KeyUpdate, updateKeys } from "./update.ts";
 import { type WatchOptions, type WatchRequest, watchQuery } from "./watch.ts";
 
-const OPTIONS = ["address", "ssl", "tls", "token", "tokenFile", "auth", "datacenter", "stale"];
+const OPTIONS = [
+  "address",
+  "fallbackAddresses",
+  "ssl",
+  "tls",
+  "token",
+  "tokenFile",
+  "auth",
+  "datacenter",
+  "stale",
+];
 
 /**
  * Typed HTTP client for an agent. `call`, `ask` and `json` reach any other route. Connections are
@@ -68,13 +80,14 @@ export class Client extends HttpClient {
     status: new StatusApi(this),
     workloads: new WorkloadApi(this),
   };
-  readonly #options: ClientOptions;
 
   /** Throws `KvorumError` with code `config` if the address is invalid. */
   constructor(options: ClientOptions & { readonly tokenFile?: string } = {}) {
-    const resolved = resolveClientOptions(options);
-    super(resolved);
-    this.#options = resolved;
+    warnOfUnknownFields("Client", options, OPTIONS);
+    const { tokenFile, ...rest } = options;
+    const usesFile = tokenFile && rest.token === undefined;
+    super(usesFile ? { ...rest, token: "" } : rest);
+    if (usesFile) HttpClient.setTokenSource(this, followTokenFile(tokenFile));
     // A class field would hide a subclass's method of the same name.
     for (const [name, api] of Object.entries(this.#apis))
       if (!(name in this)) Reflect.set(this, name, api);
@@ -82,7 +95,7 @@ export class Client extends HttpClient {
 
   /** Returns a new client for the same agent that uses the given ACL token. */
   override withToken(token: string): Client {
-    return new Client({ ...this.#options, token });
+    return new Client({ ...HttpClient.getOptions(this), token });
   }
 
   /**
@@ -184,9 +197,10 @@ export class Client extends HttpClient {
   /** Like `watch`, but yields all entries whose keys start with a prefix. */
   watchPrefix(
     prefix: string,
-    options: WatchOptions = {},
+    options: WatchOptions & Pick<ChangeOptions, "stream"> = {},
   ): AsyncGenerator<readonly KvPair[], void, undefined> {
-    const feed = createFeed(this, "kv", prefix, { stale: false, ...options, index: undefined });
+    const feedOptions = { stale: false, ...options, index: undefined };
+    const feed = createFeed(this, { kind: "kv", name: prefix }, feedOptions);
     return startCancelable(options.signal, (signal) => watchEntries(feed, signal));
   }
 
@@ -202,9 +216,10 @@ export class Client extends HttpClient {
   /** Yields the entries of a prefix, then each change in order. Resumes after an outage. */
   watchKeyChanges(
     prefix: string,
-    options: ChangeOptions = {},
+    options: KeyChangeOptions = {},
   ): AsyncGenerator<KeyEvent, void, undefined> {
-    return streamChanges(createFeed(this, "kv", prefix, options), options.signal, decodeKeyEvent);
+    const feed = createFeed(this, { kind: "kv", name: prefix, readsAhead: true }, options);
+    return streamChanges(feed, options.signal, decodeKeyEvent);
   }
 
   /** Like `watchKeyChanges`, but for all instances of a service, with their checks. */
@@ -212,7 +227,7 @@ export class Client extends HttpClient {
     service: string,
     options: ChangeOptions = {},
   ): AsyncGenerator<ServiceEvent, void, undefined> {
-    const feed = createFeed(this, "service", service, options);
+    const feed = createFeed(this, { kind: "service", name: service, readsAhead: true }, options);
     return streamChanges(feed, options.signal, decodeServiceEvent);
   }
 
@@ -238,18 +253,27 @@ export class Client extends HttpClient {
   }
 }
 
-/** Reads the token from `tokenFile` unless one is given, and warns of options that are ignored. */
-function resolveClientOptions(
-  options: ClientOptions & { readonly tokenFile?: string },
-): ClientOptions {
-  warnOfUnknownFields("Client", options, OPTIONS);
-  const { tokenFile, ...rest } = options;
-  if (!tokenFile || rest.token !== undefined) return rest;
-  try {
-    return { ...rest, token: readFileSync(tokenFile, "utf8").trim() };
-  } catch (error) {
-    // Earlier versions did not read the file, so the client still starts.
-    emitWarning(`Failed to read the token: ${getErrorMessage(error)}`);
-    return rest;
-  }
+/**
+ * Returns a function that reads a token file, and returns the token if it is new. A missing or empty
+ * file changes nothing, because it may be in the middle of a rotation.
+ */
+function followTokenFile(file: string): () => string | undefined {
+  // Untyped callers also pass a URL.
+  const path = typeof file === "string" ? resolve(file) : file;
+  let last: string | undefined;
+  return () => {
+    const isFirst = last === undefined;
+    last ??= "";
+    try {
+      // A pipe can be read only once.
+      if (!isFirst && !statSync(path).isFile()) return undefined;
+      const token = readFileSync(path, "utf8").trim();
+      if (token === "" || token === last) return undefined;
+      last = token;
+      return token;
+    } catch (error) {
+      if (isFirst) emitWarning(`Failed to read the token: ${getErrorMessage(error)}`);
+      return undefined;
+    }
+  };
 }

@@ -1,25 +1,31 @@
 import { isDeepStrictEqual } from "node:util";
 import {
+  type ChangeEvent,
   type ChangeFeed,
-  type Client,
+  Client,
+  decodeKvPair,
+  isTransient,
   type KvPair,
   loadClock,
   sleepUnlessAborted,
 } from "../../api/client/index.ts";
+import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { CowTree } from "../../lib/util/collections/cow-tree.ts";
-import type { KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { asJsonObject, asString, type JsonValue } from "../../lib/util/json.ts";
 import { runCallback } from "./callbacks.ts";
-import {
-  type ChangeOptions,
-  createFeed,
-  decodeKeyEvent,
-  type KeyChange,
-  type KeyEvent,
-} from "./changes.ts";
+import { createFeed, decodeKeyChange, type KeyChange, type KeyChangeOptions } from "./changes.ts";
+import { MirrorCache, type MirrorCopy } from "./mirror-cache.ts";
 import { subscribe } from "./subscription.ts";
 
-export interface MirrorOptions extends Pick<ChangeOptions, "datacenter" | "stale"> {
+/** How long a mirror waits for its first listing if it can start from a file instead. */
+const CACHED_START_TIMEOUT_MS = 5_000;
+
+export interface MirrorOptions
+  extends Pick<KeyChangeOptions, "datacenter" | "stale" | "stream" | "previous" | "expiry"> {
+  /** Saves the copy in this file. During an outage, the mirror starts from it, with `error` set. */
+  readonly cacheFile?: string | undefined;
   /** Cancels the first listing. To stop a mirror, dispose of it. */
   readonly signal?: AbortSignal;
   /** Receives the changes of each write or transaction, after the mirror has applied them. */
@@ -32,7 +38,9 @@ export interface MirrorOptions extends Pick<ChangeOptions, "datacenter" | "stale
 export interface Mirror extends AsyncDisposable {
   readonly size: number;
   readonly index: string;
-  /** Why the copy may be out of date, or `undefined` while it is connected. */
+  /** The epoch of `index`, if the agent reports one. */
+  readonly epoch?: string | undefined;
+  /** Why the copy may be out of date or hidden by ACLs, or `undefined` while it is current. */
   readonly error: KvorumError | undefined;
   /** Returns the entry of a key, given by its full name. */
   get(key: string): KvPair | undefined;
@@ -44,14 +52,18 @@ export interface Mirror extends AsyncDisposable {
 export async function mirrorPrefix(
   client: Client,
   prefix: string,
-  { onChange, onReset, ...options }: MirrorOptions,
+  { onChange, onReset, cacheFile, ...options }: MirrorOptions,
 ): Promise<Mirror> {
   const onError = (error: KvorumError): void => {
     mirror.error = error;
   };
-  const feed = createFeed(client, "kv", prefix, { ...options, onError, index: undefined });
-  const mirror = new KeyMirror(feed, onChange, onReset);
-  await mirror.connect(options.signal);
+  const feedOptions = { ...options, onError, index: undefined };
+  const feed = createFeed(client, { kind: "kv", name: prefix }, feedOptions);
+  const datacenter = options.datacenter ?? Client.getOptions(client).datacenter ?? "";
+  const cache = cacheFile ? new MirrorCache(cacheFile, { prefix, datacenter }) : undefined;
+  const mirror = new KeyMirror(feed, onChange, onReset, cache);
+  const saved = await cache?.load();
+  await (saved ? mirror.connectOrAdopt(saved, options.signal) : mirror.connect(options.signal));
   return mirror;
 }
 
@@ -78,8 +90,8 @@ export async function* watchEntries(
         // next result include its writes.
         using _idle = clock.after(0, () => void mirror[Symbol.asyncDispose]());
         previous = entries;
-        // The consumer may sort its array.
-        yield [...entries];
+        // The consumer may modify its result.
+        yield entries.map((entry) => ({ ...entry, value: Buffer.from(entry.value) }));
       }
       await mirror.connect(signal);
       await changed;
@@ -95,10 +107,12 @@ export async function* watchEntries(
 
 class KeyMirror implements Mirror {
   index = "";
+  epoch: string | undefined;
   error: KvorumError | undefined;
   readonly #feed: ChangeFeed;
   readonly #onChange: MirrorOptions["onChange"];
   readonly #onReset: MirrorOptions["onReset"];
+  readonly #cache: MirrorCache | undefined;
   /** Indexed by the bytes of each key, which gives the store's order. */
   #entries = new CowTree<KvPair>();
   /** An incomplete listing, which readers do not see. */
@@ -110,7 +124,9 @@ class KeyMirror implements Mirror {
     feed: ChangeFeed,
     onChange: MirrorOptions["onChange"],
     onReset: MirrorOptions["onReset"],
+    cache?: MirrorCache,
   ) {
+    this.#cache = cache;
     this.#feed = feed;
     this.#onChange = onChange;
     this.#onReset = onReset;
@@ -121,34 +137,64 @@ class KeyMirror implements Mirror {
   }
 
   get(key: string): KvPair | undefined {
-    return this.#entries.get(utf8ToByteString(key));
+    return this.#entries.get(this.#toBytes(key));
   }
 
   list(prefix = ""): readonly KvPair[] {
-    return this.#entries.valuesUnder(utf8ToByteString(prefix));
+    return this.#entries.valuesUnder(this.#toBytes(prefix));
   }
 
   /** Starts or resumes the feed unless it is running, and waits until it has caught up. */
   async connect(signal: AbortSignal | undefined): Promise<void> {
-    this.#subscription ??= await subscribe(this.#feed, signal, (event) =>
-      this.#apply(decodeKeyEvent(event)),
-    );
+    this.#subscription ??= await subscribe(this.#feed, signal, (event) => this.#apply(event));
+  }
+
+  /** Like `connect`, but during an outage it shows a saved copy, and connects in the background. */
+  async connectOrAdopt(saved: MirrorCopy, signal: AbortSignal | undefined): Promise<void> {
+    const timeout = createTimeoutSignal(CACHED_START_TIMEOUT_MS);
+    try {
+      await this.connect(signal ? AbortSignal.any([signal, timeout]) : timeout);
+    } catch (cause) {
+      if (signal?.aborted || !isTransient(cause)) throw cause;
+      const message = `The mirror shows its saved copy: ${getErrorMessage(cause)}`;
+      this.error = new KvorumError("unavailable", message, { cause });
+      this.index = saved.index;
+      this.epoch = saved.epoch;
+      for (const entry of saved.entries)
+        addEntry(this.#entries, utf8ToByteString(entry.key), entry);
+      this.#hasListed = true;
+      // The feed lists again instead of resuming, because the copy may be another token's.
+      this.#feed.hasStarted = true;
+      this.#subscription = await subscribe(this.#feed, undefined, (event) => this.#apply(event), {
+        waitsForSync: false,
+      });
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await using _cache = this.#cache;
     await using _subscription = this.#subscription;
     this.#subscription = undefined;
   }
 
-  #apply(event: KeyEvent): void {
+  /** Drops a leading slash as other reads do, unless the copy has keys that begin with the name. */
+  #toBytes(name: string): string {
+    const bytes = utf8ToByteString(name);
+    if (!name.startsWith("/")) return bytes;
+    const [next] = this.#entries.entries(bytes);
+    return next?.[0].startsWith(bytes) ? bytes : bytes.slice(1);
+  }
+
+  #apply(event: ChangeEvent<JsonValue, JsonValue>): void {
     if ("index" in event) {
       this.index = event.index;
-      this.error = undefined;
+      this.epoch = event.epoch;
+      this.error = this.#feed.denial;
     }
     if (event.type === "reset") this.#listing = { reason: event.reason, entries: new CowTree() };
-    if (event.type === "list")
-      for (const entry of event.entries)
-        this.#listing?.entries.set(utf8ToByteString(entry.key), entry);
+    if (event.type === "list" && this.#listing !== undefined)
+      for (const row of event.entries)
+        addEntry(this.#listing.entries, readNameBytes(row, "Key"), decodeKvPair(row));
     if (event.type === "synced") this.#finishListing();
     if (event.type === "change") this.#applyChanges(event.changes);
   }
@@ -156,17 +202,40 @@ class KeyMirror implements Mirror {
   #finishListing(): void {
     if (this.#listing === undefined) return;
     this.#entries = this.#listing.entries;
+    this.#saveSoon();
     if (this.#hasListed) runCallback(this.#onReset, this.#listing.reason);
     this.#hasListed = true;
     this.#listing = undefined;
   }
 
-  #applyChanges(changes: readonly KeyChange[]): void {
-    for (const change of changes) {
-      if (change.op === "set") this.#entries.set(utf8ToByteString(change.entry.key), change.entry);
-      else if (change.op === "delete") this.#entries.delete(utf8ToByteString(change.key));
-      else this.#entries.deletePrefix(utf8ToByteString(change.prefix));
+  #applyChanges(rows: readonly JsonValue[]): void {
+    const changes: KeyChange[] = [];
+    for (const row of rows) {
+      const change = decodeKeyChange(row);
+      changes.push(change);
+      if (change.op === "delete") this.#entries.delete(readNameBytes(row, "Key"));
+      else if (change.op === "delete-tree")
+        this.#entries.deletePrefix(readNameBytes(row, "Prefix"));
+      else this.#entries.set(readNameBytes(asJsonObject(row)["Entry"], "Key"), change.entry);
     }
+    this.#saveSoon();
     runCallback(this.#onChange, changes);
   }
+
+  #saveSoon(): void {
+    this.#cache?.saveSoon(() => ({ index: this.index, epoch: this.epoch, entries: this.list() }));
+  }
+}
+
+/** Returns the bytes of a key or prefix. A stream adds them in base64 if they are not UTF-8. */
+function readNameBytes(row: JsonValue | undefined, field: "Key" | "Prefix"): string {
+  const fields = asJsonObject(row);
+  const base64 = field === "Key" ? fields["KeyBase64"] : fields["PrefixBase64"];
+  return typeof base64 === "string" ? atob(base64) : utf8ToByteString(asString(fields[field]));
+}
+
+/** Adds an entry of a listing. In a blocking query, names that are not UTF-8 can look the same. */
+function addEntry(entries: CowTree<KvPair>, name: string, entry: KvPair): void {
+  const isAmbiguous = entry.key.includes("\ufffd") && entries.get(name) !== undefined;
+  entries.set(isAmbiguous ? `${name}\0${String(entries.size).padStart(10)}` : name, entry);
 }

@@ -13,6 +13,8 @@ export interface ResolverOptions
   readonly onlyPassing?: boolean | undefined;
   /** Allows any server to respond, even without a leader. Defaults to true, as for DNS. */
   readonly stale?: boolean | undefined;
+  /** If false, uses blocking queries instead of a change stream. */
+  readonly stream?: boolean | undefined;
   /** Cancels the first query. To stop a resolver, dispose of it. */
   readonly signal?: AbortSignal;
   /** Receives the instances after each change. */
@@ -34,7 +36,7 @@ export interface Instance {
 export interface Resolver extends AsyncDisposable {
   /** The last known instances. They remain while the agent is unavailable. */
   readonly instances: readonly Instance[];
-  /** Why `instances` may be out of date, or `undefined` if the last query succeeded. */
+  /** Why `instances` may be out of date or hidden, or `undefined` if the last query succeeded. */
   readonly error: KvorumError | undefined;
   /**
    * Returns the instances in turn, in proportion to their weights, or `undefined` if there are
@@ -49,6 +51,7 @@ const OPTIONS = [
   "filter",
   "datacenter",
   "stale",
+  "stream",
   "onlyPassing",
   "signal",
   "onChange",
@@ -87,15 +90,16 @@ class WatchingResolver implements Resolver {
   }
 
   async connect(client: Client, name: string): Promise<void> {
-    const { near, filter, datacenter, stale = true, signal } = this.#options;
+    const { near, filter, datacenter, stale = true, stream, signal } = this.#options;
     const query = { near, filter, dc: datacenter, stale };
     const onError = (error: KvorumError): void => {
       this.error = error;
     };
-    const feed = new ChangeFeed(client, { kind: "service", name, query, onError });
-    this.#subscription = await subscribe(feed, signal, (event) =>
-      this.#apply(decodeServiceEvent(event)),
-    );
+    const feed = new ChangeFeed(client, { kind: "service", name, query, stream, onError });
+    this.#subscription = await subscribe(feed, signal, (event) => {
+      if ("index" in event) this.error = feed.denial;
+      this.#apply(decodeServiceEvent(event));
+    });
   }
 
   /** Uses smooth weighted round-robin, which spreads an instance's turns evenly. */
@@ -135,7 +139,6 @@ class WatchingResolver implements Resolver {
   }
 
   #publish(): void {
-    this.error = undefined;
     const selected = [...this.#selected];
     if (!this.#options.near) selected.sort(([a], [b]) => (a < b ? -1 : 1));
     const weighted = selected.filter(([, { weight }]) => weight > 0);

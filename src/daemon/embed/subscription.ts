@@ -9,6 +9,7 @@ export async function subscribe(
   feed: ChangeFeed,
   signal: AbortSignal | undefined,
   apply: (event: ChangeEvent<JsonValue, JsonValue>) => void,
+  { waitsForSync = true }: { readonly waitsForSync?: boolean } = {},
 ): Promise<AsyncDisposable> {
   const stop = new AbortController();
   const cancel = (): void => stop.abort(signal?.reason);
@@ -23,7 +24,8 @@ export async function subscribe(
       if (next.value.type === lastType) return;
     }
   };
-  await applyUntil("synced").finally(() => starting?.removeEventListener("abort", cancel));
+  const started = waitsForSync ? applyUntil("synced") : Promise.resolve();
+  await started.finally(() => starting?.removeEventListener("abort", cancel));
   // The caller gets its result before the next event runs a callback that may use it.
   const running = sleepUnlessAborted(0).then(() => applyUntil());
   return {

@@ -107,7 +107,9 @@ export class LockApi {
     const abort = (): void => request.abort();
     if (this.signal.aborted) abort();
     this.signal.addEventListener("abort", abort);
-    using _timer = this.clock.after(waitMs + this.#timeoutMs, abort);
+    // The reason makes a client with several agents turn to the next one.
+    const timeOut = (): void => request.abort({ name: "TimeoutError" });
+    using _timer = this.clock.after(waitMs + this.#timeoutMs, timeOut);
     try {
       return await this.#transport.call(method, path, {
         ...options,

@@ -81,6 +81,33 @@ describe("/v1/changes [slow]", () => {
     assert.deepEqual(slow.list, fast.list);
   });
 
+  it("lists again on a new cluster that has passed the position's index", async (t) => {
+    await using previous = await TestCluster.start(1);
+    await waitFor(() => previous.leader.state.epoch !== "");
+    const { backend, state } = cluster.leader;
+    const { mock } = t.mock.method(backend, "call", (...args: Parameters<typeof backend.call>) =>
+      previous.leader.backend.call(...args),
+    );
+    await put("kv/e/lost");
+    const [live, browser] = [await follow(t, "kv/e/"), await follow(t, "kv/e/?epoch")];
+    const { index, epoch } = live;
+    assert.deepEqual([live.idSuffix, browser.idSuffix], ["", `-${epoch}`]);
+    browser.disconnect();
+    mock.restore();
+    while (state.lastIndex <= previous.leader.state.lastIndex + 5)
+      await put(`kv/n/${state.lastIndex}`);
+    void browser.connect({ host: "127.0.0.1", port });
+    // This stream joins a feed that still waits for the previous cluster.
+    const joined = await follow(t, "kv/e/");
+    await waitFor(() => [live, browser].every((each) => each.epoch === state.epoch));
+    for (const { resets, list } of [live, browser])
+      assert.deepEqual([resets, list], [["start", "restored"], []]);
+    await put("kv/e/new");
+    await waitFor(() => joined.rows.has("e/new"));
+    const lines = await watch(`kv watch -index=${index} -epoch=${epoch} e/`, 3, async () => {});
+    assert.deepEqual(lines, ["listing (restored)", '  e/new ""', "N synced"]);
+  });
+
   it("lists again after a restore, and for an index that the cluster never had", async (t) => {
     const archive = await (await send("snapshot")).arrayBuffer();
     await put("kv/r/lost");
@@ -131,6 +158,13 @@ describe("/v1/changes [slow]", () => {
     ]);
   });
 
+  it("serves kv watch -previous", async () => {
+    const lines = await watch("kv watch -previous ex/", 4, () =>
+      put("kv/ex/a?expires-after=1ms", "1"),
+    );
+    assert.equal(lines[3], 'N delete ex/a "1" (expiry)');
+  });
+
   it("serves catalog watch", async () => {
     const lines = await watch("catalog watch db", 4, async () => {
       const node = { Node: "d", Address: "192.0.2.2", Check: { Name: "disk", Status: "warning" } };
@@ -148,10 +182,23 @@ describe("/v1/changes [slow]", () => {
       "changes/service/",
       "changes/service/web?passing",
       "changes/kv/?index=x",
+      "changes/kv/?epoch=x",
       "watch?on=changes/kv/a",
     ])
       assert.equal((await send(path)).status, 400, path);
     assert.equal((await send("changes/kv/blocked/")).status, 403);
+  });
+
+  it("gives an EventSource an end event instead of an error status during an outage", async (t) => {
+    let error = new KvorumError("no-leader", "No cluster leader");
+    t.mock.method(cluster.leader.backend, "call", () => Promise.reject(error));
+    const headers = { accept: "text/event-stream" };
+    const response = await send("changes/kv/a", { headers });
+    assert.equal(response.status, 200);
+    assert.match(await response.text(), /^event: end\ndata: {"Status":500,/);
+    assert.equal((await send("changes/kv/a")).status, 500);
+    error = new KvorumError("permission-denied", "ACL not found");
+    assert.equal((await send("changes/kv/a", { headers })).status, 403);
   });
 
   it("reports status 501 when it meets an older server", async (t) => {

@@ -3,9 +3,15 @@ import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, describe, it, type TestContext } from "node:test";
-import { parseServerEvents } from "../../../../src/api/client/change-feed.ts";
 import { MAX_BLOCKING_QUERIES } from "../../../../src/api/client/limits.ts";
-import { type Agent, type CheckStatus, Client, startAgent } from "../../../../src/index.ts";
+import { parseServerEvents } from "../../../../src/api/client/server-events.ts";
+import {
+  type Agent,
+  type CheckStatus,
+  Client,
+  type KeyChange,
+  startAgent,
+} from "../../../../src/index.ts";
 import { until } from "../../../support/until.ts";
 
 const waitFor = <T>(condition: () => T | undefined | false): Promise<T> =>
@@ -46,6 +52,85 @@ describe("the library's copies of a real store", () => {
     }
   });
 
+  it("are not affected by a consumer of watchPrefix that modifies its result", async () => {
+    await client.kv.put("mod/a", "1");
+    const watch = client.watchPrefix("mod/");
+    for (const entry of (await watch.next()).value ?? [])
+      Object.assign(entry, { key: "a" }).value.fill(0);
+    await client.kv.put("mod/b", "2");
+    assert.deepEqual((await watch.next()).value, (await client.kv.list("mod/")).value);
+    await watch.return();
+  });
+
+  for (const stream of [true, false])
+    it(`tell names apart that are not UTF-8, ${stream ? "with" : "without"} a stream`, async () => {
+      const send = (method: string, name: string) =>
+        client.ask(method, `/v1/kv/${stream}/${name}`, { body: name });
+      for (const name of ["%E4", "%F6", "%FC"]) await send("PUT", name);
+      await using mirror = await client.mirror(`${stream}/`, { stream });
+      const listValues = () => mirror.list().map(({ value }) => String(value));
+      assert.deepEqual(listValues(), ["%E4", "%F6", "%FC"]);
+      await send("DELETE", "%F6");
+      await send("DELETE", "%E4?recurse");
+      await send("PUT", "%FD");
+      await waitFor(() => listValues().join() === "%FC,%FD");
+    });
+
+  it("drop a leading slash in reads", async () => {
+    await client.kv.put("slash/a", "");
+    await using mirror = await client.mirror("/slash/");
+    assert.deepEqual([mirror.get("/slash/a")?.key, mirror.list("/").length], ["slash/a", 1]);
+  });
+
+  it("report the cause of a deletion, and on request the deleted entry", async () => {
+    const plain: KeyChange[] = [];
+    const full: KeyChange[] = [];
+    const collect = (all: KeyChange[]) => (changes: readonly KeyChange[]) =>
+      all.push(...changes.filter(({ op }) => op !== "set"));
+    await using _plain = await client.mirror("d/", { onChange: collect(plain) });
+    await using _full = await client.mirror("d/", {
+      onChange: collect(full),
+      previous: true,
+      expiry: true,
+    });
+    const session = await client.sessions.create({ Behavior: "delete" });
+    await client.kv.put("d/held", "1", { acquire: session });
+    await client.sessions.destroy(session);
+    await client.kv.put("d/tree/a", "2");
+    await client.kv.delete("d/tree/", { recurse: true });
+    await client.kv.put("d/short", "3", { expiresAfter: "1ms" });
+    await waitFor(() => plain.length === 3 && full.length === 3);
+    assert.deepEqual(plain, [
+      { op: "delete", key: "d/held", cause: "session" },
+      { op: "delete-tree", prefix: "d/tree/" },
+      { op: "delete", key: "d/short", cause: "expiry" },
+    ]);
+    const entries = full.map((change) => (change.op === "delete" ? change.previous : undefined));
+    assert.equal(entries.map((entry) => entry?.value).join(), "1,2,3");
+    assert.equal(entries[2]?.expiresAfter, "1ms");
+  });
+
+  for (const recurse of [false, true])
+    it(`do not replay the purged value of a deleted ${recurse ? "prefix" : "key"}`, async () => {
+      const { index } = await client.kv.putIndexed("leak/a", "secret");
+      await client.kv.delete("leak/a", { recurse });
+      await client.history.purge("leak/a");
+      const watch = client.watchKeyChanges("leak/", { index, previous: true });
+      assert.deepEqual((await watch.next()).value, { type: "reset", reason: "too-old" });
+      await watch.return();
+    });
+
+  it("show the lifetime that an update has set or kept", async () => {
+    for (const [expiresAfter, expected] of [["1h", "1h0m0s"], ["keep", "1h0m0s"], [], ["keep"]]) {
+      await client.update((keys) => keys.put("counter", "1", { expiresAfter }));
+      await using mirror = await client.mirror("counter", { expiry: true });
+      assert.deepEqual(
+        mirror.list().map((entry) => entry.expiresAfter),
+        [expected],
+      );
+    }
+  });
+
   it("resolve the instances that DNS serves, and pick them by weight", async () => {
     const register = (ID: string, Status: CheckStatus, Warning = 1, Tags = ["Blue"]) =>
       client.catalog.register({
@@ -74,7 +159,10 @@ describe("the library's copies of a real store", () => {
 /** Starts an agent whose responses the test writes. */
 async function startScriptedAgent(t: TestContext) {
   const pending: ServerResponse[] = [];
-  const server = createServer((_request, response) => pending.push(response));
+  const probes: ServerResponse[] = [];
+  const server = createServer(({ url }, response) =>
+    (url === "/v1/kv/p" ? probes : pending).push(response),
+  );
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());
   const { mock } = t.mock.method(globalThis, "setTimeout");
@@ -84,6 +172,9 @@ async function startScriptedAgent(t: TestContext) {
       const response = await waitFor(() => pending.shift());
       assert.equal(response.req.url, url);
       return response;
+    },
+    async answerProbe(): Promise<void> {
+      (await waitFor(() => probes.findLast((probe) => !probe.destroyed))).writeHead(404).end();
     },
     /** Fires the newest timer that has this delay. */
     async expire(ms: number): Promise<void> {
@@ -101,7 +192,7 @@ const formatListing = (Key: string): string =>
   formatEvent("reset", 0, { Reason: "restored" }) + formatEvent("list", 0, { Entries: [{ Key }] });
 const formatSet = (index: number, Key: string): string =>
   formatEvent("change", index, { Changes: [{ Op: "set", Entry: { Key } }] });
-const STREAM = "/v1/changes/kv/p";
+const STREAM = "/v1/changes/kv/p?epoch=";
 const QUERY = "/v1/kv/p?recurse=&wait=1m";
 const START = formatListing("p1") + formatEvent("synced", 5);
 
@@ -126,7 +217,7 @@ describe("a change stream", () => {
     await expire(20_000);
     await expire(1_000);
     assert.match(String(mirror.error), /no data for 20000 ms/);
-    (await accept(`${STREAM}?index=7`)).end(formatSet(8, "p2") + formatListing("p3"));
+    (await accept(`${STREAM}&index=7`)).end(formatSet(8, "p2") + formatListing("p3"));
     await expire(1_000);
     assert.equal(mirror.size, 2);
     (await accept(STREAM)).write(formatListing("p4") + formatEvent("synced", 3));
@@ -144,7 +235,7 @@ describe("a change stream", () => {
     await once(stream, "close");
     const second = watch.next();
     const missed = formatSet(6, "p2") + formatSet(7, "p3") + formatEvent("synced", 7);
-    (await accept(`${STREAM}?index=5`)).write(missed);
+    (await accept(`${STREAM}&index=5`)).write(missed);
     assert.equal((await second).value?.length, 3);
     await watch.return();
   });
@@ -162,6 +253,58 @@ describe("a change stream", () => {
       (await accept(QUERY.replace("?", "?index=4&"))).writeHead(404).end();
       await waitFor(() => mirror.size === 0);
     });
+
+  it("keeps its position if only one connection fails", async (t) => {
+    const { client, accept, answerProbe } = await startScriptedAgent(t);
+    const watch = client.watchKeyChanges("p", { index: "5" });
+    const first = watch.next();
+    (await accept(`${STREAM}&index=5`)).destroy();
+    await answerProbe();
+    (await accept(`${STREAM}&index=5`)).write(formatSet(6, "p2"));
+    assert.equal((await first).value?.type, "change");
+    await watch.return();
+  });
+
+  it("returns to blocking queries if a proxy buffers the stream of an upgraded agent", async (t) => {
+    const { client, accept, expire, answerProbe } = await startScriptedAgent(t);
+    const starting = client.mirror("p");
+    (await accept(STREAM)).writeHead(404).end();
+    (await accept(QUERY)).writeHead(404, { "x-consul-index": 4 }).end();
+    await using mirror = await starting;
+    (await accept(QUERY.replace("?", "?index=4&"))).writeHead(502).end();
+    await expire(1_000);
+    await accept(STREAM);
+    await answerProbe();
+    (await accept(QUERY)).end('[{"Key":"p1"}]');
+    await waitFor(() => mirror.size === 1 && mirror.error === undefined);
+  });
+
+  it("retries a first listing that breaks off", async (t) => {
+    const { client, accept, expire } = await startScriptedAgent(t);
+    const starting = client.mirror("p");
+    (await accept(STREAM)).end(formatListing("p0"));
+    await Promise.race([starting, expire(1_000)]);
+    (await accept(STREAM)).write(START);
+    await using mirror = await starting;
+    assert.deepEqual(
+      mirror.list().map(({ key }) => key),
+      ["p1"],
+    );
+  });
+
+  it("receives a listing while its consumer is busy [slow]", async (t) => {
+    const { client, accept } = await startScriptedAgent(t);
+    const watch = client.watchKeyChanges("p");
+    t.after(() => watch.return());
+    const firstPage = watch.next().then(() => watch.next());
+    const stream = await accept(STREAM);
+    const page = formatEvent("list", 0, { Entries: [{ Key: "p", Value: "A".repeat(500_000) }] });
+    stream.end(formatListing("p1") + page.repeat(80) + formatEvent("synced", 5));
+    await firstPage;
+    await waitFor(() => stream.writableFinished);
+    for (let count = 0; count < 80; count++) assert.equal((await watch.next()).value?.type, "list");
+    assert.deepEqual((await watch.next()).value, { type: "synced", index: "5" });
+  });
 
   it("counts toward the client's limit of connections", async (t) => {
     const { client, accept } = await startScriptedAgent(t);

@@ -104,6 +104,17 @@ describe("the library's objects", () => {
     assert.deepEqual(new Subclass({ token: TOKEN }).copy, { token: TOKEN });
   });
 
+  it("use the token that a subclass assigns to its options", async () => {
+    class Rotating extends library.Client {
+      rotate = (token: string) => Object.assign(this.options, { token });
+    }
+    using rotating = new Rotating({ address: agent.httpAddress });
+    await assert.rejects(rotating.kv.get("key"), { status: 403 });
+    rotating.rotate(TOKEN);
+    assert.equal((await rotating.kv.get("key")).value?.key, "key");
+    assertHidesSecrets("the client", rotating);
+  });
+
   it("accept numeric options as text", async () => {
     await using _first = await client.lock("slots", { limit: "2" as never });
     await using _second = await client.lock("slots", { limit: "2" as never });

@@ -1,0 +1,237 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { createServer, type RequestListener, request } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { after, before, describe, it, type TestContext } from "node:test";
+import { type Agent, Client, loadConfig, type Mirror, startAgent } from "../../../../src/index.ts";
+import { asJsonObject, asString } from "../../../../src/lib/util/json.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
+import { until } from "../../../support/until.ts";
+
+const token = "0f0f0f0f-0000-4000-8000-000000000001";
+const waitFor = (condition: () => boolean) => until(String(condition), condition, undefined, 5);
+const hangUp: RequestListener = (_request, response) => response.destroy();
+
+/** Forwards requests, and passes on each response in whole blocks until it ends. */
+function forwardTo(agent: Agent, blockBytes = 1): RequestListener {
+  const origin = agent.client().endpoint.origin;
+  return (incoming, response) => {
+    const { method, headers, url } = incoming;
+    const sent = request(origin + url, { method, headers, agent: false }, (upstream) => {
+      response.writeHead(upstream.statusCode ?? 502, upstream.headers);
+      let held = Buffer.alloc(0);
+      upstream.on("end", () => response.end(held));
+      upstream.on("data", (chunk: Buffer) => {
+        held = Buffer.concat([held, chunk]);
+        const end = held.length - (held.length % blockBytes);
+        if (end > 0) response.write(held.subarray(0, end));
+        held = held.subarray(end);
+      });
+    });
+    response.on("close", () => sent.destroy());
+    incoming.pipe(sent.on("error", () => response.destroy()));
+  };
+}
+
+async function startProxy(t: TestContext, listener: RequestListener) {
+  const server = createServer(listener);
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const stop = () => server.close().closeAllConnections();
+  t.after(stop);
+  return {
+    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    stop,
+    switchTo: (next: RequestListener) =>
+      server.removeAllListeners("request").on("request", next).closeAllConnections(),
+  };
+}
+
+describe("the library under adverse conditions [slow]", () => {
+  let agent: Agent;
+  let admin: Client;
+  let directory = "";
+  before(async () => {
+    directory = createTempDirectory("outages");
+    const acl = { enabled: true, default_policy: "deny", tokens: { master: token, agent: token } };
+    agent = await startAgent({ config: await loadConfig({ dev: true, settings: { acl } }) });
+    admin = agent.client({ token });
+    await until("the token exists", () => admin.kv.put("key", "value"));
+  });
+  after(async () => {
+    await agent[Symbol.asyncDispose]();
+    await removeDirectory(directory);
+  });
+
+  async function createToken(Name: string, Rules: string) {
+    const put = async (path: string, body: object) =>
+      asJsonObject(await admin.json("PUT", `/v1/acl/${path}`, { body: JSON.stringify(body) }));
+    const { ID } = await put("policy", { Name, Rules });
+    const { SecretID, AccessorID } = await put("token", { Policies: [{ ID }] });
+    return {
+      secret: asString(SecretID),
+      setRules: (text: string) => put(`policy/${ID}`, { Name, Rules: text }),
+      revoke: () => admin.ask("DELETE", `/v1/acl/token/${AccessorID}`),
+    };
+  }
+
+  const PROXIES: Record<string, RequestListener> = {
+    "buffers whole responses": (...args) => forwardTo(agent, 2 ** 30)(...args),
+    "buffers in blocks": (...args) => forwardTo(agent, 4_096)(...args),
+    "hangs up on streams": (...args) =>
+      (args[0].url?.startsWith("/v1/kv/") ? forwardTo(agent) : hangUp)(...args),
+  };
+  for (const [name, listener] of Object.entries(PROXIES))
+    it(`follows a prefix through a proxy that ${name}`, async (t) => {
+      const { address } = await startProxy(t, listener);
+      await admin.kv.put(`${name}/0`, "x".repeat(10_000));
+      using client = new Client({ address, token });
+      // The watch must not depend on the timeout of a silent stream.
+      const schedule = setTimeout;
+      t.mock.method(globalThis, "setTimeout", (run: () => void, ms: number) =>
+        schedule(run, ms === 20_000 ? 3_600_000 : ms),
+      );
+      let count = 0;
+      for await (const entries of client.watchPrefix(name, {
+        signal: AbortSignal.timeout(90_000),
+      })) {
+        assert.equal(entries.length, ++count);
+        if (count === 3) break;
+        await admin.kv.put(`${name}/${count}`, "");
+      }
+      assert.equal(count, 3);
+    });
+
+  it("reports a prefix or service of which the token may read nothing", async () => {
+    const reader = await createToken("typo", 'key_prefix "config/app/" { policy = "read" }');
+    using client = agent.client({ token: reader.secret });
+    await using mirror = await client.mirror("config/");
+    assert.ok(!mirror.error?.message);
+    await reader.setRules('key_prefix "confg/" { policy = "read" }');
+    await waitFor(() => mirror.error?.code === "permission-denied");
+    assert.match(String(mirror.error), /key_prefix "config\/": read/);
+    await using resolver = await client.resolve("web");
+    assert.match(String(resolver.error), /service "web": read/);
+    await reader.setRules('key "config/a" { policy = "read" } service "web" { policy = "read" }');
+    await waitFor(() => mirror.error === undefined && /node_prefix/.test(String(resolver.error)));
+  });
+
+  it("hides the deleted entries that the token may not read", async () => {
+    const reader = await createToken("some", 'key "mixed/open" { policy = "read" }');
+    await admin.kv.put("mixed/closed", "");
+    const { index } = await admin.kv.putIndexed("mixed/open", "");
+    await admin.kv.delete("mixed/", { recurse: true });
+    using client = agent.client({ token: reader.secret });
+    const watch = client.watchKeyChanges("mixed/", { index, previous: true });
+    const { value: event } = await watch.next();
+    await watch.return();
+    assert.ok(event?.type === "change");
+    assert.deepEqual(
+      event.changes.map((change) => "key" in change && change.key),
+      ["mixed/open"],
+    );
+  });
+
+  it("follows a token file, and lists again with the new token", async () => {
+    for (const key of ["t/a", "t/b"]) await admin.kv.put(key, "");
+    const first = await createToken("a", 'key "t/a" { policy = "read" }');
+    const second = await createToken("b", 'key "t/b" { policy = "read" }');
+    const tokenFile = join(directory, "token");
+    writeFileSync(tokenFile, `${first.secret}\r\n`);
+    using client = new Client({ address: agent.httpAddress, tokenFile });
+    await using mirror = await client.mirror("t/");
+    writeFileSync(tokenFile, "");
+    assert.deepEqual((await client.kv.keys("t/", "")).value, ["t/a"]);
+    writeFileSync(tokenFile, second.secret);
+    assert.deepEqual((await client.kv.keys("t/", "")).value, ["t/b"]);
+    await first.revoke();
+    await waitFor(() => mirror.list()[0]?.key === "t/b");
+  });
+
+  it("continues with another agent, except for registrations", async (t) => {
+    const { address, stop } = await startProxy(t, forwardTo(agent));
+    const options = { address, fallbackAddresses: [agent.httpAddress], token };
+    using reader = new Client(options);
+    using writer = new Client(options);
+    const onReset = t.mock.fn();
+    await using mirror = await reader.mirror("f/", { onReset });
+    stop();
+    await writer.kv.put("f/a", "");
+    await waitFor(() => mirror.size === 1);
+    assert.equal(onReset.mock.callCount(), 0);
+    await assert.rejects(writer.register({ Name: "web" }), /connection refused/);
+  });
+
+  const FAULTS: Record<string, RequestListener> = {
+    "hangs up": hangUp,
+    "has no servers": (_request, response) => response.writeHead(500).end(),
+    "does not respond": () => undefined,
+  };
+  for (const [name, listener] of Object.entries(FAULTS))
+    it(`leaves an agent that ${name}, without repeating a write`, async (t) => {
+      const { address } = await startProxy(t, listener);
+      const options = { address, fallbackAddresses: [agent.httpAddress], token };
+      using client = new Client(options);
+      await assert.rejects(client.kv.put(name, "", {}, { timeoutMs: 200 }));
+      assert.ok(await client.kv.put(name, "", { cas: 0 }));
+      using reader = new Client(options);
+      if (name !== "does not respond") assert.ok((await reader.kv.get(name)).value);
+    });
+
+  it("starts a mirror from its file during an outage, and then catches up", async (t) => {
+    const { address, switchTo } = await startProxy(t, forwardTo(agent));
+    using client = new Client({ address, token });
+    const cacheFile = join(directory, "new/copy");
+    await using first = await client.mirror("c/", { cacheFile });
+    await admin.kv.put("c/é", Buffer.of(0, 10, 255), { flags: 2n ** 64n - 1n });
+    await waitFor(() => first.size === 1);
+    await first[Symbol.asyncDispose]();
+    assert.equal(statSync(cacheFile).mode & 0o777, 0o600);
+    await assert.rejects(client.withToken("revoked").mirror("c/", { cacheFile }), { status: 403 });
+
+    switchTo(hangUp);
+    await using second = await client.mirror("c/", { cacheFile });
+    assert.deepEqual([second.list(), second.index], [first.list(), first.index]);
+    assert.match(String(second.error), /saved copy/);
+    const { mock } = t.mock.method(process, "emitWarning", () => undefined);
+    await assert.rejects(client.mirror("other/", { cacheFile }));
+    writeFileSync(cacheFile, readFileSync(cacheFile).subarray(0, -5));
+    await assert.rejects(client.mirror("c/", { cacheFile }));
+    assert.match(mock.calls.map((call) => call.arguments[0]).join(), /another prefix.*incomplete/);
+
+    await admin.kv.delete("c/é");
+    switchTo(forwardTo(agent));
+    await waitFor(() => second.size === 0 && second.error === undefined);
+  });
+
+  it("lists again when a refilled cluster has passed its index", async (t) => {
+    await using lost = await startAgent();
+    const { address, switchTo } = await startProxy(t, forwardTo(lost));
+    using client = new Client({ address, token });
+    await client.kv.put("r/lost", "");
+    await client.catalog.register({ Node: "n", Address: "192.0.2.1", Service: { Service: "db" } });
+    const resets: string[] = [];
+    await using mirror = await client.mirror("r/", { onReset: (reason) => resets.push(reason) });
+    await waitFor(() => mirror.epoch !== undefined);
+    await using resolver = await client.resolve("db");
+    for (let count = Number(mirror.index) + 10; count > 0; count--)
+      await admin.kv.put("n", `${count}`);
+    switchTo(forwardTo(agent));
+    await waitFor(() => mirror.size === 0 && resolver.instances.length === 0);
+    assert.deepEqual(resets, ["restored"]);
+  });
+
+  it("leaves room for other requests with more mirrors than the agent allows", async (t) => {
+    const settings = { limits: { http_max_conns_per_client: 8 } };
+    await using small = await startAgent({ config: await loadConfig({ dev: true, settings }) });
+    using client = small.client();
+    const mirrors: Mirror[] = [];
+    t.after(() => Promise.all(mirrors.map((mirror) => mirror[Symbol.asyncDispose]())));
+    for (let count = 0; count < 11; count++) mirrors.push(await client.mirror("m/"));
+    using other = small.client();
+    await assert.rejects(other.ask("GET", "/v1/changes/kv/m/"), /Too many change streams/);
+    await other.kv.put("m/a", "");
+    await waitFor(() => mirrors.every(({ size }) => size === 1));
+  });
+});

@@ -43,7 +43,7 @@ export interface BatchLimits {
 }
 
 /** A check-and-set with this index is validated like any write, but never matches. */
-export const UNREACHABLE_INDEX = Number.MAX_SAFE_INTEGER;
+export const UNREACHABLE_INDEX: number = Number.MAX_SAFE_INTEGER;
 /** About what the quota charges for a key, and again for a lifetime, besides name and value. */
 const ENTRY_OVERHEAD_BYTES = 192;
 

@@ -56,7 +56,7 @@ describe("the command line", () => {
   it("prints a group's subcommands to stderr and exits with 1 unless help is requested", async () => {
     const { code, err } = await kvorum(["kv", "bogus"]);
     assert.equal(code, 1);
-    assert.match(err, /Subcommands:\n {4}delete {4}/);
+    assert.match(err, /Subcommands:\n {4}apply {4}.*\n {4}delete {4}/);
     assert.match(err, /Unknown command "bogus"/);
     assert.equal((await kvorum(["operator", "raft", "-h"])).code, 0);
   });

@@ -4,15 +4,16 @@ import { FileError } from "../../lib/util/file-error.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import { decodeBase64 } from "../base64.ts";
-import type { Command } from "../command.ts";
+import type { Command, Terminal } from "../command.ts";
 import {
   failCommand,
   formatTooManyArgsError,
   reportCommandError,
   withApiClient,
 } from "../command-helpers.ts";
-import { type ImportedKey, importKeys } from "../import-keys.ts";
+import { escapeToSingleLine } from "../escape.ts";
 import { fileExists, readTextArgument } from "../input.ts";
+import { type ImportedKey, KeyImport } from "../keys/import.ts";
 
 interface Entry {
   readonly key: string;
@@ -21,9 +22,15 @@ interface Entry {
   readonly expiresAfter: string | undefined;
 }
 
+/** Includes the other fields of `GET /v1/kv` and of Consul Enterprise, which have no effect. */
+const KNOWN_FIELD =
+  /^(key|value|flags|expiresAfter|(create|modify|lock)Index|session|namespace|partition)$/i;
+const EXPECTED_FORM =
+  'Expected [{"key": "a", "value": "BASE64"}], optionally with "flags" and "expiresAfter". For plain names and values, use kv apply';
+
 export const kvImportCommand: Command = {
   usage: "kv import [options] DATA",
-  help: "Imports keys from the output of kv export. DATA is a JSON string, @FILE, or - for standard input:\n\n    $ kvorum kv import @config.json\n\nThe whole input is validated first, and then written in order, in transactions of up to 64 keys. After a failure, the command reports which keys were written.",
+  help: "Imports keys from the output of kv export. DATA is a JSON string, @FILE, or - for standard input:\n\n    $ kvorum kv import @config.json\n\nThe whole input is validated first, and then written in order, in transactions of up to 64 keys. After a failure, the command reports which keys were written. Keys that are locked, or that change during the import, stay as they are, and the exit code is then 2.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     NAMESPACE_FLAG,
@@ -36,7 +43,7 @@ export const kvImportCommand: Command = {
       return failCommand(terminal, `Error! ${formatTooManyArgsError(flags, "1")}`);
     let entries: readonly Entry[];
     try {
-      entries = readEntries(await readTextArgument(argument, terminal));
+      entries = readEntries(await readTextArgument(argument, terminal), terminal);
     } catch (error) {
       if (error instanceof FileError)
         return failCommand(terminal, `Error! Failed to read file: ${error.message}`);
@@ -60,7 +67,7 @@ export const kvImportCommand: Command = {
       }
     }
     return withApiClient({ flags, terminal, errorPrefix: "Error! Failed writing data" }, (client) =>
-      importKeys(client, writes, terminal),
+      new KeyImport(client, terminal).run(writes),
     );
   },
 };
@@ -72,17 +79,26 @@ function addPrefix(prefix: string, key: string): string {
 }
 
 /** Parses the output of `kv export`. Throws `JsonSyntaxError` or `BadRequestError`. */
-function readEntries(text: string): readonly Entry[] {
+function readEntries(text: string, terminal: Terminal): readonly Entry[] {
   const list = parseJsonFile(text);
   if (list === null) return [];
   if (!isJsonArray(list))
     throw new BadRequestError(
-      "json: cannot unmarshal object into Go value of type []*impexp.Entry",
+      `json: cannot unmarshal object into Go value of type []*impexp.Entry\n${EXPECTED_FORM}`,
     );
+  const ignored = new Set<string>();
   return list.map((item) => {
     if (!isJsonObject(item)) throw new BadRequestError("json: an entry is not an object");
     const getField = (name: string): JsonValue | undefined =>
       Object.entries(item).find(([key]) => key.toLowerCase() === name)?.[1];
+    for (const name of Object.keys(item).filter((each) => !KNOWN_FIELD.test(each))) {
+      const problem = `unknown field "${escapeToSingleLine(name)}"`;
+      // A misspelled `value` would empty the key.
+      if (getField("value") === undefined)
+        throw new BadRequestError(`${problem} in an entry without a value\n${EXPECTED_FORM}`);
+      if (!ignored.has(name)) terminal.error(`Warning: ignoring the ${problem}. ${EXPECTED_FORM}`);
+      ignored.add(name);
+    }
     return {
       key: parseStringField(getField("key"), "key"),
       flags: parseFlagsField(getField("flags")),

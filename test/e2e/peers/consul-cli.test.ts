@@ -75,8 +75,12 @@ for (const { agent, program, lines } of [
           line.map((word) => substitutePlaceholders(word, { name, address, directory }));
         const theirs = await runConsul(words("P1"), env);
         const ours = await kvorum(words("P2"), { env });
-        // A connection error quotes the URL, with which an export also asks for lifetimes.
-        const err = ours.err.replace(NO_AGENT_ADVICE, "").replace("?expiry=&", "?");
+        // A connection error quotes the URL, with which an export also asks for lifetimes, and
+        // an import adds a condition.
+        const err = ours.err
+          .replace(NO_AGENT_ADVICE, "")
+          .replace("?expiry=&", "?")
+          .replace(`?cas=${Number.MAX_SAFE_INTEGER}`, "");
         assert.deepEqual(normalizeOutcome({ ...ours, err }), normalizeOutcome(theirs));
       });
     }

@@ -137,6 +137,31 @@ describe("kv apply, import and restore [slow]", () => {
     assert.match(await print(`restore -yes -at=${index} q/`), /Restored 4000 keys/);
   });
 
+  it("imports the keys that shrink first if a quota is short", async () => {
+    await apply("s/", generateKeys("z", 80, 10_000));
+    const entries = ["a", "z"].flatMap((folder) =>
+      Array.from({ length: 80 }, (_, at) => ({
+        key: `s/${folder}/${at}`,
+        value: folder === "a" ? btoa("x".repeat(10_000)) : "",
+      })),
+    );
+    const lines = (await print("import -", JSON.stringify(entries))).trim().split("\n");
+    assert.deepEqual(lines.sort(), entries.map(({ key }) => `Imported: ${key}`).sort());
+  });
+
+  it("imports over no lock, and names unknown fields", async () => {
+    await createEphemeralKey("i/lock");
+    await print("import -", await print("export i/"));
+    const { code, err } = await run(
+      "import -",
+      '[{"key":"i/lock"},{"key":"i/a","value":"MQ==","ttl":1}]',
+    );
+    assert.equal(code, 2);
+    assert.match(err, /unknown field "ttl".*Skipped.*i\/lock/s);
+    assert.match((await run("import -", '[{"key":"i/a","val":"Mg=="}]')).err, /"val"/);
+    assert.equal(await print("get -recurse i/"), "i/a:1\ni/lock:held\n");
+  });
+
   it("finishes a restore whose history is gone, and keeps the writes made in between", async () => {
     const index = await apply("r/", generateKeys("a", 2_000, 150));
     await print("delete -recurse r/");

@@ -329,13 +329,17 @@ describe("kv export and import", () => {
   it("reports which keys were written when an import fails", async () => {
     const input = JSON.stringify(Array.from({ length: 67 }, (_, at) => ({ key: `k${at}` })));
     const txn = { request: "PUT /v1/txn" };
-    const start = [{ request: "PUT /v1/kv/k0?cas=9007199254740991", answer: "false" }, txn];
+    const start = [
+      { request: "PUT /v1/kv/k0?cas=9007199254740991", answer: "false" },
+      { request: "GET /v1/kv/?expiry=&recurse=", status: 404 },
+      txn,
+    ];
     const run = (...rest: readonly Exchange[]) =>
       runWithAgent([...start, ...rest], ["kv", "import", input]);
     const denied = await run(
       { ...txn, status: 409 },
-      { request: "PUT /v1/kv/k64", answer: "true" },
-      { request: "PUT /v1/kv/k65", status: 403 },
+      { request: "PUT /v1/kv/k64?cas=0", answer: "true" },
+      { request: "PUT /v1/kv/k65?cas=0", status: 403 },
     );
     assert.match(denied.out, /Imported: k64\n$/);
     assert.match(denied.err, /for key k65: .*\nImported the first 65 of 67 keys.\n/);
@@ -344,15 +348,33 @@ describe("kv export and import", () => {
     assert.deepEqual([denied.code, unknown.code], [1, 1]);
   });
 
+  it("skips a key that another client gives a different value during an import", async () => {
+    for (const [value, code] of [
+      ["1", 0],
+      ["2", 2],
+    ] as const) {
+      const script = [
+        { request: "PUT /v1/kv/a?cas=9007199254740991", answer: "false" },
+        { request: "GET /v1/kv/a?expiry=", status: 404 },
+        { request: "PUT /v1/kv/a?cas=0", answer: "false" },
+        { request: "GET /v1/kv/a?expiry=", answer: list(entry("a", value)) },
+      ];
+      const outcome = await runWithAgent(script, ["kv", "import", '[{"key":"a","value":"MQ=="}]']);
+      assert.equal(outcome.code, code);
+    }
+  });
+
   it("imports exported entries", async () => {
     const script = [
       {
         request: "PUT /v1/kv/d/x%26?cas=9007199254740991&flags=18446744073709551615",
         answer: "false",
       },
+      { request: "GET /v1/kv/d/?expiry=", answer: list(entry("d/", "old")) },
+      { request: "GET /v1/kv/d/x%26?expiry=", status: 404 },
       {
         request: "PUT /v1/txn",
-        body: '[{"KV":{"Verb":"set","Key":"d/","Value":"","Flags":0}},{"KV":{"Verb":"set","Key":"d/x\\u0026","Value":"MQ==","Flags":18446744073709551615}}]',
+        body: '[{"KV":{"Verb":"cas","Key":"d/","Value":"","Flags":0,"Index":9}},{"KV":{"Verb":"cas","Key":"d/x\\u0026","Value":"MQ==","Flags":18446744073709551615,"Index":0}}]',
       },
     ];
     assert.equal(
@@ -367,7 +389,7 @@ describe("kv export and import", () => {
     [["{"], "Cannot unmarshal data: unexpected end of JSON input\n"],
     [
       ['{"a":1}'],
-      "Cannot unmarshal data: json: cannot unmarshal object into Go value of type []*impexp.Entry\n",
+      'Cannot unmarshal data: json: cannot unmarshal object into Go value of type []*impexp.Entry\nExpected [{"key": "a", "value": "BASE64"}], optionally with "flags" and "expiresAfter". For plain names and values, use kv apply\n',
     ],
     [
       ['[{"key":5}]'],

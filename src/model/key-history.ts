@@ -72,11 +72,16 @@ export interface RetentionLimits {
   readonly maxBytes: number;
 }
 
+export type HistoryShortage = "size" | "quota";
+export const historyShortageSchema: Schema<HistoryShortage> = oneOf("size", "quota");
+
 /** Turns on durable history for a prefix. Every change after `startIndex` is stored. */
 export interface RetentionRule extends RetentionLimits {
   readonly prefix: ByteString;
   readonly startIndex: number;
   readonly startTimeMs: number;
+  /** Why the change at `startIndex` was dropped before its age. Setting the rule clears this. */
+  readonly shortenedBy?: HistoryShortage | undefined;
 }
 
 export interface HistoryRows<Row> {
@@ -117,12 +122,19 @@ export const KEY_HISTORY_METHODS = {
   "History.Rules": defineMethod(
     LEADER_QUERY,
     {},
-    returns<readonly (RetentionRule & { readonly bytes: number })[]>(),
+    returns<readonly (RetentionRule & { readonly bytes: number; readonly keyBytes?: number })[]>(),
   ),
-  /** Sets a rule. Without `limits`, deletes the rule and its history. */
+  /**
+   * Sets a rule. An existing rule keeps the limits that `omitted` names. Without `limits`, deletes
+   * the rule and its history.
+   */
   "History.Retain": defineMethod(
     STORE_WRITE,
-    { prefix: byteStringSchema, limits: optional(retentionLimitsSchema) },
+    {
+      prefix: byteStringSchema,
+      limits: optional(retentionLimitsSchema),
+      omitted: optional(list(oneOf("maxAgeMs", "maxBytes"))),
+    },
     returns<void>(),
   ),
   "History.Purge": defineMethod(STORE_WRITE, selection, returns<void>()),

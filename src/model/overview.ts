@@ -71,6 +71,7 @@ export type ProblemCode =
   | "disk-low"
   | "store-full"
   | "store-nearly-full"
+  | "history-dropped"
   | "node-down"
   | "node-draining"
   | "node-drained"

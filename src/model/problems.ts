@@ -14,6 +14,7 @@ const TITLES: Readonly<Record<ProblemCode, string>> = {
   "disk-low": "Disk nearly full",
   "store-full": "Store quota reached",
   "store-nearly-full": "Store nearly full",
+  "history-dropped": "History dropped early",
   "node-down": "Node down",
   "node-draining": "Node draining",
   "node-drained": "Node drained",

@@ -416,6 +416,10 @@ export const RECOGNIZED_SENTENCES = {
     "Namespace {name} cannot grow, because workloads have used up their share of the store. Delete objects, or raise limits.store_quota_bytes",
   "store-revision-refused":
     "Store quota exceeded: the servers have no room for this revision. Delete objects, or ask an operator for a higher quota or more disk space",
+  "history-size":
+    "The history of {prefix} reaches back only to {time}, because of its size limit. Run kv retain with a higher -max-size or a lower -max-age",
+  "history-quota":
+    "The history of {prefix} reaches back only to {time}, because the store had no room for it. Delete data or raise the quota, and then run kv retain for the prefix again",
   "store-quota":
     "The store holds {size} MiB, and the quota of server {node} is {quota} MiB. Delete data, or give the servers more memory or a higher limits.store_quota_bytes",
 

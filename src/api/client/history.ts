@@ -72,6 +72,8 @@ export interface RetentionRule {
   readonly maxAge: string;
   readonly maxBytes: number;
   readonly bytes: number;
+  /** The size of the current keys, or 0 with an older agent or leader. */
+  readonly keyBytes: number;
   /** The earliest index that can be read. */
   readonly startIndex: number;
 }
@@ -187,7 +189,7 @@ export class HistoryClient {
     return { restored: changes.length - conflicts.length, conflicts };
   }
 
-  /** Turns on durable history for a prefix. The limits default to `168h` and 64 MiB. */
+  /** Turns on durable history for a prefix. Omitted limits stay, or start at `168h` and 64 MiB. */
   async retain(
     prefix: string,
     { maxAge, maxBytes, ...options }: KvCallOptions & { maxAge?: string; maxBytes?: number } = {},
@@ -208,6 +210,7 @@ export class HistoryClient {
       maxAge: asString(row["MaxAge"]),
       maxBytes: Number(row["MaxBytes"]),
       bytes: Number(row["Bytes"]),
+      keyBytes: Number(row["KeyBytes"] ?? 0),
       startIndex: Number(row["StartIndex"]),
     }));
   }

@@ -1,4 +1,9 @@
-import { HistoryClient, type KeyVersion } from "../../api/client/index.ts";
+import {
+  HistoryClient,
+  type KeyVersion,
+  type RetentionRule,
+  StatusError,
+} from "../../api/client/index.ts";
 import { formatMebibytes, parseByteSize } from "../../lib/util/byte-size.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
@@ -38,11 +43,27 @@ export const kvHistoryCommand: Command = {
       else terminal.print(formatColumns([header, ...versions.map(toRow)]));
       if (found.every(({ action }) => action === "start"))
         await explainEmptyPrefix(client, terminal, key);
+      const rules = query.recurse ? await tryListRules(history) : [];
+      for (const { prefix, startIndex } of rules)
+        if (prefix !== key && prefix.startsWith(key) && startIndex < (found.at(-1)?.index ?? 0))
+          terminal.error(
+            `For older changes, list the durable history of ${escapeToSingleLine(prefix)}`,
+          );
       if (found.length > versions.length)
         terminal.error("Older rows are not shown. Use -limit=0 for all");
       return 0;
     }),
 };
+
+/** Lists the rules for a hint. Returns none if the agent refuses, as it does for most tokens. */
+async function tryListRules(history: HistoryClient): Promise<readonly RetentionRule[]> {
+  try {
+    return await history.listRules();
+  } catch (error) {
+    if (error instanceof StatusError) return [];
+    throw error;
+  }
+}
 
 function toRow({ index, time, action, writer, key, value, count }: KeyVersion): string[] {
   const deleted = count === undefined ? "" : `(${formatKeyCount(count)})`;
@@ -64,7 +85,7 @@ function toJson({ index, time, action, writer, key, value, count }: KeyVersion):
 
 export const kvRetainCommand: Command = {
   usage: "kv retain [options] [PREFIX]",
-  help: "Turns on durable history for a prefix, or replaces its limits. Without PREFIX, lists the prefixes that have it:\n\n    $ kvorum kv retain -max-age=720h config/",
+  help: "Turns on durable history for a prefix, or changes the limits that you give. Without PREFIX, lists the prefixes that have it:\n\n    $ kvorum kv retain -max-age=30d config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     JSON_FORMAT_FLAG,
@@ -81,6 +102,11 @@ export const kvRetainCommand: Command = {
       if (isOff) await history.stopRetaining(prefix);
       else await history.retain(prefix, { maxAge: flags.string("max-age"), ...size });
       terminal.print(`Success! Durable history is ${isOff ? "off" : "on"} for: ${prefix || "/"}`);
+      const rule = (await tryListRules(history)).find((each) => each.prefix === prefix);
+      if (rule !== undefined && rule.keyBytes > rule.maxBytes)
+        terminal.error(
+          `Warning: the keys take ${formatMebibytes(rule.keyBytes)}, which exceeds -max-size. A recursive delete can be undone, but not a rewrite or prune of all keys`,
+        );
       return 0;
     });
   },
@@ -119,7 +145,13 @@ export const kvPurgeHistoryCommand: Command = {
   run: (flags, terminal) =>
     withHistory(flags, terminal, async (history, key) => {
       const recurse = isPrefix(key, flags);
+      const [latest] = recurse ? [] : await history.versions(key, { limit: 1 });
+      // Other servers may remember more than the leader, so the purge runs in any case.
       await history.purge(key, { recurse });
+      if (latest?.action === "start" || latest?.action === "purge")
+        terminal.error(
+          `Warning: no key named ${escapeToSingleLine(key)} had any history. To purge a prefix, end it with /`,
+        );
       terminal.print(`Success! Purged the history of ${recurse ? "prefix" : "key"}: ${key || "/"}`);
       return 0;
     }),

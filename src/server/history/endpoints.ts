@@ -142,15 +142,23 @@ export async function listRules({
   state,
 }: ServerContext): Promise<MethodResponse<"History.Rules">> {
   await raft.readBarrier();
-  const { retention, history } = state.tables;
+  const { retention, history, kv } = state.tables;
   const rules = retention.rows.valuesUnder("");
-  return rules.map((rule) => ({ ...rule, bytes: history.rows.bytesUnder(rule.prefix) }));
+  return rules.map((rule) => ({
+    ...rule,
+    bytes: history.rows.bytesUnder(rule.prefix),
+    keyBytes: kv.rows.bytesUnder(rule.prefix),
+  }));
 }
 
 export async function setRule(
   context: ServerContext,
-  { options: _, ...body }: MethodRequest<"History.Retain">,
+  { prefix, limits, omitted = [] }: MethodRequest<"History.Retain">,
 ): Promise<void> {
+  await context.raft.readBarrier();
+  const rule = context.state.tables.retention.rows.get(prefix);
+  const body = { prefix, limits: limits && { ...limits } };
+  if (rule && body.limits) for (const name of omitted) body.limits[name] = rule[name];
   unwrapWriteOutcome(await propose(context, "history.retain", body));
 }
 
@@ -175,6 +183,8 @@ export class PastKeys {
   readonly #keys: CowTree<KvEntry>;
   readonly #records: Iterable<UndoRecord>;
   readonly #showsValues: boolean;
+  /** A longer prefix with durable history, which this read cannot use. */
+  readonly #retainedBelow: ByteString | undefined;
   /** The purges that the read has passed. Its result omits their keys. */
   readonly purged: KeySelection[] = [];
 
@@ -183,6 +193,9 @@ export class PastKeys {
     this.#options = options;
     this.#keys = CowTree.from(state.tables.kv.rows.freeze());
     this.#records = records;
+    this.#retainedBelow = state.tables.retention.rows
+      .valuesUnder(options.key)
+      .find(({ prefix }) => prefix !== options.key && options.isVisible(prefix))?.prefix;
     this.#showsValues = isDurable || options.showsRecentValues;
   }
 
@@ -228,11 +241,11 @@ export class PastKeys {
       const isReached =
         "index" in point ? record.index <= point.index : hasTime && record.timeMs <= point.timeMs;
       if (isReached) return;
-      if (this.#isStart(record)) throw createTooOldError(record);
+      if (this.#isStart(record)) throw createTooOldError(record, this.#retainedBelow);
       if ("timeMs" in point && !hasTime)
         throw new KvorumError(
           "conflict",
-          `Changes up to index ${record.index} have no time, because a server was not upgraded yet. Use an index`,
+          `Changes up to index ${record.index} have no time, because the cluster was still starting or upgrading. Use an index`,
         );
       yield* this.#undo(record);
     }
@@ -282,11 +295,15 @@ function addTreeDeletion(versions: KeyVersion[], event: KeyEvent, count: number)
   versions.push({ ...event, count: earlierCount + count });
 }
 
-function createTooOldError({ action, key, index, timeMs }: KeyEvent): KvorumError {
+function createTooOldError(
+  { action, key, index, timeMs }: KeyEvent,
+  retained: ByteString | undefined,
+): KvorumError {
   const time = timeMs === 0 ? "" : ` (${formatGoJsonTime(timeMs)})`;
   const reason = action === "start" ? "" : ", because of a purge";
+  const hint = retained ? `. The prefix ${quoteGoBytes(retained)} has its own durable history` : "";
   return new KvorumError(
     "conflict",
-    `The history of ${quoteGoBytes(key)} reaches back only to index ${index}${time}${reason}`,
+    `The history of ${quoteGoBytes(key)} reaches back only to index ${index}${time}${reason}${hint}`,
   );
 }

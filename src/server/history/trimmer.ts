@@ -1,16 +1,26 @@
-import { RecurringTask } from "../../lib/platform/index.ts";
+import { RecurringTask, TimeSlicer } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { NEUTRAL_WRITE, type RetentionRule } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
+import { getReserveBytes } from "../quota/capacity.ts";
 import { iterateOldestRows } from "../state/index.ts";
+import { type HistoryDemand, HistoryMeter, shareRoom } from "./budget.ts";
 
 /** History can exceed its limits by what is written in this time. */
 const CHECK_INTERVAL_MS = 200;
 const IDLE_INTERVAL_MS = 3_600_000;
 /** Other writes wait for a trim, so each command deletes only about this many entries. */
 const ENTRIES_PER_TRIM = 2_000;
+/** The part of the quota's reserve that history uses, so that a full store does not erase it. */
+const RESERVE_SHARE = 0.5;
 
-/** Keeps durable history within its rules, and within the part of the quota that is unused. */
+interface RuleDemand extends HistoryDemand {
+  readonly rule: RetentionRule;
+  /** The size of its history when it was measured. */
+  readonly bytes: number;
+}
+
+/** Keeps durable history within its rules, and within the room that the store leaves. */
 export class HistoryTrimmer {
   readonly #context: ServerContext;
   #loop: RecurringTask | undefined;
@@ -22,10 +32,11 @@ export class HistoryTrimmer {
   /** Trims until the leadership term ends. */
   start(term: Scope): void {
     const { platform, state, logger } = this.#context;
+    const meters = new Map<string, HistoryMeter>();
     this.#loop = term.use(
       new RecurringTask({
         clock: platform.clock,
-        run: () => this.#trim(),
+        run: () => this.#trim(meters, term),
         pauseMs: () =>
           state.tables.retention.rows.size > 0 ? CHECK_INTERVAL_MS : IDLE_INTERVAL_MS,
         failed: (error) => logger.warn("Failed to trim history", { error }),
@@ -39,27 +50,57 @@ export class HistoryTrimmer {
     this.#loop?.next(0);
   }
 
-  async #trim(): Promise<void> {
-    const { state, quota } = this.#context;
-    const { retention, history } = state.tables;
-    const getBytes = ({ prefix }: RetentionRule): number => history.rows.bytesUnder(prefix);
-    // Rules get equal shares of the room. Smaller ones come first, and leave their rest to others.
-    const rules = retention.rows.valuesUnder("").sort((a, b) => getBytes(a) - getBytes(b));
-    let roomBytes = Math.max(0, quota.memory.quotaBytes - state.sizeBytes);
-    for (const [at, rule] of rules.entries()) {
-      const keptBytes = Math.min(getBytes(rule), rule.maxBytes, roomBytes / (rules.length - at));
-      roomBytes -= keptBytes;
-      const upTo = this.#findTrimIndex(rule, getBytes(rule) - keptBytes);
-      if (upTo > 0)
-        await propose(this.#context, "history.trim", { prefix: rule.prefix, upTo }, NEUTRAL_WRITE);
+  async #trim(meters: Map<string, HistoryMeter>, term: Scope): Promise<void> {
+    const { state, quota, logger } = this.#context;
+    const { quotaBytes } = quota.memory;
+    const roomBytes = quotaBytes + getReserveBytes(quotaBytes) * RESERVE_SHARE - state.sizeBytes;
+    const demands = await this.#measure(meters, roomBytes);
+    for (const { rule, bytes, wantedBytes, keptBytes } of shareRoom(demands, roomBytes)) {
+      const { prefix } = rule;
+      const { retention, history } = state.tables;
+      if (term.closed || retention.rows.get(prefix) !== rule) continue;
+      // Changes since the measurement wait for the next run, because they may be exempt.
+      const excessBytes = Math.min(bytes, history.rows.bytesUnder(prefix)) - keptBytes;
+      const { upTo, isEarly } = this.#findTrim(rule, excessBytes);
+      if (upTo === 0) continue;
+      const shortenedBy = keptBytes < wantedBytes ? "quota" : "size";
+      const body = { prefix, upTo, ...(isEarly && ({ shortenedBy } as const)) };
+      await propose(this.#context, "history.trim", body, NEUTRAL_WRITE);
+      if (!rule.shortenedBy && state.tables.retention.rows.get(prefix)?.shortenedBy)
+        logger.warn("Dropped history before its age", { prefix, limit: shortenedBy });
     }
   }
 
+  /** Returns the demands of all rules as of one index. Reads no rows while everything fits. */
+  async #measure(meters: Map<string, HistoryMeter>, roomBytes: number): Promise<RuleDemand[]> {
+    const { retention, history } = this.#context.state.tables;
+    for (const prefix of meters.keys())
+      if (retention.rows.get(prefix) === undefined) meters.delete(prefix);
+    const demands = retention.rows.valuesUnder("").map((rule) => {
+      const bytes = history.rows.bytesUnder(rule.prefix);
+      return { rule, bytes, wantedBytes: bytes, essentialBytes: 0 };
+    });
+    const isShort = history.rows.bytes > roomBytes;
+    const exceeding = demands.filter(({ rule, bytes }) => isShort || bytes > rule.maxBytes);
+    if (exceeding.length === 0) return demands;
+    const rows = history.rows.freeze();
+    const slicer = new TimeSlicer(this.#context.platform.clock);
+    for (const demand of exceeding) {
+      const meter = meters.get(demand.rule.prefix) ?? new HistoryMeter();
+      meters.set(demand.rule.prefix, meter);
+      Object.assign(demand, await slicer.drive(meter.measure(demand.rule, rows, demand.bytes)));
+    }
+    return demands;
+  }
+
   /** Returns the index up to which to delete, or 0. Asks for another run if that is not enough. */
-  #findTrimIndex({ prefix, maxAgeMs }: RetentionRule, excessBytes: number): number {
+  #findTrim(
+    { prefix, maxAgeMs }: RetentionRule,
+    excessBytes: number,
+  ): { readonly upTo: number; readonly isEarly: boolean } {
     const { state, platform } = this.#context;
     const oldestTimeMs = platform.clock.wall() - maxAgeMs;
-    const trimmed = { upTo: 0, bytes: 0, entries: 0 };
+    const trimmed = { upTo: 0, bytes: 0, entries: 0, isEarly: false };
     for (const row of iterateOldestRows(state.tables, prefix)) {
       if (trimmed.bytes >= excessBytes && row.timeMs >= oldestTimeMs) break;
       if (trimmed.entries >= ENTRIES_PER_TRIM) {
@@ -67,9 +108,10 @@ export class HistoryTrimmer {
         break;
       }
       trimmed.upTo = row.index;
+      trimmed.isEarly = row.timeMs >= oldestTimeMs;
       trimmed.bytes += state.tables.history.measure(row);
       trimmed.entries += Math.max(1, row.before.length);
     }
-    return trimmed.upTo;
+    return trimmed;
   }
 }

@@ -28,6 +28,7 @@ import { filterLeaderProblems } from "../access/leader-problems.ts";
 import { canReadSomeNamespace } from "../access/volumes.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
+import { listHistoryProblems } from "../history/problems.ts";
 import { MAX_OVERVIEW_ITEMS, MAX_OVERVIEW_NODES, MAX_PROBLEM_EFFECTS } from "../limits.ts";
 import type { OrchestratorService, WorkloadSummary } from "../orchestrator-service.ts";
 import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
@@ -237,6 +238,7 @@ async function inspectCluster(
           // Fall back on this server's own quota, because the leader may be unreachable or older.
           ...(quotaProblems.length > 0 ? quotaProblems : listQuotaProblems(context.quota)),
           ...listReceiverProblems(context),
+          ...listHistoryProblems(context),
         ]
       : []),
     ...agents.filter(isDown).map(buildAgentDownProblem),

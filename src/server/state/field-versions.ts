@@ -109,6 +109,8 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareRequired(3, ["txn/", "txn.remove/"], ["ops.op.verb=get-or-empty"]),
 
   // History
+  "history.trim/shortenedBy": [9, "omit"],
+  "catalog.retention/shortenedBy": [9, "omit"],
   ...declareRequired(
     7,
     ["catalog.retention/"],

@@ -8,7 +8,13 @@ export type { LockDelay, StateEvent } from "./events.ts";
 export { type CommandGrowth, estimateGrowth, type RowGrowth } from "./growth/estimate.ts";
 export { type ConditionalCommandType, isConditionalCommand } from "./growth/preview.ts";
 export { iterateOldestRows } from "./history/commands.ts";
-export type { UndoRecord } from "./history/tables.ts";
+export { iterateUnder } from "./history/record.ts";
+export {
+  type HistoryRow,
+  measureCreationRow,
+  measureHistoryRow,
+  type UndoRecord,
+} from "./history/tables.ts";
 export { openUndoLog } from "./history/undo-log.ts";
 export type { IndexedResult } from "./indexed.ts";
 export { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";

@@ -599,6 +599,14 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Квота хранилища превышена: на серверах нет места для этой ревизии. Удалите объекты или попросите оператора увеличить квоту или место на диске",
     zh: "已超出存储配额：服务器没有空间保存此修订版本。请删除对象，或请运维人员调高配额或增加磁盘空间",
   },
+  "history-size": {
+    ru: "История {prefix} хранится только с {time} из-за ограничения размера. Выполните kv retain, увеличив -max-size или уменьшив -max-age",
+    zh: "由于大小限制，{prefix} 的历史记录只能追溯到 {time}。请运行 kv retain 并调高 -max-size 或调低 -max-age",
+  },
+  "history-quota": {
+    ru: "История {prefix} хранится только с {time}: в хранилище не хватило места. Удалите данные или увеличьте квоту, затем снова выполните kv retain для этого префикса",
+    zh: "由于存储空间不足，{prefix} 的历史记录只能追溯到 {time}。请删除数据或调高配额，然后对该前缀重新运行 kv retain",
+  },
   "store-quota": {
     ru: "В хранилище {size} МиБ при квоте сервера {node} в {quota} МиБ. Удалите данные, добавьте серверам памяти или увеличьте limits.store_quota_bytes",
     zh: "存储已占用 {size} MiB，服务器 {node} 的配额为 {quota} MiB。请删除数据，或为服务器增加内存或调高 limits.store_quota_bytes",

@@ -26,6 +26,11 @@ export const PROBLEM_MESSAGES = {
     zh: "服务器的历史已被替换",
   },
   "disk-low": { en: "Disk nearly full", ru: "Диск почти заполнен", zh: "磁盘即将用尽" },
+  "history-dropped": {
+    en: "History dropped early",
+    ru: "История удалена раньше срока",
+    zh: "历史记录被提前删除",
+  },
   "store-full": { en: "Store quota reached", ru: "Квота хранилища исчерпана", zh: "存储配额已满" },
   "store-nearly-full": {
     en: "Store nearly full",

@@ -216,13 +216,79 @@ describe("history and undo [slow]", () => {
     await print("kv retain big/");
     for (let at = 0; at < 50; at++)
       await client.kv.put(`big/${at % 10}`, Buffer.alloc(500_000, at));
-    await waitForSize(QUOTA_BYTES - 5_000_000);
+    await waitForSize(QUOTA_BYTES * 1.1 - 5_000_000);
+    assert.match((await run("status")).out, /History dropped early.*big\/.*no\s+room/s);
     await print("kv retain -max-size=2MiB big/");
     await waitForSize(2 * 1024 * 1024);
+    assert.match((await run("status")).out, /History dropped early.*size\s+limit/s);
     await print("kv retain -max-age=1ms big/");
     await waitForSize(0);
+    assert.doesNotMatch((await run("status")).out, /History dropped/);
     await print("kv retain -off big/");
     assert.doesNotMatch(await print("kv retain"), /big/);
+  });
+
+  /** Waits until a whole run of the trimmer has seen the earlier writes. */
+  async function waitForTrimmer(): Promise<void> {
+    await print("kv retain -max-age=1ms tick/");
+    for (const value of ["1", "2"]) {
+      const index = await put("tick/a", value);
+      await until("the change is trimmed", async () => (await getStartIndex("tick/")) >= index);
+    }
+  }
+
+  async function getStartIndex(name: string): Promise<number> {
+    return Number(
+      (await client.history.listRules()).find(({ prefix }) => prefix === name)?.startIndex,
+    );
+  }
+
+  it("keeps the limit that kv retain omits", async () => {
+    for (const limit of ["-max-age=30d", "-max-size=1GiB"]) await print(`kv retain ${limit} both/`);
+    assert.match(await print("kv retain"), /both\/ +720h0m0s +1024/);
+    await print("kv retain -max-age=31d both/");
+    assert.match(await print("kv retain"), /both\/ +744h0m0s +1024/);
+  });
+
+  it("keeps a deletion above the size limit through later writes and its undo", async () => {
+    for (let at = 0; at < 40; at++) await put(`tree/${at}`, "x");
+    assert.match((await run("kv retain -max-size=2KiB tree/")).err, /exceeds -max-size/);
+    const index = await put("tree/0", "y");
+    await print("kv delete -recurse tree/");
+    await put("tree/later", "x");
+    await print(`kv restore -yes -at=${index} tree/`);
+    await waitForTrimmer();
+    assert.ok((await getStartIndex("tree/")) < index);
+    for (let at = 0; at < 20; at++) await put("tree/0", `${at}`);
+    await until("newer changes displace it", async () => (await getStartIndex("tree/")) > index);
+  });
+
+  it("keeps the latest change above the size limit", async () => {
+    await print("kv retain -max-size=1KiB last/");
+    const index = await put("last/a", "x".repeat(10_000));
+    await put("last/a", "");
+    await waitForTrimmer();
+    assert.equal(await getStartIndex("last/"), index);
+  });
+
+  it("keeps history while another prefix fills the store, and names it to wider reads", async () => {
+    await print("kv retain audit/");
+    const index = await put("audit/a", "x".repeat(60_000));
+    for (const value of ["2", "3"]) await put("audit/a", value);
+    for (let at = 0; at < 20; at++) await client.kv.put("junk/a", Buffer.alloc(500_000, at));
+    await waitForTrimmer();
+    await assert.rejects(
+      async () => {
+        for (let at = 0; ; at++) await client.kv.put(`junk/${at}`, Buffer.alloc(50_000));
+      },
+      { status: 507 },
+    );
+    await waitForTrimmer();
+    await print("kv delete -recurse junk/");
+    assert.equal((await client.history.get("audit/a", index))?.value.length, 60_000);
+    assert.match((await run(`kv restore -at=${index} audit`)).err, /"audit\/" has its own durable/);
+    assert.match((await run("kv history /")).err, /durable history of audit\//);
+    assert.match((await run("kv purge-history audit")).err, /no key named audit/);
   });
 
   it("refuses a point that is invalid or in the future", async () => {

@@ -2,8 +2,18 @@ import type { ByteString } from "../../../lib/util/byte-string.ts";
 import { getPrefixRangeEnd } from "../../../lib/util/collections/cow-tree.ts";
 import { quoteGoBytes } from "../../../lib/util/encoding/go-quote.ts";
 import { byteStringSchema, integerSchema, optional, record } from "../../../lib/util/schema.ts";
-import type { KeySelection, RetentionLimits } from "../../../model/index.ts";
-import { keySelectionSchema, retentionLimitsSchema, selectsKey } from "../../../model/index.ts";
+import type {
+  HistoryShortage,
+  KeySelection,
+  RetentionLimits,
+  RetentionRule,
+} from "../../../model/index.ts";
+import {
+  historyShortageSchema,
+  keySelectionSchema,
+  retentionLimitsSchema,
+  selectsKey,
+} from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { CommandRejectedError } from "../outcome.ts";
 import type { Restore } from "../restore/context.ts";
@@ -15,6 +25,7 @@ import type { HistoryRow } from "./tables.ts";
 
 /** The leader checks every rule several times a second. */
 const MAX_RETENTION_RULES = 256;
+const SHORTAGE_LOG_VERSION = 9;
 
 interface RetainCommand {
   readonly prefix: ByteString;
@@ -23,6 +34,8 @@ interface RetainCommand {
 interface TrimCommand {
   readonly prefix: ByteString;
   readonly upTo: number;
+  /** Set if the last of these changes has not reached its age. */
+  readonly shortenedBy?: HistoryShortage | undefined;
 }
 
 export const HISTORY_COMMANDS = {
@@ -38,8 +51,12 @@ export const HISTORY_COMMANDS = {
   "history.trim": defineCommand({
     number: 31,
     since: 7,
-    body: record<TrimCommand>({ prefix: byteStringSchema, upTo: integerSchema }),
-    apply: wrapVoidCommand((tx, body: TrimCommand) => tx.defer(trim(tx.tables, body))),
+    body: record<TrimCommand>({
+      prefix: byteStringSchema,
+      upTo: integerSchema,
+      shortenedBy: optional(historyShortageSchema),
+    }),
+    apply: wrapVoidCommand((tx, body: TrimCommand) => tx.defer(trim(tx, body))),
   }),
   "history.purge": defineCommand({
     number: 32,
@@ -73,9 +90,13 @@ function setRule({ tables, index, stamp }: WriteTx, { prefix, limits }: RetainCo
     prefix,
     startIndex: index,
     startTimeMs: stamp.timeMs,
-    ...rule,
+    ...(rule && omitShortage(rule)),
     ...limits,
   });
+}
+
+function omitShortage({ shortenedBy: _, ...rule }: RetentionRule): RetentionRule {
+  return rule;
 }
 
 /** Yields the rows of a rule, oldest first. The caller may delete them meanwhile. */
@@ -90,7 +111,10 @@ export function* iterateOldestRows(
   }
 }
 
-function* trim(tables: StateTables, { prefix, upTo }: TrimCommand): Steps {
+function* trim(
+  { tables, recordedVersion }: WriteTx,
+  { prefix, upTo, shortenedBy }: TrimCommand,
+): Steps {
   const rule = tables.retention.rows.get(prefix);
   if (rule === undefined) return;
   let last: HistoryRow | undefined;
@@ -99,8 +123,14 @@ function* trim(tables: StateTables, { prefix, upTo }: TrimCommand): Steps {
     last = tables.history.remove(row.id);
     yield 1 + row.before.length * ENTRY_COPY_COST;
   }
-  if (last !== undefined)
-    tables.retention.put({ ...rule, startIndex: last.index, startTimeMs: last.timeMs });
+  if (last === undefined) return;
+  const shortage = recordedVersion >= SHORTAGE_LOG_VERSION && shortenedBy && { shortenedBy };
+  tables.retention.put({
+    ...omitShortage(rule),
+    startIndex: last.index,
+    startTimeMs: last.timeMs,
+    ...shortage,
+  });
 }
 
 /** Deletes the durable versions of the selected keys. */
@@ -126,7 +156,7 @@ function* purge(tables: StateTables, purged: KeySelection): Steps {
 export function* restartHistory({ restored, index, timeMs = 0 }: Restore): Steps {
   restored.history.rows.deletePrefix("");
   for (const rule of restored.retention.rows.valuesUnder("")) {
-    restored.retention.put({ ...rule, startIndex: index, startTimeMs: timeMs });
+    restored.retention.put({ ...omitShortage(rule), startIndex: index, startTimeMs: timeMs });
     yield 1;
   }
 }

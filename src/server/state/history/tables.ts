@@ -11,6 +11,7 @@ import {
   uint64Schema,
 } from "../../../lib/util/schema.ts";
 import {
+  historyShortageSchema,
   KEY_ACTIONS,
   type KeyEvent,
   type KvEntry,
@@ -33,6 +34,7 @@ export interface HistoryRow extends UndoRecord {
 const HISTORY_RECORD = 21;
 /** Memory of a row object, its array, its tree entry and the headers of its strings. */
 const ROW_OVERHEAD_BYTES = 288;
+const ACCESSOR_ID_LENGTH = 36;
 const MAX_ROWS_PER_COMMAND = 0xffff_ffff;
 
 const historyRowSchema = record<HistoryRow>({
@@ -64,6 +66,7 @@ export const RETENTION_RULES_TABLE: TableDefinition<RetentionRule> = {
     startTimeMs: integerSchema,
     maxAgeMs: integerSchema,
     maxBytes: integerSchema,
+    shortenedBy: optional(historyShortageSchema),
   }),
   key: ({ prefix }) => prefix,
 };
@@ -76,12 +79,20 @@ export const HISTORY_TABLE: TableDefinition<HistoryRow> = {
     read: (body) => historyRowSchema(decodeMsgpack(body), "history"),
   },
   key: ({ id }) => id,
-  measure: (id, { key, writer, before }) =>
-    before.reduce(
-      (bytes, entry) => bytes + measureKvEntry(entry.key, entry),
-      ROW_OVERHEAD_BYTES + id.length + key.length + writer.length,
-    ),
+  measure: measureHistoryRow,
 };
+
+export function measureHistoryRow(id: string, { key, writer, before }: HistoryRow): number {
+  return before.reduce(
+    (bytes, entry) => bytes + measureKvEntry(entry.key, entry),
+    ROW_OVERHEAD_BYTES + id.length + key.length + writer.length,
+  );
+}
+
+/** Returns the largest size of a row that records the creation of a key. */
+export function measureCreationRow(id: string, key: string): number {
+  return ROW_OVERHEAD_BYTES + id.length + key.length + ACCESSOR_ID_LENGTH;
+}
 
 /** Returns an ID that starts with the rule's prefix, and that sorts newer rows first. */
 export function buildHistoryId(prefix: string, index: number, position: number): string {

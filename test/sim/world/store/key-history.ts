@@ -6,6 +6,7 @@ import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, WorldAgent } from "../interfaces.ts";
 import { checkKeyRestore } from "./key-restore.ts";
 import { buildReaderRules, KeyWriter } from "./keys.ts";
+import { LatestChangeCheck } from "./latest-change.ts";
 
 interface Entry {
   readonly Key: string;
@@ -43,6 +44,7 @@ class HistoryRun implements FeatureRun {
   readonly #api: Api;
   readonly #readers: Api[];
   readonly #observations: Observation[] = [];
+  readonly #latest: LatestChangeCheck;
   #isDurable = false;
   #hasLackedRoom = false;
   #writtenMs = 0;
@@ -50,6 +52,7 @@ class HistoryRun implements FeatureRun {
   constructor(api: Api) {
     this.#api = api;
     this.#readers = [api];
+    this.#latest = new LatestChangeCheck(api);
   }
 
   onApplied(_agent: WorldAgent, { sizeBytes, tables }: StateStore): void {
@@ -61,6 +64,7 @@ class HistoryRun implements FeatureRun {
     const api = this.#api;
     if (api.world.plan.acls)
       this.#readers.push(await api.withRules("historian", buildReaderRules(PREFIX)));
+    await this.#latest.setUp();
     if (api.random.chance(0.5))
       this.#isDurable = (await api.send("PUT", `kv-history/rule/${PREFIX}`)).status === 200;
   }
@@ -73,6 +77,7 @@ class HistoryRun implements FeatureRun {
       await this.#observe(random.pick(this.#readers));
       const candidates = this.#observations.slice(random.pick([0, -3]));
       if (candidates.length > 0) await this.#verify(random.pick(candidates));
+      if (random.chance(0.5)) await this.#latest.step();
       await world.scheduler.sleep(random.exponential(MEAN_PAUSE_MS));
     }
   }
@@ -81,6 +86,7 @@ class HistoryRun implements FeatureRun {
     for (const observation of this.#observations)
       assert.ok(await this.#verify(observation), "a healthy cluster does not serve its history");
     if (this.#api.world.has("quota")) return;
+    await this.#latest.check();
     await checkUndo(this.#api);
     await checkKeyRestore(this.#api);
   }

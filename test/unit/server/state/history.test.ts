@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvWriteOp, MethodRequest } from "../../../../src/model/index.ts";
 import { readChanges } from "../../../../src/server/endpoints/changes.ts";
+import { shareRoom } from "../../../../src/server/history/budget.ts";
 import { type AbsolutePoint, PastKeys } from "../../../../src/server/history/endpoints.ts";
 import { encodeCommand, getEntryLogVersion } from "../../../../src/server/state/index.ts";
 import { NO_STAMP, readStamp } from "../../../../src/server/state/write-stamp.ts";
@@ -199,6 +200,28 @@ describe("the history of keys", () => {
     const reloaded = await reload(harness);
     assert.equal(listAt(reloaded, "a/", { index: 3 })[0]?.value, "2");
     assert.throws(() => listAt(reloaded, "a/", { index: 2 }), /only to index 3/);
+  });
+
+  it("records why history was dropped only from log version 9", async () => {
+    for (const version of [8, 9]) {
+      const harness = createDurable();
+      harness.run("version.raise", { version });
+      harness.set("a/1", "1");
+      harness.run("history.trim", { prefix: key("a/"), upTo: harness.index, shortenedBy: "size" });
+      const rule = (await reload(harness)).store.tables.retention.rows.get("a/");
+      assert.equal(rule?.shortenedBy, version === 9 ? "size" : undefined);
+    }
+  });
+
+  it("gives room to a large latest change before another prefix's older changes", () => {
+    const demands = [
+      { essentialBytes: 80, wantedBytes: 80 },
+      { essentialBytes: 1, wantedBytes: 500 },
+    ];
+    assert.deepEqual(
+      shareRoom(demands, 100).map(({ keptBytes }) => keptBytes),
+      [80, 20],
+    );
   });
 
   it("shows only durable values if recent values are hidden", () => {

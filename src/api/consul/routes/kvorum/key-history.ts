@@ -148,7 +148,9 @@ export const keyHistoryRoutes: readonly Route[] = [
     path: "/v1/kv-history/rules",
     description: "List the prefixes that have durable history",
     parameters: WRITE_PARAMETERS,
-    responses: { 200: "Rows with Prefix, MaxAge, MaxBytes, Bytes, StartIndex and StartTime" },
+    responses: {
+      200: "Rows with Prefix, MaxAge, MaxBytes, Bytes, KeyBytes (the size of the current keys), StartIndex and StartTime",
+    },
     async handle(call, context) {
       const rules = await callLeader(call, context, "History.Rules", {});
       const rows = rules.map((rule) => ({
@@ -156,6 +158,7 @@ export const keyHistoryRoutes: readonly Route[] = [
         MaxAge: formatDurationMs(rule.maxAgeMs),
         MaxBytes: rule.maxBytes,
         Bytes: rule.bytes,
+        KeyBytes: rule.keyBytes ?? 0,
         StartIndex: rule.startIndex,
         StartTime: formatGoJsonTime(rule.startTimeMs),
       }));
@@ -165,7 +168,7 @@ export const keyHistoryRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/kv-history/rule/*key",
-    description: "Turn on durable history for a prefix, or replace its limits",
+    description: "Turn on durable history for a prefix, or change the limits that are given",
     parameters: [
       ...PREFIX,
       queryParam("max-age", "text", `How long to keep a change. Defaults to ${DEFAULT_MAX_AGE}`),
@@ -174,7 +177,10 @@ export const keyHistoryRoutes: readonly Route[] = [
     responses: { 200: "`true`", 409: "The prefix overlaps that of another rule" },
     async handle(call, context) {
       const limits = parseLimits(call);
-      await callLeader(call, context, "History.Retain", { prefix: call.rest, limits });
+      const omitted: (keyof RetentionLimits)[] = [];
+      if (!call.query.get("max-age")) omitted.push("maxAgeMs");
+      if (!call.query.get("max-bytes")) omitted.push("maxBytes");
+      await callLeader(call, context, "History.Retain", { prefix: call.rest, limits, omitted });
       return TRUE_RESPONSE;
     },
   },
@@ -185,7 +191,11 @@ export const keyHistoryRoutes: readonly Route[] = [
     parameters: PREFIX,
     responses: { 200: "`true`", 409: "The prefix overlaps that of another rule" },
     async handle(call, context) {
-      await callLeader(call, context, "History.Retain", { prefix: call.rest, limits: undefined });
+      await callLeader(call, context, "History.Retain", {
+        prefix: call.rest,
+        limits: undefined,
+        omitted: [],
+      });
       return TRUE_RESPONSE;
     },
   },
@@ -223,15 +233,18 @@ function parsePoint(text: string): HistoryPoint | undefined {
   if (timeMs !== undefined) return { kind: "time", value: timeMs };
   const problem = `Invalid point "${text}": expected an index, a time such as 2026-11-20T10:48:30Z, or an age such as 10m`;
   if (text.startsWith("-")) throw new BadRequestError(problem);
+  return { kind: "age", value: Math.round(parseAgeMs(text, problem)) };
+}
+
+/** Parses a duration that may begin with days. */
+function parseAgeMs(text: string, problem: string): number {
   const age = text.replace(/^([\d.]+)d/, (_, days: string) => `${Number(days) * 24}h`);
-  return { kind: "age", value: Math.round(parseDurationParamMs(age, problem)) };
+  return parseDurationParamMs(age, problem);
 }
 
 function parseLimits({ query }: HttpApiRequest): RetentionLimits {
-  const problem = "The maximum age must be a positive duration, such as 72h";
-  const maxAgeMs = Math.ceil(
-    parseDurationParamMs(query.get("max-age") || DEFAULT_MAX_AGE, problem),
-  );
+  const problem = "The maximum age must be a positive duration, such as 72h or 30d";
+  const maxAgeMs = Math.ceil(parseAgeMs(query.get("max-age") || DEFAULT_MAX_AGE, problem));
   if (maxAgeMs <= 0) throw new BadRequestError(problem);
   const maxBytes = Number(query.get("max-bytes") || DEFAULT_MAX_BYTES);
   if (!Number.isSafeInteger(maxBytes) || maxBytes <= 0)

@@ -231,8 +231,14 @@ export class HistoryClient {
   }
 
   async #listReleasingSessions(options: KvCallOptions): Promise<readonly string[]> {
-    const sessions = await this.#list("/v1/session/list", withQuery(options), (row) => row);
-    return sessions.filter(({ Behavior }) => Behavior === "release").map(({ ID }) => asString(ID));
+    try {
+      const rows = await this.#list("/v1/session/list", withQuery(options), (row) => row);
+      return rows.filter(({ Behavior }) => Behavior === "release").map(({ ID }) => asString(ID));
+    } catch (error) {
+      // An agent that blocks this route must still restore the other keys.
+      if (error instanceof StatusError && error.status === 403) return [];
+      throw error;
+    }
   }
 
   async #restoreBatch(

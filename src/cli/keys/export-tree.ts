@@ -121,6 +121,6 @@ function toYamlValue(value: Buffer): Scalar {
 
 /** Quotes a merge key, and text whose white space an editor or the parser could change. */
 function toYamlText(text: string): Scalar {
-  const isFragile = /^$|^<<$|^\s|[^\S\n](\n|$)|\n\n$|(?!\n)\p{C}/u.test(text);
+  const isFragile = /^$|^<<$|\u00a0|^\s|[^\S\n](\n|$)|\n\n$|(?!\n)\p{C}/u.test(text);
   return Object.assign(new Scalar(text), isFragile && { type: Scalar.QUOTE_DOUBLE });
 }

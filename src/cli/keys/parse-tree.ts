@@ -67,6 +67,7 @@ class TreeParser {
     const documents: readonly Document[] = parseWithoutStackTraces(() =>
       parseAllDocuments(this.#text, options),
     );
+    for (const each of documents) this.#scanNodes(each);
     const [error] = documents.flatMap(({ errors }) => errors);
     if (error !== undefined) this.#fail(error.pos[0], error.message);
     const [document, second] = documents.filter(
@@ -80,18 +81,19 @@ class TreeParser {
         document.contents,
         "expected a mapping. For the list that kv export prints, use kv import",
       );
-    this.#scanNodes(document);
     this.#addFolder("", document.contents);
     return this.#values;
   }
 
-  /** Checks tags, and resolves all aliases in one pass. */
+  /** Checks tags and spaces, and resolves all aliases in one pass. */
   #scanNodes(document: Document): void {
     const anchors = new Map<string, unknown>();
     visit(document, {
       Node: (_key, node) => {
         if (node.tag !== undefined && !STANDARD_TAG.test(node.tag))
           this.#fail(node, `unknown tag ${node.tag}. Quote a value that begins with !`);
+        if (isScalar(node) && node.type === Scalar.PLAIN && /^(\S+:|-)\u00a0/.test(`${node.value}`))
+          this.#fail(node, "a non-breaking space follows : or -. Replace it, or quote the value");
         if (isAlias(node)) this.#aliasTargets.set(node, anchors.get(node.source));
         else if (node.anchor !== undefined) anchors.set(node.anchor, node);
       },

@@ -43,6 +43,8 @@ describe("a file of keys", () => {
     ["a: &a {b: *a}", /its own parent/],
     ["a: !!binary ?x", /base64/],
     ["a:\n\u00a0\u00a0b: 1", /non-breaking/],
+    ["a:\n  b:\u00a01", /non-breaking/],
+    ["a:\u00a01\nb: 2", /non-breaking/],
     ["A=1", /expected a YAML or JSON mapping/],
     ['[{"key":"a"}]', /kv import/],
     ['{\n// note\n"a": 1}', /line 2/],

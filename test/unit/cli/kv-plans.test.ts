@@ -73,6 +73,14 @@ describe("kv apply, import and restore [slow]", () => {
     assert.equal(await print("get -recurse app"), "app/a:010\napple:x\n");
   });
 
+  it("reads a file with a byte order mark, in UTF-8 or UTF-16", async () => {
+    await apply("bom/", "a: café");
+    for (const encoding of ["utf8", "utf16le"] as const) {
+      writeFileSync(join(home, "bom.yml"), "\ufeffa: café\r\n", encoding);
+      await print(`apply -check bom/ @${home}/bom.yml`);
+    }
+  });
+
   it("keeps flags, lifetimes, locks and semaphores when it applies a file", async () => {
     await client.kv.put("m/a", "1", { flags: 7n, expiresAfter: "1h" });
     await client.kv.put("m/.lock", "{}", { flags: SEMAPHORE_FLAGS });

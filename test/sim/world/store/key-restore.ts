@@ -18,9 +18,13 @@ export async function checkKeyRestore(api: Api): Promise<void> {
     assert.equal(await api.put(`kv/${PREFIX}${name}?${query}`, random.bytes(at)), true);
   }
   const saved = await api.send("GET", `kv/${PREFIX}?recurse&expiry`);
+  await api.put(`kv/${PREFIX}member?acquire=${session}`, "ephemeral");
+  const { headers } = await api.send("GET", `kv/${PREFIX}?recurse`);
   await api.put(`session/destroy/${session}`);
-  for (const name of NAMES)
-    if (random.chance(0.5)) await api.delete(`kv/${PREFIX}${name}`);
+  // A key of the ended session returns only if it exists again without that session.
+  const wasLocked = (at: number): boolean => at % queries.length === queries.length - 1;
+  for (const [at, name] of NAMES.entries())
+    if (!wasLocked(at) && random.chance(0.5)) await api.delete(`kv/${PREFIX}${name}`);
     else await api.put(`kv/${PREFIX}${name}?flags=7&expires-after=1h`, "changed");
   await api.put(`kv/${PREFIX}added%FF`, "added");
 
@@ -28,9 +32,9 @@ export async function checkKeyRestore(api: Api): Promise<void> {
   const { token } = world.plan.acls ? await api.withRules("restorer", rules) : api;
   using client = new Client({ address: random.pick(world.agents).httpAddress, token });
   const history = new HistoryClient(client);
-  const plan = await history.planRestore(PREFIX, Number(saved.headers["x-consul-index"]));
+  const plan = await history.planRestore(PREFIX, Number(headers["x-consul-index"]));
   const result = await history.restore(plan);
-  assert.deepEqual(result, { restored: NAMES.length + 1, conflicts: [] });
+  assert.deepEqual(result, { restored: NAMES.length + 1, conflicts: [`${PREFIX}member`] });
   const restored = await api.send("GET", `kv/${PREFIX}?recurse&expiry`);
   // Parsing the JSON would round the flags.
   const omitIndexes = (json: string): string => json.replaceAll(/"\w+Index":\d+/g, "");

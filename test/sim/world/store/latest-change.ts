@@ -9,7 +9,12 @@ interface Rule {
 }
 
 const PREFIX = "tight-history/";
-const countTrimmed = defineCases("key-history", "latest changes that outlast a size limit");
+const TRIMMED_WITHIN_MS = 2_000;
+const countTrimmed = defineCases(
+  "key-history/latest changes",
+  ["key-history"],
+  ["quota", "restores", "old-version"],
+);
 
 /** Writes under a size limit that every change exceeds. No leader may drop the latest change. */
 export class LatestChangeCheck {
@@ -38,6 +43,11 @@ export class LatestChangeCheck {
 
   async check(): Promise<void> {
     if (!(await this.#verify())) return;
+    if (this.#api.world.has("old-version")) {
+      // Only a change that is dropped after the upgrade is reported.
+      for (let at = 0; at < 5; at++) await this.#api.put(`kv/${PREFIX}a`, String(at));
+      await this.#api.world.scheduler.sleep(TRIMMED_WITHIN_MS);
+    }
     const codes = await this.#api.get("internal/ui/overview?consistent", "Problems.*.Code");
     assert.match(String(codes), /history-dropped/);
   }

@@ -89,6 +89,20 @@ export function* decodeSegment(bytes: Buffer): Generator<EntryRecord | undefined
   }
 }
 
+/** Yields the intact entries that start anywhere in damaged bytes, but not inside another one. */
+export function* findEntries(bytes: Buffer): Generator<EntryRecord> {
+  for (let at = LENGTH_BYTES; at + ENTRY_HEADER_BYTES <= bytes.length; at++) {
+    const length = bytes.readUInt32BE(at - LENGTH_BYTES);
+    if (length < ENTRY_HEADER_BYTES || at + length > bytes.length) continue;
+    // Most offsets fail this test of the kind and the term, which is cheaper than the checksum.
+    if (bytes.readUInt8(at + 8) > KIND.config || bytes.readUInt16BE(at + 9) !== 0) continue;
+    const record = decodeEntry(bytes.subarray(at, at + length));
+    if (record === undefined) continue;
+    yield record;
+    at += LENGTH_BYTES + length - 1;
+  }
+}
+
 /** Encodes an entry into `record`, which must have the exact length, and returns its checksum. */
 function encodeEntry(
   record: Buffer,

@@ -69,10 +69,7 @@ export async function replaceStorage(
   try {
     await storage.log.load();
     await initialize(storage);
-    // Unlike a removal, a rename is durable.
-    const marker = join(raftDir, REFILL_FILE);
-    await files.rename(marker, `${marker}.tmp`);
-    await files.remove(`${marker}.tmp`);
+    await files.remove(join(raftDir, REFILL_FILE));
     return storage;
   } catch (error) {
     await storage[Symbol.asyncDispose]();

@@ -21,6 +21,8 @@ import { assert } from "../../../lib/util/assert.ts";
  */
 
 const RECORD_MAGIC = Buffer.from([0xff, 0x4b, 0x56, 0x31]);
+/** The magic bytes, followed by the high bytes of the key number. */
+const RECORD_START = Buffer.concat([RECORD_MAGIC, Buffer.alloc(2)]);
 const FILE_MAGIC = Buffer.from([0xff, 0x4b, 0x56, 0x32]);
 const SALT_BYTES = 16;
 const TAG_BYTES = 16;
@@ -46,12 +48,9 @@ export function readEncryptionKeyId(bytes: Uint8Array): number {
   return isEncrypted ? start.readUInt32BE(4) : 0;
 }
 
-/**
- * Returns whether the bytes contain the header of an encrypted record. Searches for the magic bytes
- * followed by two zero bytes, which are the high bytes of the key number.
- */
+/** Returns whether the bytes contain the header of an encrypted record. */
 export function containsEncryptedRecord(bytes: Buffer): boolean {
-  return bytes.includes(Buffer.concat([RECORD_MAGIC, Buffer.alloc(2)]));
+  return bytes.includes(RECORD_START);
 }
 
 /** Returns the plaintext size of an encrypted file of this size. */
@@ -161,6 +160,22 @@ export class DataKeyring {
     const key = this.#derive(header);
     const ciphertext = stored.subarray(0, -TAG_BYTES);
     return key && createDecipheriv("aes-256-gcm", key, buildNonce(number)).update(ciphertext);
+  }
+
+  /**
+   * Decrypts every record that starts in these bytes, without authenticating it. Each result runs on
+   * to the next record, and so ends with garbage.
+   */
+  *openDamagedRecords(bytes: Buffer): Generator<Buffer> {
+    for (let at = bytes.indexOf(RECORD_START); at >= 0; ) {
+      const next = bytes.indexOf(RECORD_START, at + 1);
+      const record = bytes.subarray(at, next < 0 ? undefined : next);
+      at = next;
+      if (record.length < RECORD_HEADER_BYTES) continue;
+      const count = record.readUIntBE(COUNTER_OFFSET, 6);
+      const plain = this.openDamagedBlock(record, count, record.subarray(RECORD_HEADER_BYTES));
+      if (plain !== undefined) yield plain;
+    }
   }
 
   /** Derives the key for a header, or returns `undefined` if its data key is unknown. */

@@ -71,6 +71,14 @@ export function salvageLogFile(file: Buffer): LogFileScanResult {
   return { records: runs.flat(), brokenAt: first.brokenAt };
 }
 
+/** Drops the header at the start of each block, which makes every record's data contiguous. */
+export function joinLogBlocks(file: Buffer): Buffer {
+  const parts: Buffer[] = [];
+  for (let at = 0; at < file.length; at += BLOCK_BYTES)
+    parts.push(file.subarray(at + HEADER_BYTES, at + BLOCK_BYTES));
+  return Buffer.concat(parts);
+}
+
 function readFragment(
   file: Buffer,
   at: number,

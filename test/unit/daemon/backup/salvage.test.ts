@@ -36,6 +36,8 @@ interface ClusterShape {
   /** Whether the log lacks its first 50 entries, and each server has a snapshot of several blocks. */
   readonly isCompacted?: boolean;
   readonly epoch?: string;
+  /** Whether the entries form one segment, as after a repair. */
+  readonly isOneBatch?: boolean;
 }
 
 /** Writes the data directories of stopped servers that hold `KEYS`. */
@@ -77,8 +79,9 @@ async function writeCluster(fixture: StorageFixture, shape: ClusterShape) {
       );
       await storage.log.compact(asLogIndex(50));
     }
-    for (const entry of entries.slice(isCompacted ? 50 : 0))
-      await storage.log.write(batch([entry], { hardState: hardState(1) }));
+    const stored = entries.slice(isCompacted ? 50 : 0);
+    for (const part of shape.isOneBatch ? [stored, []] : stored.map((entry) => [entry]))
+      await storage.log.write(batch(part, { hardState: hardState(1) }));
     await storage[Symbol.asyncDispose]();
     if (hasTables) await (await openTrustedStorage(options))[Symbol.asyncDispose]();
   }
@@ -97,6 +100,23 @@ describe("salvage", () => {
       const { state, damage, missing, uncertain } = await salvage(cluster);
       assert.deepEqual([listKeys(state), damage.length, missing, uncertain], [KEYS, 3, [], []]);
       assert.equal(hashDirectory(fixture.directory), before);
+    });
+
+  for (const isEncrypted of [false, true])
+    it(`combines the entries of one ${isEncrypted ? "encrypted" : "plain"} segment that is damaged on every server`, async () => {
+      for (const hasTables of [false, true]) {
+        await using fixture = await StorageFixture.create();
+        const cluster = await writeCluster(fixture, {
+          servers: 2,
+          isEncrypted,
+          hasTables,
+          isOneBatch: true,
+        });
+        for (const at of [0, 1])
+          zeroBlock(cluster.find(at, hasTables ? /\.ldb$/ : /\.log$/), 0.2 + at * 0.4);
+        const { state, missing, uncertain } = await salvage(cluster);
+        assert.deepEqual([listKeys(state), missing, uncertain], [KEYS, [], []]);
+      }
     });
 
   it("stops before a single server's damaged entry, unless told to skip it", async () => {

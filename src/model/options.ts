@@ -48,7 +48,7 @@ export const LOCAL_WRITE = { datacenter: "", token: "" } as const;
 /** Metadata returned with every read. */
 export interface ReadMeta {
   readonly index: number;
-  /** The index that the result depends on, if `index` is a constant, as for a prepared query. */
+  /** The index that the result depends on, if that is above `index`, as for a prepared query. */
   readonly dataIndex?: number;
   /** Milliseconds since the responding server last heard from the leader, or 0 on the leader. */
   readonly lastContactMs: number;

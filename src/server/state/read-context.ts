@@ -11,6 +11,7 @@ export interface TableReadContext {
   readonly tables: StateTables;
   readonly hub: WatchHub;
   readonly clusterVersion: number;
+  readonly compactionIndex: number;
 }
 
 /** Adds the topics to the watch set, if there is one. */

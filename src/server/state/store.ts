@@ -105,6 +105,7 @@ export class StateStore implements TableReadContext {
   #size: { readonly index: number; readonly bytes: number } | undefined;
   #lastIndex = 0;
   #catalogIndex = 0;
+  #compactionIndex = 0;
   #appliedBytes = 0;
   /** Size of the command that is being applied. */
   #commandBytes = 0;
@@ -178,6 +179,11 @@ export class StateStore implements TableReadContext {
     return this.#catalogIndex;
   }
 
+  /** Index of the last command that may have compacted the tombstones of keys. */
+  get compactionIndex(): number {
+    return this.#compactionIndex;
+  }
+
   /** Estimated memory that counts toward the quota. History does not: it gets the unused room. */
   get sizeBytes(): number {
     // Every proposal reads the size, which is a sum over all trees.
@@ -220,6 +226,7 @@ export class StateStore implements TableReadContext {
     view.#tables.rollBack(this.#tables.save());
     view.#lastIndex = this.#lastIndex;
     view.#catalogIndex = this.#catalogIndex;
+    view.#compactionIndex = this.#compactionIndex;
     view.#generation = this.#generation;
     view.#recordedVersion = this.#recordedVersion;
     view.#epoch = this.#epoch;
@@ -397,6 +404,7 @@ export class StateStore implements TableReadContext {
     this.#tables = tables;
     this.#generation += 1;
     this.#catalogIndex = this.#lastIndex;
+    this.#compactionIndex = tables.prefixIndexes.rows.size > 0 ? this.#lastIndex : 0;
     this.hub.invalidateAll();
     this.#options.onEvents?.([{ kind: "restored" }]);
   }
@@ -410,6 +418,7 @@ export class StateStore implements TableReadContext {
 
   #advanceTo(index: number, type: CommandType): void {
     this.#lastIndex = index;
+    if (type === "kv.compact") this.#compactionIndex = index;
     if (type !== "kv.write" && type !== "kv.reap" && type !== "kv.compact" && type !== "kv.expire")
       this.#catalogIndex = index;
   }

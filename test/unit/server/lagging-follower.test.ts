@@ -4,6 +4,7 @@ import { RpcTransport } from "../../../src/cluster/rpc/index.ts";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
 import type { MethodRequest, ReadOptions } from "../../../src/model/index.ts";
+import { freeTombstones } from "../../../src/server/free-tombstones.ts";
 import { ReadFloor } from "../../../src/server/index.ts";
 import { until } from "../../support/until.ts";
 import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
@@ -47,7 +48,7 @@ describe("a follower that lags behind the leader", () => {
   };
 
   /** Leaves a follower at the value "old" by dropping its appends, or all of its Raft messages. */
-  async function holdBack(t: TestContext, dropped: "append" | "all") {
+  async function holdBack(t: TestContext, dropped: "append" | "all", value = "new") {
     const follower = cluster.followers[0] ?? assert.fail();
     await put("old");
     await follower.raft.waitApplied(cluster.leader.raft.status().commitIndex, 30_000);
@@ -60,7 +61,7 @@ describe("a follower that lags behind the leader", () => {
         if (to !== follower.id || !matches) send.call(this, to, address, message);
       },
     );
-    await put("new");
+    await put(value);
     assert.equal(await get(follower, stale), "old");
     return { follower, resume: () => mock.restore() };
   }
@@ -76,6 +77,22 @@ describe("a follower that lags behind the leader", () => {
     const floor = new ReadFloor("dc1");
     assert.equal(await get(cluster.leader, stale, floor), "new");
     assert.equal(await get(follower, stale, floor), "new");
+  });
+
+  it("does not lower the index of an empty prefix before it has compacted its tombstones", async (t) => {
+    const { backend, raft, state } = cluster.leader;
+    const prefix = utf8ToByteString("gone/");
+    await backend.call("KV.Apply", {
+      write: { verb: "set", key: prefix, value: Buffer.alloc(0), flags: 0n },
+      options: write,
+    });
+    await backend.call("KV.Apply", { write: { verb: "delete", key: prefix }, options: write });
+    await put("later");
+    const { follower } = await holdBack(t, "append", "old");
+    await freeTombstones(raft, state.clusterVersion, state.lastIndex);
+    const first = await follower.backend.call("KV.List", { prefix, options: read });
+    const second = await follower.backend.call("KV.List", { prefix, options: stale });
+    assert.equal(second.meta.index, first.meta.index);
   });
 
   it("declines only the reads that would go back when it has no leader", async (t) => {

@@ -147,15 +147,20 @@ export class KvReader {
     watch: WatchSet | undefined,
     value: T,
   ): IndexedResult<T> {
-    const { tables, hub } = this.#source;
+    const { tables, hub, compactionIndex } = this.#source;
     watch?.add(hub, "prefix", prefix);
     if (prefix === "") return createIndexedResult(this.#tableIndex(), value);
     const index = getPrefixIndex(tables, prefix);
-    if (index === 0) return this.#createMissingResult(prefix, value);
     // Existing keys are newer than any deletion of an enclosing prefix, so skip that lookup.
-    const hasKeys = tables.kv.rows.ceiling(prefix)?.startsWith(prefix) === true;
-    const coveringIndex = hasKeys ? 0 : getCoveringDeletionIndex(tables, prefix);
-    return createIndexedResult(Math.max(index, coveringIndex), value);
+    const hasKeys = index > 0 && tables.kv.rows.ceiling(prefix)?.startsWith(prefix) === true;
+    if (hasKeys) return createIndexedResult(index, value);
+    const result =
+      index === 0
+        ? this.#createMissingResult(prefix, value)
+        : createIndexedResult(Math.max(index, getCoveringDeletionIndex(tables, prefix)), value);
+    // Compaction raises the index of an empty prefix, so the agent's next server must have applied it.
+    const isCompactedLater = compactionIndex > (result.shown ?? result.index);
+    return isCompactedLater ? { ...result, dataIndex: compactionIndex } : result;
   }
 
   #createMissingResult<T>(name: ByteString, value: T): IndexedResult<T> {

@@ -116,7 +116,7 @@ export const AREAS: readonly Area[] = [
   {
     name: "revisions",
     sources: ["orchestrator/plan/updates/revision"],
-    tests: ["orchestrator/plan/revision-sizes", "orchestrator/rollouts", "orchestrator/updates"],
+    tests: ["orchestrator/plan/revision", "orchestrator/rollouts", "orchestrator/updates"],
   },
   {
     name: "acl-filters",
@@ -125,7 +125,7 @@ export const AREAS: readonly Area[] = [
       "server/access/access",
       "server/access/changes",
       "server/access/enforcement",
-      "server/access/read-paths/",
+      "server/access/visible",
     ],
   },
 ];

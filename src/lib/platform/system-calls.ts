@@ -1,4 +1,6 @@
+import { fsyncSync } from "node:fs";
 import { getSystemErrorName, promisify } from "node:util";
+import { isMainThread } from "node:worker_threads";
 
 /**
  * System calls that Node does not expose. Constants and struct layouts are those of 64-bit Linux.
@@ -73,6 +75,7 @@ async function load(): Promise<SystemCalls | undefined> {
   try {
     const { default: koffi } = await import("koffi");
     const libc = koffi.load(null);
+    if (isMainThread) preventDeadlockAtExit(libc.func("void _exit(int)"));
     const setsockopt = libc.func("int setsockopt(int, int, int, const void *, uint32_t)");
     const option = Buffer.alloc(4);
     return {
@@ -105,4 +108,19 @@ async function load(): Promise<SystemCalls | undefined> {
   } catch {
     return undefined; // koffi is missing or does not support this system.
   }
+}
+
+/**
+ * Skips the remaining exit handlers if standard error is on a failing disk. That of koffi syncs
+ * standard error, and deadlocks when it reports the failure to the same stream.
+ */
+function preventDeadlockAtExit(exitNow: (code: number) => void): void {
+  process.once("exit", (code) => {
+    try {
+      fsyncSync(2);
+    } catch (error) {
+      // Pipes and terminals cannot be synced, which koffi tolerates.
+      if ((error as NodeJS.ErrnoException).code !== "EINVAL") exitNow(code);
+    }
+  });
 }

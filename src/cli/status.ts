@@ -95,6 +95,9 @@ function summarize(overview: ClusterOverview): string {
   const recovered = overview.Problems.length - listCurrent(overview).length;
   const count = overview.Totals.Problems - recovered;
   if (!isPartial(overview)) return count === 0 ? "no problems" : countOf(count, "problem");
+  // A server without a leader may not have loaded its nodes and tokens, so no token would help.
+  if (overview.Quorum.Leader === "")
+    return `${countOf(count, "problem")}, and others may be hidden until there is a leader`;
   const hidden =
     "this token may not see the whole cluster; set KVORUM_HTTP_TOKEN to one with operator:read, node:read and service:read";
   return count === 0 ? hidden : `${countOf(count, "problem")}, and ${hidden}`;

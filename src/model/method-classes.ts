@@ -21,7 +21,6 @@ export const WRITE = {
   needsData: false,
   isRaftStatus: false,
   catchUp: "never",
-  deniesUnknownToken: false,
   orchestrator: "none",
   activation: "never",
 } as const;
@@ -44,7 +43,6 @@ export const LOCAL_WRITE = {
   ...WRITE,
   by: "asked",
   commonFields: {},
-  deniesUnknownToken: true,
 } as const;
 export const LOCAL_READ = { ...LOCAL_WRITE, ...READ_ONLY } as const;
 export const RAFT_STATUS = { ...LOCAL_READ, isRaftStatus: true } as const;

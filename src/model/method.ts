@@ -67,8 +67,6 @@ export interface MethodProperties {
   readonly isRaftStatus: boolean;
   /** When an `asked` server first applies the leader's log, for current state or ACL tokens. */
   readonly catchUp: "always" | "with-acls" | "never";
-  /** Whether a server without a leader denies an unknown token, instead of asking for a retry. */
-  readonly deniesUnknownToken: boolean;
   /**
    * `none` if the server handles the method. Otherwise the orchestrator does, once it is `loaded`,
    * or `started` in this term. With `ready`, it also rejects calls outside such a term.

@@ -609,7 +609,7 @@ export const RPC_METHODS = {
    * `permission-denied` if the token does not exist.
    */
   "Acl.Resolve": defineMethod(
-    { ...ACL_READ, rateLimits: "agent", deniesUnknownToken: true },
+    { ...ACL_READ, rateLimits: "agent" },
     { datacenter: stringSchema },
     returns<ResolvedTokenPermissions>(),
   ),

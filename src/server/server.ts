@@ -8,7 +8,7 @@ import {
 } from "../lib/platform/index.ts";
 import { markActivity } from "../lib/util/activity.ts";
 import type { MaybeAsync } from "../lib/util/async/maybe-async.ts";
-import { KvorumError } from "../lib/util/errors.ts";
+import { KvorumError, UNCHECKED_TOKEN_DETAIL } from "../lib/util/errors.ts";
 import { Scope } from "../lib/util/scope.ts";
 import {
   getCaller,
@@ -340,18 +340,18 @@ class Dispatcher {
   #prepareToken(method: MethodName | "Snapshot.Save", request: object): Promise<void> | undefined {
     const { access, raft, settings } = this.#leaderDeps.context;
     if (!access.lacksToken(request) || raft.holdsLease()) return this.#compileToken(request);
-    const { options } = request as { readonly options: Partial<ReadOptions> };
     const isOwnDatacenter = ["", settings.datacenter].includes(getRequestDatacenter(request));
     const isSnapshot = method === "Snapshot.Save";
     const isCheckedHere = (!isSnapshot && isLocalMethod(method)) || this.#allowsStaleRead(request);
     if (!isOwnDatacenter || !isCheckedHere) return undefined;
-    // Clients treat "ACL not found" as final, and an agent that sends a floor can ask the next
-    // server. This agent's own routes keep the denial, or `down_policy` could admit any token.
-    const readsStore = isSnapshot || !RPC_METHODS[method].deniesUnknownToken;
-    const isRetryable = readsStore || options.minAppliedIndex !== undefined;
     return this.#tokenSync.catchUp().then((isCurrent) => {
-      if (!isCurrent && isRetryable && access.lacksToken(request))
-        throw new KvorumError("unavailable", "No cluster leader to ask about an unknown ACL token");
+      // Clients treat "ACL not found" as final.
+      if (!isCurrent && access.lacksToken(request))
+        throw new KvorumError(
+          "unavailable",
+          "No cluster leader to ask about an unknown ACL token",
+          { detail: UNCHECKED_TOKEN_DETAIL },
+        );
       return this.#compileToken(request);
     });
   }
@@ -536,7 +536,16 @@ class Dispatcher {
     const { context } = this.#leaderDeps;
     const remote = this.#getRemoteBackend(request.options.datacenter);
     if (remote !== undefined) return remote.saveSnapshot(request, onCancel);
-    const isLocal = this.#allowsStaleRead(request) && !this.#reads.lacksDataFor("Snapshot.Save");
+    const { fault } = context.raft;
+    if (fault?.kind === "replaced") throw createReplacedError();
+    const isLocal = request.options.consistency === "stale";
+    if (isLocal && (fault !== undefined || !this.#reads.hasCaughtUp)) {
+      const reason = fault ? "has damaged data" : "has not applied its log since it started";
+      const options = { ...request.options, consistency: "default" } as const;
+      return this.#saveSnapshot({ ...request, options }, onCancel, forwarded).catch(
+        (error: unknown) => explainIncompleteState(error, reason),
+      );
+    }
     const cancel = new CallCancellation();
     onCancel?.(cancel.fire);
     if (context.access.lacksToken(request)) await this.#prepareToken("Snapshot.Save", request);
@@ -575,6 +584,15 @@ class Dispatcher {
       ? this.#snapshots.restore(request, cancel)
       : context.rpc.restoreSnapshot(target, request, cancel.onCancel);
   }
+}
+
+/** Rethrows an error. If there is no leader, adds why a stale snapshot needs one. */
+function explainIncompleteState(error: unknown, reason: string): never {
+  if (!(error instanceof KvorumError) || error.code !== "no-leader") throw error;
+  throw new KvorumError(
+    "no-leader",
+    `${error.message}. This server ${reason}, so its snapshot would be incomplete. Start a majority of the servers. If they are lost, stop this one, and make a snapshot of its files with "kvorum operator raft salvage"`,
+  );
 }
 
 /** Returns the request's target datacenter, or an empty string for the local one. */

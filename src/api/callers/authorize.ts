@@ -1,6 +1,10 @@
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { isIP } from "node:net";
-import { type ConnectionOwner, getConnectionOwner } from "../../lib/platform/index.ts";
+import {
+  type ConnectionOwner,
+  getConnectionOwner,
+  isFromRootOrOwnUser,
+} from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { matchesAnySubnet, type Subnet } from "../../lib/util/net/subnet.ts";
@@ -47,6 +51,8 @@ export interface CallerAuthorizationPolicy extends TrustedSites {
   mayBeRestricted(): boolean;
   /** Resolves to true if the cluster has `--restrict-access` enabled. May query the leader. */
   isRestricted(): Promise<boolean>;
+  /** Resolves to true if a leader answers this agent. Waits out an election. */
+  reachesLeader(): Promise<boolean>;
 }
 
 export interface CallerAuthorizationRequest {
@@ -96,6 +102,32 @@ export async function isAdministrator(
     policy.aclsDenyByDefault ||
     (await findRejection(policy, request, { always: false })) === undefined
   );
+}
+
+/** Headers by which a proxy says that it acts for another client. */
+const PROXY_HEADERS = ["forwarded", "via", "x-forwarded-for", "x-real-ip"];
+
+/**
+ * Decides on a change of this agent's membership after its ACL check has failed with `aclError`.
+ * While no leader answers the agent, it admits the machine's administrator, who could make the same
+ * change in the data directory. Otherwise, rejects with `aclError`.
+ */
+export async function authorizeRecovery(
+  policy: CallerAuthorizationPolicy | undefined,
+  request: IncomingMessage | undefined,
+  aclError: unknown,
+): Promise<void> {
+  if (!(aclError instanceof KvorumError) || policy === undefined || request === undefined)
+    throw aclError;
+  const { headers, socket } = request;
+  const isRelayed =
+    PROXY_HEADERS.some((name) => name in headers) || "origin" in headers || isBrowser(headers);
+  if (isRelayed || !(await isFromRootOrOwnUser(socket))) {
+    if (aclError.code === "permission-denied") throw aclError;
+    const remedy = "Without a leader, run the command with sudo on the node itself";
+    throw new KvorumError(aclError.code, `${aclError.message}. ${remedy}`);
+  }
+  if (await policy.reachesLeader()) throw aclError;
 }
 
 function rejectUntrustedSite(sites: TrustedSites, { headers, socket }: IncomingMessage): void {

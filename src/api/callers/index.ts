@@ -1,5 +1,6 @@
 export {
   authorizeCaller,
+  authorizeRecovery,
   type CallerAuthorizationPolicy,
   isAdministrator,
   type PrivilegeLevel,

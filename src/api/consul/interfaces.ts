@@ -269,7 +269,7 @@ export interface HttpConfig {
 export interface AgentAclService {
   /**
    * Resolves a token to its authorizer. Rejects with code `permission-denied` if the token is
-   * unknown.
+   * unknown, or `unavailable` if it cannot be checked.
    */
   authorizer(token: string): Promise<Authorizer>;
   /** Sets one of the agent's tokens. Rejects with code `not-found` if `name` is unknown. */

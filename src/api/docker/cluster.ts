@@ -1,3 +1,4 @@
+import { crashOnBug } from "../../lib/util/assert.ts";
 import {
   asJsonObject,
   isJsonObject,
@@ -5,6 +6,7 @@ import {
   type JsonValue,
 } from "../../lib/util/json.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
+import { toEngineErrorResponse } from "./errors.ts";
 import type { LocalSwarmStatus, SwarmNodeApi } from "./interfaces.ts";
 import { createEngineApiError, PAGE_NOT_FOUND } from "./response.ts";
 
@@ -83,36 +85,53 @@ export async function initSwarm(
   swarm: SwarmNodeApi,
   request: EngineRequest,
 ): Promise<EngineResponse> {
+  const isRecovery = swarm.state().manager;
   const initResponse = await swarm.init(request);
   const spec = getRequestedSettings(request.body as JsonValue | undefined);
   if (initResponse.status !== 200 || spec === undefined) return initResponse;
+  // A recovery may come without a token, which only a change of the settings needs.
+  if (isRecovery && !hasSetting(spec)) return initResponse;
   const send = (
     method: string,
     path: string,
     more: { readonly query?: string; readonly body?: JsonObject },
   ): Promise<EngineResponse> =>
-    swarm.request({
-      ...request,
-      method,
-      path,
-      query: "",
-      body: undefined,
-      node: swarm.state().nodeId,
-      ...more,
-    });
-  const { body: cluster } = await send("GET", "/swarm", {});
+    swarm
+      .request({
+        ...request,
+        method,
+        path,
+        query: "",
+        body: undefined,
+        node: swarm.state().nodeId,
+        ...more,
+      })
+      .catch((error: unknown) => {
+        crashOnBug(error);
+        return toEngineErrorResponse(error);
+      });
+  const current = await send("GET", "/swarm", {});
+  const cluster = current.body;
   const version = (cluster as { readonly Version?: { readonly Index?: number } } | undefined)
     ?.Version?.Index;
   // A swarm update resets omitted fields, so merge with the current spec. `ForceNewCluster` must
   // preserve the existing settings, including autolock.
   const body = mergeSettings((cluster as { readonly Spec?: JsonValue } | undefined)?.Spec, spec);
-  const updated = await send("POST", "/swarm/update", { query: `version=${version}`, body });
+  const updated =
+    current.status >= 400
+      ? current
+      : await send("POST", "/swarm/update", { query: `version=${version}`, body });
   if (updated.status < 400) return initResponse;
   const { message } = updated.body as { readonly message: string };
   return {
     status: updated.status,
     body: { message: `error updating cluster settings: ${message}` },
   };
+}
+
+function hasSetting(value: JsonValue | undefined): boolean {
+  if (isJsonObject(value)) return Object.values(value).some(hasSetting);
+  return value !== null && value !== false;
 }
 
 /**

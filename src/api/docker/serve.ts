@@ -12,6 +12,7 @@ import {
 } from "../../lib/util/json.ts";
 import { streamResponseBody } from "../../model/index.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
+import { authorizeRecovery } from "../callers/index.ts";
 import { waitForIndex } from "./blocking-query.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 import {
@@ -226,7 +227,9 @@ async function handleInAgent(
       { version, query },
     );
   if (MEMBERSHIP_ROUTES.includes(`${method} ${path}`))
-    await context.port.checkSwarm?.("membership");
+    await context.port
+      .checkSwarm?.("membership")
+      .catch((error: unknown) => authorizeRecovery(context.port.callers?.(), request, error));
   if (method === "GET" && getNotManagerReason(context.port.state()) === undefined)
     await waitForIndex(context.port, response, { path, query });
   const body = await readRequestBody(request);

@@ -131,6 +131,12 @@ export const swarmInitCommand: DockerCommand = {
         terminal.print(`Swarm initialized: current node (${nodeId}) is now a manager.\n`);
         await printJoin(call, "worker");
         await printJoin(call, "manager");
+      } catch (error) {
+        // The machine's administrator needs no token for a recovery, but the join tokens do.
+        if (!(error instanceof EngineResponseError) || error.status !== 403) throw error;
+        terminal.print(
+          'To add a manager, run "kvorum swarm join-token manager" with your ACL token.',
+        );
       } finally {
         if (flags.bool("autolock")) await printUnlockKey(call);
       }

@@ -73,6 +73,7 @@ export { ConnectError } from "./net/connect-error.ts";
 export {
   type ConnectionOwner,
   getConnectionOwner,
+  isFromRootOrOwnUser,
   markAsHealthCheckConnection,
   SUPPORTS_SOCKET_OWNER_LOOKUP,
 } from "./net/connection-owner.ts";

@@ -76,6 +76,8 @@ export const SERVER_STARTING_DETAIL = "server-starting";
 
 /** The `detail` of a read that requires an index which the cluster has not reached. */
 export const UNKNOWN_INDEX_DETAIL = "unknown-index";
+/** The detail of an `unavailable` error for an ACL token that may or may not exist. */
+export const UNCHECKED_TOKEN_DETAIL = "unchecked-token";
 
 /** No leader is known. The message matches Consul's. */
 export class NoLeaderError extends KvorumError {

@@ -92,24 +92,28 @@ export class ReadRouter {
    * and stale reads use the last snapshot.
    */
   get isReplaying(): boolean {
-    if (this.#hasCaughtUp) return false;
-    const { appliedIndex, catchUpIndex, lastLogIndex, leader } = this.#deps.raft.status();
+    return !this.hasCaughtUp && this.#deps.raft.status().leader !== undefined;
+  }
+
+  /** Whether this server has applied the log that it had at startup, or received when it joined. */
+  get hasCaughtUp(): boolean {
+    if (this.#hasCaughtUp) return true;
+    const { appliedIndex, catchUpIndex, lastLogIndex } = this.#deps.raft.status();
     const wantedIndex = Math.max(1, catchUpIndex, Math.min(this.#replayEndIndex, lastLogIndex));
-    if (appliedIndex < wantedIndex) return leader !== undefined;
+    if (appliedIndex < wantedIndex) return false;
     this.#replayEndIndex = 0;
     this.#hasCaughtUp = true;
-    return false;
+    return true;
   }
 
   /**
    * Returns true if this server cannot serve a stale read yet: it is replaying, cannot trust its
    * data, or has applied nothing and would report an empty store.
    */
-  lacksDataFor(method: ReadMethodName | "Snapshot.Save"): boolean {
+  lacksDataFor(method: ReadMethodName): boolean {
     if (this.isReplaying || this.#deps.raft.fault !== undefined) return true;
     if (this.#hasCaughtUp) return false;
-    const needsData = method === "Snapshot.Save" || RPC_METHODS[method].needsData;
-    return needsData && this.#deps.raft.status().appliedIndex === 0;
+    return RPC_METHODS[method].needsData && this.#deps.raft.status().appliedIndex === 0;
   }
 
   /**

@@ -35,6 +35,17 @@ async function run(
 }
 
 describe("status", () => {
+  it("gives no advice about tokens if a server without a leader knows no nodes", async () => {
+    const answer = JSON.stringify({
+      ...JSON.parse(buildOverview([{ ...PROBLEM, Code: "no-leader" }])),
+      Quorum: { Leader: "", Voters: 3, FailureTolerance: 0 },
+      Totals: { Problems: 1, Nodes: 0 },
+    });
+    const { code, out } = await run(["status"], { request: OVERVIEW, answer });
+    assert.equal(code, 2);
+    assert.doesNotMatch(out, /token/i);
+  });
+
   it("exits as a Nagios plugin does, and never with 0 for a partial view", async () => {
     const warning = { ...PROBLEM, Severity: "warning" };
     const answers = [

@@ -1,7 +1,7 @@
 import type { AgentAclService } from "../../../api/consul/index.ts";
 import { type Clock, TimeSlicer, waitAtMost } from "../../../lib/platform/index.ts";
 import { LruCache } from "../../../lib/util/collections/lru-cache.ts";
-import { KvorumError } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError, UNCHECKED_TOKEN_DETAIL } from "../../../lib/util/errors.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
 import {
   ALLOW_ALL,
@@ -11,7 +11,7 @@ import {
   DENY_ALL,
   withDenialDetail,
 } from "../../../model/acl/index.ts";
-import { DEFAULT_READ_OPTIONS, type RpcBackend } from "../../../model/index.ts";
+import { ANONYMOUS_SECRET, DEFAULT_READ_OPTIONS, type RpcBackend } from "../../../model/index.ts";
 import type { AclConfig, AgentTokens } from "../../config/index.ts";
 import type { HostAccessAuthorizer } from "../options.ts";
 import type { AgentTokenStore, TokenFile } from "./tokens.ts";
@@ -101,10 +101,22 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
     try {
       return await this.#resolveToken(token);
     } catch (error) {
-      if (error instanceof KvorumError && error.code === "permission-denied") {
+      // The down policy must not admit a token that a server has looked for and not found.
+      const isUnknown =
+        error instanceof KvorumError &&
+        (error.code === "permission-denied" || error.detail === UNCHECKED_TOKEN_DETAIL);
+      if (isUnknown) {
         this.#cache.delete(token);
         throw error;
       }
+      const isCallersToken = !["", ANONYMOUS_SECRET].includes(token) && !tokens.isOwn(token);
+      const usesCache = config.downPolicy !== "allow" && config.downPolicy !== "deny";
+      if (isCallersToken && usesCache && cached === undefined)
+        throw new KvorumError(
+          "unavailable",
+          `Cannot check the ACL token: ${getErrorMessage(error)}`,
+          { detail: UNCHECKED_TOKEN_DETAIL },
+        );
       return this.#applyDownPolicy(cached, tokens.isOwn(token) ? this.#ownTokenFallback : DENY_ALL);
     }
   }

@@ -30,6 +30,7 @@ export function buildCallerPolicy(
     aclsDenyByDefault: isAclDefaultDeny(config),
     runsScriptChecks: config.agent.remotePrograms,
     mayBeRestricted: () => swarmState !== undefined || localCluster()?.restricted === true,
+    reachesLeader: async () => (await fetchRestrictedModeStatus(backend)) !== undefined,
     async isRestricted() {
       // A locked manager cannot read the cluster state, so it assumes that administrative routes
       // are limited to administrators.

@@ -48,6 +48,16 @@ export const getConnectionOwner: (socket: Socket) => Promise<ConnectionOwner> =
   memoizeByObject(identify);
 
 /**
+ * Resolves to true only if the kernel reports that the client is root or this process's user. The
+ * permissions of a Unix socket are not enough.
+ */
+export async function isFromRootOrOwnUser(socket: Socket): Promise<boolean> {
+  const isUnix = typeof getAcceptingServer(socket)?.address() === "string";
+  const owner = await (isUnix ? readPeerCredentials(socket) : getConnectionOwner(socket));
+  return owner.kind === "privileged";
+}
+
+/**
  * Marks an outgoing connection as a health check, so that the agent's API does not grant it the
  * privileges of the agent's own user.
  */
@@ -86,6 +96,10 @@ async function identify(socket: Socket): Promise<ConnectionOwner> {
 async function identifyUnixPeer(socket: Socket, path: string): Promise<ConnectionOwner> {
   const file = await stat(path).catch(() => undefined);
   if (file !== undefined && (file.mode & OTHERS_MAY_WRITE) === 0) return { kind: "privileged" };
+  return readPeerCredentials(socket);
+}
+
+async function readPeerCredentials(socket: Socket): Promise<ConnectionOwner> {
   const calls = await loadSystemCalls();
   const fd = getSocketFd(socket) ?? -1;
   const ucred = Buffer.alloc(12); // pid, uid, gid

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import type { IncomingMessage } from "node:http";
 import { describe, it } from "node:test";
-import type { CallerAuthorizationPolicy } from "../../../../src/api/callers/index.ts";
+import {
+  authorizeRecovery,
+  type CallerAuthorizationPolicy,
+} from "../../../../src/api/callers/index.ts";
 import { handleRoute } from "../../../../src/api/consul/access.ts";
 import { QueryParams } from "../../../../src/api/consul/query.ts";
 import { HttpApiRequest, type RequestTransportInfo } from "../../../../src/api/consul/request.ts";
@@ -31,6 +34,7 @@ const UNRESTRICTED: CallerAuthorizationPolicy = {
   runsScriptChecks: false,
   mayBeRestricted: () => false,
   isRestricted: async () => false,
+  reachesLeader: async () => true,
 };
 const RESTRICTED: CallerAuthorizationPolicy = {
   ...UNRESTRICTED,
@@ -265,4 +269,19 @@ describe("cross-site request protection", () => {
         expected,
       );
     });
+});
+
+it("a recovery without a leader is refused to other hosts, even those in allow_admin_from", async () => {
+  const policy = { ...WITH_ACLS, reachesLeader: async () => false };
+  const denial = new KvorumError("permission-denied", "Permission denied");
+  for (const { address: remoteAddress } of [REMOTE, ADMIN]) {
+    const socket = {
+      remoteAddress,
+      remotePort: 40_000,
+      localAddress: "192.0.2.1",
+      localPort: 8500,
+    };
+    const request = { headers: {}, socket } as IncomingMessage;
+    await assert.rejects(authorizeRecovery(policy, request, denial), denial);
+  }
 });

@@ -5,7 +5,7 @@ import {
   type AgentAclResolverOptions,
 } from "../../../../src/daemon/roles/access/agent-access.ts";
 import { AgentTokenStore } from "../../../../src/daemon/roles/access/tokens.ts";
-import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { KvorumError, UNCHECKED_TOKEN_DETAIL } from "../../../../src/lib/util/errors.ts";
 import type { RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createServerConfig } from "../../server/cluster.ts";
@@ -17,6 +17,7 @@ import { createServerConfig } from "../../server/cluster.ts";
 function createAccess(
   servers: (token: string) => string | Promise<string>,
   enableHostPolicy = false,
+  downPolicy = "extend-cache",
 ) {
   const clock = new ManualClock();
   const call = async (_: string, { options }: { readonly options: { readonly token: string } }) => {
@@ -38,6 +39,7 @@ function createAccess(
     defaultPolicy: "deny",
     tokenTtlMs: 30_000,
     enableHostPolicy,
+    downPolicy,
   } as const;
   const tokens = new AgentTokenStore({ ...config.tokens, agent: "own" });
   const parts = {
@@ -79,10 +81,10 @@ describe("AgentAclResolver.checkHost", () => {
       createAccess(silent, true).access.checkHost("", "write"),
       denied("anonymous"),
     );
-    await assert.rejects(
-      createAccess(silent).access.checkHost("shown", "write"),
-      denied("anonymous"),
-    );
+    await assert.rejects(createAccess(silent).access.checkHost("shown", "write"), {
+      code: "unavailable",
+      message: "Cannot check the ACL token: No known Consul servers",
+    });
   });
 
   it("allows the agent token after the cluster has deleted it", async () => {
@@ -95,3 +97,14 @@ describe("AgentAclResolver.checkHost", () => {
     });
   });
 });
+
+for (const downPolicy of ["allow", "extend-cache"])
+  it(`the down policy ${downPolicy} admits no token that a server has not found`, async () => {
+    let servers = async () => 'operator = "write"';
+    const { access, clock } = createAccess(() => servers(), false, downPolicy);
+    await access.authorizer("deleted");
+    const detail = UNCHECKED_TOKEN_DETAIL;
+    servers = () => Promise.reject(new KvorumError("unavailable", "No leader", { detail }));
+    clock.advanceTo(60_000);
+    await assert.rejects(access.authorizer("deleted"), { code: "unavailable" });
+  });

@@ -2,6 +2,7 @@ import { KvorumError } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import { ANONYMOUS_SECRET, streamResponseBody } from "../../../../model/index.ts";
 import type { EngineRequest, EngineResponse } from "../../../../model/workload/index.ts";
+import { authorizeRecovery } from "../../../callers/index.ts";
 import { requirePermission } from "../../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { getEngineApiPath } from "../../privileges.ts";
@@ -136,12 +137,12 @@ async function handleEngineRequest(
 
 /**
  * Authorizes the request and returns the token to use for cluster calls. Throws an error with code
- * `permission-denied`.
+ * `permission-denied`, or `unavailable` if the token cannot be checked.
  */
 async function authorizeEngineRequest(
   { method, path }: EngineRequest,
-  { token }: HttpApiRequest,
-  { config, access }: RouteContext,
+  { token, source }: HttpApiRequest,
+  { config, access, callers }: RouteContext,
 ): Promise<string> {
   if (!config.accessControl) return token;
   try {
@@ -159,14 +160,11 @@ async function authorizeEngineRequest(
   } catch (error) {
     // Swarm membership and role are public, because a user who is about to join a cluster has no
     // token for it yet.
-    if (
-      method === "GET" &&
-      path === "/info" &&
-      error instanceof KvorumError &&
-      error.code === "permission-denied"
-    )
+    if (method === "GET" && path === "/info" && error instanceof KvorumError)
       return ANONYMOUS_SECRET;
-    throw error;
+    if (method !== "POST" || !MEMBERSHIP_PATHS.has(path)) throw error;
+    await authorizeRecovery(callers, source.request, error);
+    return token;
   }
 }
 

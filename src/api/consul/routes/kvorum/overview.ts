@@ -1,6 +1,11 @@
 import { createHash } from "node:crypto";
-import { KvorumError } from "../../../../lib/util/errors.ts";
-import { type ClusterOverview, describeProblem, getProblemId } from "../../../../model/index.ts";
+import { KvorumError, UNCHECKED_TOKEN_DETAIL } from "../../../../lib/util/errors.ts";
+import {
+  ANONYMOUS_SECRET,
+  type ClusterOverview,
+  describeProblem,
+  getProblemId,
+} from "../../../../model/index.ts";
 import { parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse } from "../../responses/route-response.ts";
@@ -69,12 +74,23 @@ function readOverview(
     conditions,
     options: parseWriteOptions(call, context),
   };
+  // The public view reports the missing leader, which is why the token cannot be checked.
+  const readPublicView = async (error: unknown): Promise<ClusterOverview> => {
+    if (!(error instanceof KvorumError) || error.detail !== UNCHECKED_TOKEN_DETAIL) throw error;
+    const options = { ...request.options, token: ANONYMOUS_SECRET };
+    const anonymous = { ...request, workloads: false, options };
+    const overview = await context.backend.call("Internal.Overview", anonymous, call.onGone);
+    if (overview.Quorum.Leader !== "") throw error;
+    return { ...overview, Partial: true };
+  };
   return withWorkloadAccess(call, context, async (workloads) =>
     completeOverview(
       await context.backend.call("Internal.Overview", { ...request, workloads }, call.onGone),
       workloads,
     ),
-  ).then(markUncheckedNodes, explainOlderServer);
+  )
+    .catch(readPublicView)
+    .then(markUncheckedNodes, explainOlderServer);
 }
 
 function markUncheckedNodes(overview: ClusterOverview): ClusterOverview {

@@ -1,4 +1,5 @@
 // Judges the store by outcomes: writes commit, each server stores them, and agents' calls succeed.
+
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import {
   type ClusterProblem,
@@ -14,6 +15,7 @@ import {
 import type { ServerContext } from "../context.ts";
 import { countSpareVoters, findServerLoss, listVoterIds } from "../leader/server-losses.ts";
 import { canCommit, WRITE_OVERDUE_MS } from "../replication-monitor.ts";
+import { explainMissingData } from "../verification/problems.ts";
 
 const OVERDUE_SECONDS = WRITE_OVERDUE_MS / 1_000;
 
@@ -143,6 +145,7 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
     ...buildNodeProblem("no-leader", ""),
     ...(causes.length > 0 && toProblemText(joinExplanations(causes))),
     Remedies: [suggestMembers(), explain("fix-no-leader"), ...recovery],
+    ...(!evidence.canReadNode(context.settings.nodeName) && explainMissingData(context)),
     ...(Since !== undefined && { Since }),
   };
 }

@@ -50,6 +50,20 @@ export function listDataProblems(context: ServerContext): ClusterProblem[] {
   });
 }
 
+/**
+ * Explains why this server has no data to serve, without names or paths. Such a server cannot check
+ * any token, so even its administrator sees only the public view.
+ */
+export function explainMissingData(
+  context: ServerContext,
+): (Pick<ClusterProblem, "Remedies"> & ReturnType<typeof toProblemText>) | undefined {
+  const kind = getDataCondition(context)?.kind;
+  if (kind !== "damaged" && kind !== "replaced" && kind !== "awaiting-restore") return undefined;
+  const redacted = { kind, damage: "its log names the damaged file" };
+  const [, reason, ...Remedies] = describeCondition(redacted, "this server", false);
+  return { ...toProblemText(reason), Remedies };
+}
+
 function describeCondition(
   condition: DataCondition,
   node: string,

@@ -1,6 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { freeLoopback } from "./addresses.ts";
+import { verifyReplicas } from "./final-verification.ts";
 import { createTempDirectory, removeDirectory } from "./processes.ts";
 import { getProgramFamily, PROGRAM } from "./programs.ts";
 import { ServerProcess } from "./server-process.ts";
@@ -26,7 +27,7 @@ export interface ClusterOptions {
   readonly disks?: readonly (string | undefined)[];
 }
 
-/** Several servers that form one cluster. */
+/** Several servers that form one cluster. Disposal verifies their data, and then kills them. */
 export class Cluster implements AsyncDisposable {
   readonly servers: readonly ServerProcess[];
   readonly #program: string;
@@ -175,8 +176,12 @@ export class Cluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const server of this.servers) if (server.running) server.thaw();
-    await Promise.all(this.servers.map((server) => server.kill()));
-    for (const directory of this.#ownedDirectories) removeDirectory(directory);
+    try {
+      await verifyReplicas(this.servers);
+    } finally {
+      await Promise.all(this.servers.map((server) => server.kill()));
+      for (const directory of this.#ownedDirectories) removeDirectory(directory);
+    }
   }
 }
 

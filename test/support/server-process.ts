@@ -53,6 +53,12 @@ export class ServerProcess {
     return this.#api;
   }
 
+  /** The configured management token, or else the token of `api`. */
+  get token(): string {
+    const acl = this.#options.config?.["acl"] as { tokens?: Record<string, string> } | undefined;
+    return acl?.tokens?.["master"] ?? acl?.tokens?.["initial_management"] ?? this.#api.token;
+  }
+
   get dataDirectory(): string {
     return join(this.#options.directory, "data");
   }

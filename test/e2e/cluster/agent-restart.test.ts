@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
+import { verifyReplicas } from "../../support/final-verification.ts";
 import { Machine } from "../../support/machine.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
@@ -58,10 +59,14 @@ describe("stopping the agent of a node that runs a task", { timeout: 240_000 }, 
   });
 
   after(async () => {
-    if (!worker.program.running) await worker.start();
-    await worker.try(["swarm", "leave", "--force"]);
-    await Promise.all([manager.kill(), worker.kill()]);
-    removeDirectory(directory);
+    try {
+      await verifyReplicas([manager]);
+    } finally {
+      if (!worker.program.running) await worker.start();
+      await worker.try(["swarm", "leave", "--force"]);
+      await Promise.all([manager.kill(), worker.kill()]);
+      removeDirectory(directory);
+    }
   });
 
   it("keeps the task after SIGTERM even though gossip marks the node as failed", async () => {

@@ -2,9 +2,11 @@
 //
 //   export KVORUM_TEST_STEPS=30
 //   for seed in $(seq 2 50); do KVORUM_TEST_SEED=$seed npm run test:e2e -- cluster/lockout; done
+
 import { describe, it } from "node:test";
 import { SimRandom } from "../../sim/engine/random.ts";
 import { freeLoopback } from "../../support/addresses.ts";
+import { verifyReplicas } from "../../support/final-verification.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
 import { Operator, usesKeyFile } from "./lockout/operator.ts";
@@ -139,6 +141,7 @@ describe("random administration of a secure cluster", () => {
     const history: string[] = [];
     try {
       await runSequence(operator, history);
+      await verifyReplicas(operator.members);
     } catch (error) {
       const logs = operator.members.map(
         ({ name, program }) => `--- ${name}\n${program.log().split("\n").slice(-30).join("\n")}`,

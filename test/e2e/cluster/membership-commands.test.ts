@@ -6,6 +6,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
+import { verifyReplicas } from "../../support/final-verification.ts";
 import { findUnlockKey, Machine } from "../../support/machine.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
@@ -32,8 +33,12 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
   });
 
   after(async () => {
-    await Promise.all([h1, h2, h3].map((machine) => machine.kill()));
-    removeDirectory(directory);
+    try {
+      await verifyReplicas([h1, h2, h3]);
+    } finally {
+      await Promise.all([h1, h2, h3].map((machine) => machine.kill()));
+      removeDirectory(directory);
+    }
   });
 
   async function withServerPortOccupied(machine: Machine, run: () => Promise<void>): Promise<void> {

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
+import type { ClusterOverview } from "../../../src/model/index.ts";
 import { Cluster, getVoterIds } from "../../support/cluster.ts";
 import { type OldBuild, oldProgram } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
@@ -235,6 +237,23 @@ async function checkOldServerIsRejected(scenario: Scenario): Promise<void> {
   }
 }
 
+/** Checks that replicas which different versions have built are equal, and raised no alarm. */
+async function checkIntegrity(cluster: Cluster): Promise<void> {
+  await waitUntilHealthy(cluster);
+  const leader = await cluster.leader();
+  // Check this first, because a verification clears the warning about an earlier repair.
+  const status = await tryCli(PROGRAM, leader, "status", "-format=json");
+  const { Problems } = JSON.parse(status.stdout) as ClusterOverview;
+  assert.deepEqual(
+    Problems.filter(({ Code }) => Code.startsWith("data-")),
+    [],
+  );
+  const report = await cli(PROGRAM, leader, "operator", "verify");
+  assert.equal(report.match(/^s\d +ok /gm)?.length, 3, report);
+  for (const { name, dataDirectory } of cluster.servers)
+    assert(!existsSync(join(dataDirectory, "raft", "damaged")), `${name} has replaced its files`);
+}
+
 /** Declares the test of a rolling upgrade from an earlier release. */
 export function defineRollingUpgradeTest(build: OldBuild): void {
   it(`a rolling upgrade from ${build} keeps the cluster available under old and new leaders`, {
@@ -252,6 +271,7 @@ export function defineRollingUpgradeTest(build: OldBuild): void {
       await checkOldServerIsRejected(scenario);
       await scenario.writers.stop();
       await scenario.writers.check();
+      await checkIntegrity(cluster);
     });
   });
 }

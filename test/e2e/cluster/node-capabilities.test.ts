@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
+import { verifyReplicas } from "../../support/final-verification.ts";
 import { Machine } from "../../support/machine.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
@@ -73,11 +74,17 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
     await manager.init();
   });
   after(async () => {
-    await Promise.all(
-      machines.map((machine) => machine.try(["swarm", "leave", "--force"]).catch(() => undefined)),
-    );
-    await Promise.all(machines.map((machine) => machine.kill()));
-    removeDirectory(directory);
+    try {
+      await verifyReplicas(machines);
+    } finally {
+      await Promise.all(
+        machines.map((machine) =>
+          machine.try(["swarm", "leave", "--force"]).catch(() => undefined),
+        ),
+      );
+      await Promise.all(machines.map((machine) => machine.kill()));
+      removeDirectory(directory);
+    }
   });
 
   it("reports why container tasks are pending and starts them once the engine is available", async () => {

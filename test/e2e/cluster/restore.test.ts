@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
+import { verifyReplicas } from "../../support/final-verification.ts";
 import { findUnlockKey, Machine } from "../../support/machine.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
@@ -109,13 +110,17 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
   });
 
   after(async () => {
-    // Make each agent leave the swarm, because its process tasks would otherwise keep running after
-    // it is killed.
-    await h1?.try(["service", "rm", "web", "db"]);
-    for (const machine of machines.toReversed())
-      if (machine.program.running) await machine.try(["swarm", "leave", "--force"]);
-    await Promise.all(machines.map((machine) => machine.kill()));
-    removeDirectory(directory);
+    try {
+      await verifyReplicas(machines);
+    } finally {
+      // Make each agent leave the swarm, because its process tasks would otherwise keep running after
+      // it is killed.
+      await h1?.try(["service", "rm", "web", "db"]);
+      for (const machine of machines.toReversed())
+        if (machine.program.running) await machine.try(["swarm", "leave", "--force"]);
+      await Promise.all(machines.map((machine) => machine.kill()));
+      removeDirectory(directory);
+    }
   });
 
   it("restores the data and the old tokens, and keeps the token used for the restore valid", async () => {

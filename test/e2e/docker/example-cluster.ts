@@ -1,5 +1,6 @@
 // Three hosts that can run examples/compose with the real Traefik. Busybox scripts stand in for the
 // images of the application and the database, which cannot be built without a network.
+
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -9,7 +10,7 @@ import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findCurrentProgram } from "../../support/programs.ts";
 import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
-import { FAST_ELECTION_HCL, Host } from "./host.ts";
+import { FAST_ELECTION_HCL, Host, verifyHosts } from "./host.ts";
 import { Registry } from "./registry.ts";
 
 export const EXAMPLE_FILE: string = resolve(
@@ -124,9 +125,15 @@ export class ExampleCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.hosts, this.#registry].map((each) => each?.[Symbol.asyncDispose]()));
-    this.#network?.[Symbol.dispose]();
-    removeDirectory(this.directory);
+    try {
+      await verifyHosts(this.hosts);
+    } finally {
+      await Promise.all(
+        [...this.hosts, this.#registry].map((each) => each?.[Symbol.asyncDispose]()),
+      );
+      this.#network?.[Symbol.dispose]();
+      removeDirectory(this.directory);
+    }
   }
 
   async #buildArchive(version: string): Promise<string> {

@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { TaskUsage } from "../../../src/model/index.ts";
+import { type TextResponse, verifyReplicas } from "../../support/final-verification.ts";
 import { getChildPid, RunningProgram } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
@@ -27,6 +28,12 @@ export interface HostOptions {
   readonly engineCommand?: readonly string[];
   /** Overrides the agent's flags. The default flags speed up elections. */
   readonly agentFlags?: readonly string[];
+}
+
+export interface HostRequestOptions {
+  readonly token: string;
+  readonly json?: object | undefined;
+  readonly timeoutMs?: number;
 }
 
 /** Settings that speed up voter promotion and elections, but tolerate a pause of a second. */
@@ -170,6 +177,10 @@ export class Host implements AsyncDisposable {
     ]);
   }
 
+  get isBooted(): boolean {
+    return this.#init?.running ?? false;
+  }
+
   /** The path of the socket on which the agent serves the Engine API. */
   get agentSocket(): string {
     return `${this.#options.directory}/a`;
@@ -234,6 +245,19 @@ export class Host implements AsyncDisposable {
     return stdout;
   }
 
+  /** Sends an HTTP request as the host's root user. Rejects only if there is no response. */
+  async request(
+    method: string,
+    url: string,
+    { token, json, timeoutMs = 60_000 }: HostRequestOptions,
+  ): Promise<TextResponse> {
+    const flags = ["-sS", "--noproxy", "*", "-m", `${timeoutMs / 1_000}`, "-w", "%{http_code}"];
+    const body = json === undefined ? [] : ["-d", JSON.stringify(json)];
+    const request = ["-X", method, "-H", `X-Consul-Token:${token}`, ...body, url];
+    const output = await this.command("curl", ...flags, ...request);
+    return { status: Number(output.slice(-3)), body: output.slice(0, -3) };
+  }
+
   /**
    * Returns the resource usage of tasks from `top tasks`. The command runs on the host, because
    * only the local root user may administer the swarm.
@@ -284,6 +308,27 @@ export class Host implements AsyncDisposable {
   get cgroup(): string {
     return `/kvorum-test-${this.#options.namespace}`;
   }
+}
+
+/** Runs `verifyReplicas` as root on the hosts. `httpAddress` defaults to each host's own address. */
+export function verifyHosts(
+  hosts: readonly Host[],
+  token = "",
+  httpAddress?: string,
+): Promise<void> {
+  return verifyReplicas(
+    hosts.map((host) => ({
+      name: host.name,
+      address: host.address,
+      running: host.isBooted,
+      token,
+      send: (method, path, timeoutMs) =>
+        host.request(method, `http://${httpAddress ?? host.address}:8500${path}`, {
+          token,
+          timeoutMs,
+        }),
+    })),
+  );
 }
 
 /** Sends SIGTERM to the child of nsenter, because nsenter does not forward signals. */

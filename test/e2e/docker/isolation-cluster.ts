@@ -1,4 +1,5 @@
 // Two nodes and an outside machine on a switch without a route out, for tests of who reaches whom.
+
 import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +8,7 @@ import { createTempDirectory, removeDirectory } from "../../support/processes.ts
 import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
 import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
-import { FAST_ELECTION_HCL, Host } from "./host.ts";
+import { FAST_ELECTION_HCL, Host, verifyHosts } from "./host.ts";
 
 const DNSMASQ = "/usr/sbin/dnsmasq";
 const KUBECTL = findCurrentProgram("kubectl");
@@ -145,10 +146,14 @@ export class IsolationCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const hosts = [this.manager, this.worker, this.outside];
-    await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()));
-    this.#network[Symbol.dispose]();
-    removeDirectory(this.#directory);
+    try {
+      await verifyHosts([this.manager]);
+    } finally {
+      const hosts = [this.manager, this.worker, this.outside];
+      await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()));
+      this.#network[Symbol.dispose]();
+      removeDirectory(this.#directory);
+    }
   }
 
   #createHost(number: number, path: "agent" | "kernel"): Host {

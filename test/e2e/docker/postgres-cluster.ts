@@ -1,4 +1,5 @@
 // Three hosts with an image of real PostgreSQL, for tests of volumes.
+
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -9,7 +10,7 @@ import { createTempDirectory, removeDirectory } from "../../support/processes.ts
 import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
-import { Host } from "./host.ts";
+import { Host, verifyHosts } from "./host.ts";
 
 const POSTGRES = findCurrentProgram("postgres");
 const BIN = dirname(POSTGRES ?? "");
@@ -136,9 +137,13 @@ export class PostgresCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.hosts.map((host) => host[Symbol.asyncDispose]()));
-    this.#network?.[Symbol.dispose]();
-    removeDirectory(this.directory);
+    try {
+      await verifyHosts(this.hosts);
+    } finally {
+      await Promise.all(this.hosts.map((host) => host[Symbol.asyncDispose]()));
+      this.#network?.[Symbol.dispose]();
+      removeDirectory(this.directory);
+    }
   }
 }
 

@@ -6,7 +6,7 @@ import { createTempDirectory, removeDirectory } from "../../support/processes.ts
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { buildBusyboxArchive, engineProgram } from "../docker/daemon.ts";
-import { FAST_ELECTION_HCL, Host } from "../docker/host.ts";
+import { FAST_ELECTION_HCL, Host, verifyHosts } from "../docker/host.ts";
 
 /** Servers after `kvorum init`, each with the UI, an audit log, an engine and the image `base:1`. */
 export class SecuredCluster implements AsyncDisposable {
@@ -67,9 +67,13 @@ export class SecuredCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.hosts.map((host) => host[Symbol.asyncDispose]()));
-    this.network[Symbol.dispose]();
-    removeDirectory(this.directory);
+    try {
+      await verifyHosts(this.hosts, this.token);
+    } finally {
+      await Promise.all(this.hosts.map((host) => host[Symbol.asyncDispose]()));
+      this.network[Symbol.dispose]();
+      removeDirectory(this.directory);
+    }
   }
 
   #getAuditPath(name: string): string {

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { SESSION_TTL_MS } from "../../../guarantees/workload/sessions.ts";
 import { getVoterIds } from "../../../support/cluster.ts";
+import { verifyReplicas } from "../../../support/final-verification.ts";
 import { Network } from "../../../support/network.ts";
 import { createTempDirectory } from "../../../support/processes.ts";
 import { PROGRAM } from "../../../support/programs.ts";
@@ -67,8 +68,12 @@ export class Site implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.agents.map((agent) => agent.kill()));
-    this.network[Symbol.dispose]();
+    try {
+      await verifyReplicas(this.servers);
+    } finally {
+      await Promise.all(this.agents.map((agent) => agent.kill()));
+      this.network[Symbol.dispose]();
+    }
   }
 
   #buildConfig(isServer: boolean): Record<string, unknown> {

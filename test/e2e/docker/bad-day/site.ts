@@ -6,7 +6,7 @@ import { Network } from "../../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { findCurrentProgram, PROGRAM } from "../../../support/programs.ts";
 import { engineProgram } from "../daemon.ts";
-import { Host } from "../host.ts";
+import { Host, verifyHosts } from "../host.ts";
 import { missingForPostgres } from "../postgres-cluster.ts";
 
 const RESTIC = process.env["KVORUM_TEST_RESTIC"] ?? findCurrentProgram("restic");
@@ -90,8 +90,12 @@ export class Site implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.destroyMachines();
-    this.network[Symbol.dispose]();
-    removeDirectory(this.directory);
+    try {
+      await verifyHosts(this.hosts);
+    } finally {
+      await this.destroyMachines();
+      this.network[Symbol.dispose]();
+      removeDirectory(this.directory);
+    }
   }
 }

@@ -4,8 +4,9 @@ import { readProjectFile } from "../../architecture/files.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
+import { verifyHosts } from "../docker/host.ts";
 import { Machine } from "./machine.ts";
-import { type CommandStep, matchesOutput, parseSteps } from "./page.ts";
+import { type CommandStep, matchesOutput, parseSections, type Step } from "./page.ts";
 
 const RETRY_TIMEOUT_MS = 90_000;
 const RETRY_INTERVAL_MS = 500;
@@ -18,6 +19,8 @@ export class Lab implements AsyncDisposable {
   readonly outside: Machine;
   readonly #network: Network;
   #initOutput = "";
+  /** The ACL token that the page last exported. */
+  #token = "";
 
   /** `engine` is the command that starts Docker Engine on each machine. */
   constructor(size: number, engine?: readonly string[]) {
@@ -38,17 +41,23 @@ export class Lab implements AsyncDisposable {
     await Promise.all(this.machines.map((machine) => machine.boot()));
   }
 
-  /** Writes a page's files and runs its commands. Rejects at the first unexpected result. */
-  async follow(path: string): Promise<void> {
-    const steps = parseSteps(readProjectFile(path));
-    assert.notEqual(steps.length, 0, `${path} has no commands`);
+  /**
+   * Writes a page's files and runs its commands. Rejects at the first unexpected result. A function
+   * in `afterSection` runs when the commands between its heading and the next are done.
+   */
+  async follow(
+    path: string,
+    afterSection: Readonly<Record<string, () => Promise<void>>> = {},
+  ): Promise<void> {
+    const sections = parseSections(readProjectFile(path)).filter(({ steps }) => steps.length > 0);
+    assert.notEqual(sections.length, 0, `${path} has no commands`);
+    const titles = sections.map(({ title }) => title);
+    for (const title of Object.keys(afterSection))
+      assert.ok(titles.includes(title), `${path} has no commands under "${title}"`);
     try {
-      for (const step of steps) {
-        const isForAll = step.kind === "file" || step.target === "all";
-        for (const machine of isForAll ? this.machines : [this.machine(step.target)]) {
-          if (step.kind === "file") machine.write(step.path, step.text);
-          else await this.#runStep(machine, step);
-        }
+      for (const { title, steps } of sections) {
+        for (const step of steps) await this.#followStep(step);
+        await afterSection[title]?.();
       }
     } catch (error) {
       for (const machine of this.machines)
@@ -57,11 +66,20 @@ export class Lab implements AsyncDisposable {
     }
   }
 
+  async #followStep(step: Step): Promise<void> {
+    const isForAll = step.kind === "file" || step.target === "all";
+    for (const machine of isForAll ? this.machines : [this.machine(step.target)]) {
+      if (step.kind === "file") machine.write(step.path, step.text);
+      else await this.#runStep(machine, step);
+    }
+  }
+
   async #runStep(machine: Machine, step: CommandStep): Promise<void> {
     const title = `${machine.host.name}$ ${step.command}`;
     const command = step.command
       .replace("SWMTKN-1-…", /SWMTKN-1-\S+/.exec(this.#initOutput)?.[0] ?? "")
       .replace("KVORUM_HTTP_TOKEN=…", /KVORUM_HTTP_TOKEN=\S+/.exec(this.#initOutput)?.[0] ?? "");
+    this.#token = /^export KVORUM_HTTP_TOKEN=(\S+)/.exec(command)?.[1] ?? this.#token;
     const attempt = async (): Promise<true> => {
       const output = await machine.run(step.flags.includes("fails") ? `! ${command}` : command);
       if (command.includes("kvorum init")) this.#initOutput = output;
@@ -75,9 +93,17 @@ export class Lab implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const machines = [...this.machines, this.outside];
-    await Promise.all(machines.map(({ host }) => host[Symbol.asyncDispose]()));
-    this.#network[Symbol.dispose]();
-    removeDirectory(this.directory);
+    try {
+      await verifyHosts(
+        this.machines.map(({ host }) => host),
+        this.#token,
+        "127.0.0.1",
+      );
+    } finally {
+      const machines = [...this.machines, this.outside];
+      await Promise.all(machines.map(({ host }) => host[Symbol.asyncDispose]()));
+      this.#network[Symbol.dispose]();
+      removeDirectory(this.directory);
+    }
   }
 }

@@ -3,10 +3,11 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { readProjectFile } from "../../architecture/files.ts";
+import type { TextResponse } from "../../support/final-verification.ts";
 import { getChildPid, type RunningProgram } from "../../support/processes.ts";
 import { findCurrentProgram, findPeerProgram, PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
-import { Host } from "../docker/host.ts";
+import { Host, type HostRequestOptions } from "../docker/host.ts";
 
 const { version } = JSON.parse(readProjectFile("package.json")) as { readonly version: string };
 const PROGRAMS = [
@@ -72,6 +73,11 @@ export class Machine {
     return this.host.command("env", ...this.#environment, ...shell);
   }
 
+  /** Sends a request to the agent's default HTTP address. */
+  request(method: string, path: string, options: HostRequestOptions): Promise<TextResponse> {
+    return this.host.request(method, `http://127.0.0.1:8500${path}`, options);
+  }
+
   /** Starts the agent, by default as the Debian package does, and waits until it serves. */
   async startAgent(flags = ["-config-dir=/etc/kvorum"]): Promise<void> {
     const offset = this.#agent?.log().length ?? 0;
@@ -105,6 +111,14 @@ export class Machine {
     switch (command) {
       case "sudo adduser kvorum docker":
         break;
+      case "sudo systemctl stop kvorum":
+        await this.stopAgent();
+        break;
+      case "sudo systemctl restart kvorum":
+        await this.stopAgent();
+        await this.startAgent();
+        break;
+      case "sudo systemctl start kvorum":
       case "sudo systemctl enable --now kvorum":
         await this.startAgent();
         break;

@@ -16,9 +16,21 @@ export interface CommandStep {
   readonly flags: readonly string[];
 }
 
-type Step = FileStep | CommandStep;
+export type Step = FileStep | CommandStep;
 
-export function parseSteps(page: string): readonly Step[] {
+interface Section {
+  readonly title: string;
+  readonly steps: readonly Step[];
+}
+
+/** Splits a page at the headings below its title. */
+export function parseSections(page: string): readonly Section[] {
+  return page
+    .split(/^##+ /m)
+    .map((text) => ({ title: text.slice(0, text.indexOf("\n")), steps: parseSteps(text) }));
+}
+
+function parseSteps(page: string): readonly Step[] {
   const blocks = [...page.matchAll(/^```(\w[^\n]*)\n(.*?)^```$/gms)];
   return blocks.flatMap(([, fence = "", text = ""]): readonly Step[] => {
     const path = / file=(\S+)/.exec(fence)?.[1];

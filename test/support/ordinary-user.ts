@@ -36,8 +36,8 @@ export class OrdinaryUser implements AsyncDisposable {
   #agent: RunningProgram | undefined;
   address = "";
 
-  /** Starts the agent as `npm start` does, with additional flags. */
-  async start(...flags: readonly string[]): Promise<void> {
+  /** Installs the program in the user's home directory, for `run`. */
+  async install(): Promise<void> {
     const home = this.#home;
     // Copy the build and the Node binary, because the originals may be in a directory that only
     // root can read.
@@ -58,6 +58,11 @@ export class OrdinaryUser implements AsyncDisposable {
       OPENSSL_CONF: "/dev/null",
       KVORUM_HTTP_ADDR: `${this.address}:8500`,
     };
+  }
+
+  /** Starts the agent as `npm start` does, with additional flags. */
+  async start(...flags: readonly string[]): Promise<void> {
+    await this.install();
     const agentArgs = [
       "agent",
       "-dev",
@@ -74,7 +79,12 @@ export class OrdinaryUser implements AsyncDisposable {
       "sh",
       ...agentArgs,
     ];
-    this.#agent = new RunningProgram({ command, args, logFile: join(home, "log"), env: this.#env });
+    this.#agent = new RunningProgram({
+      command,
+      args,
+      logFile: join(this.#home, "log"),
+      env: this.#env,
+    });
     await until("the node is ready", async () =>
       (await this.run("kvorum node ls")).includes("Ready"),
     );

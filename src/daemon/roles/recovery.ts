@@ -19,7 +19,6 @@ import {
 } from "../../cluster/storage/index.ts";
 import { type Platform, runAsDirectoryOwner } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { StateEventPublisher } from "../../server/index.ts";
 import { LOG_VERSION_READER } from "./storage.ts";
@@ -95,6 +94,8 @@ export async function readRecoveryConfiguration(at: {
     : toRaftConfiguration(file, getLastConfiguration(await at.storage.log.load()));
 }
 
+export type DataDirectory = Awaited<ReturnType<typeof openDataDirectory>>;
+
 interface RecoveryContext {
   readonly plan: RecoveryPlan;
   readonly storage: RaftStorage;
@@ -104,7 +105,8 @@ function withRecoveryContext(
   options: RecoveryOptions,
   run: (found: RecoveryContext) => Promise<RecoveryPlan>,
 ): Promise<RecoveryPlan> {
-  return withStoppedServer(options, async (storageOptions, id) => {
+  return withStoppedServer(options, async (storageOptions, data) => {
+    const id = await data.nodeId(undefined);
     await using storage = await openTrustedStorage(storageOptions);
     // Await the result here, so that the storage stays open until `run` finishes.
     return await run({ plan: buildPlan(id, await storage.log.load(), options), storage });
@@ -114,7 +116,7 @@ function withRecoveryContext(
 /** Locks a server's data directory, and calls `run` as the directory's owner. */
 export async function withStoppedServer(
   options: RecoveryOptions,
-  run: (storageOptions: LevelDbStorageOptions, id: NodeId) => Promise<RecoveryPlan>,
+  run: (storageOptions: LevelDbStorageOptions, data: DataDirectory) => Promise<RecoveryPlan>,
 ): Promise<RecoveryPlan> {
   const { directory, keyFile = "" } = options;
   // Open the key file before dropping privileges, because it may be readable only by root.
@@ -132,8 +134,7 @@ export async function withStoppedServer(
     using _held = encryption.changes.hold();
     await using scope = new Scope();
     const data = scope.use(await openDataDirectory({ platform, directory, encryption }));
-    const id = await data.nodeId(undefined);
-    return await run({ platform, directory, encryption, versions: LOG_VERSION_READER }, id);
+    return await run({ platform, directory, encryption, versions: LOG_VERSION_READER }, data);
   };
   if (options.encryption !== undefined) return open();
   // Check that the Raft directory exists, because opening a mistyped path would create a new data

@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import {
   appendFileSync,
   closeSync,
+  existsSync,
   fsyncSync,
   openSync,
   readdirSync,
@@ -162,7 +163,7 @@ describe("a damaged data directory", { timeout: 400_000 }, () => {
     await assertStartFails(server);
   });
 
-  it("can be deleted on one of three servers, which then rejoins and catches up", async (t) => {
+  it("is refilled by the leader when synced data is truncated on one of three servers", async (t) => {
     if (!isKvorum) return t.diagnostic("skipped: only applies to Kvorum's data files");
     await using cluster = await Cluster.form({ servers: 3 });
     await using writers = new Writers(cluster, 4);
@@ -170,19 +171,12 @@ describe("a damaged data directory", { timeout: 400_000 }, () => {
     const [follower] = await cluster.followers();
     assert(follower !== undefined);
     await follower.kill();
-    const id = readFileSync(join(follower.dataDirectory, "node-id"), "utf8").trim();
     const log = findNewestLog(follower);
     truncateSync(log, statSync(log).size >> 1);
-    await assertStartFails(follower);
-    rmSync(follower.dataDirectory, { recursive: true });
-    const leader = await cluster.leader();
-    assert.equal(
-      (await leader.api.request("DELETE", `/v1/operator/raft/peer?id=${id}`)).status,
-      200,
-    );
     follower.start();
-    await follower.waitForHttp();
-    await cluster.add(follower);
+    await until("the damaged files are set aside", () =>
+      existsSync(join(follower.dataDirectory, "raft", "damaged")),
+    );
     await cluster.waitForVoters();
     await writers.stop();
     await writers.check();
@@ -238,7 +232,7 @@ async function assertStartFails(server: ServerProcess): Promise<void> {
   const log = server.logTail();
   assert(code !== null && code !== 0, `expected a non-zero exit code, got ${code}\n${log}`);
   assert.match(log, /Cannot use ".*raft.*"/);
-  assert.match(log, /backup|join again/);
+  assert.match(log, /kvorum operator raft salvage/);
 }
 
 /** Returns the path of the newest write-ahead log file. */

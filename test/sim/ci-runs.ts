@@ -16,7 +16,8 @@ const RUNS = {
     "store hung-disks blackouts small-batches",
     "store leaves force-leaves replacements small-logs",
     "store key-rotations blackouts compactions",
-    "store bit-flips encryption crashes compactions",
+    "store bit-flips encryption crashes compactions verifications",
+    "store acls blackouts transfers continuous-backup divergence lost-majority salvage",
   ],
   keys: [
     "mirrors key-history expiry acls small-logs",

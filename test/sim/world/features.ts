@@ -18,7 +18,9 @@ import { archiveFeature, consulImportFeature } from "./operations/snapshots.ts";
 import { tenantsFeature } from "./operations/tenants.ts";
 import { slowTermsFeature } from "./slow-terms.ts";
 import { bitFlipsFeature } from "./storage/bit-flips.ts";
+import { DISASTER_FEATURES } from "./storage/disasters.ts";
 import { encryptionFeature, keyRotationsFeature } from "./storage/encryption.ts";
+import { verificationsFeature } from "./storage/verifications.ts";
 import { expiryFeature } from "./store/expiry.ts";
 import { storeFeature } from "./store/feature.ts";
 import { historyFeature } from "./store/key-history.ts";
@@ -37,6 +39,7 @@ export const FEATURES: readonly Feature[] = [
   encryptionFeature,
   keyRotationsFeature,
   bitFlipsFeature,
+  verificationsFeature,
   slowTermsFeature,
   engineFeature,
   engineFaultsFeature,
@@ -62,4 +65,5 @@ export const FEATURES: readonly Feature[] = [
   archiveFeature,
   consulImportFeature,
   prefixQuotaFeature,
+  ...DISASTER_FEATURES,
 ];

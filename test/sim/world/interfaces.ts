@@ -54,6 +54,7 @@ export interface Feature {
 }
 
 export type AgentPlatform = AgentProcessOptions["platform"];
+export type OperatorPlatform = Pick<AgentPlatform, "clock" | "files" | "log" | "random">;
 
 /** Settings in the format of a JSON configuration file. */
 export type Settings = { readonly [name: string]: JsonValue };
@@ -79,6 +80,8 @@ export interface FeatureRun {
   findDivergence?(): string | undefined | Promise<string | undefined>;
   /** Runs the final checks on the converged cluster, one feature at a time. */
   check?(): void | Promise<void>;
+  /** Causes a disaster and recovers from it, after all final checks. */
+  strike?(): Promise<void>;
 }
 
 /** One process of an agent, from its start to its exit. */
@@ -217,6 +220,10 @@ export interface World {
   partition(side: readonly WorldAgent[], others: readonly WorldAgent[]): Disposable;
   /** Attempts a fault at random intervals. The faults last until it has happened. Call in `run`. */
   repeatFault(name: string, meanMs: number, attempt: FaultAttempt): void;
+  /** Starts Raft's invariants anew for the servers that start from now on, as after a recovery. */
+  beginHistory(): void;
+  /** Returns a platform for offline commands on the disks of stopped agents. */
+  createOperatorPlatform(machines: readonly WorldAgent[]): OperatorPlatform;
   pause(agent: WorldAgent, ms: number): void;
   /** Resolves with `undefined` if the request fails. */
   saveSnapshot(via: WorldAgent): Promise<SavedSnapshot | undefined>;

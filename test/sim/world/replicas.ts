@@ -1,3 +1,4 @@
+import type { VerificationReport } from "../../../src/model/index.ts";
 import { LOG_VERSION } from "../../../src/server/state/index.ts";
 import type { World } from "./interfaces.ts";
 
@@ -26,4 +27,27 @@ export async function checkReplicasMatch(world: World): Promise<void> {
   };
   if (!(await world.until(compare, 15_000)))
     world.scheduler.fail("convergence", "the servers never reach the same index");
+}
+
+/** Runs the product's verification. Resolves with `undefined` if the request fails. */
+export async function requestVerification(world: World): Promise<VerificationReport | undefined> {
+  const result = await world
+    .leader()
+    ?.http("PUT", "/v1/operator/kvorum/verify", { timeoutMs: 30_000 });
+  return result?.status === 200 ? result.json() : undefined;
+}
+
+/** Fails the run unless the product's verification finds every running server correct. */
+export async function checkVerification(world: World): Promise<void> {
+  const isVerified = async (): Promise<boolean> => {
+    const { Servers = [] } = (await requestVerification(world)) ?? {};
+    const wrong = Servers.find(({ Result }) => Result !== "ok" && Result !== "unknown");
+    if (wrong !== undefined) world.scheduler.fail("verification", JSON.stringify(wrong));
+    const running = world.agents.filter(({ server }) => server !== undefined);
+    return running.every(({ id }) =>
+      Servers.some(({ ID, Result }) => ID === id && Result === "ok"),
+    );
+  };
+  if (!(await world.until(isVerified, 60_000)))
+    world.scheduler.fail("verification", "it never covers all running servers");
 }

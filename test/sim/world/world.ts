@@ -4,11 +4,14 @@ import { generateUuid } from "../../../src/server/index.ts";
 import { RaftInvariants } from "../checkers/raft-rules.ts";
 import type { StorageLedger } from "../checkers/storage-ledger.ts";
 import type { MountTable } from "../disk/mounts.ts";
+import { createProcessFiles } from "../disk/process-files.ts";
+import { SimProcess } from "../engine/process.ts";
 import { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import { NO_FAULTS } from "../fault-profile.ts";
 import { type FaultAttempt, FaultInjector } from "../faults.ts";
 import { Links } from "../platform/links.ts";
+import { simLog } from "../platform/log.ts";
 import { SimInternet } from "../platform/network.ts";
 import type { SocketNetwork } from "../sandbox/socket-network.ts";
 import { applyLimits } from "../small-limits.ts";
@@ -20,6 +23,7 @@ import { formCluster } from "./formation.ts";
 import type {
   FaultRecord,
   FeatureRun,
+  OperatorPlatform,
   RestoreRecord,
   SavedSnapshot,
   World,
@@ -28,7 +32,7 @@ import type {
 } from "./interfaces.ts";
 import { Operators } from "./operators.ts";
 import { chooseFeatures, createPlan, type PlanOptions } from "./plan.ts";
-import { checkReplicasMatch, findLaggingReplica } from "./replicas.ts";
+import { checkReplicasMatch, checkVerification, findLaggingReplica } from "./replicas.ts";
 
 /** How long clients keep working after the faults have ended. */
 const CALM_MS = 5_000;
@@ -55,7 +59,7 @@ export class AgentWorld implements World {
   readonly mounts: MountTable;
   readonly readFixture: Sandbox["readFixture"];
   readonly internet: SimInternet;
-  readonly rules: RaftInvariants;
+  rules: RaftInvariants;
   readonly ledgers = new Map<NodeId, StorageLedger>();
   readonly agents: SimAgent[] = [];
   readonly chosen: ReadonlySet<string>;
@@ -82,12 +86,7 @@ export class AgentWorld implements World {
     const { servers, clients, acls, oldLogVersion, faults: weather } = this.plan;
     this.internet = new SimInternet(scheduler, links);
     this.managementToken = acls ? generateUuid(random) : "";
-    this.rules = new RaftInvariants({
-      scheduler,
-      ledgers: this.ledgers,
-      idOf: ({ number }) => this.getAgent(number - 1).id,
-      commandsDiffer: false,
-    });
+    this.rules = this.#createRules();
     for (let number = 1; number <= servers + clients; number++) {
       const agent = this.addAgent(`${number <= servers ? "s" : "c"}${number}`);
       // The first server founds a swarm, which would refuse older servers if it were upgraded.
@@ -125,6 +124,11 @@ export class AgentWorld implements World {
     for (const [name, feature] of this.features)
       await this.drive(`${name} check`, async () => feature.check?.());
     await this.drive("replicas", () => checkReplicasMatch(this));
+    await this.drive("verification", () => checkVerification(this));
+    // Disasters replace the history that the features observe, so only their settings remain.
+    for (const feature of this.features.values()) delete feature.onApplied;
+    for (const [name, feature] of this.features)
+      await this.drive(name, async () => feature.strike?.());
   }
 
   /** Forms the cluster and sets up the features. */
@@ -252,6 +256,28 @@ export class AgentWorld implements World {
     if (status === 200) record.outcome = "ok";
     else if (outcome === "refused") record.outcome = "refused";
     return record;
+  }
+
+  beginHistory(): void {
+    this.ledgers.clear();
+    this.rules = this.#createRules();
+  }
+
+  createOperatorPlatform(machines: readonly WorldAgent[]): OperatorPlatform {
+    const clock = new SimProcess(this.scheduler, "operator", 0);
+    for (const { disk } of machines) this.mounts.attach({ disk, process: clock });
+    const log = simLog(this.scheduler, clock);
+    return { clock, log, files: createProcessFiles(clock), random: this.#random.fork("operator") };
+  }
+
+  #createRules(): RaftInvariants {
+    const { scheduler } = this;
+    return new RaftInvariants({
+      scheduler,
+      ledgers: this.ledgers,
+      idOf: ({ number }) => this.getAgent(number - 1).id,
+      commandsDiffer: false,
+    });
   }
 
   async #runFaults(): Promise<void> {

@@ -120,7 +120,7 @@ async function findNodeId(
   const stored = (await platform.files.read(path))?.toString("utf8").trim().toLowerCase();
   if (wanted === undefined && stored !== undefined) {
     if (!UUID.test(stored))
-      throw new CorruptError(path, `"${stored.slice(0, 40)}" is not a node id`);
+      throw new CorruptError(path, `${JSON.stringify(stored.slice(0, 40))} is not a node id`);
     return asNodeId(stored);
   }
   const id = wanted?.toLowerCase() ?? newUuid(platform.random.bytes(16));

@@ -82,7 +82,7 @@ export function waitAcrossRestarts(
 }
 
 /** Reports one usage sample or description whenever the leader asks, until disposed. */
-export function reportOnRequest(
+function reportOnRequest(
   agent: RunningServer | RunningClient,
   platform: Omit<RealPlatform, "signals">,
   scope: Scope,
@@ -113,7 +113,7 @@ export function reportOnRequest(
 }
 
 /** Waits until workloads are active in the agent's cluster, or until the signal aborts. */
-export function waitForActivation(
+function waitForActivation(
   agent: RunningServer | RunningClient,
   clock: Clock,
   signal: AbortSignal,

@@ -349,6 +349,9 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["id", "createIndex", "modifyIndex", "createdAt", "updatedAt", "object"],
   ),
 
+  // Epochs
+  "version.raise/epoch": [9, "omit"],
+
   // Notifications
   "receivers/spec.includesLogs": [9, "keep"],
 

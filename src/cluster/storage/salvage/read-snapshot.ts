@@ -21,7 +21,7 @@ export interface FoundSnapshot extends LogPosition {
   read(): Promise<SnapshotContent>;
 }
 
-export interface SnapshotContent {
+interface SnapshotContent {
   /** The blocks of the state in order, with `undefined` for each damaged one. */
   readonly blocks: readonly (Buffer | undefined)[];
   /** The number of blocks in which the checksum has located a single wrong bit. */

@@ -3,6 +3,7 @@ import { type IncomingMessage, type RequestOptions, request } from "node:http";
 
 interface Row {
   readonly Key?: string;
+  readonly KeyBase64?: string;
   readonly Node?: { readonly Node: string };
   readonly Service?: { readonly ID: string };
 }
@@ -12,6 +13,7 @@ type Op =
   | {
       readonly Op: "delete";
       readonly Key?: string;
+      readonly KeyBase64?: string;
       readonly Node?: string;
       readonly ServiceID?: string;
     }
@@ -27,7 +29,11 @@ interface EventData {
 }
 
 const getInstanceKey = (node = "", id = ""): string => `${node}\0${id}`.toLowerCase();
-const getRowKey = (row: Row): string => row.Key ?? getInstanceKey(row.Node?.Node, row.Service?.ID);
+/** Tells apart names whose invalid bytes decode to the same text. */
+const getName = ({ Key, KeyBase64 }: Pick<Row, "Key" | "KeyBase64">): string | undefined =>
+  KeyBase64 === undefined ? Key : `${Key}\0${atob(KeyBase64)}`;
+const getRowKey = (row: Row): string =>
+  getName(row) ?? getInstanceKey(row.Node?.Node, row.Service?.ID);
 
 /** Keeps a copy of a prefix or a service from the raw events of `/v1/changes`. */
 export class ChangeMirror {
@@ -114,7 +120,7 @@ export class ChangeMirror {
     for (const op of ops) {
       if (op.Op === "set") this.rows.set(getRowKey(op.Entry), op.Entry);
       else if (op.Op === "delete")
-        this.rows.delete(op.Key ?? getInstanceKey(op.Node, op.ServiceID));
+        this.rows.delete(getName(op) ?? getInstanceKey(op.Node, op.ServiceID));
       else for (const key of this.rows.keys()) if (key.startsWith(op.Prefix)) this.rows.delete(key);
     }
   }

@@ -1,7 +1,17 @@
 import type { Api } from "../api.ts";
 
-/** Names below a prefix, as in a URL. The last is not UTF-8. */
-export const KEY_NAMES = ["1", "2", "b/1", "b/2", "b/hidden", "hidden/1", "%C3%A9%20%22", "z%FF"];
+/** Names below a prefix, as in a URL. The last two are not UTF-8, and look alike in JSON. */
+export const KEY_NAMES = [
+  "1",
+  "2",
+  "b/1",
+  "b/2",
+  "b/hidden",
+  "hidden/1",
+  "%C3%A9%20%22",
+  "z%FE",
+  "z%FF",
+];
 export const FLAGS = ["0", "1", "4294967296", "9007199254740993", "18446744073709551615"];
 const LIFETIMES = ["300ms", "2s", "100h"];
 

@@ -113,7 +113,7 @@ class MirrorRun implements FeatureRun {
       const path = subject.startsWith("kv/") ? `${subject}?recurse` : `health/${subject}`;
       const result = await reader.send("GET", path);
       const listed = result.status === 404 ? [] : result.status === 200 && result.json();
-      if (!isDeepStrictEqual(mirror.list, listed))
+      if (!isDeepStrictEqual(listRows(mirror), listed))
         return `the mirror of ${subject} differs from its token's list: ${result.text}`;
     }
     return undefined;
@@ -157,7 +157,7 @@ class MirrorRun implements FeatureRun {
     const { agents, scheduler } = this.#world;
     const mirror = new ChangeMirror(subject + query);
     const reports: Follower["reports"] = [];
-    mirror.onIndex = () => reports.push({ index: mirror.index, rows: mirror.list });
+    mirror.onIndex = () => reports.push({ index: mirror.index, rows: listRows(mirror) });
     this.#followers.push({ subject, reader, mirror, reports });
     while (!this.#isDone) {
       await this.#random.pick(agents).follow(mirror, reader.token);
@@ -187,4 +187,9 @@ class MirrorRun implements FeatureRun {
       Check: { Name: `check${ServiceID}`, ServiceID, Status: random.pick(["passing", "warning"]) },
     });
   }
+}
+
+/** Returns a mirror's rows as a list shows them, without the exact bytes of binary names. */
+function listRows({ list }: ChangeMirror): readonly unknown[] {
+  return (list as readonly { KeyBase64?: string }[]).map(({ KeyBase64: _, ...row }) => row);
 }

@@ -140,6 +140,7 @@ const REQUESTS: readonly (readonly [
   [404, "GET", "usage/node/unknown"],
   [404, "GET", "usage/service/unknown"],
   [200, "GET", "operator/kvorum/raft"],
+  [200, "PUT", "operator/kvorum/verify"],
   [400, "GET", "operator/kvorum/trace?wait=x"],
   [500, "GET", "operator/keyring?relay-factor=3&local-only=true"],
   [500, "POST", "operator/keyring", '{"Key":"x"}'],
@@ -174,6 +175,7 @@ const VOLATILE_PATTERNS = [
     '"$1":0',
   ],
   [/"Coord":\{[^}]*\}/g, '"Coord":{}'],
+  [/"(Index|Hash)":("[^"]*"|\d+)/g, '"$1":0'],
   [/(rpc error making call: )+/g, ""],
 ] as const;
 

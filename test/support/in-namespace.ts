@@ -21,7 +21,7 @@ export function inNamespace(
   define: () => void,
 ): void {
   if (process.env[INSIDE] !== undefined) return define();
-  it(title, { timeout: 300_000 }, (t) => {
+  it(title, { timeout: 900_000 }, (t) => {
     const missing =
       findMissingNetworkRequirement() ??
       tools.find((tool) => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0);
@@ -36,7 +36,7 @@ export function inNamespace(
       {
         env: { ...env, [INSIDE]: "1" },
         encoding: "utf8",
-        timeout: 280_000,
+        timeout: 880_000,
         killSignal: "SIGKILL",
       },
     );

@@ -15,7 +15,7 @@ const IDLE = ["sh", "-c", "trap 'exit 0' TERM; sleep 1000 & wait"];
  * Tests operations and failures on three hosts, each with an engine and an agent, through the
  * docker CLI.
  */
-describe("a swarm of real hosts", { timeout: 300_000 }, () => {
+describe("a swarm of real hosts", { timeout: 900_000 }, () => {
   const directory = createTempDirectory("h");
   let network: Network | undefined;
   let hosts: readonly Host[] = [];

@@ -1,4 +1,5 @@
 import type { Explanation } from "./explanations.ts";
+import type { Remedy } from "./remedies.ts";
 import type { NodeCondition, ServiceCondition } from "./workload/conditions.ts";
 
 /**
@@ -125,7 +126,8 @@ export interface ClusterProblem {
   readonly Message: string;
   /** `Message` as a code with parameters, if it is one of Kvorum's own sentences. */
   readonly Reason?: Explanation;
-  readonly Remedies?: readonly Explanation[];
+  /** The first one is the next step. Those that can lose data come last. */
+  readonly Remedies?: readonly Remedy[];
   /** The number of tasks, failures or checks that are grouped into this problem. */
   readonly Count: number;
   /** When the problem last occurred or began, if that is known. */

@@ -1,4 +1,5 @@
 import type { ClusterProblem, ProblemCode, ReportedProblem } from "./overview.ts";
+import { formatRemedies } from "./remedies.ts";
 import type { ServiceCondition } from "./workload/conditions.ts";
 
 const TITLES: Readonly<Record<ProblemCode, string>> = {
@@ -142,11 +143,7 @@ export function describeProblem(
     title,
     subject,
     headline: `${subject}: ${title}${facts === "" ? "" : ` (${facts})`}`,
-    details: [
-      ...(Message === "" ? [] : [Message]),
-      ...Remedies.map(({ Text }) => `→ ${Text}`),
-      ...effects,
-    ],
+    details: [...(Message === "" ? [] : [Message]), ...formatRemedies(Remedies), ...effects],
     path: getProblemPath(problem),
   };
 }
@@ -167,6 +164,13 @@ function listFacts(problem: ClusterProblem): readonly string[] {
   ].filter((fact): fact is string => typeof fact === "string" && fact !== "");
 }
 
+/** Reports whether a problem's task has run, so that its log may show the cause. */
+export function hasTaskLogs({ Code, TaskID, NeverStarted }: ClusterProblem): boolean {
+  return (
+    TaskID !== undefined && !NeverStarted && (FAILURE_CODES.has(Code) || CODES_WITH_LOGS.has(Code))
+  );
+}
+
 function getProblemPath(problem: ClusterProblem): string {
   const { Code, Service, Node, TaskID, Container, PreviousRun } = problem;
   if (problem.Volume !== undefined) return `volumes/${encodeURIComponent(problem.Volume)}`;
@@ -178,8 +182,7 @@ function getProblemPath(problem: ClusterProblem): string {
     return other === undefined ? "cluster" : "overview";
   }
   const service = `services/${encodeURIComponent(Service)}`;
-  const hasLogs = !problem.NeverStarted && (FAILURE_CODES.has(Code) || CODES_WITH_LOGS.has(Code));
-  if (TaskID === undefined || !hasLogs) return `${service}/instances`;
+  if (TaskID === undefined || !hasTaskLogs(problem)) return `${service}/instances`;
   const query = new URLSearchParams({
     task: TaskID,
     ...(Container !== undefined && { container: Container }),

@@ -30,6 +30,8 @@ export const COMPOSED_SENTENCES = {
   },
   "fix-check-type":
     "Agents run only the HTTP and TCP checks of external nodes, so the status of any other check may be wrong. Change its type, or register it with an agent",
+  "fix-inspect": "To see the details, run: {command}",
+  "fix-inspect-node": "To see the details, run on {node}: {command}",
   // Tasks.
   "task-cancelled": "Was cancelled before it was scheduled",
   "task-node-removed": "Was on node {node}, which was removed",
@@ -140,7 +142,7 @@ export const COMPOSED_SENTENCES = {
   "fix-deleted-job":
     "The Job was deleted with its logs. To keep them, raise ttlSecondsAfterFinished or failedJobsHistoryLimit. To dismiss this problem, run: {command}",
   "fix-node-drained": "Remove {node} from the cluster or, to use it again, run: {command}",
-  "fix-node-down": "Bring {node} back or, if it is gone for good, run: {command}",
+  "fix-node-down": "If {node} is gone for good, run: {command}",
 
   // Remedies.
   "fix-add-node": "Add a node: the cluster has none that could run it",
@@ -176,46 +178,71 @@ export const COMPOSED_SENTENCES = {
   "amount-cpus": "{amount} CPUs",
   "fix-lost-task":
     "The task may still be running, so it is not replaced. Bring {node} back or, if it is switched off, run: {command}",
-  "fix-release": "To start it on another node, without the data on {node}, run: {command}",
+  "fix-release": {
+    text: "To start it on another node, without the data on {node}, run: {command}",
+    losesData: true,
+  },
   "fix-left-move": "If {node} is up, run: {command}",
-  "fix-left-restore": "If it is lost, run: {command}",
-  "fix-left-adopt": "If {node} has a copy, run: {command}",
+  "fix-left-restore": { text: "If it is lost, run: {command}", losesData: true },
+  "fix-left-adopt": { text: "If {node} has a copy, run: {command}", losesData: true },
   "fix-power-off":
     "Its container may still run on {node}. Start the agent there, or power the machine off before you start the task elsewhere",
   "fix-move": "To move its data, run: {command}",
-  "fix-restore-since":
-    "To start it from its newest backup, without the writes since {text}, run: {command}",
-  "fix-adopt": "If another node has its data, run: {command}",
-  "fix-adopt-data": "If another node has the data, run: {command}",
-  "fix-adopt-copy": "If another node has its data ({reason}), run: {command}",
+  "fix-restore-since": {
+    text: "To start it from its newest backup, without the writes since {text}, run: {command}",
+    losesData: true,
+  },
+  "fix-adopt": { text: "If another node has its data, run: {command}", losesData: true },
+  "fix-adopt-data": { text: "If another node has the data, run: {command}", losesData: true },
+  "fix-adopt-copy": {
+    text: "If another node has its data ({reason}), run: {command}",
+    losesData: true,
+  },
   "copy-stale": "the copy on {node} is stale, and lacks the writes since the volume left that node",
   "copy-namesake": "a volume of that name is on {node}",
-  "fix-empty-volumes": "To start it with empty volumes, without the data on {node}, run: {command}",
-  "fix-empty-volume": "To start with an empty volume, without the data, run: {command}",
+  "fix-empty-volumes": {
+    text: "To start it with empty volumes, without the data on {node}, run: {command}",
+    losesData: true,
+  },
+  "fix-empty-volume": {
+    text: "To start with an empty volume, without the data, run: {command}",
+    losesData: true,
+  },
   "fix-create-volume": "Create the volume, or use another one: {reason}",
   "one-of-others": "{text} or one of {n} others",
   "fix-start-engine": "Start the node's Docker Engine, or remove the node",
   "fix-start-agent":
     "Start the node's agent and Docker Engine, remove the node, or exclude it with a constraint",
-  "fix-choose-copy": "Choose a copy with: {command}",
+  "fix-choose-copy": { text: "Choose a copy with: {command}", losesData: true },
   "fix-constrain-copy": "Choose a copy with a placement constraint, or with: {command}",
-  "fix-bring-data": "Bring the data back with: {command}",
-  "fix-restore-if-backed-up": "If the volume has a backup, run: {command}",
+  "fix-bring-data": { text: "Bring the data back with: {command}", losesData: true },
+  "fix-restore-if-backed-up": {
+    text: "If the volume has a backup, run: {command}",
+    losesData: true,
+  },
   "fix-use-data": "To use the data, run: {command}",
   "fix-gather": "Bring the volumes to one node with: {command}",
   "fix-gather-listed": "Bring the volumes to one node ({text}) with: {command}",
-  "fix-without-volume": "To start it without the data of {volume}, run: {command}",
+  "fix-without-volume": {
+    text: "To start it without the data of {volume}, run: {command}",
+    losesData: true,
+  },
   "fix-shared-mount":
     "If it is the same data on a shared file system, list it in the service label {label}",
-  "fix-both-write": "To let both write to it, run: {command}",
+  "fix-both-write": { text: "To let both write to it, run: {command}", losesData: true },
   "fix-stop-foreign": "On {node}, run docker compose down, or remove the Swarm service or stack",
-  "fix-delete-stale": "To delete the stale copy and its data, run: {command}",
+  "fix-delete-stale": {
+    text: "To delete the stale copy and its data, run: {command}",
+    losesData: true,
+  },
   "fix-other-claim": "To use the data of another claim that had this name, run: {command}",
-  "fix-import": "If you have an archive of the data, run: {command}",
-  "fix-one-node-lost": "If one of the nodes is lost, run: {command}",
+  "fix-import": { text: "If you have an archive of the data, run: {command}", losesData: true },
+  "fix-one-node-lost": { text: "If one of the nodes is lost, run: {command}", losesData: true },
   "fix-wait": "The task starts when that has ended",
-  "fix-skip-wait":
-    "To start without waiting, and without any data that the node has, run: {command}",
+  "fix-skip-wait": {
+    text: "To start without waiting, and without any data that the node has, run: {command}",
+    losesData: true,
+  },
   either: "{first} or {second}",
 } as const;
 

@@ -1,6 +1,7 @@
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import {
+  isTaskAwaitingHealth,
   isTaskReady,
   type NodeDescription,
   type NodeReport,
@@ -228,7 +229,7 @@ function toTaskReport(
   return {
     taskId,
     seen: task.modifyIndex,
-    status: withReadinessTime(task, withStartTime(task, status), now),
+    status: withReadinessTime(task, withStartTime(task, withLaunchTime(task, status)), now),
   };
 }
 
@@ -253,6 +254,13 @@ function withStartTime({ status: before }: TaskRow, status: TaskStatus): TaskSta
     ? status.at
     : (before.startedAt ?? (isRunning ? status.at : undefined));
   return startedAt === undefined ? status : { ...status, startedAt };
+}
+
+/** Sets `launchedAt`, which lasts as long as the container. */
+function withLaunchTime({ status: before }: TaskRow, status: TaskStatus): TaskStatus {
+  const known = status.containerId === before.containerId ? before.launchedAt : undefined;
+  const launchedAt = known ?? (isTaskAwaitingHealth({ status }) ? status.at : undefined);
+  return launchedAt === undefined ? status : { ...status, launchedAt };
 }
 
 function movesForward({ status: before }: TaskRow, after: TaskStatus): boolean {

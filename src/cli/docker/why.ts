@@ -1,3 +1,4 @@
+import { formatRemedy } from "../../model/index.ts";
 import type {
   AutoscalingExplanation,
   TaskPlacementExplanation,
@@ -128,6 +129,6 @@ function summarizeNames(names: readonly string[]): string {
     : shown;
 }
 
-function formatRemedies({ remedies = [] }: TaskPlacementExplanation): readonly string[] {
-  return remedies.map((remedy) => `    → ${remedy}`);
+function formatRemedies({ remedies = [], fixes }: TaskPlacementExplanation): readonly string[] {
+  return remedies.map((Text, at) => `    ${formatRemedy(fixes?.[at] ?? { Text })}`);
 }

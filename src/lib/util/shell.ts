@@ -51,3 +51,8 @@ export function splitShellWords(line: string): string[] {
   if (quote !== "") throw new Error("EOF found when expecting closing quote");
   return word === undefined ? words : [...words, word];
 }
+
+/** Quotes a word, if necessary, so that a POSIX shell reads it literally. */
+export function quoteShellWord(word: string): string {
+  return /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

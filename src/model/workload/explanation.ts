@@ -1,4 +1,5 @@
 import type { Explanation } from "../explanations.ts";
+import type { Remedy } from "../remedies.ts";
 import type { AutoscalingExplanation } from "./autoscaling.ts";
 import type { Condition, TaskCondition } from "./conditions.ts";
 import type { TaskDecisionSource, TaskState } from "./rows.ts";
@@ -51,7 +52,7 @@ export interface TaskPlacementExplanation {
   readonly excluded: Readonly<Record<string, number>>;
   readonly remedies: readonly string[];
   /** `remedies` as codes. */
-  readonly fixes?: readonly Explanation[];
+  readonly fixes?: readonly Remedy[];
 }
 
 /** The response of `/swarm/rebalance`, which lists the tasks to move. */

@@ -464,6 +464,8 @@ export interface TaskStatus extends CodedMessage, CodedError {
   readonly ports: readonly PortConfig[];
   /** When the task started running. Set by the leader. */
   readonly startedAt?: number;
+  /** When the program started, if the task then waited for its health check. Set by the leader. */
+  readonly launchedAt?: number;
   /**
    * False while a running task must not receive traffic. Readiness can change in both directions,
    * whereas `state` only moves forward.

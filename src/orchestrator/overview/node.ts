@@ -4,6 +4,7 @@ import {
   getProblemId,
   readMessage,
   readReason,
+  suggestAgentStart,
   toProblemText,
 } from "../../model/index.ts";
 import type { NodeCondition, NodeRow } from "../../model/workload/index.ts";
@@ -41,7 +42,7 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
   if (condition === "restarting" || hasLeftCluster(node)) return [];
   if (condition === "down") {
     const command = formatNodeRemoval(node);
-    const Remedies = [explain("fix-node-down", { node: Node, command })];
+    const Remedies = [suggestAgentStart(Node), explain("fix-node-down", { node: Node, command })];
     const text = toProblemText(status.wasStopped ? explain("agent-stopped") : readMessage(status));
     return [{ ...subject, Code: "node-down", ...text, Since: updatedAt, Remedies }];
   }

@@ -1,4 +1,5 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
+import { quoteShellWord } from "../../lib/util/shell.ts";
 import { compareStrings, sortInSteps } from "../../lib/util/sort-steps.ts";
 import { filterInSteps, mapInSteps } from "../../lib/util/steps.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
@@ -21,6 +22,7 @@ import {
   quote,
   type ReportedProblem,
   SERF_CHECK_ID,
+  suggestAgentStart,
   toProblemText,
 } from "../../model/index.ts";
 import { TASK_CHECK_NAME } from "../../model/workload/index.ts";
@@ -35,6 +37,7 @@ import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
 import { isDataProblem } from "../verification/problems.ts";
 import { fetchLeaderReport, listLeaderProblems } from "./leader-problems.ts";
+import { addNextStep } from "./next-step.ts";
 import {
   buildNodeProblem,
   getLocalEvidence,
@@ -246,7 +249,11 @@ async function inspectCluster(
     ...otherProblems.filter((problem) => !isQuotaProblem(problem)),
     ...checkProblems,
   ];
-  const grouped = await slices.drive(groupByCause(context, found));
+  // Most of these commands need `operator:read`.
+  const advised = canReadOperator
+    ? await slices.drive(mapInSteps(found, (each) => addNextStep(each, quorum.Leader)))
+    : found;
+  const grouped = await slices.drive(groupByCause(context, advised));
   return { quorum, nodes, problems: await slices.drive(sortInSteps(grouped, compareProblems)) };
 }
 
@@ -352,7 +359,8 @@ function isAbsent({ Condition }: OverviewNode): boolean {
 }
 
 function buildAgentDownProblem({ Name: node }: OverviewNode): ClusterProblem {
-  const Remedies = [explain("fix-node-down", { node, command: `kvorum force-leave ${node}` })];
+  const command = `kvorum force-leave ${quoteShellWord(node)}`;
+  const Remedies = [suggestAgentStart(node), explain("fix-node-down", { node, command })];
   return { ...buildNodeProblem("node-down", node), Remedies };
 }
 

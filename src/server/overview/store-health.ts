@@ -7,6 +7,7 @@ import {
   explain,
   joinExplanations,
   type OverviewQuorum,
+  orderRemedies,
   quote,
   type ReplicationHealth,
   suggestAgentStart,
@@ -144,7 +145,7 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
   return {
     ...buildNodeProblem("no-leader", ""),
     ...(causes.length > 0 && toProblemText(joinExplanations(causes))),
-    Remedies: [suggestMembers(), explain("fix-no-leader"), ...recovery],
+    Remedies: orderRemedies([suggestMembers(), explain("fix-no-leader"), ...recovery]),
     ...(!evidence.canReadNode(context.settings.nodeName) && explainMissingData(context)),
     ...(Since !== undefined && { Since }),
   };

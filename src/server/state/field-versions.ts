@@ -332,6 +332,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareKept(7, POD_SPECS, ["tolerations"]),
   ...declareKept(5, TASK_SPECS, ["AdmittedTemplate"]),
   ...declareKept(8, TASK_SPECS, ["Gates"]),
+  "tasks/status.launchedAt": [9, "keep"],
   "tasks/gates": [8, "keep"],
   ...declareKept(8, POD_SPECS, ["priorityClassName", "readinessGates", "schedulingGates"]),
   ...declareKept(8, ["endpoints/spec."], ["Backends", "HeldPorts"]),

@@ -270,6 +270,14 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Для внешних узлов агенты выполняют только проверки HTTP и TCP, поэтому статус других проверок может быть неверным. Измените тип проверки или зарегистрируйте её на агенте",
     zh: "代理只运行外部节点的 HTTP 和 TCP 检查，因此其他检查的状态可能有误。请更改其类型，或在代理上注册它",
   },
+  "fix-inspect": {
+    ru: "Чтобы узнать подробности, выполните: {command}",
+    zh: "要查看详情，请运行：{command}",
+  },
+  "fix-inspect-node": {
+    ru: "Чтобы узнать подробности, выполните на {node}: {command}",
+    zh: "要查看详情，请在 {node} 上运行：{command}",
+  },
   "fix-deleted-job": {
     ru: "Job удалён вместе с журналами. Чтобы сохранять их, увеличьте ttlSecondsAfterFinished или failedJobsHistoryLimit. Чтобы убрать эту проблему, выполните: {command}",
     zh: "Job 及其日志已被删除。如需保留，请调大 ttlSecondsAfterFinished 或 failedJobsHistoryLimit。要清除此问题，请运行：{command}",
@@ -279,8 +287,8 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "请将 {node} 移出集群；如需再次使用，请运行：{command}",
   },
   "fix-node-down": {
-    ru: "Верните {node} в работу или, если он утрачен, выполните: {command}",
-    zh: "请恢复 {node}；如果它已永久下线，请运行：{command}",
+    ru: "Если {node} утрачен, выполните: {command}",
+    zh: "如果 {node} 已永久下线，请运行：{command}",
   },
   "sidecar-blocked": {
     ru: "не удаётся разместить {name}: {reason}",

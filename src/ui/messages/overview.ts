@@ -12,6 +12,10 @@ export const OVERVIEW_MESSAGES = {
   limitOf: { en: "limit {value}", ru: "лимит {value}", zh: "上限 {value}" },
   exitedWith: { en: "exit code {code}", ru: "код выхода {code}", zh: "退出码 {code}" },
   readyOf: { en: "{ready} of {n} ready", ru: "готово {ready} из {n}", zh: "{ready} / {n} 就绪" },
+  otherRemedies: { en: "Other options ({n})", ru: "Другие варианты ({n})", zh: "其他选项（{n}）" },
+  canLoseData: { en: "Can lose data:", ru: "Возможна потеря данных:", zh: "可能丢失数据：" },
+  copyCommand: { en: "Copy", ru: "Копировать", zh: "复制" },
+  commandCopied: { en: "Copied", ru: "Скопировано", zh: "已复制" },
 
   rollouts: { en: "Rollouts", ru: "Обновления", zh: "发布" },
   rolloutUpdating: { en: "Updating", ru: "Идёт обновление", zh: "正在更新" },

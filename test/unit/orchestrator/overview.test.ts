@@ -552,7 +552,8 @@ describe("the workload summary", () => {
     swarm.setNode("n1", { Role: "manager" });
     swarm.setMemberStatus("n1", "failed");
     await swarm.run(1_000);
-    const [remedy] = findProblem(swarm, "node-down").Remedies ?? [];
+    const [first, remedy] = findProblem(swarm, "node-down").Remedies ?? [];
+    assert.equal(first?.Code, "fix-start-node");
     assert.match(remedy?.Text ?? "", /node demote n1 && kvorum node rm n1$/);
   });
 

@@ -166,7 +166,7 @@ function formatAge(time: number): string {
 }
 
 function formatStatus(task: TaskRow, lastExit: TaskStatus | undefined): string {
-  const { state, at, startedAt = at, exitCode, error } = task.status;
+  const { state, at, startedAt = at, launchedAt = startedAt, exitCode, error } = task.status;
   const isPaused = isTaskPaused(task);
   if (state === "running" && error !== "" && !isPaused) return capitalize(error);
   if (state === "pending")
@@ -174,7 +174,7 @@ function formatStatus(task: TaskRow, lastExit: TaskStatus | undefined): string {
   if (isPaused || getState(task) === "running") {
     const health = isPaused ? "Paused" : getHealth(task).replace("starting", "health: starting");
     const container = task.status.containers?.find((one) => one.state === "running");
-    return `Up ${formatAge(container?.startedAt ?? startedAt)}${health && ` (${health})`}`;
+    return `Up ${formatAge(container?.startedAt ?? launchedAt)}${health && ` (${health})`}`;
   }
   if (!isTaskLive(task) && exitCode !== undefined)
     return `Exited (${exitCode}) ${formatAge(at)} ago`;

@@ -1,4 +1,4 @@
-import type { Explanation } from "../../../model/index.ts";
+import { type Explanation, orderRemedies } from "../../../model/index.ts";
 import type { TaskRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { NodeLoadTracker, type SchedulerNodeInfo } from "../placement/node-loads.ts";
@@ -33,7 +33,7 @@ export function* suggestRemedies(
   };
   const remedies = new Map<string, readonly Explanation[]>();
   for (const task of tasks) {
-    remedies.set(task.id, boundSlots.remediesFor(task, nodeLoads) ?? suggest(task));
+    remedies.set(task.id, orderRemedies(boundSlots.remediesFor(task, nodeLoads) ?? suggest(task)));
     yield;
   }
   return remedies;

@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import type { ClusterOverview, ClusterProblem, ReportedProblem } from "../../../model/index.ts";
 import { StatusBadge } from "../../components.tsx";
 import { PROBLEM_MESSAGES } from "../../messages/problems.ts";
+import { RemedyList } from "../../remedies.tsx";
 import { buildHref, buildServiceHref } from "../../router.ts";
 import { useIsTenant } from "../../site.ts";
 import { explain, formatElapsed, formatTime, t } from "../../text.ts";
@@ -89,9 +90,7 @@ function Description({ problem }: { readonly problem: ClusterProblem }) {
     <>
       <Subject problem={problem} /> <small>{listDetails(problem).join(" · ")}</small>
       {Message === "" ? null : <p>{explain(Reason, Message)}</p>}
-      {Remedies.map((remedy) => (
-        <p key={remedy.Text}>→ {explain(remedy)}</p>
-      ))}
+      <RemedyList remedies={Remedies} />
     </>
   );
 }

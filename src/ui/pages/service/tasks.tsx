@@ -7,6 +7,7 @@ import { Section, StatusBadge, Table } from "../../components.tsx";
 import { ConditionBadge } from "../../condition.tsx";
 import { CONDITION_STATUSES } from "../../condition-statuses.ts";
 import { useCanWrite } from "../../permissions.tsx";
+import { RemedyList } from "../../remedies.tsx";
 import { buildHref } from "../../router.ts";
 import { type HealthStatus, sortUnhealthyFirst } from "../../rules.ts";
 import { explain, t } from "../../text.ts";
@@ -136,16 +137,13 @@ function TaskReason({
 }: {
   readonly task: TaskPlacementExplanation;
 }) {
-  const lines = [
-    explain(explanation, text),
-    ...remedies.map((remedy, at) => explain(fixes?.[at], remedy)),
-    ...(text.includes(error) ? [] : [error]),
-  ];
+  const lines = [explain(explanation, text), ...(text.includes(error) ? [] : [error])];
   return (
     <>
       {lines.map((line) => (
         <div key={line}>{line}</div>
       ))}
+      <RemedyList remedies={fixes ?? remedies.map((Text) => ({ Code: "text", Text }))} />
     </>
   );
 }

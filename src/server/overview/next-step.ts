@@ -1,0 +1,44 @@
+import { quoteShellWord } from "../../lib/util/shell.ts";
+import {
+  type ClusterProblem,
+  type Explanation,
+  explain,
+  hasTaskLogs,
+  orderRemedies,
+} from "../../model/index.ts";
+
+/** Orders a problem's remedies. If none is safe, a command that shows more comes first. */
+export function addNextStep(problem: ClusterProblem, leader: string): ClusterProblem {
+  const Remedies = orderRemedies(problem.Remedies ?? []);
+  if (Remedies.some(({ LosesData }) => !LosesData)) return { ...problem, Remedies };
+  // The cause of an effect has the next step for both.
+  if (Remedies.length === 0 && (problem.CausedBy !== undefined || problem.Recovered))
+    return problem;
+  return { ...problem, Remedies: [suggestInspection(problem, leader), ...Remedies] };
+}
+
+function suggestInspection(problem: ClusterProblem, leader: string): Explanation {
+  const { Code, Service, Node, Resource, Volume, Receiver } = problem;
+  const suggest = (...words: readonly string[]): Explanation =>
+    explain("fix-inspect", { command: ["kvorum", ...words].map(quoteShellWord).join(" ") });
+  if (Receiver !== undefined) return suggest("notify", "test", Receiver);
+  if (Volume !== undefined) return suggest("volume", "inspect", Volume);
+  if (Service !== "" && hasTaskLogs(problem))
+    return suggest("service", "logs", "--tail", "50", Service);
+  const name = Service || Resource?.split(" ")[1];
+  if (name !== undefined) return suggest("why", name);
+  const node = Node || leader;
+  if (node === "") return suggest("members");
+  switch (Code) {
+    case "store-full":
+    case "store-nearly-full":
+      return suggest("operator", "load");
+    case "disk-low":
+    case "disk-pressure":
+      return explain("fix-inspect-node", { node, command: "df -h" });
+    case "engine-down":
+      return explain("fix-inspect-node", { node, command: "systemctl status docker" });
+    default:
+      return explain("fix-read-log", { node, command: "kvorum monitor" });
+  }
+}

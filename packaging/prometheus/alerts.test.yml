@@ -158,3 +158,95 @@ tests:
         exp_samples:
           - { value: 1, labels: 'ALERTS{alertname="KvorumServiceCrashLooping",alertstate="firing",severity="critical",service="web"}' }
           - { value: 1, labels: 'ALERTS{alertname="KvorumServiceOutOfMemory",alertstate="firing",severity="warning",service="db"}' }
+
+  - interval: 1m
+    input_series:
+      - { series: 'consul_store_problems{job="broken",code="commits-stalled"}', values: 1+0x30 }
+      - { series: 'consul_store_problems{job="working",code="commits-stalled"}', values: 0+0x30 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumCommitsStalled",alertstate="firing",severity="critical",job="broken"}' }
+
+  - interval: 1m
+    input_series:
+      - { series: 'consul_store_problems{job="broken",code="server-unhealthy"}', values: 1+0x30 }
+      - { series: 'consul_store_problems{job="working",code="server-unhealthy"}', values: 0+0x29 1 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumServerUnhealthy",alertstate="firing",severity="warning",job="broken"}' }
+
+  - interval: 1m
+    input_series:
+      - { series: 'consul_store_problems{job="broken",code="redundancy-lost"}', values: 1+0x30 }
+      - { series: 'consul_store_problems{job="working",code="redundancy-lost"}', values: 0+0x29 1 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumRedundancyLost",alertstate="firing",severity="warning",job="broken"}' }
+
+  - interval: 1m
+    input_series:
+      - { series: 'consul_store_problems{job="broken",code="calls-failing"}', values: 1+0x30 }
+      - { series: 'consul_store_problems{job="working",code="calls-failing"}', values: 0+0x29 1 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumAgentCallsFailing",alertstate="firing",severity="critical",job="broken"}' }
+
+  - interval: 1m
+    input_series:
+      - { series: 'consul_kv_expiry_overdue_seconds{job="broken"}', values: 0+60x30 }
+      - { series: 'consul_kv_expiry_overdue_seconds{job="working"}', values: 0.2+0x30 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumKeyExpiryLate",alertstate="firing",severity="warning",job="broken"}' }
+
+  - interval: 1m
+    input_series:
+      - { series: 'consul_kv_history_evicted{job="broken"}', values: 0+5x30 }
+      - { series: 'consul_kv_history_evicted{job="working"}', values: 7+0x30 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumHistoryEvicted",alertstate="firing",severity="warning",job="broken"}' }
+
+  - interval: 1m
+    input_series:
+      - { series: 'consul_changes_failures{job="broken"}', values: 0+5x30 }
+      - { series: 'consul_changes_failures{job="working"}', values: 0+0x27 9 9 9 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumChangeStreamsFailing",alertstate="firing",severity="warning",job="broken"}' }
+
+  - interval: 1m
+    input_series:
+      - { series: 'consul_verify_mismatches{job="broken"}', values: 0+0x50 1+0x10 }
+      - { series: 'consul_verify_mismatches{job="working"}', values: 1+0x60 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 60m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumReplicasDiffered",alertstate="firing",severity="critical",job="broken"}' }
+
+  - interval: 1m
+    input_series:
+      - { series: 'consul_verify_runs{job="broken"}', values: 0+1x60 }
+      - { series: 'consul_verify_runs{job="working"}', values: 0+1x60 }
+      - { series: 'consul_verify_last_success_seconds{job="broken"}', values: 0+0x60 }
+      - { series: 'consul_verify_last_success_seconds{job="working"}', values: 0+60x60 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 60m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumVerificationFailing",alertstate="firing",severity="warning",job="broken"}' }

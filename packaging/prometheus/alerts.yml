@@ -28,6 +28,89 @@ groups:
           summary: "Cluster {{ $labels.job }} loses its quorum if another server fails"
           description: "Repair the unhealthy server or add one. See: kvorum operator raft list-peers"
 
+  - name: kvorum-outcomes
+    rules:
+      - alert: KvorumCommitsStalled
+        expr: max by (job) (consul_store_problems{code="commits-stalled"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Writes to {{ $labels.job }} do not commit"
+          description: "Most servers cannot store them. See: kvorum status"
+
+      - alert: KvorumServerUnhealthy
+        expr: max by (job) (consul_store_problems{code="server-unhealthy"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A server of {{ $labels.job }} does not store writes"
+          description: "It is unreachable, or its disk is stalled. See: kvorum status"
+
+      - alert: KvorumRedundancyLost
+        expr: max by (job) (consul_store_problems{code="redundancy-lost"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.job }} has lost a server"
+          description: "Start it, replace it, or accept the smaller size. See: kvorum status"
+
+      - alert: KvorumAgentCallsFailing
+        expr: max by (job) (consul_store_problems{code="calls-failing"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "An agent of {{ $labels.job }} cannot call the servers"
+          description: "Its services and checks are out of date. See: kvorum status"
+
+      - alert: KvorumKeyExpiryLate
+        expr: max by (job) (consul_kv_expiry_overdue_seconds) > 30
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Expired keys of {{ $labels.job }} are not deleted in time"
+          description: "The leader is overloaded or cannot commit. See: kvorum operator load"
+
+      - alert: KvorumHistoryEvicted
+        expr: max by (job) (rate(consul_kv_history_evicted[5m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Key history of {{ $labels.job }} is deleted before its maximum age"
+          description: "Raise the size limit of the retention rule or the quota, or lower the age."
+
+      - alert: KvorumChangeStreamsFailing
+        expr: max by (job) (rate(consul_changes_failures[5m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Change streams of {{ $labels.job }} keep failing"
+          description: "Their clients may have old data. See: kvorum status"
+
+      - alert: KvorumReplicasDiffered
+        expr: |
+          max by (job) (increase(consul_verify_mismatches[1h])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The servers of {{ $labels.job }} had different data"
+          description: "Check that they have been repaired. See: kvorum operator verify"
+
+      - alert: KvorumVerificationFailing
+        expr: |
+          max by (job) (increase(consul_verify_runs[1h])) > 2
+            unless max by (job) (changes(consul_verify_last_success_seconds[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "No verification of {{ $labels.job }} has passed for an hour"
+          description: "See: kvorum operator verify"
+
   # The fullest server counts, because the lowest quota applies to the whole cluster.
   - name: kvorum-store
     rules:

@@ -50,7 +50,8 @@ export function putProgram(directory: string): void {
 /** Installs the man page, shell completions and alert rules in a `share` directory. */
 export function putShare(directory: string, { zsh }: { readonly zsh: string }): void {
   put(join(directory, "man/man1/kvorum.1"), join(ROOT, "dist/kvorum.1"));
-  put(join(directory, "kvorum/alerts.yml"), join(ROOT, "packaging/prometheus/alerts.yml"));
+  for (const name of ["alerts.yml", "dashboard.json"])
+    put(join(directory, "kvorum", name), join(ROOT, "packaging/prometheus", name));
   putText(join(directory, "bash-completion/completions/kvorum"), buildBashCompletion("kvorum"));
   putText(join(directory, zsh, "_kvorum"), buildZshCompletion("kvorum"));
   putText(join(directory, "fish/vendor_completions.d/kvorum.fish"), buildFishCompletion("kvorum"));

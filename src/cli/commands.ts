@@ -28,6 +28,7 @@ export type { CommandGroup, LeafCommand, UnimplementedCommand } from "./tree.ts"
 const fromExternal = fromModule(() => import("./catalog/external.ts"));
 const fromMisc = fromModule(() => import("./consul/acl/misc-commands.ts"));
 const fromAgentControl = fromModule(() => import("./consul/agent-control.ts"));
+const fromOperatorLoad = fromModule(() => import("./consul/operator-load.ts"));
 const fromAutopilot = fromModule(() => import("./consul/autopilot.ts"));
 const fromConfigEntries = fromModule(() => import("./consul/config-entries.ts"));
 const fromOperatorState = fromModule(() => import("./consul/operator-state.ts"));
@@ -177,6 +178,7 @@ const operator: CommandGroup = {
   help: "Tools for cluster operators. Incorrect use can cause an outage or data loss.",
   commands: {
     autopilot,
+    load: fromOperatorLoad("loadCommand", "Lists the busiest tokens, agents and key prefixes"),
     raft,
     usage,
     verify: createLeafCommand(

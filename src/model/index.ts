@@ -24,13 +24,12 @@ export { RPC_TIMEOUT_MS, readOptionsSchema, writeOptionsSchema } from "./method.
 export * from "./methods.ts";
 export * from "./node-checks.ts";
 export * from "./notifications.ts";
-export type * from "./operator.ts";
+export * from "./operator.ts";
 export * from "./options.ts";
 export * from "./overview.ts";
 export * from "./pages.ts";
 export * from "./problems.ts";
 export * from "./registration-ids.ts";
-export * from "./remedies.ts";
 export * from "./removals.ts";
 export * from "./resource-methods.ts";
 export * from "./resources.ts";

@@ -82,6 +82,7 @@ import {
 import { NOTIFICATION_METHODS } from "./notifications.ts";
 import type {
   AutopilotConfig,
+  ClusterLoad,
   EntryTrace,
   OperatorHealth,
   PreparedQuery,
@@ -885,6 +886,12 @@ export const RPC_METHODS = {
     returns<readonly ClusterProblem[]>(),
   ),
 
+  /** Lists the busiest callers of all servers or, with `isLocal`, of this one. */
+  "Operator.Load": defineMethod(
+    { ...LOCAL_READ, catchUp: "with-acls" },
+    { isLocal: optional(booleanSchema), options: writeOptionsSchema },
+    returns<ClusterLoad>(),
+  ),
   /** Queries each server for its Raft progress. */
   "Operator.RaftServers": defineMethod(
     { ...LOCAL_READ, catchUp: "with-acls" },

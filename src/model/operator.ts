@@ -181,3 +181,27 @@ export interface EntryTrace {
   readonly committedMs: number;
   readonly appliedMs: number;
 }
+
+export const LOAD_GROUPS = ["Tokens", "Agents", "Prefixes", "Services"] as const;
+export type LoadGroup = (typeof LOAD_GROUPS)[number];
+
+/** The calls of one token or agent, or for one key prefix or service. */
+export interface LoadRow {
+  /** For a token, its accessor ID, or an empty string for all unknown tokens. */
+  readonly Name: string;
+  /** A token's description. */
+  readonly Description?: string;
+  /** Calls per second. */
+  readonly Reads: number;
+  readonly Writes: number;
+  /** Blocking queries that are open now. */
+  readonly Watches: number;
+}
+
+/** The JSON of `GET /v1/operator/kvorum/load`. Each list begins with its busiest row. */
+export interface ClusterLoad extends Readonly<Record<LoadGroup, readonly LoadRow[]>> {
+  /** The addresses of the servers that did not report, and whose calls are missing. */
+  readonly Unreported: readonly string[];
+  /** True if ACLs have hidden rows. */
+  readonly Partial: boolean;
+}

@@ -1,5 +1,4 @@
-import type { Explanation } from "./explanations.ts";
-import type { Remedy } from "./remedies.ts";
+import type { Explanation, Remedy } from "./explanations.ts";
 import type { NodeCondition, ServiceCondition } from "./workload/conditions.ts";
 
 /**

@@ -1,5 +1,5 @@
+import { formatRemedies } from "./explanations.ts";
 import type { ClusterProblem, ProblemCode, ReportedProblem } from "./overview.ts";
-import { formatRemedies } from "./remedies.ts";
 import type { ServiceCondition } from "./workload/conditions.ts";
 
 const TITLES: Readonly<Record<ProblemCode, string>> = {

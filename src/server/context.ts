@@ -9,6 +9,7 @@ import type { BootstrapVoteTracker } from "./bootstrap-votes.ts";
 import type { Journal } from "./event-log/index.ts";
 import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
 import type { LeadershipTracker } from "./leadership.ts";
+import type { LoadTracker } from "./load/tracker.ts";
 import type { LockAttemptCoalescer } from "./locks/lock-attempts.ts";
 import type { LockDelayTracker } from "./locks/lock-delays.ts";
 import type { FairLockNotifier } from "./locks/lock-handover.ts";
@@ -40,6 +41,7 @@ export interface ServerContext {
   readonly state: StateStore;
   readonly leadership: LeadershipTracker;
   readonly replication: ReplicationMonitor;
+  readonly load: LoadTracker;
   readonly lockAttempts: LockAttemptCoalescer;
   readonly lockHandover: FairLockNotifier;
   readonly lockDelays: LockDelayTracker;

@@ -1,20 +1,34 @@
 import { type GaugeReading, TimeSlicer } from "../lib/platform/index.ts";
 import { filterInSteps } from "../lib/util/steps.ts";
+import type { ProblemCode } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
+import type { LeaderDeps } from "./endpoints/table.ts";
 import type { OrchestratorService } from "./orchestrator-service.ts";
+import { getLocalEvidence, listStoreProblems } from "./overview/store-health.ts";
+
+/** These codes have a series even while they have no problem. */
+const STORE_PROBLEM_CODES: readonly ProblemCode[] = [
+  "commits-stalled",
+  "server-unhealthy",
+  "redundancy-lost",
+  "calls-failing",
+];
 
 /**
  * Registers the gauges that the alert rules use. Dispose of the returned handle to unregister the
  * gauges.
  */
-export function registerHealthMetrics(
-  context: ServerContext,
-  orchestrator: OrchestratorService | undefined,
-): Disposable {
+export function registerHealthMetrics({
+  context,
+  orchestrator,
+  keyExpiry,
+}: Pick<LeaderDeps, "context" | "orchestrator" | "keyExpiry">): Disposable {
   const subscription = context.platform.metrics.collect?.(async () => [
     ...listQuorumGauges(context),
+    ...listKeyGauges(context, context.leadership.isLeader ? keyExpiry.getOverdueMs() : 0),
     // Only the leader exports the problem gauges. Otherwise every server would raise an alert for
     // the same problem.
+    ...(context.leadership.isLeader ? listStoreProblemGauges(context) : []),
     ...(context.leadership.isLeader ? await listProblemGauges(context, orchestrator) : []),
   ]);
   return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };
@@ -36,6 +50,40 @@ function listQuorumGauges({ raft }: ServerContext): readonly GaugeReading[] {
       value: configuration.servers.filter(({ suffrage }) => suffrage === "voter").length,
     },
   ];
+}
+
+function listKeyGauges({ state }: ServerContext, overdueMs: number): readonly GaugeReading[] {
+  const { keyTimers, history } = state.tables;
+  return [
+    {
+      name: "kv.expiry.keys",
+      help: "Keys that have a lifetime",
+      labels: {},
+      value: keyTimers.rows.size,
+    },
+    {
+      name: "kv.expiry.overdue_seconds",
+      help: "On the leader, how long the oldest expired key has waited for its deletion",
+      labels: {},
+      value: overdueMs / 1_000,
+    },
+    {
+      name: "kv.history.size_bytes",
+      help: "Size of the retained history of keys",
+      labels: {},
+      value: history.rows.bytesUnder(""),
+    },
+  ];
+}
+
+function listStoreProblemGauges(context: ServerContext): readonly GaugeReading[] {
+  const codes = listStoreProblems(context, getLocalEvidence(context)).map(({ Code }) => Code);
+  return [...new Set([...STORE_PROBLEM_CODES, ...codes])].map((code) => ({
+    name: "store.problems",
+    help: "Current problems of the store with this code",
+    labels: { code },
+    value: codes.filter((each) => each === code).length,
+  }));
 }
 
 async function listProblemGauges(

@@ -68,6 +68,10 @@ export function createServerMetrics(metrics: Metrics) {
       "Failed members whose critical status was deferred during a mass failure",
     ),
     reap: metrics.histogram("leader.reapTombstones", "Time to reap tombstones, in milliseconds"),
+    historyEvicted: metrics.counter(
+      "kv.history.evicted",
+      "Changes deleted from history before their maximum age, for lack of room",
+    ),
     autopilotHealthy: metrics.gauge("autopilot.healthy", "1 when all servers are healthy, else 0"),
     autopilotTolerance: metrics.gauge(
       "autopilot.failure_tolerance",

@@ -9,6 +9,7 @@ import {
 import { markActivity } from "../lib/util/activity.ts";
 import type { MaybeAsync } from "../lib/util/async/maybe-async.ts";
 import { KvorumError, UNCHECKED_TOKEN_DETAIL } from "../lib/util/errors.ts";
+import { memoizeByObject } from "../lib/util/memoize.ts";
 import { Scope } from "../lib/util/scope.ts";
 import {
   getCaller,
@@ -56,6 +57,7 @@ import { startLeaderTasks } from "./leader/start.ts";
 import { watchLeaderContactLoss } from "./leader-contact.ts";
 import { LeadershipTracker } from "./leadership.ts";
 import { CATCH_UP_POLL_MS } from "./limits.ts";
+import { LoadTracker } from "./load/tracker.ts";
 import { LockAttemptCoalescer } from "./locks/lock-attempts.ts";
 import { FairLockNotifier } from "./locks/lock-handover.ts";
 import { LogVersionTracker } from "./log-versions.ts";
@@ -104,6 +106,7 @@ export function createServer(options: ServerOptions): Server {
   scope.defer(() => context.leadership[Symbol.dispose]());
   scope.use(context.quota);
   scope.use(context.verifier);
+  scope.use(context.load);
   scope.use(context.replication);
   scope.use(registerUsageMetrics(context));
   const { settings, platform, rpc, raft } = options;
@@ -147,7 +150,7 @@ export function createServer(options: ServerOptions): Server {
   const leaderDeps = { ...startLeaderTasks(context, options, scope, restoreFile), streams };
   // This closes before the leader's tasks, which may be waiting for its version negotiation.
   scope.use(context.logVersions);
-  scope.use(registerHealthMetrics(context, leaderDeps.orchestrator));
+  scope.use(registerHealthMetrics(leaderDeps));
   const reads = new ReadRouter({
     state: context.state,
     raft,
@@ -176,11 +179,20 @@ export function createServer(options: ServerOptions): Server {
   scope.defer(async () => {
     await Promise.all([drainer.drain(), rpc.drainStreams()]);
   });
-  rpc.serve(drainer.track(dispatcher.backend(true)), drainer.track(dispatcher.backend(false)));
+  const external = drainer.track(dispatcher.backend(false));
+  rpc.serve(
+    drainer.track(dispatcher.backend(true)),
+    memoizeByObject(({ name, datacenter }) =>
+      context.load.track(
+        external,
+        datacenter === settings.datacenter ? name : `${name}.${datacenter}`,
+      ),
+    ),
+  );
   scope.use(new PeerDialer(context, options.joins));
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
-    backend: dispatcher.backend(false),
+    backend: context.load.track(dispatcher.backend(false), settings.nodeName),
     local: createLocalStateReader(context, reads, executions, () => isAwaitingSnapshot(context)),
     members: () => context.members.members(),
     handOver: () => handOver(context),
@@ -218,6 +230,11 @@ function createContext({
   });
   const memberList = new ClusterMemberList({ raft, inRaft, pool: members });
   hub.state.changes.showsOldValues = settings.journalValues !== false;
+  const access = new AclEnforcer({
+    state: hub.state,
+    settings: settings.access ?? ACL_DISABLED_SETTINGS,
+    wall: () => clock.wall(),
+  });
   const logVersions = new LogVersionTracker(raft, hub.state);
   return {
     settings,
@@ -235,11 +252,10 @@ function createContext({
     members: memberList,
     promises: new BootstrapVoteTracker(raft, clock),
     pools: pools ?? createNoopGossipPoolService(settings.datacenter),
-    access: new AclEnforcer({
-      state: hub.state,
-      settings: settings.access ?? ACL_DISABLED_SETTINGS,
-      wall: () => clock.wall(),
-    }),
+    access,
+    load: new LoadTracker(clock, (secret) =>
+      access.settings.enabled ? access.tokens.findAccessorId(secret) : undefined,
+    ),
     logins: logins ?? NOOP_AUTH_METHOD_SERVICE,
     journal: createServerJournal({ settings, platform, hub }),
     logVersions,

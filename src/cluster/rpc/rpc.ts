@@ -78,7 +78,7 @@ export class RpcTransport implements AsyncDisposable {
     Promise.reject(new KvorumError("permission-denied", "This agent does not issue certificates"));
   #encoded: { readonly message: unknown; readonly bytes: Uint8Array } | undefined;
   #handler: RpcBackend | undefined;
-  #externalHandler: RpcBackend | undefined;
+  #externalHandler: ((peer: HelloMessage) => RpcBackend) | undefined;
   #guard: PeerAuthorizer | undefined;
   #raft:
     | {
@@ -175,11 +175,11 @@ export class RpcTransport implements AsyncDisposable {
   }
 
   /**
-   * Starts serving calls. `handler` serves this cluster's servers, and `externalHandler` serves
-   * clients and other datacenters. Calls that arrive before this method is called fail with code
-   * `no-leader`.
+   * Starts serving calls. `handler` serves this cluster's servers, and `externalHandler` returns
+   * the backend for a client or another datacenter. Calls that arrive before this method is called
+   * fail with code `no-leader`.
    */
-  serve(handler: RpcBackend, externalHandler: RpcBackend = handler): void {
+  serve(handler: RpcBackend, externalHandler = (_peer: HelloMessage): RpcBackend => handler): void {
     this.#handler = handler;
     this.#externalHandler = externalHandler;
   }
@@ -210,13 +210,10 @@ export class RpcTransport implements AsyncDisposable {
 
   #getHandler({ purpose, hello, peer }: RpcConnection): RpcBackend | undefined {
     if (purpose === "cluster") return this.#handler;
-    if (
-      this.#externalHandler === undefined ||
-      this.#guard === undefined ||
-      hello?.purpose !== "client"
-    )
-      return this.#externalHandler;
-    return this.#guard.restrict(this.#externalHandler, { hello, certificate: peer });
+    const backend = hello && this.#externalHandler?.(hello);
+    if (backend === undefined || this.#guard === undefined || hello?.purpose !== "client")
+      return backend;
+    return this.#guard.restrict(backend, { hello, certificate: peer });
   }
 
   receive(

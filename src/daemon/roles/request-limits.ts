@@ -47,7 +47,12 @@ export class RequestLimiter {
     const now = this.#platform.clock.now();
     if (now >= this.#nextLogAt) {
       this.#nextLogAt = now + REQUEST_LIMIT_LOG_INTERVAL_MS;
-      this.#logger.warn("Request rate limit exceeded", { kind, method, mode: this.#mode });
+      this.#logger.warn("Request rate limit exceeded", {
+        kind,
+        method,
+        mode: this.#mode,
+        see: "kvorum operator load",
+      });
     }
     return this.#mode === "enforcing"
       ? new KvorumError("rate-limited", `rate limit exceeded (limits.request_limits.${kind}_rate)`)

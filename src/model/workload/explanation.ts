@@ -1,5 +1,4 @@
-import type { Explanation } from "../explanations.ts";
-import type { Remedy } from "../remedies.ts";
+import type { Explanation, Remedy } from "../explanations.ts";
 import type { AutoscalingExplanation } from "./autoscaling.ts";
 import type { Condition, TaskCondition } from "./conditions.ts";
 import type { TaskDecisionSource, TaskState } from "./rows.ts";

@@ -340,6 +340,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     authorize: checkWorkloadListAccess,
     filter: ({ authorizer }, problems) => filterLeaderProblems(authorizer, problems),
   },
+  "Operator.Load": operatorRead,
   "Operator.RaftServers": operatorRead,
   "Operator.RaftTrace": operatorRead,
   "Operator.RaftConfiguration": operatorRead,

@@ -23,6 +23,7 @@ import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
 import type { KeyExpiry } from "../leader/key-expiry.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
+import { readClusterLoad } from "../load/report.ts";
 import type { OnDemandNotifier } from "../notifications.ts";
 import type { OrchestratorMethod, OrchestratorService } from "../orchestrator-service.ts";
 import { listLeaderProblems } from "../overview/leader-problems.ts";
@@ -93,6 +94,7 @@ export const LOCAL_HANDLERS: {
   "Internal.LeaderProblems": (context, _request, orchestrator) =>
     listLeaderProblems(context, orchestrator),
   "Journal.Read": readJournal,
+  "Operator.Load": readClusterLoad,
   "Operator.RaftServers": fetchRaftServerStates,
   "Operator.RaftTrace": traceEntry,
   "Operator.Keyring": ({ pools }, request) => pools.keyring(request),

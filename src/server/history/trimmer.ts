@@ -107,6 +107,7 @@ export class HistoryTrimmer {
         this.wake();
         break;
       }
+      if (row.timeMs >= oldestTimeMs) this.#context.metrics.historyEvicted.add(1);
       trimmed.upTo = row.index;
       trimmed.isEarly = row.timeMs >= oldestTimeMs;
       trimmed.bytes += state.tables.history.measure(row);

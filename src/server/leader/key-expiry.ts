@@ -66,6 +66,13 @@ export class KeyExpiry {
     return { expiresAfterMs, remainingMs: Math.max(0, remainingMs) };
   }
 
+  /** Returns how long the oldest expired key has waited for its deletion, or 0 if there is none. */
+  getOverdueMs(): number {
+    const clockMs = this.#readClock();
+    const [oldest] = listDueTimers(this.#context.state.tables, clockMs, 1);
+    return oldest === undefined ? 0 : clockMs - oldest.deadlineMs;
+  }
+
   /** Expires keys until the leadership term ends. */
   start(term: Scope): void {
     const { platform, logger, state } = this.#context;

@@ -171,4 +171,36 @@ export const CLUSTER_MESSAGES = {
     ru: "и все ключи ниже удалены",
     zh: "及其下所有键已删除",
   },
+  clusterLoad: {
+    en: "Load in the last minute",
+    ru: "Нагрузка за последнюю минуту",
+    zh: "最近一分钟的负载",
+  },
+  busiestTokens: { en: "Busiest tokens", ru: "Самые активные токены", zh: "最繁忙的令牌" },
+  busiestAgents: { en: "Busiest agents", ru: "Самые активные агенты", zh: "最繁忙的代理" },
+  busiestPrefixes: {
+    en: "Busiest key prefixes",
+    ru: "Самые нагруженные префиксы",
+    zh: "最繁忙的键前缀",
+  },
+  busiestServices: {
+    en: "Most queried services",
+    ru: "Самые запрашиваемые сервисы",
+    zh: "查询最多的服务",
+  },
+  readsPerSecond: { en: "Reads/s", ru: "Чтений/с", zh: "读取/秒" },
+  writesPerSecond: { en: "Writes/s", ru: "Записей/с", zh: "写入/秒" },
+  openWatches: { en: "Watches", ru: "Наблюдения", zh: "监视" },
+  topLevelKeys: { en: "(top level)", ru: "(верхний уровень)", zh: "（顶层）" },
+  unknownCaller: { en: "(unknown)", ru: "(неизвестно)", zh: "（未知）" },
+  loadIsPartial: {
+    en: "ACLs hide some rows.",
+    ru: "Часть строк скрыта правилами ACL.",
+    zh: "部分行被 ACL 隐藏。",
+  },
+  loadUnreported: {
+    en: "These servers did not report, so their calls are missing: {names}",
+    ru: "Эти серверы не ответили, и их вызовы не учтены: {names}",
+    zh: "以下服务器未响应，其调用未计入：{names}",
+  },
 } as const satisfies Record<string, LocalizedMessage>;

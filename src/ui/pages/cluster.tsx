@@ -11,6 +11,7 @@ import { useLiveQuery } from "../live.ts";
 import { IfWritable } from "../permissions.tsx";
 import { buildHref } from "../router.ts";
 import { formatBytes, formatElapsed, formatNumber, type MessageKey, t } from "../text.ts";
+import { LoadPanel } from "./cluster-load.tsx";
 
 interface Server {
   readonly ID: string;
@@ -107,6 +108,7 @@ export function ClusterPage() {
             <h2>{t("raftLog")}</h2>
             <Servers servers={servers} />
             <WriteTrace trace={trace} servers={servers} />
+            <LoadPanel />
             <Gossip members={members} suspicions={suspicions} />
           </>
         )}

@@ -57,7 +57,7 @@ describe("the Prometheus alert rules", { timeout: 180_000 }, () => {
         enable_process_tasks: true,
       },
     });
-    const { api } = await cluster.leader();
+    const { api, address } = await cluster.leader();
     const body = JSON.stringify({
       Name: "crashing",
       TaskTemplate: {
@@ -71,6 +71,7 @@ describe("the Prometheus alert rules", { timeout: 180_000 }, () => {
       return true;
     });
 
+    await (await fetch(`http://${address}:8500/v1/changes/kv/`)).body?.cancel();
     const used = new Set(RULES.flatMap(({ expr }) => expr.match(/\bconsul_\w+/g) ?? []));
     // This series needs a volume, so the test of disaster recovery checks it.
     used.delete("consul_volume_backup_missed");

@@ -141,6 +141,7 @@ const REQUESTS: readonly (readonly [
   [404, "GET", "usage/service/unknown"],
   [200, "GET", "operator/kvorum/raft"],
   [200, "PUT", "operator/kvorum/verify"],
+  [200, "GET", "operator/kvorum/load"],
   [400, "GET", "operator/kvorum/trace?wait=x"],
   [500, "GET", "operator/keyring?relay-factor=3&local-only=true"],
   [500, "POST", "operator/keyring", '{"Key":"x"}'],
@@ -168,6 +169,8 @@ const EXCLUDED_ROUTES = /^(OPTIONS|\*) |gateway|ingress/;
 const CHANGING_READS = /stale|^(operator|usage|coordinate|health|internal\/ui)\//;
 /** Patterns that mask values that differ between servers or between writes. */
 const VOLATILE_PATTERNS = [
+  // Each request changes the load.
+  [/"Agents":.*(?="Unreported")/s, ""],
   [/[0-9a-f]{8}-[0-9a-f-]{27}/g, "UUID"],
   [/"(Create|Modify|Lock)Index":\d+/g, '"$1Index":0'],
   [

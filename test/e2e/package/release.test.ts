@@ -119,6 +119,7 @@ describe("a release", () => {
       "lib/systemd/system/kvorum.service",
       "lib/systemd/system/kvorum-tasks.service",
       "share/kvorum/alerts.yml",
+      "share/kvorum/dashboard.json",
       "share/man/man1/kvorum.1.gz",
       "share/bash-completion/completions/kvorum",
     ])

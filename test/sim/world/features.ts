@@ -9,6 +9,7 @@ import { registrationsFeature } from "./discovery/services.ts";
 import type { Feature } from "./interfaces.ts";
 import { accessFeature } from "./operations/access.ts";
 import { departuresFeature } from "./operations/departures.ts";
+import { healthFeature } from "./operations/health.ts";
 import { largeListsFeature } from "./operations/large-lists.ts";
 import { loginsFeature } from "./operations/logins.ts";
 import { notificationsFeature } from "./operations/notifications.ts";
@@ -60,6 +61,7 @@ export const FEATURES: readonly Feature[] = [
   operatorFeature,
   tenantsFeature,
   largeListsFeature,
+  healthFeature,
   lastAnswersFeature,
   departuresFeature,
   archiveFeature,

@@ -114,6 +114,22 @@ describe("a paused container", () => {
     });
 });
 
+it("compose ps counts uptime from the launch, not from the first passing health check", async () => {
+  const now = Date.now();
+  const status = {
+    state: "running",
+    error: "",
+    at: now,
+    startedAt: now,
+    launchedAt: now - 300_000,
+  };
+  const { out } = await compose("ps --format {{.Status}}", {
+    services: [{ ...createService("app"), endpoint: { ports: [] } }],
+    tasks: [createTask("app", { status, createdAt: 0 })],
+  });
+  assert.match(out, /^Up 5 minutes/);
+});
+
 describe("a service with an edited project file", () => {
   it("makes restart fail with the reason if a failed dependency holds the update", async () => {
     const DependsOn = [{ Service: "shop_db", Condition: "completed" }];

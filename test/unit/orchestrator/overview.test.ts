@@ -21,6 +21,7 @@ import {
   omitStoreMetadata,
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "../../../src/orchestrator/plan/index.ts";
+import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { isRoutable } from "../../../src/orchestrator/routing/routing-backends.ts";
 import type { WorkloadSummary } from "../../../src/server/index.ts";
 import { selectTenantWorkloads } from "../../../src/server/overview/tenant-overview.ts";
@@ -588,6 +589,25 @@ describe("the workload summary", () => {
     deploy({});
     await swarm.run(1_000);
     assert.deepEqual(listCodes(swarm), []);
+  });
+
+  it("keeps the launch time of a task that becomes healthy later", async () => {
+    await using swarm = createSwarm(1);
+    swarm.addService("web", { TaskTemplate: template() });
+    await swarm.run(1_000);
+    const taskId = await report(swarm, "web", { state: "preparing" });
+    const { nodeId, status } = swarm.view.tasks.get(taskId) ?? assert.fail();
+    const batcher = new StatusReportBatcher(swarm.context);
+    for (const [state, at] of [
+      ["starting", status.at],
+      ["running", status.at + 500],
+    ] as const)
+      await batcher.submit({
+        nodeId,
+        statuses: [{ taskId, status: { ...status, state, at, pid: 7 } }],
+      });
+    const after = swarm.view.tasks.get(taskId)?.status;
+    assert.deepEqual([after?.state, after?.launchedAt], ["running", status.at]);
   });
 
   it("does not call a container recovered if it fails every few minutes", async () => {

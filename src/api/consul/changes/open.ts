@@ -1,3 +1,4 @@
+import type { Metrics } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import type {
@@ -24,12 +25,14 @@ import {
   OLD_SERVERS_STATUS,
 } from "./events.ts";
 import type { ChangeFeed } from "./feed.ts";
+import { ChangeStreamMetrics } from "./metrics.ts";
 import { ChangeSource } from "./source.ts";
 import { ChangeWatcher } from "./watcher.ts";
 
 const CONTENT_TYPE = "text/event-stream; charset=utf-8";
 const HEADERS = ["Cache-Control", "no-store", "X-Accel-Buffering", "no"];
 
+const getMetrics = memoizeByObject((metrics: Metrics) => new ChangeStreamMetrics(metrics));
 const getFeeds = memoizeByObject((_backend: RpcBackend) => new Map<string, ChangeFeed>());
 
 interface StreamRequest {
@@ -62,6 +65,7 @@ export async function openChangeStream(
     clock: platform.clock,
     source,
     format,
+    metrics: getMetrics(platform.metrics),
     feeds: getFeeds(backend),
     head,
   };

@@ -39,6 +39,7 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
     this.#sink = sink;
     this.#index = index;
     this.#epoch = epoch;
+    options.metrics.recordOpened(this);
     this.#feed = ChangeFeed.subscribe(options, this);
     runInBackground(this.#start(), (error) => this.fail(error));
   }
@@ -66,11 +67,13 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
   }
 
   fail(error: unknown): void {
+    if (this.#state !== "closed") this.#options.metrics.failures.add(1);
     this.#sink.end(formatEndEvent(error));
   }
 
   [Symbol.dispose](): void {
     this.#state = "closed";
+    this.#options.metrics.recordClosed(this);
     this.#feed.unsubscribe(this);
     this.#cancelListing?.();
   }
@@ -120,6 +123,7 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
   async #sendListing(reason: ResetReason, page: ChangePage): Promise<void> {
     const { source, format } = this.#options;
     this.#reset = undefined;
+    this.#options.metrics.resets.add(1);
     await this.#send(() => formatResetEvent(reason));
     if (this.#isInterrupted) return;
     const listing = await source.list(page.index, (cancel) => {

@@ -140,6 +140,19 @@ export const operatorRoutes: readonly Route[] = [
   },
   {
     method: "GET",
+    path: "/v1/operator/kvorum/load",
+    description:
+      "List the tokens, agents, key prefixes and services with the most calls and watches",
+    parameters: WRITE_PARAMETERS,
+    responses: {
+      200: "Tokens, Agents, Prefixes and Services, with Name, Reads and Writes per second, and Watches; the Unreported servers; Partial if ACLs hide rows",
+    },
+    async handle(call, context) {
+      return jsonResponse(JSON.stringify(await callBackend(call, context, "Operator.Load", {})));
+    },
+  },
+  {
+    method: "GET",
     path: "/v1/operator/kvorum/trace",
     description: "Trace the next write through the leader's Raft log",
     parameters: [

@@ -220,6 +220,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Kubelet.Pods": ownNode,
   "Kubelet.Authorize": ownNode,
   "Kubelet.Locate": createAdminOnlyRule,
+  "Operator.Load": createAdminOnlyRule,
   "Notify.List": createAdminOnlyRule,
   "Notify.SetReceiver": createAdminOnlyRule,
   "Notify.DeleteReceiver": createAdminOnlyRule,

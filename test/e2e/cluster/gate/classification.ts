@@ -85,7 +85,7 @@ const ROUTES = {
     POST /v1/backup/init; GET /v1/backups; GET /v1/backup/archive/*id; GET /v1/backup/volumes;
     POST /v1/volume/backup/*id; POST /v1/volume/restore/*id; POST /v1/volume/confirm/*id;
     GET /v1/notify; PUT,DELETE /v1/notify/receiver/*name; POST /v1/notify/test/*name;
-    PUT,DELETE /v1/notify/silence/*match;
+    PUT,DELETE /v1/notify/silence/*match; GET /v1/operator/kvorum/load;
     PUT,DELETE /v1/kv-history/rule/*key; DELETE /v1/kv-history/versions/*key;
     GET /v1/acl/templated-policies; GET /v1/acl/templated-policy/name/*name;
     POST /v1/acl/templated-policy/preview/*name;
@@ -125,6 +125,7 @@ const METHODS = {
     Delivery.Authorize; Transfer.Start; Transfer.Get; Transfer.Cancel;
     Volume.List; Volume.Adopt; Volume.Remove; Workload.Summarize;
     Backup.Authorize; Backup.Confirm; Backup.Request; Backup.Status; Kubelet.Locate;
+    Operator.Load;
     Notify.List; Notify.SetReceiver; Notify.DeleteReceiver; Notify.Test; Notify.SetSilence;
     Notify.DeleteSilence; Application.List; Application.Describe; History.Retain; History.Purge;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;

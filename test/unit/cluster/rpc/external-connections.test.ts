@@ -13,8 +13,7 @@ describe("connections from outside the cluster", () => {
   beforeEach(async () => {
     scope = new Scope();
     server = await startRpc(scope, 1);
-    server.serve(
-      createFakeBackend({ "Status.Leader": async () => "to a server" }),
+    server.serve(createFakeBackend({ "Status.Leader": async () => "to a server" }), () =>
       createFakeBackend({ "Status.Leader": async () => "to a guest" }),
     );
   });

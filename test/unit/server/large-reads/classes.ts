@@ -160,7 +160,12 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/internal/ui/list/*of /v1/internal/ui/overview /v1/engine/*path /v1/workload/namespace/*name
     /v1/usage/nodes /v1/usage/services /v1/usage/tasks /v1/workload/cluster
     /v1/workload/projects /v1/workload/application/*id`),
-  "has a limited number of rows": ["/v1/kv-history/rules", "/v1/notify", "/v1/health/problems"],
+  "has a limited number of rows": [
+    "/v1/kv-history/rules",
+    "/v1/notify",
+    "/v1/operator/kvorum/load",
+    "/v1/health/problems",
+  ],
 };
 
 /** The other read-only RPC methods, by the reason that they are not paged. */
@@ -200,7 +205,12 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.RaftConfiguration",
     "Operator.AutopilotHealth",
   ],
-  "has a limited number of rows": ["History.Rules", "Notify.List", "Internal.LeaderProblems"],
+  "has a limited number of rows": [
+    "History.Rules",
+    "Operator.Load",
+    "Notify.List",
+    "Internal.LeaderProblems",
+  ],
   "returns the objects of its request": ["Kubernetes.AdmitToken", "Kubernetes.Convert"],
   "reads a history of limited length": ["Journal.Read", "Changes.Read", "Kubernetes.Changes"],
   "describes the work of one node": [

@@ -1,0 +1,134 @@
+import { type Clock, getDelayUntilNextPeriodMs } from "../../lib/platform/index.ts";
+import { observeOutcome } from "../../lib/util/async/maybe-async.ts";
+import {
+  type LoadGroup,
+  type LoadRow,
+  type MethodName,
+  type MethodRequest,
+  type ReadOptions,
+  RPC_METHODS,
+  type RpcBackend,
+} from "../../model/index.ts";
+import { CallCounter } from "./counter.ts";
+
+/** Rates cover the last one to two periods. */
+const PERIOD_MS = 30_000;
+const MAX_NAME_LENGTH = 128;
+
+type CallNames = Readonly<Record<LoadGroup, string | undefined>>;
+
+type NameReaders = {
+  readonly [M in MethodName]?: (request: MethodRequest<M>) => string | undefined;
+};
+
+const PREFIX_READERS: NameReaders = {
+  "KV.Get": ({ key }) => getFolder(key),
+  "KV.Apply": ({ write }) => getTargetFolder(write),
+  "KV.List": ({ prefix }) => getListedFolder(prefix),
+  "KV.Keys": ({ prefix }) => getListedFolder(prefix),
+  "Txn.Apply": findFirstFolder,
+  "Txn.Read": findFirstFolder,
+  "Changes.Read": ({ subject }) =>
+    subject.kind === "kv" ? getListedFolder(subject.prefix) : undefined,
+};
+
+const SERVICE_READERS: NameReaders = {
+  "Health.ServiceNodes": ({ service }) => service,
+  "Catalog.ServiceNodes": ({ service }) => service,
+  "Changes.Read": ({ subject }) => (subject.kind === "service" ? subject.service : undefined),
+};
+
+/** Counts the calls that enter the cluster at this server. It keeps no token's secret. */
+export class LoadTracker implements Disposable {
+  readonly #clock: Clock;
+  readonly #findAccessorId: (secret: string) => string | undefined;
+  readonly #counters: Readonly<Record<LoadGroup, CallCounter>> = {
+    Tokens: new CallCounter(),
+    Agents: new CallCounter(),
+    Prefixes: new CallCounter(),
+    Services: new CallCounter(),
+  };
+  /** One entry for each open blocking query, whose number the servers limit. */
+  readonly #watches = new Set<CallNames>();
+  #countedSince: number;
+  #timer: Disposable;
+
+  constructor(clock: Clock, findAccessorId: (secret: string) => string | undefined) {
+    this.#clock = clock;
+    this.#findAccessorId = findAccessorId;
+    this.#countedSince = clock.now();
+    this.#timer = this.#beginPeriod();
+  }
+
+  /** Returns a backend whose calls count for the named agent. */
+  track(backend: RpcBackend, agent: string): RpcBackend {
+    const Agents = agent.slice(0, MAX_NAME_LENGTH);
+    const counters = this.#counters;
+    return {
+      ...backend,
+      call: (method, request, onCancel) => {
+        const { options } = request as { readonly options?: Partial<ReadOptions> };
+        const { isReadOnly, canBlock } = RPC_METHODS[method];
+        const Tokens = options && this.#findAccessorId(options.token ?? "");
+        const Prefixes = PREFIX_READERS[method]?.(request);
+        const Services = SERVICE_READERS[method]?.(request)?.slice(0, MAX_NAME_LENGTH);
+        counters.Tokens.add(Tokens, isReadOnly);
+        counters.Agents.add(Agents, isReadOnly);
+        counters.Prefixes.add(Prefixes, isReadOnly);
+        counters.Services.add(Services, isReadOnly);
+        if (!canBlock || !options?.minIndex) return backend.call(method, request, onCancel);
+        const done = this.#openWatch({ Tokens, Agents, Prefixes, Services });
+        return observeOutcome(() => backend.call(method, request, onCancel), {
+          done,
+          failed: done,
+        });
+      },
+    };
+  }
+
+  /** Yields a group's counts and watches. The caller adds up the rows that have the same name. */
+  *listRows(group: LoadGroup): Generator<LoadRow> {
+    const seconds = Math.max(1, (this.#clock.now() - this.#countedSince) / 1_000);
+    for (const [Name, { reads, writes }] of this.#counters[group].list())
+      yield { Name, Reads: reads / seconds, Writes: writes / seconds, Watches: 0 };
+    for (const { [group]: Name } of [...this.#watches])
+      if (Name !== undefined) yield { Name, Reads: 0, Writes: 0, Watches: 1 };
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer[Symbol.dispose]();
+  }
+
+  #openWatch(names: CallNames): () => void {
+    this.#watches.add(names);
+    return () => this.#watches.delete(names);
+  }
+
+  #beginPeriod(): Disposable {
+    const startedAt = this.#clock.now();
+    return this.#clock.after(getDelayUntilNextPeriodMs(startedAt, PERIOD_MS), () => {
+      for (const counter of Object.values(this.#counters)) counter.rotate();
+      this.#countedSince = startedAt;
+      this.#timer = this.#beginPeriod();
+    });
+  }
+}
+
+/** Returns up to two folders of a key, without its last part, which is often an ID. */
+function getFolder(key: string): string {
+  const first = key.indexOf("/") + 1;
+  return key.slice(0, Math.min(key.indexOf("/", first) + 1 || first, MAX_NAME_LENGTH));
+}
+
+function findFirstFolder({ ops }: Pick<MethodRequest<"Txn.Apply">, "ops">): string | undefined {
+  const first = ops.find((each) => each.kind === "kv");
+  return first && getTargetFolder(first.op);
+}
+
+function getTargetFolder(op: { readonly key: string } | { readonly prefix: string }): string {
+  return "key" in op ? getFolder(op.key) : getListedFolder(op.prefix);
+}
+
+function getListedFolder(prefix: string): string {
+  return getFolder(prefix) || prefix.slice(0, MAX_NAME_LENGTH);
+}

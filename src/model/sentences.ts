@@ -176,8 +176,10 @@ export const COMPOSED_SENTENCES = {
   "fix-generic": "Free {n} of {name} on a node, or add a node that has {wanted}",
   "amount-memory": "{amount} MiB of memory",
   "amount-cpus": "{amount} CPUs",
-  "fix-lost-task":
-    "The task may still be running, so it is not replaced. Bring {node} back or, if it is switched off, run: {command}",
+  "fix-lost-task": {
+    text: "The task may still be running, so it is not replaced. Bring {node} back or, if it is switched off, run: {command}",
+    losesData: true,
+  },
   "fix-release": {
     text: "To start it on another node, without the data on {node}, run: {command}",
     losesData: true,

@@ -179,7 +179,7 @@ describe("the condition of a service", () => {
     const text = summarize(swarm).problems.flatMap((problem) => describeProblem(problem).details);
     assert.match(
       text.join("\n"),
-      /Was last seen on n2, which is down\n→ The task may still be running/,
+      /Was last seen on n2, which is down\n→ Can lose data: The task may still be running/,
     );
     assert.match(text.join("\n"), /→ Bring n2 back: it is not ready/);
   });

@@ -218,6 +218,7 @@ describe("the notifier's view of the cluster", () => {
     };
     const state = {
       freeze: () => view,
+      tables: new StateStore({ pause: async () => undefined }).tables,
       serverLoss: () => undefined,
       notifications: { listReceivers: () => [] },
     };
@@ -267,6 +268,7 @@ describe("the notifier's view of the cluster", () => {
     };
     const state = {
       freeze: () => view,
+      tables: new StateStore({ pause: async () => undefined }).tables,
       serverLoss: () => undefined,
       notifications: { listReceivers: () => [] },
     };

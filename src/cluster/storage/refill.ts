@@ -44,7 +44,9 @@ export async function openRefillableStorage(
     if (!(error instanceof CorruptError)) throw error;
     const { platform, directory, encryption, nodeId } = options;
     const { configuration } = await readIntactData(platform.files, directory, encryption?.keys);
-    const hasPeers = configuration?.servers.some(({ id }) => id !== nodeId) ?? expectsPeers;
+    const servers = configuration?.servers ?? [];
+    // A sole server under another ID may be this one, before a change of its ID.
+    const hasPeers = servers.length > 1 || (expectsPeers && servers[0]?.id !== nodeId);
     if (!hasPeers) throw error;
     const epoch = configuration && (configuration.epoch ?? "");
     return createDamagedStorage(options, { description: error.damage, epoch });

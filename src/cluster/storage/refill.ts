@@ -46,7 +46,8 @@ export async function openRefillableStorage(
     const { configuration } = await readIntactData(platform.files, directory, encryption?.keys);
     const servers = configuration?.servers ?? [];
     // A sole server under another ID may be this one, before a change of its ID.
-    const hasPeers = servers.length > 1 || (expectsPeers && servers[0]?.id !== nodeId);
+    const isListed = servers.some(({ id }) => id === nodeId);
+    const hasPeers = servers.length > 1 || (expectsPeers && !isListed);
     if (!hasPeers) throw error;
     const epoch = configuration && (configuration.epoch ?? "");
     return createDamagedStorage(options, { description: error.damage, epoch });

@@ -32,6 +32,7 @@ const RUNS = {
     `objects access logins operator catalog archive consul-import crashes ${SMALL}`,
     "notifications last-answers partitions",
     "large-lists",
+    "health crashes",
     "objects engine tenants promotions demotions transfers",
   ],
   workloads: [

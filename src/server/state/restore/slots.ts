@@ -20,6 +20,7 @@ import {
 import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
 import {
+  KEEP_FIRST_USE_LOG_VERSION,
   KEEP_HISTORY_LOG_VERSION,
   listRows,
   putRow,
@@ -41,13 +42,16 @@ export function* keepSlotVolumes(restore: Restore): Steps {
   for (const row of current.objects.rows.volumes.valuesUnder("")) {
     yield 1;
     const { service, data, removing, spec } = row;
-    if (service === undefined || data === undefined || removing || spec.HostPath) continue;
+    if (service === undefined || removing || spec.HostPath) continue;
+    const node = current.objects.rows.nodes.get(row.binding?.nodeId ?? "");
+    const isOnDisk = hasCopy(node, getVolumeLocalName(row));
+    // The volume of a service that is deployed again has no `data` until its task starts.
+    const isReused = isOnDisk && restore.logVersion >= KEEP_FIRST_USE_LOG_VERSION;
+    if (data === undefined && !isReused) continue;
     const rivals = known.get(getVolumeLocalName(row)) ?? [];
     if (rivals.some((rival) => rival.id === row.id || sharesNode(rival, row))) continue;
     // As after the removal of a service, a user may delete the volume in the engine.
-    const isReleased =
-      findService(restored, service) === undefined &&
-      hasCopy(current.objects.rows.nodes.get(row.binding?.nodeId ?? ""), getVolumeLocalName(row));
+    const isReleased = findService(restored, service) === undefined && isOnDisk;
     putRow(restore, "volumes", isReleased ? { ...row, data: "removable" } : row);
     newerVolumes.push(row);
   }

@@ -18,11 +18,16 @@ import {
 } from "../../../model/workload/index.ts";
 import { listRowsByIndexGroup } from "../objects/trees.ts";
 import type { Steps } from "../steps.ts";
-import { KEEP_HISTORY_LOG_VERSION, listRows, putRow, type Restore } from "./context.ts";
+import {
+  KEEP_FIRST_USE_LOG_VERSION,
+  KEEP_HISTORY_LOG_VERSION,
+  listRows,
+  putRow,
+  type Restore,
+} from "./context.ts";
 import { keepSlotVolumes } from "./slots.ts";
 
 const ERROR_CODE_LOG_VERSION = 7;
-const KEEP_FIRST_USE_LOG_VERSION = 9;
 
 /** Finds the data of each volume, then keeps the state of its backups and transfers. */
 export function* mergeVolumes(restore: Restore): Steps {

@@ -25,7 +25,7 @@ export const COMPOSED_SENTENCES = {
   "fix-rejoin":
     "If its certificate is too old to be renewed, move its data directory aside, and join it again as shown by: {command}",
   "fix-lost-majority": {
-    text: 'If most servers are gone for good, see "Lost majority" in the manual. Stop a survivor, and preview its recovery with: {command}',
+    text: 'If most servers or their data are gone for good, see "Lost majority" in the manual. Stop a survivor, and preview its recovery with: {command}',
     losesData: true,
   },
   "fix-check-type":
@@ -138,7 +138,7 @@ export const COMPOSED_SENTENCES = {
   "fix-unchecked":
     "Nothing checks this node. It needs the metadata external-node=true, an HTTP or TCP check, and an agent with enable_external_checks whose token may write that check",
   "fix-no-leader":
-    "Start or reconnect servers until a majority of the voters can reach each other. Until then, the cluster accepts no writes and replaces no tasks",
+    "Start or reconnect servers until a majority of the voters can reach each other. Until then, the cluster accepts no writes and replaces no tasks. A server that has lost its data does not count",
   "fix-deleted-job":
     "The Job was deleted with its logs. To keep them, raise ttlSecondsAfterFinished or failedJobsHistoryLimit. To dismiss this problem, run: {command}",
   "fix-node-drained": "Remove {node} from the cluster or, to use it again, run: {command}",
@@ -435,7 +435,9 @@ export const RECOGNIZED_SENTENCES = {
   "fix-salvage":
     "If no majority has intact data, combine what is left, without changing it: {command}",
   "fix-build-snapshot":
-    "Build a snapshot, and restart every server with migration.snapshot set to it: {command}",
+    "If other servers still have data, start them, and recover one if they are not a majority. If all are empty, build a snapshot, and restart them with migration.snapshot set to it: {command}",
+  "backup-diverged":
+    "The store lacks acknowledged writes that its backup has, as after a start from old disks. That backup is now in {text}. Build a snapshot from it if you need them, and then move it away",
   "backup-log-failed": "The continuous backup is behind: {text}",
   "disk-low":
     "A server's disk has no room for a snapshot, so writes that add data may be refused. Delete data, free disk space or enlarge the disk",

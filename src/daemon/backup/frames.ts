@@ -16,7 +16,7 @@ export interface ArchivedCommand {
 }
 
 /** A frame holds every command with an index above `after` and up to `last`. */
-interface FrameRange {
+export interface FrameRange {
   readonly after: number;
   readonly last: number;
 }

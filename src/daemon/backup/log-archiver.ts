@@ -3,6 +3,7 @@ import { type FileWriter, type Logger, sleepUnlessAborted } from "../../lib/plat
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
+import type { ChainChecker } from "./chain-checker.ts";
 import { createBackupFile, listEpochFiles } from "./destination.ts";
 import { encodeFrame, scanFrames } from "./frames.ts";
 import {
@@ -20,6 +21,7 @@ const FAILURE_SOURCE = "log";
 
 export interface LogArchiverOptions extends BackupOptions, LogSource {
   readonly scheduler: Pick<BackupScheduler, "saveIfDue">;
+  readonly chain: ChainChecker;
 }
 
 interface LogFile {
@@ -64,7 +66,8 @@ export class LogArchiver {
 
   /** Writes one unbroken sequence of frames, until the leadership, the epoch or the server ends. */
   async #archive(epoch: string, signal: AbortSignal): Promise<void> {
-    const { platform, state, raft, scheduler, isLeader } = this.#options;
+    const { platform, state, raft, scheduler, chain, isLeader } = this.#options;
+    await this.#watch(chain.compareWithStore(epoch));
     const ends = await this.#watch(this.#findEnds(epoch));
     if (state.epoch !== epoch) return;
     const end = ends.find((index) => raft.listAppliedAfter(state.toLogIndex(index)) !== undefined);

@@ -10,6 +10,7 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import { inspectArchive, readFileChunks } from "../../server/snapshot-archive/index.ts";
+import type { ChainChecker } from "./chain-checker.ts";
 import { createBackupFile, listEpochFiles } from "./destination.ts";
 import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
 import { type BackupFile, formatBackupName, parseBackupName, selectByIndex } from "./names.ts";
@@ -24,6 +25,7 @@ const PARTIAL_SUFFIX = ".partial";
  */
 export class BackupScheduler {
   readonly #options: BackupOptions;
+  readonly #chain: ChainChecker | undefined;
   readonly #logger: Logger;
   readonly #age: Gauge;
   readonly #failures: Counter;
@@ -38,9 +40,10 @@ export class BackupScheduler {
   /** The number of backups saved since each backup that is dated in the future was found. */
   #savedAfter: ReadonlyMap<string, number> = new Map();
 
-  constructor(options: BackupOptions) {
+  constructor(options: BackupOptions, chain?: ChainChecker) {
     const { log, metrics, clock } = options.platform;
     this.#options = options;
+    this.#chain = chain;
     this.#logger = log.logger.named("backup");
     this.#newestAt = clock.wall();
     this.#age = metrics.gauge("backup.age_seconds", "Age of the newest backup in the directory");
@@ -90,9 +93,11 @@ export class BackupScheduler {
 
   async #saveAndExpire(signal: AbortSignal, minIndex: number): Promise<void> {
     const { platform, settings, isLeader, getEpoch } = this.#options;
-    const now = platform.clock.wall();
     const epoch = getEpoch();
     if (epoch === undefined) return;
+    const wasLeader = isLeader();
+    const neededIndex = Math.max(minIndex, (await this.#chain?.check(epoch)) ?? 0);
+    const now = platform.clock.wall();
     const found = await listEpochFiles(this.#options, epoch);
     // Ignore backups dated far in the future, which a wrong clock can produce. They would delay the
     // next backup until that date.
@@ -101,7 +106,7 @@ export class BackupScheduler {
     const newest = backups.at(-1);
     this.#newestAt = newest?.savedAt ?? Math.min(this.#newestAt, now);
     const isRecent = newest !== undefined && now - newest.savedAt < settings.intervalMs;
-    if (!isLeader() || (isRecent && newest.index >= minIndex)) return;
+    if (!wasLeader || !isLeader() || (isRecent && newest.index >= neededIndex)) return;
     if (!(await this.#save(now, epoch, signal))) return;
     this.#newestAt = now;
     // Delete old backups only after the new one is verified and durable.

@@ -26,17 +26,21 @@ export async function startBackups(
     getMasterKey: () => encryption?.masterKey,
   };
   if (config.backup.directory !== "") {
-    const { BackupScheduler, LogArchiver } = await import("../backup/index.ts");
+    const { BackupScheduler, ChainChecker, LogArchiver } = await import("../backup/index.ts");
     const options = {
       ...common,
       dataDir: config.dataDir,
       getSnapshotBytes: () => raft.estimateSnapshotBytes(),
       getEpoch: () => server.getBackupEpoch(),
+      getTerm: () => raft.status().term,
+      raft,
+      state: hub.state,
     };
-    const scheduler = new BackupScheduler(options);
+    const chain = config.backup.isContinuous ? new ChainChecker(options) : undefined;
+    const scheduler = new BackupScheduler(options, chain);
     scope.spawn("scheduled backups", (signal) => scheduler.run(signal));
-    if (config.backup.isContinuous) {
-      const archiver = new LogArchiver({ ...options, raft, state: hub.state, scheduler });
+    if (chain !== undefined) {
+      const archiver = new LogArchiver({ ...options, scheduler, chain });
       scope.spawn("continuous backup", (signal) => archiver.run(signal));
     }
   }

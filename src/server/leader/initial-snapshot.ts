@@ -20,7 +20,10 @@ export function isAwaitingSnapshot({ settings, state }: ServerContext): boolean 
 }
 
 export function createAwaitingSnapshotError(): KvorumError {
-  return new KvorumError("unavailable", "The servers have not loaded migration.snapshot yet");
+  return new KvorumError(
+    "unavailable",
+    "The servers have not loaded migration.snapshot yet. They load it only if all of them start empty",
+  );
 }
 
 /** Restores `migration.snapshot` into a new cluster, and retries until the term ends. */

@@ -9,10 +9,12 @@ import {
   type BackupPoint,
   BackupScheduler,
   buildFromBackups,
+  ChainChecker,
   LogArchiver,
 } from "../../../../src/daemon/backup/index.ts";
 import { createOfflineStore } from "../../../../src/daemon/backup/offline-state.ts";
 import type { Clock } from "../../../../src/lib/platform/index.ts";
+import { asLogIndex } from "../../../../src/lib/util/ids.ts";
 import { Listeners } from "../../../../src/lib/util/listeners.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { writeArchive } from "../../../../src/server/snapshot-archive/index.ts";
@@ -22,17 +24,19 @@ import { command, metaAt, StorageFixture } from "../../cluster/storage/fixture.t
 import { EPOCH, listKeys, put, raiseVersion } from "./commands.ts";
 
 const HOUR_MS = 3_600_000;
+const master = createSecretKey(randomBytes(32));
 
 /** A store and its Raft log, whose leaders back it up a hundred times faster than usual. */
-async function createStore(t: TestContext) {
+async function createStore(t: TestContext, sharedDirectory?: string) {
   const fixture = await StorageFixture.create();
   const scope = new Scope();
   scope.use(fixture);
   t.after(() => scope[Symbol.asyncDispose]());
-  const { directory } = fixture;
+  const directory = sharedDirectory ?? fixture.directory;
   const control = {
     now: Date.parse("2030-01-01T00:00:00Z"),
     compactedTo: 0,
+    term: 0,
     disk: Promise.resolve(),
   };
   const time = () => control.now;
@@ -48,7 +52,6 @@ async function createStore(t: TestContext) {
     applied.emit();
   };
   apply(raiseVersion());
-  const master = createSecretKey(randomBytes(32));
   const options = {
     settings: { directory, intervalMs: HOUR_MS, retain: 2 },
     datacenter: "dc1",
@@ -69,13 +72,16 @@ async function createStore(t: TestContext) {
       });
     },
     state,
+    getTerm: () => control.term,
     raft: {
+      readBarrier: async () => asLogIndex(log.length),
       onApplied: (listener: () => void) => applied.add(listener),
       listAppliedAfter: (index: number) =>
         index < control.compactedTo ? undefined : log.slice(index),
     },
   };
-  const scheduler = new BackupScheduler(options);
+  const chain = new ChainChecker(options);
+  const scheduler = new BackupScheduler(options, chain);
   const list = (kind: string) =>
     readdirSync(directory)
       .sort()
@@ -93,8 +99,11 @@ async function createStore(t: TestContext) {
   };
   /** Starts a leader, and writes each key in a frame of its own. */
   const lead = async (...names: string[]) => {
+    control.term += 1;
     const term = scope.use(new Scope());
-    term.spawn("archiver", (signal) => new LogArchiver({ ...options, scheduler }).run(signal));
+    term.spawn("archiver", (signal) =>
+      new LogArchiver({ ...options, scheduler, chain }).run(signal),
+    );
     await untilSaved();
     for (const name of names) {
       write(name);
@@ -110,13 +119,14 @@ async function createStore(t: TestContext) {
     lead,
     untilSaved,
     serveTerm: async (...names: string[]) => (await lead(...names))[Symbol.asyncDispose](),
+    check: () => scheduler.saveIfDue(scope.signal),
     passInterval: () => {
       control.now += HOUR_MS;
       return scheduler.saveIfDue(scope.signal);
     },
-    build: async (at: BackupPoint = {}, epoch = "") =>
+    build: async (at: BackupPoint = {}, epoch = "", from = directory) =>
       listKeys(
-        (await buildFromBackups({ files, directories: [directory], masters: [master], epoch, at }))
+        (await buildFromBackups({ files, directories: [from], masters: [master], epoch, at }))
           .state,
       ).join(""),
   };
@@ -199,6 +209,36 @@ describe("continuous backup", () => {
     await until("no problem", () => store.failures.size === 0);
     assert.equal(await store.build(), "abc");
   });
+
+  it("bridges a file that goes missing with one snapshot", async (t) => {
+    const store = await createStore(t);
+    for (const name of "abc") await store.serveTerm(name);
+    await store.check();
+    assert.equal(store.list("snap").length, 1);
+    rmSync(store.list("log")[1] ?? "");
+    await store.check();
+    assert.equal(await store.build(), "abc");
+    const snapshots = store.list("snap");
+    await store.serveTerm("d");
+    await store.check();
+    assert.deepEqual(store.list("snap"), snapshots);
+  });
+
+  for (const written of ["a", "axyz"])
+    it(`sets aside the writes that a store from old disks lacks: ${written}`, async (t) => {
+      const original = await createStore(t);
+      await original.serveTerm("a", "b", "c");
+      const { directory } = original.settings;
+      const store = await createStore(t, directory);
+      for (const name of written) store.write(name);
+      await store.check();
+      const aside = join(directory, `kvorum-diverged-${EPOCH}-4`);
+      assert.deepEqual([await store.build(), await store.build({}, "", aside)], [written, "abc"]);
+      assert.equal(store.failures.size, 1);
+      rmSync(aside, { recursive: true });
+      await store.check();
+      assert.equal(store.failures.size, 0);
+    });
 
   it("starts again with a snapshot after its files were deleted", async (t) => {
     const store = await createStore(t);

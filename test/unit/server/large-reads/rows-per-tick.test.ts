@@ -64,6 +64,7 @@ const OVERRIDES: { readonly [M in MethodName]?: object } = {
   "Changes.Read": { subject: { kind: "kv", prefix: "k/" }, after: 1 },
   "History.Versions": { key: "k/", recurse: true },
   "History.Entries": { key: "k/", recurse: true, partial: false },
+  "Status.CheckReplica": { logIndex: 0 },
   "Health.State": { state: "any" },
   "Health.Instances": { order: "node" },
   "Query.Execute": { source: fill("near ip agent datacenter", "") },
@@ -90,6 +91,7 @@ const OVERRIDES: { readonly [M in MethodName]?: object } = {
 /** The methods for which the cluster has no suitable object, so that only the search is counted. */
 const REFUSALS: { readonly [M in MethodName]?: string } = {
   "Kubernetes.TaskTokens": "not-found",
+  "Status.CheckReplica": "unavailable",
   "Transfer.Get": "not-found",
   "Delivery.Request": "permission-denied",
 };

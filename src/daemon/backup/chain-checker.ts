@@ -1,0 +1,120 @@
+import { basename, join } from "node:path";
+import type { RaftNode } from "../../cluster/raft/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { explain } from "../../model/index.ts";
+import { listEpochFiles } from "./destination.ts";
+import { decodeCommands, type Frame, type FrameRange, scanFrames } from "./frames.ts";
+import type { LogSource } from "./log-tail.ts";
+import { type BackupFile, selectByIndex } from "./names.ts";
+import type { BackupOptions } from "./options.ts";
+
+const DIVERGED_PREFIX = "kvorum-diverged-";
+const FAILURE_SOURCE = "diverged";
+
+export interface ChainCheckerOptions extends BackupOptions, LogSource {
+  readonly raft: LogSource["raft"] & Pick<RaftNode, "readBarrier">;
+  readonly getTerm: () => number;
+}
+
+/** Checks that the files of a continuous backup lead to the state of the store. */
+export class ChainChecker {
+  readonly #options: ChainCheckerOptions;
+  #comparison: { readonly key: string; readonly done: Promise<void> } | undefined;
+  /** The frames of the closed log files, by path and size, so that each file is read once. */
+  #ranges: ReadonlyMap<string, readonly FrameRange[]> = new Map();
+
+  constructor(options: ChainCheckerOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the index that a snapshot must include in order to bridge a gap, or 0. */
+  async check(epoch: string): Promise<number> {
+    const { platform, settings, failures, isLeader } = this.#options;
+    if (!isLeader()) {
+      failures.delete(FAILURE_SOURCE);
+      return 0;
+    }
+    await this.compareWithStore(epoch);
+    const names = await platform.files.list(settings.directory);
+    const name = names.find((one) => one.startsWith(DIVERGED_PREFIX));
+    const text = join(settings.directory, name ?? "");
+    if (name === undefined) failures.delete(FAILURE_SOURCE);
+    else failures.set(FAILURE_SOURCE, explain("backup-diverged", { text }));
+    return this.#findGap(await listEpochFiles(this.#options, epoch));
+  }
+
+  /** Sets the epoch's files aside if they have writes that the store lacks. Runs once per term. */
+  async compareWithStore(epoch: string): Promise<void> {
+    const key = `${epoch} ${this.#options.getTerm()}`;
+    if (this.#comparison?.key !== key) this.#comparison = { key, done: this.#compare(epoch) };
+    try {
+      await this.#comparison.done;
+    } catch (error) {
+      this.#comparison = undefined;
+      throw error;
+    }
+  }
+
+  async #compare(epoch: string): Promise<void> {
+    const { platform, settings } = this.#options;
+    const found = await listEpochFiles(this.#options, epoch);
+    const log = selectByIndex(found, "log").at(-1);
+    const frame = log && (await this.#readFrames(log)).at(-1);
+    if (frame === undefined || !(await this.#differsFromStore(frame, epoch))) return;
+    const directory = join(settings.directory, `${DIVERGED_PREFIX}${epoch}-${frame.last}`);
+    platform.log.logger
+      .named("backup")
+      .error("Setting the backup aside, because it has writes that the store lacks", { directory });
+    await platform.files.makeDirectory(directory, { private: true });
+    // The last log moves last, so that the next leader finishes an interrupted move.
+    for (const { path } of [...selectByIndex(found, "snap"), ...selectByIndex(found, "log")])
+      await platform.files.rename(path, join(directory, basename(path)));
+  }
+
+  async #differsFromStore(frame: Frame, epoch: string): Promise<boolean> {
+    const { raft, state, getMasterKey } = this.#options;
+    const master = getMasterKey();
+    const commands = await decodeCommands(frame, master ? [master] : []).catch((error: unknown) => {
+      // After a change of the key, only the frame's indexes can be compared.
+      if (error instanceof KvorumError && error.code === "config") return [];
+      throw error;
+    });
+    // A deposed leader would otherwise take the frames of its successor for lost writes.
+    await raft.readBarrier();
+    const entries = raft.listAppliedAfter(state.toLogIndex(frame.after));
+    if (state.epoch !== epoch || entries === undefined) return false;
+    if (entries.length < frame.last - frame.after) return true;
+    return commands.some(({ index, data }) => {
+      const entry = entries[index - frame.after - 1];
+      return entry?.kind !== "command" || Buffer.compare(entry.data, data) !== 0;
+    });
+  }
+
+  async #findGap(found: readonly BackupFile[]): Promise<number> {
+    const { files, log } = this.#options.platform;
+    const snapshot = selectByIndex(found, "snap").at(-1);
+    const closed = selectByIndex(found, "log");
+    const open = closed.pop();
+    if (snapshot === undefined || open === undefined || open.index <= snapshot.index) return 0;
+    const first = closed.findLastIndex(({ index }) => index <= snapshot.index);
+    const known = new Map<string, readonly FrameRange[]>();
+    let end = snapshot.index;
+    for (const file of closed.slice(Math.max(0, first))) {
+      const key = `${file.path} ${await files.size(file.path)}`;
+      const ranges =
+        this.#ranges.get(key) ??
+        (await this.#readFrames(file)).map(({ after, last }) => ({ after, last }));
+      known.set(key, ranges);
+      for (const { after, last } of ranges) if (after <= end) end = Math.max(end, last);
+    }
+    this.#ranges = known;
+    // No snapshot can bridge a gap that ends after the state.
+    if (end >= open.index || open.index > this.#options.state.lastIndex) return 0;
+    log.logger.named("backup").warn("The backup has a gap; saving a snapshot", { after: end });
+    return open.index;
+  }
+
+  async #readFrames({ path }: BackupFile): Promise<readonly Frame[]> {
+    return scanFrames((await this.#options.platform.files.read(path)) ?? Buffer.alloc(0)).frames;
+  }
+}

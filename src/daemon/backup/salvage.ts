@@ -62,8 +62,11 @@ async function readDirectory(
 }
 
 function checkOneEpoch(sources: readonly IntactData[]): void {
-  const known = sources.flatMap(({ directory, configuration }) =>
-    configuration === undefined
+  const recoveries = new Set(sources.map(({ configuration }) => configuration?.recoveredAt));
+  // Only its snapshot records a recovery, so without that the log shows the previous epoch.
+  const known = sources.flatMap(({ directory, configuration, snapshots }) =>
+    configuration === undefined ||
+    snapshots.some(({ meta, index }) => meta === undefined && recoveries.has(index))
       ? []
       : { directory, epoch: configuration.epoch ?? "none", servers: configuration.servers },
   );

@@ -132,7 +132,7 @@ describe("one of three servers", OPTIONS, () => {
     await site.checkHealthy(server, 3);
   });
 
-  it("replaces the majority after a mistaken recovery, until it stops and the others restart", async () => {
+  it("replaces the majority after a mistaken recovery, which a salvage and a restore undo", async () => {
     await using site = await RemedySite.create();
     await site.form(3);
     const [mistaken, ...others] = site.machines;
@@ -148,11 +148,13 @@ describe("one of three servers", OPTIONS, () => {
     const { err } = await salvage(site.machines, site.getPath("mixed.snap"));
     assert.match(err, /different histories, so salvage them separately/);
     assert.match((await salvage(others, site.getPath("old.snap"))).out, /Saved 10 keys/);
-    await Promise.all(others.map((server) => server.start()));
-
-    assert.deepEqual(await site.listLostKeys(others[0]), []);
-    renameSync(join(mistaken.dataDir, "raft"), site.getPath("moved"));
     await mistaken.start();
+    assert.equal((await site.listLostKeys(mistaken)).length, 5);
+    await mistaken.run(["snapshot", "restore", site.getPath("old.snap")]);
+
+    for (const [at, { dataDir }] of others.entries())
+      renameSync(join(dataDir, "raft"), site.getPath(`moved-${at}`));
+    await Promise.all(others.map((server) => server.start()));
     await site.checkHealthy(mistaken, 3);
   });
 });

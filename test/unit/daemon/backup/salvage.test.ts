@@ -194,6 +194,21 @@ describe("salvage", () => {
     );
   });
 
+  it("accepts a directory whose only record of a recovery is a damaged snapshot", async () => {
+    await using fixture = await StorageFixture.create();
+    const cluster = await writeCluster(fixture, { servers: 2, hasTables: true });
+    const { state, configuration: previous } = await salvage(cluster);
+    const recoveredAt = asLogIndex(state.lastIndex);
+    const configuration = { ...previous, epoch: "c.1.a", recoveredAt };
+    for (const directory of cluster.directories) {
+      await using storage = await openTrustedStorage({ ...fixture, directory });
+      const content = Buffer.concat([...state.snapshot().chunks()]);
+      await saveSnapshot(storage, { ...metaAt(recoveredAt), configuration }, content);
+    }
+    writeFileSync(cluster.find(0, /meta\.json$/), "");
+    assert.deepEqual(listKeys((await salvage(cluster)).state), KEYS);
+  });
+
   it("follows the last leader's entries rather than a stale server's of a higher term", () => {
     const read = (terms: readonly number[], lostIndex = 0) => {
       const { bytes } = encodeSegment(

@@ -1,8 +1,9 @@
 import { basename, join } from "node:path";
 import type { RaftNode } from "../../cluster/raft/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
-import { listEpochFiles } from "./destination.ts";
+import { inspectBackup, listEpochFiles } from "./destination.ts";
 import { decodeCommands, type Frame, type FrameRange, scanFrames } from "./frames.ts";
 import type { LogSource } from "./log-tail.ts";
 import { type BackupFile, selectByIndex } from "./names.ts";
@@ -20,6 +21,7 @@ export interface ChainCheckerOptions extends BackupOptions, LogSource {
 export class ChainChecker {
   readonly #options: ChainCheckerOptions;
   #comparison: { readonly key: string; readonly done: Promise<void> } | undefined;
+  #intactSnapshot = "";
   /** The frames of the closed log files, by path and size, so that each file is read once. */
   #ranges: ReadonlyMap<string, readonly FrameRange[]> = new Map();
 
@@ -40,7 +42,18 @@ export class ChainChecker {
     const text = join(settings.directory, name ?? "");
     if (name === undefined) failures.delete(FAILURE_SOURCE);
     else failures.set(FAILURE_SOURCE, explain("backup-diverged", { text }));
-    return this.#findGap(await listEpochFiles(this.#options, epoch));
+    const found = await listEpochFiles(this.#options, epoch);
+    const snapshot = selectByIndex(found, "snap").at(-1);
+    if (snapshot === undefined) return 0;
+    // No new snapshot can supersede one that is ahead of the state.
+    if (snapshot.index > this.#options.state.lastIndex) return 0;
+    if (!(await this.#isIntact(snapshot))) return snapshot.index + 1;
+    return this.#findGap(snapshot, selectByIndex(found, "log"));
+  }
+
+  /** Records that a snapshot has been verified, so that it is read again only if its size changes. */
+  async markIntact(path: string): Promise<void> {
+    this.#intactSnapshot = await this.#identify(path);
   }
 
   /** Sets the epoch's files aside if they have writes that the store lacks. Runs once per term. */
@@ -75,8 +88,7 @@ export class ChainChecker {
     const { raft, state, getMasterKey } = this.#options;
     const master = getMasterKey();
     const commands = await decodeCommands(frame, master ? [master] : []).catch((error: unknown) => {
-      // After a change of the key, only the frame's indexes can be compared.
-      if (error instanceof KvorumError && error.code === "config") return [];
+      if (isWrongKey(error)) return [];
       throw error;
     });
     // A deposed leader would otherwise take the frames of its successor for lost writes.
@@ -90,17 +102,35 @@ export class ChainChecker {
     });
   }
 
-  async #findGap(found: readonly BackupFile[]): Promise<number> {
-    const { files, log } = this.#options.platform;
-    const snapshot = selectByIndex(found, "snap").at(-1);
-    const closed = selectByIndex(found, "log");
-    const open = closed.pop();
-    if (snapshot === undefined || open === undefined || open.index <= snapshot.index) return 0;
+  async #isIntact({ path }: BackupFile): Promise<boolean> {
+    const { platform, getMasterKey } = this.#options;
+    if ((await this.#identify(path)) === this.#intactSnapshot) return true;
+    try {
+      await inspectBackup(platform.files, path, getMasterKey());
+    } catch (error) {
+      crashOnBug(error);
+      if (!isWrongKey(error)) {
+        platform.log.logger.named("backup").warn("The newest snapshot is damaged", { path, error });
+        return false;
+      }
+    }
+    await this.markIntact(path);
+    return true;
+  }
+
+  async #identify(path: string): Promise<string> {
+    return `${path} ${await this.#options.platform.files.size(path)}`;
+  }
+
+  async #findGap(snapshot: BackupFile, logs: readonly BackupFile[]): Promise<number> {
+    const { log } = this.#options.platform;
+    const [closed, open] = [logs.slice(0, -1), logs.at(-1)];
+    if (open === undefined || open.index <= snapshot.index) return 0;
     const first = closed.findLastIndex(({ index }) => index <= snapshot.index);
     const known = new Map<string, readonly FrameRange[]>();
     let end = snapshot.index;
     for (const file of closed.slice(Math.max(0, first))) {
-      const key = `${file.path} ${await files.size(file.path)}`;
+      const key = await this.#identify(file.path);
       const ranges =
         this.#ranges.get(key) ??
         (await this.#readFrames(file)).map(({ after, last }) => ({ after, last }));
@@ -117,4 +147,9 @@ export class ChainChecker {
   async #readFrames({ path }: BackupFile): Promise<readonly Frame[]> {
     return scanFrames((await this.#options.platform.files.read(path)) ?? Buffer.alloc(0)).frames;
   }
+}
+
+/** A file of another server or of an earlier key cannot be checked. */
+function isWrongKey(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === "config";
 }

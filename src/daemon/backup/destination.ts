@@ -1,4 +1,11 @@
-import { DiskSpaceGuard, type FileWriter, getDiskReserveBytes } from "../../lib/platform/index.ts";
+import { decryptBackup, type MasterKey } from "../../cluster/storage/index.ts";
+import {
+  DiskSpaceGuard,
+  type FileSystem,
+  type FileWriter,
+  getDiskReserveBytes,
+} from "../../lib/platform/index.ts";
+import { inspectArchive, readFileChunks } from "../../server/snapshot-archive/index.ts";
 import { type BackupFile, listBackupFiles } from "./names.ts";
 import type { BackupOptions } from "./options.ts";
 
@@ -23,4 +30,14 @@ export async function createBackupFile(options: BackupOptions, path: string): Pr
       space.device === dataDisk?.device ? getSnapshotBytes() + 2 * getDiskReserveBytes(space) : 0,
   });
   return guard.wrap(await files.create(path));
+}
+
+/** Verifies a snapshot file, and returns its index. */
+export async function inspectBackup(
+  files: FileSystem,
+  path: string,
+  master: MasterKey | undefined,
+): Promise<number> {
+  const stored = decryptBackup(readFileChunks(files, path), master ? [master] : []);
+  return (await inspectArchive(stored)).index;
 }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { decryptBackup, encryptBackup, type MasterKey } from "../../cluster/storage/index.ts";
+import { encryptBackup, type MasterKey } from "../../cluster/storage/index.ts";
 import {
   type Counter,
   type Gauge,
@@ -9,9 +9,8 @@ import {
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
-import { inspectArchive, readFileChunks } from "../../server/snapshot-archive/index.ts";
 import type { ChainChecker } from "./chain-checker.ts";
-import { createBackupFile, listEpochFiles } from "./destination.ts";
+import { createBackupFile, inspectBackup, listEpochFiles } from "./destination.ts";
 import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
 import { type BackupFile, formatBackupName, parseBackupName, selectByIndex } from "./names.ts";
 import type { BackupOptions } from "./options.ts";
@@ -147,11 +146,11 @@ export class BackupScheduler {
     const partial = getPath(0) + PARTIAL_SUFFIX;
     try {
       await this.#write(partial, master, signal);
-      const stored = decryptBackup(readFileChunks(files, partial), master ? [master] : []);
-      const { index } = await inspectArchive(stored);
+      const index = await inspectBackup(files, partial, master);
       if (getEpoch() !== epoch) return false;
       const path = getPath(index);
       await files.rename(partial, path);
+      await this.#chain?.markIntact(path);
       this.#logger.info("Saved and verified a backup", { path, index });
       return true;
     } finally {

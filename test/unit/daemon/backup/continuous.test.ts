@@ -224,6 +224,15 @@ describe("continuous backup", () => {
     assert.deepEqual(store.list("snap"), snapshots);
   });
 
+  it("replaces a snapshot that is cut short", async (t) => {
+    const store = await createStore(t);
+    await store.serveTerm("a");
+    truncateSync(store.list("snap")[0] ?? "", 100);
+    await assert.rejects(store.build(), /no intact snapshot/);
+    await store.check();
+    assert.equal(await store.build(), "a");
+  });
+
   for (const written of ["a", "axyz"])
     it(`sets aside the writes that a store from old disks lacks: ${written}`, async (t) => {
       const original = await createStore(t);

@@ -127,7 +127,10 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
           unguarded.push(`${method}: ${response.slice(0, 200)}`);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        if (error.code !== "permission-denied" && !/denied by ACLs/.test(error.message))
+        // The random ID of a checkpoint takes the place of a token.
+        const refusal =
+          method === "Status.CheckReplica" ? /missed the checkpoint/ : /denied by ACLs/;
+        if (error.code !== "permission-denied" && !refusal.test(error.message))
           unguarded.push(`${method}: ${error.message}`);
       }
     }

@@ -21,6 +21,7 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Status.Peers",
   "Status.Server",
   "Status.Pledge",
+  "Status.ReplicaVerdict",
 ]);
 
 /** Builds a request that is valid for any method, because servers ignore unknown fields. */
@@ -179,6 +180,7 @@ export function buildRpcSample(
       writes: [],
     }),
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
+    ...(method.includes("Replica") && { logIndex: 0, tables: [], hasMajority: true }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
     ...(method === "Internal.Overview" && { service: "", workloads: true }),
     ...(method === "Changes.Read" && {

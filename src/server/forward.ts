@@ -5,6 +5,7 @@ import {
   KvorumError,
   LEADER_OVERLOADED_DETAIL,
   NoLeaderError,
+  UPGRADE_REQUIRED_DETAIL,
 } from "../lib/util/errors.ts";
 import type { NodeId } from "../lib/util/ids.ts";
 import { CallCancellation, createCancelledError } from "./cancel.ts";
@@ -205,6 +206,8 @@ export class LeaderForwarder {
  * missing leader, which tells callers that nothing was applied and that they may try again later.
  */
 function createHoldTimeoutError(lastError: unknown): NoLeaderError {
+  if (lastError instanceof KvorumError && lastError.detail === UPGRADE_REQUIRED_DETAIL)
+    return new NoLeaderError(lastError.message);
   return lastError instanceof KvorumError && lastError.detail === LEADER_OVERLOADED_DETAIL
     ? new NoLeaderError("The leader has too many pending writes. Retry later, or write less")
     : new NoLeaderError();

@@ -71,6 +71,9 @@ export class KvorumError extends Error {
 /** The `detail` of an `unavailable` error from a leader whose proposal queue is full. */
 export const LEADER_OVERLOADED_DETAIL = "leader-overloaded";
 
+/** The detail of an `unavailable` error for a feature that one of the servers lacks. */
+export const UPGRADE_REQUIRED_DETAIL = "upgrade-required";
+
 /** The detail of a `no-leader` error from a server that does not handle any calls yet. */
 export const SERVER_STARTING_DETAIL = "server-starting";
 

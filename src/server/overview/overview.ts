@@ -217,7 +217,7 @@ async function inspectCluster(
   const quorum = getQuorum(context, evidence);
   const slices = new TimeSlicer(context.platform.clock);
   const view = context.state.freeze();
-  const failing = await slices.drive(listFailingChecks(view, canRead));
+  const failing = omitReturnedAgents(context, await slices.drive(listFailingChecks(view, canRead)));
   const { agents, unattended } = await slices.drive(
     listAgentNodes(context, view, { scheduled: scheduled.nodes, failing, canRead }),
   );
@@ -376,6 +376,17 @@ function* visitRows<Row>(
     from = scan.next;
     yield;
   }
+}
+
+/** Without a leader, nothing records in the catalog that gossip reaches an agent again. */
+function omitReturnedAgents(
+  { raft, members }: ServerContext,
+  failing: readonly Check[],
+): readonly Check[] {
+  if (raft.status().leader !== undefined) return failing;
+  const alive = members.members().filter(({ status }) => status === "alive");
+  const names = new Set(alive.map(({ name }) => name));
+  return failing.filter(({ checkId, node }) => checkId !== SERF_CHECK_ID || !names.has(node));
 }
 
 /** Returns the failing checks that the token may read, critical ones first. */

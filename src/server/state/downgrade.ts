@@ -1,4 +1,4 @@
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, UPGRADE_REQUIRED_DETAIL } from "../../lib/util/errors.ts";
 import { FIELD_VERSIONS, type FieldVersion } from "./field-versions.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -12,6 +12,7 @@ export function createUpgradeRequiredError(feature: string): KvorumError {
     "unavailable",
     `Cannot use ${feature}: a server of this cluster runs an older version of Kvorum or has not reported its version. ` +
       "Upgrade or remove that server, then try again",
+    { detail: UPGRADE_REQUIRED_DETAIL },
   );
 }
 

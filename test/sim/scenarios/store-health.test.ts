@@ -76,6 +76,20 @@ describe("the store's health [slow]", () => {
       await expectStatus(world, leader, 1);
     }));
 
+  it("does not call a running agent down because no leader can record its return", () =>
+    runScenario({ seed: 1, servers: 3, clients: 1 }, async (world) => {
+      const { leader, first, second } = listServers(world);
+      const client = world.getAgent(3);
+      await expectStatus(world, leader, 1);
+      client.crash(false);
+      await expectStatus(world, leader, 1, `node-down ${client.name}`);
+      for (const server of [first, second]) server.crash(false);
+      client.start();
+      const unhealthy = [first, second].map(({ name }) => `server-unhealthy ${name}`);
+      await expectStatus(world, leader, 0, "no-leader", ...unhealthy);
+      for (const server of [first, second]) server.start();
+    }));
+
   it("is unknown while a new leader has no evidence about a server", () =>
     run(async (world, api) => {
       const { first, second } = listServers(world);

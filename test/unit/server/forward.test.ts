@@ -8,6 +8,7 @@ import { asNodeId, asTerm } from "../../../src/lib/util/ids.ts";
 import { CallCancellation } from "../../../src/server/cancel.ts";
 import { LeaderForwarder } from "../../../src/server/forward.ts";
 import { LeadershipTracker } from "../../../src/server/leadership.ts";
+import { createUpgradeRequiredError } from "../../../src/server/state/index.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const A = { id: asNodeId("a"), address: "a:1" };
@@ -90,6 +91,16 @@ describe("Forwarder", () => {
       code: "no-leader",
       message: /too many pending writes/,
     });
+    await follower.advanceTo(7_000);
+    await failed;
+  });
+
+  it("reports that a server must be upgraded, rather than a missing leader", async () => {
+    const follower = new Follower(A);
+    const { call } = createCall(false, {
+      a: () => Promise.reject(createUpgradeRequiredError("x")),
+    });
+    const failed = assert.rejects(follower.forwarder.run(call), /runs an older version/);
     await follower.advanceTo(7_000);
     await failed;
   });

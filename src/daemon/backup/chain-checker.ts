@@ -1,5 +1,6 @@
 import { basename, join } from "node:path";
 import type { RaftNode } from "../../cluster/raft/index.ts";
+import type { MasterKey } from "../../cluster/storage/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
@@ -21,7 +22,7 @@ export interface ChainCheckerOptions extends BackupOptions, LogSource {
 export class ChainChecker {
   readonly #options: ChainCheckerOptions;
   #comparison: { readonly key: string; readonly done: Promise<void> } | undefined;
-  #intactSnapshot = "";
+  #verified: { readonly id: string; readonly master: MasterKey | undefined } | undefined;
   /** The frames of the closed log files, by path and size, so that each file is read once. */
   #ranges: ReadonlyMap<string, readonly FrameRange[]> = new Map();
 
@@ -47,13 +48,13 @@ export class ChainChecker {
     if (snapshot === undefined) return 0;
     // No new snapshot can supersede one that is ahead of the state.
     if (snapshot.index > this.#options.state.lastIndex) return 0;
-    if (!(await this.#isIntact(snapshot))) return snapshot.index + 1;
+    if (!(await this.#isUsable(snapshot))) return snapshot.index + 1;
     return this.#findGap(snapshot, selectByIndex(found, "log"));
   }
 
-  /** Records that a snapshot has been verified, so that it is read again only if its size changes. */
-  async markIntact(path: string): Promise<void> {
-    this.#intactSnapshot = await this.#identify(path);
+  /** Records a verified snapshot, which is read again only if its size or the key changes. */
+  async markVerified(path: string, master: MasterKey | undefined): Promise<void> {
+    this.#verified = { id: await this.#identify(path), master };
   }
 
   /** Sets the epoch's files aside if they have writes that the store lacks. Runs once per term. */
@@ -102,20 +103,20 @@ export class ChainChecker {
     });
   }
 
-  async #isIntact({ path }: BackupFile): Promise<boolean> {
+  /** Reports whether the current key can restore a snapshot. */
+  async #isUsable({ path }: BackupFile): Promise<boolean> {
     const { platform, getMasterKey } = this.#options;
-    if ((await this.#identify(path)) === this.#intactSnapshot) return true;
+    const [id, master] = [await this.#identify(path), getMasterKey()];
+    if (id === this.#verified?.id && master === this.#verified.master) return true;
     try {
-      await inspectBackup(platform.files, path, getMasterKey());
+      await inspectBackup(platform.files, path, master);
+      this.#verified = { id, master };
+      return true;
     } catch (error) {
       crashOnBug(error);
-      if (!isWrongKey(error)) {
-        platform.log.logger.named("backup").warn("The newest snapshot is damaged", { path, error });
-        return false;
-      }
+      platform.log.logger.named("backup").warn("Cannot read the newest snapshot", { path, error });
+      return false;
     }
-    await this.markIntact(path);
-    return true;
   }
 
   async #identify(path: string): Promise<string> {

@@ -150,7 +150,7 @@ export class BackupScheduler {
       if (getEpoch() !== epoch) return false;
       const path = getPath(index);
       await files.rename(partial, path);
-      await this.#chain?.markIntact(path);
+      await this.#chain?.markVerified(path, master);
       this.#logger.info("Saved and verified a backup", { path, index });
       return true;
     } finally {

@@ -37,6 +37,7 @@ async function createStore(t: TestContext, sharedDirectory?: string) {
     now: Date.parse("2030-01-01T00:00:00Z"),
     compactedTo: 0,
     term: 0,
+    master,
     disk: Promise.resolve(),
   };
   const time = () => control.now;
@@ -61,7 +62,7 @@ async function createStore(t: TestContext, sharedDirectory?: string) {
     getSnapshotBytes: () => 0,
     getEpoch: () => state.epoch,
     isLeader: () => true,
-    getMasterKey: () => master,
+    getMasterKey: () => control.master,
     saveSnapshot: async () => {
       const content = Buffer.concat([...state.snapshot().chunks()]);
       return writeArchive({
@@ -126,8 +127,15 @@ async function createStore(t: TestContext, sharedDirectory?: string) {
     },
     build: async (at: BackupPoint = {}, epoch = "", from = directory) =>
       listKeys(
-        (await buildFromBackups({ files, directories: [from], masters: [master], epoch, at }))
-          .state,
+        (
+          await buildFromBackups({
+            files,
+            directories: [from],
+            masters: [control.master],
+            epoch,
+            at,
+          })
+        ).state,
       ).join(""),
   };
 }
@@ -231,6 +239,16 @@ describe("continuous backup", () => {
     await assert.rejects(store.build(), /no intact snapshot/);
     await store.check();
     assert.equal(await store.build(), "a");
+  });
+
+  it("needs only the new key after a rotation", async (t) => {
+    const store = await createStore(t);
+    await store.lead("a");
+    store.control.master = createSecretKey(randomBytes(32));
+    await store.check();
+    store.write("b");
+    await store.untilSaved();
+    assert.equal(await store.build(), "ab");
   });
 
   for (const written of ["a", "axyz"])

@@ -6,7 +6,7 @@ import { oldProgram } from "../../support/old-builds.ts";
 import { removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
-describe("the library's helpers", { concurrency: true }, () => {
+describe("the library's helpers", { concurrency: 2 }, () => {
   it("serve the last known instances, and recover when the agent returns empty", async () => {
     await using cluster = await Cluster.form({ servers: 1 });
     const server = await cluster.leader();

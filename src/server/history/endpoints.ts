@@ -67,7 +67,8 @@ async function readPast<Row>(
   const authorizer = access.tokens.authorizer(request.options.token);
   const isVisible = (key: string): boolean => authorizer.allows("key", key, "read");
   const showsRecentValues = settings.journalValues !== false;
-  const past = new PastKeys(state, { ...request, isVisible, showsRecentValues });
+  const isHiddenTree = (prefix: string): boolean => !authorizer.allowsAnyReadUnder("key", prefix);
+  const past = new PastKeys(state, { ...request, isVisible, isHiddenTree, showsRecentValues });
   const slicer = new TimeSlicer(platform.clock, { kind: "rpc", name: "History" });
   const rows = await slicer.drive(read(past, isVisible), "history");
   const pages = splitBySize(rows);
@@ -171,6 +172,8 @@ export async function purge(
 
 interface PastKeysOptions extends KeySelection {
   readonly isVisible: (key: string) => boolean;
+  /** The purge of a prefix without any visible key must not affect the result. */
+  readonly isHiddenTree?: (prefix: string) => boolean;
   /** Whether values from the change log may be shown. */
   readonly showsRecentValues: boolean;
 }
@@ -255,7 +258,7 @@ export class PastKeys {
   /** Undoes a change of the selected keys, and returns the number of entries that it put back. */
   *#undo({ action, key, before }: UndoRecord): Generator<void, number> {
     if (action === "purge" && this.#isSelected(key)) this.purged.push({ key, recurse: false });
-    if (action === "purge-tree" && this.#isKnown(key, true))
+    if (action === "purge-tree" && this.#isKnown(key, true) && !this.#options.isHiddenTree?.(key))
       this.purged.push({ key, recurse: true });
     if (action !== "delete-tree" && this.#isKnown(key)) this.#keys.delete(key);
     let count = 0;
@@ -281,7 +284,8 @@ export class PastKeys {
   /** Returns whether all selected keys are unknown before an event. */
   #isStart({ action, key }: KeyEvent): boolean {
     if (action === "purge") return !this.#options.recurse && key === this.#options.key;
-    return action === "start" || (action === "purge-tree" && this.#options.key.startsWith(key));
+    if (action !== "purge-tree") return action === "start";
+    return this.#options.key.startsWith(key) && !this.#options.isHiddenTree?.(key);
   }
 }
 

@@ -280,7 +280,14 @@ describe("the read paths of a restricted token [slow]", () => {
         assert.doesNotMatch((await request(sample, tokens.amber)).text, /cobalt/);
       }
       const rows: { PurgedBase64?: string }[] = await read(entries, tokens.amber, "partial");
-      assert.deepEqual(rows.flatMap((row) => row.PurgedBase64 ?? []).map(atob), [prefix]);
+      assert.deepEqual(
+        rows.flatMap((row) => row.PurgedBase64 ?? []),
+        [],
+      );
+      for (const guess of ["é-cob", "é-cobalt/a", "é-other"]) {
+        const sample = `kv-history/entries/${prefix}${guess}?recurse&at=${index}`;
+        assert.deepEqual(await read(sample, tokens.amber), []);
+      }
     }
   });
 });

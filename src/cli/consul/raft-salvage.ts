@@ -48,7 +48,9 @@ function formatReport(report: SalvageReport, path: string): string[] {
       lines.length === 0 ? [] : [`${title}:`, ...lines.map((line) => `    ${line}`)],
     ),
     `Saved ${state.tables.kv.rows.size} keys at index ${state.lastIndex} to ${path}`,
-    ...(isComplete(report) ? ["No acknowledged write is missing."] : []),
+    isComplete(report)
+      ? "No acknowledged write is missing."
+      : "A backup may be more complete. Compare this with the result of `kvorum snapshot build`.",
     "To continue from it, pass it to `kvorum operator raft recover -snapshot` on one server.",
   ];
 }

@@ -6,6 +6,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import { inspectBackup, listEpochFiles } from "./destination.ts";
 import { decodeCommands, type Frame, type FrameRange, scanFrames } from "./frames.ts";
+import { CLOSED_FILE_REREAD_MS, OPEN_FILE_REREAD_MS } from "./limits.ts";
 import type { LogSource } from "./log-tail.ts";
 import { type BackupFile, selectByIndex } from "./names.ts";
 import type { BackupOptions } from "./options.ts";
@@ -23,7 +24,7 @@ export class ChainChecker {
   readonly #options: ChainCheckerOptions;
   #comparison: { readonly key: string; readonly done: Promise<void> } | undefined;
   #verified: { readonly id: string; readonly master: MasterKey | undefined } | undefined;
-  /** The frames of the closed log files, by path and size, so that each file is read once. */
+  /** The frames of the log files, by the result of `#identify`. */
   #ranges: ReadonlyMap<string, readonly FrameRange[]> = new Map();
 
   constructor(options: ChainCheckerOptions) {
@@ -52,7 +53,7 @@ export class ChainChecker {
     return this.#findGap(snapshot, selectByIndex(found, "log"));
   }
 
-  /** Records a verified snapshot, which is read again only if its size or the key changes. */
+  /** Records a snapshot that has just been verified, so that the next check does not read it. */
   async markVerified(path: string, master: MasterKey | undefined): Promise<void> {
     this.#verified = { id: await this.#identify(path), master };
   }
@@ -119,30 +120,31 @@ export class ChainChecker {
     }
   }
 
-  async #identify(path: string): Promise<string> {
-    return `${path} ${await this.#options.platform.files.size(path)}`;
+  /** Returns a text that changes when a file is due to be read again. */
+  async #identify(path: string, isOpen = false): Promise<string> {
+    const { files, clock } = this.#options.platform;
+    const period = Math.floor(clock.now() / (isOpen ? OPEN_FILE_REREAD_MS : CLOSED_FILE_REREAD_MS));
+    return `${path} ${period} ${isOpen ? "open" : await files.size(path)}`;
   }
 
   async #findGap(snapshot: BackupFile, logs: readonly BackupFile[]): Promise<number> {
-    const { log } = this.#options.platform;
-    const [closed, open] = [logs.slice(0, -1), logs.at(-1)];
-    if (open === undefined || open.index <= snapshot.index) return 0;
-    const first = closed.findLastIndex(({ index }) => index <= snapshot.index);
+    const { platform, state } = this.#options;
+    const first = logs.findLastIndex(({ index }) => index <= snapshot.index);
     const known = new Map<string, readonly FrameRange[]>();
-    let end = snapshot.index;
-    for (const file of closed.slice(Math.max(0, first))) {
-      const key = await this.#identify(file.path);
+    let [reached, end] = [snapshot.index, 0];
+    for (const file of logs.slice(Math.max(0, first))) {
+      const id = await this.#identify(file.path, file === logs.at(-1));
       const ranges =
-        this.#ranges.get(key) ??
+        this.#ranges.get(id) ??
         (await this.#readFrames(file)).map(({ after, last }) => ({ after, last }));
-      known.set(key, ranges);
-      for (const { after, last } of ranges) if (after <= end) end = Math.max(end, last);
+      known.set(id, ranges);
+      for (const { after, last } of ranges) if (after <= reached) reached = Math.max(reached, last);
+      end = Math.max(end, ranges.at(-1)?.last ?? file.index);
     }
     this.#ranges = known;
-    // No snapshot can bridge a gap that ends after the state.
-    if (end >= open.index || open.index > this.#options.state.lastIndex) return 0;
-    log.logger.named("backup").warn("The backup has a gap; saving a snapshot", { after: end });
-    return open.index;
+    if (reached >= end || end > state.lastIndex) return 0;
+    platform.log.logger.named("backup").warn("The backup has a gap", { after: reached });
+    return end;
   }
 
   async #readFrames({ path }: BackupFile): Promise<readonly Frame[]> {

@@ -15,3 +15,7 @@ export const MAX_UNARCHIVED_BYTES = 64 * 1024 * 1024;
 export const FRAME_TARGET_BYTES = 512 * 1024;
 /** Size at which a log file ends. A new leader reads the last one to find its end. */
 export const LOG_FILE_TARGET_BYTES = 16 * 1024 * 1024;
+/** How often the leader rereads the log file that it writes. */
+export const OPEN_FILE_REREAD_MS = 60_000;
+/** How often it rereads the other files that lead to the latest write. */
+export const CLOSED_FILE_REREAD_MS = 15 * 60_000;

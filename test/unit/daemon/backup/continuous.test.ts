@@ -251,6 +251,17 @@ describe("continuous backup", () => {
     assert.equal(await store.build(), "ab");
   });
 
+  it("bridges damage in the file that it is writing", async (t) => {
+    const store = await createStore(t);
+    await store.lead("a", "b", "c");
+    await store.check();
+    flipBit(store.list("log")[0] ?? "");
+    await assert.rejects(store.build(), /missing or damaged/);
+    store.control.now += 60_000;
+    await store.check();
+    assert.equal(await store.build(), "abc");
+  });
+
   for (const written of ["a", "axyz"])
     it(`sets aside the writes that a store from old disks lacks: ${written}`, async (t) => {
       const original = await createStore(t);

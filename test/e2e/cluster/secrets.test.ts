@@ -183,8 +183,10 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
     );
     for (const path of ["nodes", "services/web/logs?stdout=1"])
       assert.match(await send("GET", `/v1/engine/${path}`, undefined, {}), /needs to be unlocked/);
+    // Without this header, the test would count as the machine's administrator.
+    const proxied = { "X-Forwarded-For": "192.0.2.1" };
     assert.match(
-      await send("POST", "/v1/engine/swarm/leave?force=1", undefined, {}),
+      await send("POST", "/v1/engine/swarm/leave?force=1", undefined, proxied),
       /Permission denied/,
     );
     assert.notEqual(await send("GET", "/v1/kv/kept?raw"), "still there");

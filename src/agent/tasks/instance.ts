@@ -1,4 +1,4 @@
-import { getTaskView, type Labels } from "../../model/workload/index.ts";
+import { getTaskView, type Labels, parseRoutesFromLabels } from "../../model/workload/index.ts";
 import type { TaskAssignment, TaskInstance, TaskRuntimeInfo } from "./interfaces.ts";
 
 /** Prefix of the internal labels that Docker's tools put on services. */
@@ -6,19 +6,22 @@ const DOCKER_LABEL_PREFIX = "com.docker.";
 
 /**
  * Builds the catalog entry for a running task. It uses the node's address and the first host port
- * if there is one, and otherwise the task's own address and its first target or container port.
+ * if there is one, and otherwise the task's own address and the first port that is published,
+ * declared by a container, named by a route or exposed by the image.
  */
 export function toTaskInstance(
   { task }: TaskAssignment,
-  { ports, address, hasHealthCheck }: TaskRuntimeInfo,
+  { ports, address, exposedPort, hasHealthCheck }: TaskRuntimeInfo,
 ): TaskInstance {
   const [hostPort] = ports;
   const { main, containers } = getTaskView(task.spec);
   const regular = containers.filter(({ role }) => role === "regular");
   const [containerPort] = regular.flatMap(({ spec }) => spec.Ports ?? []);
+  const [route] = parseRoutesFromLabels(task.serviceLabels);
+  const ownPort = task.ports[0]?.TargetPort ?? containerPort?.Port ?? route?.port ?? exposedPort;
   const endpoint =
     hostPort === undefined
-      ? { address, port: task.ports[0]?.TargetPort ?? containerPort?.Port ?? 0 }
+      ? { address, port: ownPort ?? 0 }
       : { address: "", port: hostPort.PublishedPort ?? 0 };
   const all = Object.fromEntries(
     ports.map(({ TargetPort, PublishedPort }) => [`port-${TargetPort}`, String(PublishedPort)]),

@@ -206,6 +206,8 @@ export interface TaskRuntimeInfo {
   readonly ports: readonly PortConfig[];
   /** The address at which this node reaches the task, or empty if it uses the node's address. */
   readonly address: string;
+  /** The lowest TCP port that the container or its image exposes. */
+  readonly exposedPort?: number | undefined;
   readonly hasHealthCheck: boolean;
   readonly outOfMemory?: boolean;
 }

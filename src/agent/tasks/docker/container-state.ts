@@ -69,12 +69,21 @@ export function parseContainerState(container: JsonObject): ContainerState {
       exitCode,
       ports: parsePortBindings(getObjectField(network, "Ports")),
       address: addresses[0] ?? "",
+      ...findExposedPort(getObjectField(container, "Config")),
       hasHealthCheck: health !== "none",
       // The engine also sets `OOMKilled` if the kernel killed only a child process, so check the
       // exit code too.
       outOfMemory: state["OOMKilled"] === true && exitCode !== 0,
     },
   };
+}
+
+function findExposedPort(config: JsonObject): Pick<TaskRuntimeInfo, "exposedPort"> {
+  const [exposedPort] = Object.keys(getObjectField(config, "ExposedPorts"))
+    .filter((name) => /^\d+(\/tcp)?$/.test(name))
+    .map((name) => Number.parseInt(name, 10))
+    .sort((a, b) => a - b);
+  return exposedPort === undefined ? {} : { exposedPort };
 }
 
 function getHealthOutput({ Log: log }: JsonObject): string {

@@ -71,6 +71,7 @@ export class ContainerSupervisor {
   readonly spec: ContainerSpec;
   /** The process ID of the current run, if this agent started it. */
   pid = 0;
+  exposedPort: number | undefined;
   readonly #host: ContainerSupervisorDeps;
   #status: ContainerStatus;
   #shortRuns = 0;
@@ -184,6 +185,7 @@ export class ContainerSupervisor {
         return await this.#finishRun(await this.#explain(exit), restart);
       }
       this.pid = info.pid;
+      this.exposedPort = info.exposedPort;
       this.#setRunning(info);
     } catch (error) {
       crashOnBug(error);

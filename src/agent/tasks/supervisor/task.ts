@@ -422,6 +422,7 @@ export class TaskSupervisor implements TaskLifecycle {
       exitCode,
       ports: this.#sandbox.ports,
       address: this.#sandbox.address,
+      exposedPort: main?.exposedPort,
       hasHealthCheck: true,
     };
   }

@@ -6,7 +6,7 @@ import type { FileSystem, Logger, Platform } from "../../../lib/platform/index.t
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { createEndpointZone, DnsProxySupervisor } from "../../dns-proxy/index.ts";
-import type { RunningClient, RunningServer } from "../../roles/index.ts";
+import { type RunningClient, type RunningServer, withDefaultToken } from "../../roles/index.ts";
 import type { RunTasksOptions } from "./task-runner.ts";
 
 /**
@@ -40,7 +40,8 @@ export async function startContainerDns(
   scope: Scope,
   { agent, overlay, traffic, environment, dataDir, platform, logger }: ContainerDnsOptions,
 ): Promise<readonly string[] | undefined> {
-  const { config, ownBackend: backend } = agent;
+  const { config, tokens } = agent;
+  const backend = withDefaultToken(agent.backend, () => tokens.forDns);
   const { domain, altDomain, translateWanAddrs } = config.dns;
   const servers = await readNameServers(platform.files);
   const reachable = servers.filter((server) => !isLoopback(server));
@@ -66,6 +67,8 @@ export async function startContainerDns(
     backend,
     platform,
   };
+  let server: DnsServer | undefined;
+  scope.use(tokens.onChange(() => server?.clearCache()));
   const supervisor =
     environment.isStandalone !== true || dataDir === ""
       ? undefined
@@ -87,16 +90,17 @@ export async function startContainerDns(
     // The takeover needs the node's assignments, which are read only after this function returns.
     scope.spawn("DNS for containers", async (signal) => {
       await supervisor.waitForTakeover(signal);
-      await using server = signal.aborted ? undefined : await tryStartServer(options, logger);
+      await using started = signal.aborted ? undefined : await tryStartServer(options, logger);
+      server = started;
       if (server !== undefined) await supervisor.run(server, signal);
     });
     return reachable;
   }
-  const server = await tryStartServer(options, logger);
-  if (server === undefined) return undefined;
-  scope.use(server);
+  const started = await tryStartServer(options, logger);
+  if (started === undefined) return undefined;
+  server = scope.use(started);
   if (supervisor !== undefined)
-    scope.spawn("DNS for containers", (signal) => supervisor.run(server, signal));
+    scope.spawn("DNS for containers", (signal) => supervisor.run(started, signal));
   return reachable;
 }
 

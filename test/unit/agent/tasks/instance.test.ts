@@ -39,6 +39,14 @@ describe("catalog entry of a running task", () => {
     assert.deepEqual([one.address, one.port], ["10.0.1.5", 80]);
   });
 
+  it("uses a route's port, or else the lowest exposed TCP port, if it publishes none", () => {
+    const ExposedPorts = { "53/udp": {}, "10000/tcp": {}, "5432/tcp": {} };
+    const { info } = parseContainerState({ Config: { ExposedPorts } });
+    const routed = task({}, { serviceLabels: { "kvorum.route": "shop.example.com:8080" } });
+    assert.equal(toTaskInstance({ task: routed, assigned }, info).port, 8080);
+    assert.equal(toTaskInstance({ task: task({}), assigned }, info).port, 5432);
+  });
+
   it("converts service and container labels to tags, except Docker's internal ones", () => {
     const labels = { "traefik.enable": "true", "com.docker.stack.namespace": "shop" };
     const row = task({ Labels: { blue: "", "traefik.enable": "true" } }, { serviceLabels: labels });

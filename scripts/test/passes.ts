@@ -40,7 +40,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
         "cluster",
         `autoscale compose crash-reports endpoint-addresses events firewall-repair kubernetes-api
         node-capabilities overlay-repair proxy-process services-run task-streams tasks-in-catalog
-        usage`,
+        usage workload-keys`,
       ),
       ...listFiles(
         "host",

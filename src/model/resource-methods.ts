@@ -20,6 +20,7 @@ import { defineMethod, returns } from "./method.ts";
 import { KUBERNETES_READ, LEADER_QUERY, WRITE } from "./method-classes.ts";
 import { listIn } from "./page-formats.ts";
 import type { ResourceChange, ResourceRow } from "./resources.ts";
+import type { KeyAccess } from "./workload/spec.ts";
 
 /** Selects objects of one kind. An empty namespace or name selects all. */
 export interface ResourceTarget {
@@ -46,6 +47,8 @@ export interface ObjectWritePrivileges {
   readonly isOperator: boolean;
   /** Reports whether the token may add instances to a service of the catalog. */
   canRegister(service: string): boolean;
+  /** Describes a part of the access that the token lacks. Absent if it can have none. */
+  findMissingKeyAccess?(access: KeyAccess): string | undefined;
   /** The caller's identity. It is absent unless RBAC applies to the caller. */
   readonly user?: { readonly username: string; readonly groups: readonly string[] };
 }

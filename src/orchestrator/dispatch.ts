@@ -16,14 +16,15 @@ import type {
   OrchestratorHandler,
   OrchestratorMethod,
 } from "../server/index.ts";
+import type { PrivilegeCheck } from "./control/index.ts";
 import type { LeaderQuerySources } from "./queries/context.ts";
 import { handleQuery } from "./queries/handlers.ts";
 
-/** Runs a control method. `checkHost` throws to deny a write that grants host privileges. */
+/** Runs a control method. `checkPrivilege` throws to deny a write that grants a privilege. */
 export type ControlRunner = <M extends ControlMethod>(
   method: M,
   request: ControlRequest<M>,
-  checkHost?: () => void,
+  checkPrivilege?: PrivilegeCheck,
 ) => Promise<ControlResult<ControlResponseValue<M>>>;
 
 type LeaderSources = LeaderQuerySources & { readonly control: ControlRunner };
@@ -36,7 +37,7 @@ export type EngineAdapterFactory = (
   leader: LeaderSources,
 ) => (
   request: EngineRequest,
-  checkHost?: () => void,
+  checkPrivilege?: PrivilegeCheck,
   openChunks?: ChunkStreamOpener,
 ) => Promise<EngineResponse>;
 
@@ -61,8 +62,8 @@ export function createDispatcher<Methods extends OrchestratorMethod>(
   ): Promise<unknown> => {
     if (method in QUERY_METHODS) return handleQuery(leader, method as WorkloadQueryMethod, request);
     if (method in CONTROL_METHODS)
-      return leader.control(method as ControlMethod, request, () =>
-        call.access.checkHost(request.options.token),
+      return leader.control(method as ControlMethod, request, (needed) =>
+        call.access.checkPrivilege(request.options.token, needed),
       );
     return handlers[method as keyof typeof handlers](request as never, call);
   };

@@ -45,7 +45,7 @@ import { SpareCopyPlanner } from "./spare-copies.ts";
 import { StaleNodeFinder } from "./stale-nodes.ts";
 import { startAcme } from "./start-acme.ts";
 import { openLocalStream, StreamRelay } from "./streams/relay.ts";
-import { resolveStreamTarget } from "./streams/target.ts";
+import { authorizeStream } from "./streams/target.ts";
 import { VolumeTransferManager } from "./transfers/manager.ts";
 import { judgeUnhealthyTask } from "./unhealthy-tasks.ts";
 import { findUnusedImages } from "./unused-images.ts";
@@ -135,17 +135,23 @@ export function createOrchestrator(
   const askSenders = (nodeIds: readonly string[]): void =>
     context.fireEvent(DELIVERY_REQUEST_EVENT, Buffer.from(nodeIds.join()));
   const locate = (name: string) => deliveries.locate(context.view(), name, askSenders);
-  const control: ControlRunner = async (method, request, checkHost) => {
+  const control: ControlRunner = async (method, request, checkPrivilege) => {
     requireReady();
     const error = await checkDeliveries(context, request as CheckedRequest, locate);
     if (error) return { error };
     const queued = { caller: getCaller(request) };
-    return requests.run(queued, () => handleControlRequest(context, method, request, checkHost));
+    return requests.run(queued, () =>
+      handleControlRequest(context, method, request, checkPrivilege),
+    );
   };
   const leader = { ...sources, control };
   const dispatch = createDispatcher<OrchestratorMethod>(leader, {
     "Swarm.Request": ({ request, options }, { access, openChunks }) =>
-      createEngineAdapter(leader)(request, () => access.checkHost(options.token), openChunks),
+      createEngineAdapter(leader)(
+        request,
+        (needed) => access.checkPrivilege(options.token, needed),
+        openChunks,
+      ),
     "Swarm.Admit": ({ admission }) => admissions.submit(admission),
     "Swarm.Report": async ({ report }) => {
       await deleteRemovedVolumes(context, report);
@@ -165,17 +171,10 @@ export function createOrchestrator(
     "Swarm.Policies": (request) => requireStarted(policies).changes(request),
     "Swarm.StaleNodes": (request) => requireStarted(staleNodes).list(request),
     "Swarm.Retire": (request) => traffic.retire(request),
-    "Stream.Open": ({ request, options }, { access }) => {
-      const checkStream = access.createStreamCheck(options.token, request);
-      const checkHost = (): void => access.checkHostTask(options.token);
-      const { nodeId, needsHostAccess } = resolveStreamTarget(context.view(), request, checkHost);
-      return relay.open(nodeId, request, {
-        wakeNode: () => context.fireEvent(TASK_STREAM_REQUEST_EVENT, Buffer.from(nodeId)),
-        checkAccess() {
-          checkStream();
-          if (needsHostAccess) checkHost();
-        },
-      });
+    "Stream.Open": ({ request, options: { token } }, { access }) => {
+      const { nodeId, checkAccess } = authorizeStream(context.view(), request, access, token);
+      const wakeNode = () => context.fireEvent(TASK_STREAM_REQUEST_EVENT, Buffer.from(nodeId));
+      return relay.open(nodeId, request, { wakeNode, checkAccess });
     },
     "Stream.Accept": ({ nodeId }) => relay.accept(nodeId),
     "Stream.Send": ({ key, frames }) => relay.send(key, frames),

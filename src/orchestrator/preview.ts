@@ -32,9 +32,9 @@ export function createPreview(
 ): OrchestratorHandler<PreviewMethod> {
   return (method, request, call) => {
     const { options } = request;
-    const control: ControlRunner = async (name, fields, checkHost) => {
+    const control: ControlRunner = async (name, fields, checkPrivilege) => {
       const result = await tryWithoutWriting(context, (trial) =>
-        handleControlRequest(trial, name, fields, checkHost),
+        handleControlRequest(trial, name, fields, checkPrivilege),
       );
       // The casts are safe because a control request is the method's request without its options.
       return (
@@ -55,7 +55,11 @@ export function createPreview(
           : undefined;
         const described = { ...context, view: () => buildView(context, descriptions) };
         const handle = createEngineAdapter({ ...leader, context: described });
-        return handle(request, () => access.checkHost(options.token), openChunks);
+        return handle(
+          request,
+          (needed) => access.checkPrivilege(options.token, needed),
+          openChunks,
+        );
       },
     });
     return dispatch(method, request, call);

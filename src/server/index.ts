@@ -2,6 +2,12 @@ export type {
   KubernetesAuthority,
   KubernetesCaller,
 } from "./access/kubernetes/authority.ts";
+export {
+  findApprovedKeyAccess,
+  generateTaskKey,
+  KEY_APPROVAL_ANNOTATION,
+  signKeyApproval,
+} from "./access/task-signatures.ts";
 export type { ServerAclSettings } from "./access/tokens.ts";
 export type { AuthMethodService, LoginIdentity } from "./auth-method-service.ts";
 export { CommandTimers } from "./command-timers.ts";

@@ -37,7 +37,11 @@ export interface OrchestratorCall {
   /** The ACL checks that depend on the objects that the call reads or writes. */
   readonly access: Pick<
     AclEnforcer,
-    "checkHost" | "checkHostTask" | "createStreamCheck" | "getWritePrivileges" | "getPrivileges"
+    | "checkPrivilege"
+    | "checkHostTask"
+    | "createStreamCheck"
+    | "getWritePrivileges"
+    | "getPrivileges"
   >;
   /** Set if the caller accepts a response in pages. */
   readonly openChunks?: ChunkStreamOpener | undefined;

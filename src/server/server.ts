@@ -334,7 +334,7 @@ class Dispatcher {
         if (raft.fault?.kind === "replaced" && !isLocalMethod(method))
           return Promise.reject(createReplacedError());
         const request = normalizeUuids(method, raw);
-        const preparation = access.settings.enabled
+        const preparation = access.appliesTo(request)
           ? this.#prepareToken(method, request)
           : undefined;
         if (preparation !== undefined) {
@@ -526,7 +526,7 @@ class Dispatcher {
     if (!this.#leaderDeps.context.leadership.isLeader)
       throw new KvorumError("not-leader", "Not the leader");
     const { access, raft } = this.#leaderDeps.context;
-    if (!access.settings.enabled) return await this.#runEndpoint(method, request, onCancel);
+    if (!access.appliesTo(request)) return await this.#runEndpoint(method, request, onCancel);
     // On a new leader, the caller's token may be in the part of the log that is not applied yet.
     if (!raft.holdsLease()) await this.#reads.confirmLeadership(true);
     return await access.call(method, request, () => this.#runEndpoint(method, request, onCancel));

@@ -29,6 +29,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "lib/platform/dial": [],
   "lib/util": [],
   model: ["model/kubernetes"],
+  "model/key-access": ["model", "model/acl"],
   "model/acl": ["model", "lib/hcl"],
   "model/filter": ["model"],
   "model/kubernetes": [],
@@ -40,6 +41,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "cluster/rpc": ["lib/platform", "model"],
   "cluster/storage": ["lib/platform", "cluster/raft"],
   server: [
+    "model/key-access",
     "lib/platform",
     "model",
     "model/acl",
@@ -117,6 +119,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "api/client": ["lib/platform/dial", "lib/platform"],
   "api/compose": ["model"],
   "api/consul": [
+    "model/key-access",
     "api/compose",
     "api/kubernetes",
     "api/docker/swarm",

@@ -8,6 +8,7 @@ import {
   getTaskView,
   type NodeDescription,
   type SpecTemplateContext,
+  STORE_ADDRESS_VARIABLE,
   type TaskRow,
 } from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
@@ -86,6 +87,11 @@ export function expandTaskSpec(
 ): ExpandedSpec {
   const { spec, context } = expandTemplates(work, node);
   const { Env = [], EnvSources = [], Command, Args, Expansion } = spec;
+  const isAddress = (line: string): boolean => line.startsWith(`${STORE_ADDRESS_VARIABLE}=`);
+  if (work.task.spec.KeyAccess !== undefined && !Env.some(isAddress))
+    throw new TaskError(
+      "this node cannot give the task access to keys; it lacks overlay networks, or its log names another cause",
+    );
   if (EnvSources.length === 0 && Expansion !== "variables") return { spec, context };
   const variables = new Map([...Object.entries(builtIn), ...parseEnv(Env)]);
   const budget = createBudget();

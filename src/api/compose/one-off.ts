@@ -1,6 +1,7 @@
 import {
   type ApplyRequest,
   AWAITS_CLIENT_LABEL,
+  KEY_ACCESS_LABELS,
   ONE_OFF_LABEL,
   type ServiceSpec,
 } from "../../model/workload/index.ts";
@@ -29,7 +30,9 @@ export function planOneOff(
   { name, isRemoved, usesAliases, client }: OneOffOptions,
 ): ApplyRequest {
   const { ContainerSpec: main = {}, Networks = [], ...task } = service.TaskTemplate;
-  const labels = Object.entries(service.Labels).filter(([key]) => INHERITED_LABEL.test(key));
+  const labels = Object.entries(service.Labels).filter(
+    ([key]) => INHERITED_LABEL.test(key) || KEY_ACCESS_LABELS.includes(key),
+  );
   const job: ServiceSpec = {
     Name: name,
     Labels: { ...Object.fromEntries(labels), [ONE_OFF_LABEL]: isRemoved ? "remove" : "keep" },

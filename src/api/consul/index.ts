@@ -5,3 +5,4 @@ export type { HttpApiRequest } from "./request.ts";
 export type { RouteResponse } from "./responses/route-response.ts";
 export type { Route, RouteContext } from "./route.ts";
 export { startHttpServer } from "./server.ts";
+export { startTaskEndpoint } from "./task-endpoint.ts";

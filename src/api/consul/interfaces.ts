@@ -291,6 +291,8 @@ export interface HttpOptions {
    * Addresses to listen on: `ip:port`, `[ip6]:port` or `unix:///path`. Port 0 selects a free port.
    */
   readonly listenAddresses: readonly string[];
+  /** The file of the network namespace to listen in, if it is not the agent's own. */
+  readonly namespace?: string | undefined;
   /** Optional HTTPS listeners. At least one HTTP or HTTPS address is required. */
   readonly secure?: HttpsOptions | undefined;
 }

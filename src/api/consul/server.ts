@@ -10,10 +10,10 @@ import {
   getCertificateValidity,
   type HostPort,
   listenOnUnixSocket,
+  NamespaceNetwork,
   paceHttpsHandshakes,
   parseAddress,
   setKeptAlive,
-  type UnixSocketPermissions,
 } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
@@ -66,10 +66,11 @@ export async function startHttpServer(
     limits.watch(server);
     if (protocol === "https") limits.excess.watchHandshakes(server);
     server.on("connection", enableTcpKeepAlive);
-    const bound = await listen(server, address, options.config.unixSocket);
+    const bound = await listen(server, address, options);
     context.routeContext.log.info(`Started ${protocol.toUpperCase()} server`, {
       address: bound,
       network: address.startsWith("unix:") ? "unix" : "tcp",
+      ...(options.namespace !== undefined && { namespace: options.namespace }),
     });
     return bound;
   };
@@ -263,12 +264,17 @@ function notFound(): string {
 async function listen(
   server: Server | SecureServer,
   address: string,
-  access: UnixSocketPermissions,
+  { config, namespace }: HttpOptions,
 ): Promise<string> {
   try {
+    if (namespace !== undefined) {
+      const socket = await new NamespaceNetwork(namespace).openServer(address);
+      await once(server.listen(socket), "listening");
+      return address;
+    }
     const path = /^unix:\/\/(.*)$/.exec(address)?.[1];
     if (path === undefined) return await listenAt(server, parseAddress(address));
-    await listenOnUnixSocket(server, path, access);
+    await listenOnUnixSocket(server, path, config.unixSocket);
     return address;
   } catch (error) {
     if (error instanceof KvorumError) throw error;

@@ -5,7 +5,7 @@ import {
   RemoteExec,
 } from "../../agent/discovery/index.ts";
 import type { WatchManager } from "../../agent/watch/index.ts";
-import { type HttpServer, startHttpServer } from "../../api/consul/index.ts";
+import { type HttpServer, startHttpServer, startTaskEndpoint } from "../../api/consul/index.ts";
 import type { DnsLocalStateReader, DnsServer } from "../../api/dns/index.ts";
 import { createStallLogger } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
@@ -22,7 +22,13 @@ import { buildHttpConfig } from "./http-config.ts";
 import { loadHttpsOptions } from "./https.ts";
 import { startLocalAgent } from "./local-agent.ts";
 import { CatalogRemovalNotifier } from "./membership/removal-notifier.ts";
-import type { HostAccessAuthorizer, NodeOptions, RunningClient, RunningServer } from "./options.ts";
+import type {
+  HostAccessAuthorizer,
+  NodeOptions,
+  RunningAgent,
+  RunningClient,
+  RunningServer,
+} from "./options.ts";
 import { startWatches } from "./watches.ts";
 
 /**
@@ -35,6 +41,7 @@ export interface AgentComponents {
   /** The running watches, or `undefined` if the HTTP API that they query is disabled. */
   readonly watches: WatchManager | undefined;
   readonly dns: DnsServer | undefined;
+  readonly openTaskEndpoint: RunningAgent["openTaskEndpoint"];
 }
 
 /**
@@ -117,8 +124,13 @@ export async function startAgentComponents(
     platform.log.logger
       .named("agent")
       .warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
+  const common = { agent: agentApi, config: buildHttpConfig(config), platform };
+  const openEndpoint: RunningAgent["openTaskEndpoint"] = (address, namespace) =>
+    startTaskEndpoint({ ...common, backend: agent.backend, listenAddresses: [address], namespace });
+  const openTaskEndpoint = relay === undefined ? openEndpoint : undefined;
+  const components = { local, access: backends.access, dns, openTaskEndpoint };
   if (config.http.listen.length === 0 && secure === undefined)
-    return { local, access: backends.access, http: undefined, dns, watches: undefined };
+    return { ...components, http: undefined, watches: undefined };
   const cache = config.http.useCache ? readCache : undefined;
   const httpBackend = new ApiMetricsBackend(
     new CatalogRemovalNotifier(backend, { nodeName: config.nodeName, local }, platform.log.logger),
@@ -126,23 +138,19 @@ export async function startAgentComponents(
   );
   const http = scope.use(
     await startHttpServer({
+      ...common,
       backend: httpBackend,
-      agent: agentApi,
       access: backends.access,
       callers: agent.callers,
       cache,
-      config: buildHttpConfig(config),
-      platform,
       listenAddresses: config.http.listen,
       secure,
       replaceRoutes: relay && ((context) => relay.start(context, () => tokens.forRequests)),
     }),
   );
   return {
-    local,
-    access: backends.access,
+    ...components,
     http,
-    dns,
     watches: http.addresses.length === 0 ? undefined : await startWatches(http, options, scope),
   };
 }

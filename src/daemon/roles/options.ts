@@ -192,6 +192,13 @@ export interface RunningAgent extends AsyncDisposable {
   /** The bound HTTP addresses; empty if HTTP is disabled. */
   readonly httpAddresses: readonly string[];
   readonly http: HttpServer | undefined;
+  /**
+   * Opens the HTTP API for tasks, optionally in another network namespace. It is `undefined` during
+   * a migration, because Consul would not enforce their tokens.
+   */
+  readonly openTaskEndpoint:
+    | ((address: string, namespace?: string) => Promise<HttpServer>)
+    | undefined;
   /** The bound DNS addresses; empty if DNS is disabled. */
   readonly dnsAddresses: readonly string[];
   /** Leaves the cluster, then stops. */

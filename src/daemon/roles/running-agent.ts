@@ -80,6 +80,9 @@ export function createAgentHandle(
     get http() {
       return components?.http;
     },
+    get openTaskEndpoint() {
+      return components?.openTaskEndpoint;
+    },
     get local() {
       return components?.local;
     },

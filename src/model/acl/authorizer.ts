@@ -21,6 +21,12 @@ export interface Authorizer {
   allowsGlobal(resource: GlobalResource, access: "read" | "write"): boolean;
   /** Checks write access to every key under the prefix, taking more specific rules into account. */
   allowsWriteUnder(prefix: string): boolean;
+  /** Checks access to every name that starts with the prefix. */
+  allowsAllUnder(
+    resource: NamedResource,
+    prefix: string,
+    access: "read" | "list" | "write",
+  ): boolean;
   /** Reports whether the token may read at least one name that starts with the prefix. */
   allowsAnyReadUnder(resource: NamedResource, prefix: string): boolean;
   /** Checks access to the intentions whose destination is this service. */
@@ -109,6 +115,24 @@ export class LayeredAuthorizer implements Authorizer {
       this.#areKeyRulesWritable("exact", prefix) &&
       this.#areKeyRulesWritable("prefixes", prefix);
     return isAllowed || this.#deny("key_prefix", prefix, "write");
+  }
+
+  allowsAllUnder(
+    resource: NamedResource,
+    prefix: string,
+    access: "read" | "list" | "write",
+  ): boolean {
+    const allowsPrefix = (name: string): boolean =>
+      this.#decide(this.#findPrefix(resource, name), access) ||
+      this.#deny(`${resource}_prefix`, name, access);
+    for (const { tables } of this.#layers) {
+      const rules = tables.get(resource);
+      for (const [name] of rules?.prefixes ?? [])
+        if (name.startsWith(prefix) && !allowsPrefix(name)) return false;
+      for (const [name] of rules?.exact ?? [])
+        if (name.startsWith(prefix) && !this.allows(resource, name, access)) return false;
+    }
+    return allowsPrefix(prefix);
   }
 
   allowsAnyReadUnder(resource: NamedResource, prefix: string): boolean {

@@ -24,6 +24,7 @@ export {
 export type * from "./explanation.ts";
 export { generateSwarmId, isSwarmId } from "./ids.ts";
 export * from "./instances.ts";
+export * from "./key-access.ts";
 export * from "./logs.ts";
 export * from "./network/exposed-ports.ts";
 export * from "./network/ingress-annotations.ts";

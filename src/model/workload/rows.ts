@@ -68,6 +68,8 @@ export interface ClusterRow extends Row {
   };
   /** The private key (PEM) of the ACME account. It is created for the first order. */
   readonly acmeAccountKey?: string;
+  /** The key that signs the tokens of tasks. It is created for the first `KeyAccess`. */
+  readonly taskKey?: string;
 }
 
 export interface KubernetesServerAddress {

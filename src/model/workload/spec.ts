@@ -103,6 +103,14 @@ export interface TaskSpec extends TaskOptions<ContainerSpec> {
   readonly AdmittedTemplate?: string;
   /** The gates with which each task starts. */
   readonly Gates?: readonly TaskGate[];
+  /** Set only by the leader, after it has checked the deployer's permissions. */
+  readonly KeyAccess?: KeyAccess;
+}
+
+/** The prefixes of the keys that a task may use. Writing includes reading, and sessions. */
+export interface KeyAccess {
+  readonly Read: readonly string[];
+  readonly Write: readonly string[];
 }
 
 /** Keeps a task unready (`readiness`) or unscheduled, until the controller of its pod removes it. */

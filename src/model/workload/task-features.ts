@@ -7,7 +7,7 @@ import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
 import { hasExtendedTmpfsOptions } from "./tmpfs-options.ts";
 
 /** The `NodeDescription.FeatureLevel` of this version. Increase it with each new task option. */
-export const TASK_FEATURE_LEVEL = 4;
+export const TASK_FEATURE_LEVEL = 5;
 /** The feature level at which an agent obeys the cluster's network isolation settings. */
 export const ISOLATION_FEATURE_LEVEL = 2;
 /** The feature level at which an agent serves an `EngineAction`. */
@@ -16,6 +16,8 @@ export const ENGINE_ACTION_FEATURE_LEVEL = 2;
 export const DELIVERY_FEATURE_LEVEL = 3;
 /** The feature level at which an agent writes `TaskVolume.Tokens`. Tasks do not require it. */
 export const TOKEN_FEATURE_LEVEL = 4;
+/** The feature level at which an agent serves `TaskSpec.KeyAccess`. */
+const KEY_ACCESS_FEATURE_LEVEL = 5;
 
 const LEVEL_1_TASK_FIELDS = [
   "Instance",
@@ -46,6 +48,7 @@ const LEVEL_1_PRIVILEGES = ["NoNewPrivileges", "Seccomp", "AppArmor"] as const;
 
 /** Returns the lowest feature level at which an agent applies all options of a task. */
 export function getRequiredFeatureLevel({ spec, ports }: Pick<TaskRow, "spec" | "ports">): number {
+  if (spec.KeyAccess !== undefined) return KEY_ACCESS_FEATURE_LEVEL;
   if (listDeliveries(spec).length > 0) return DELIVERY_FEATURE_LEVEL;
   if (spec.Volumes?.some(({ Nfs }) => Nfs !== undefined)) return 2;
   if (spec.NetworkOwner !== undefined || spec.IsGateway === true) return 2;

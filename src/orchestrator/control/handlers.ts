@@ -29,7 +29,7 @@ import {
 } from "./services/requests.ts";
 import { setRunState } from "./services/run-state.ts";
 import { deleteService } from "./services/write.ts";
-import { type HostPermissionCheck, runTransaction, type Transaction } from "./transaction.ts";
+import { type PrivilegeCheck, runTransaction, type Transaction } from "./transaction.ts";
 import { adoptVolumes } from "./volumes/adopt.ts";
 import { removeVolume } from "./volumes/remove.ts";
 
@@ -89,17 +89,17 @@ const HANDLERS: {
 
 /**
  * Handles a control method in one transaction. The caller must serialize these calls. Rejects if
- * `checkHost` denies the change or the leader cannot write.
+ * `checkPrivilege` denies the change or the leader cannot write.
  */
 export async function handleControlRequest<M extends ControlMethod>(
   context: OrchestratorContext,
   method: M,
   request: ControlRequest<M>,
-  checkHost?: HostPermissionCheck,
+  checkPrivilege?: PrivilegeCheck,
 ): Promise<ControlResult<ControlResponseValue<M>>> {
   try {
     const handle = HANDLERS[method];
-    return { value: await runTransaction(context, checkHost, (tx) => handle(tx, request)) };
+    return { value: await runTransaction(context, checkPrivilege, (tx) => handle(tx, request)) };
   } catch (error) {
     if (error instanceof ControlError) return { error: error.failure };
     throw error;

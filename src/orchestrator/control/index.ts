@@ -15,4 +15,5 @@ export {
 export { findSecretOrConfig } from "./secrets-configs.ts";
 export { listFileReferences } from "./services/dependencies.ts";
 export { DEFAULT_SWARM_SPEC, listIgnoredSwarmSettings } from "./swarm-spec.ts";
+export type { PrivilegeCheck } from "./transaction.ts";
 export { iterateServiceVolumes } from "./volumes/references.ts";

@@ -10,7 +10,12 @@ import {
   type WriteLabel,
 } from "../../model/index.ts";
 import type { WorkloadChange, WorkloadRows, WorkloadTable } from "../../model/workload/index.ts";
-import { getVolumeLocalName, isTransferActive } from "../../model/workload/index.ts";
+import {
+  getVolumeLocalName,
+  isTransferActive,
+  type KeyAccess,
+  type WorkloadPrivilege,
+} from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { listVolumeNodeIds } from "../../server/state/index.ts";
@@ -21,8 +26,8 @@ import { MAX_SPEC_BYTES, MAX_TRANSACTION_ATTEMPTS } from "./limits.ts";
 
 type Row = WorkloadRows[Exclude<WorkloadTable, "resources" | "certificates">];
 
-/** Throws an error with code `permission-denied` unless the caller has the `host` ACL rule. */
-export type HostPermissionCheck = () => void;
+/** Throws an error with code `permission-denied` unless the caller has the privilege. */
+export type PrivilegeCheck = (privilege: WorkloadPrivilege) => void;
 
 /** Collects the changes of one request, so that they are validated and written together. */
 export class Transaction {
@@ -114,13 +119,12 @@ export class Transaction {
     this.#commitHooks.push(hook);
   }
 
-  /**
-   * Checks the caller's `host` ACL permission if any change in the transaction grants host
-   * privileges.
-   */
-  authorize(checkHost: HostPermissionCheck | undefined): void {
+  /** Checks that the caller has the privileges that the changes grant. */
+  authorize(checkPrivilege: PrivilegeCheck | undefined): void {
     const changes = [...this.#changes.values()];
-    if (changes.some((change) => grantsHostPrivileges(this, change))) checkHost?.();
+    if (changes.some((change) => grantsHostPrivileges(this, change))) checkPrivilege?.("host");
+    for (const change of changes)
+      for (const access of listAffectedKeyAccess(this.base, change)) checkPrivilege?.(access);
   }
 
   /** Writes all changes atomically. Returns false if a concurrent write changed one of the rows. */
@@ -185,16 +189,26 @@ export class Transaction {
 /** Runs `decide` and commits its changes. After a conflict, runs it again on the new state. */
 export async function runTransaction<T>(
   context: OrchestratorContext,
-  checkHost: HostPermissionCheck | undefined,
+  checkPrivilege: PrivilegeCheck | undefined,
   decide: (tx: Transaction) => T | Promise<T>,
 ): Promise<T> {
   for (let attempt = 0; attempt < MAX_TRANSACTION_ATTEMPTS; attempt++) {
     const tx = new Transaction(context);
     const result = await decide(tx);
-    tx.authorize(checkHost);
+    tx.authorize(checkPrivilege);
     if (await tx.commit()) return result;
   }
   throw createOutOfSequenceError();
+}
+
+/** Lists the grants, before and after a change, of a service whose tasks it redefines. */
+function listAffectedKeyAccess(view: WorkloadStateView, change: WorkloadChange): KeyAccess[] {
+  if (change.table !== "services" || !("put" in change)) return [];
+  const specs = [change.put.spec, view.services.get(change.put.id)?.spec];
+  const grants = specs.flatMap((spec) => spec?.TaskTemplate.KeyAccess ?? []);
+  // Templates copy the service's labels into the tasks.
+  const [after, before] = specs.map((spec) => [spec?.TaskTemplate, spec?.Labels]);
+  return grants.length === 0 || deepEqual(after, before) ? [] : grants;
 }
 
 function labelClientChange(view: WorkloadStateView, change: WorkloadChange): WriteLabel {

@@ -8,11 +8,40 @@ import {
   type StreamRequest,
   type TaskRow,
 } from "../../model/workload/index.ts";
+import type { OrchestratorCall } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasTaskHostAccess } from "../control/host-privileges.ts";
 
 /** Maximum size of a request as JSON. Linux limits a single argument to 128 KiB. */
 const MAX_STREAM_REQUEST_LENGTH = 256 * 1024;
+
+/**
+ * Checks that the token has the privileges of the task that a stream enters. Returns the task's
+ * node, and a function that throws once the token no longer allows the stream.
+ */
+export function authorizeStream(
+  view: WorkloadStateView,
+  request: StreamRequest,
+  access: OrchestratorCall["access"],
+  token: string,
+): { readonly nodeId: string; checkAccess(): void } {
+  const checkStream = access.createStreamCheck(token, request);
+  const checkHost = (): void => access.checkHostTask(token);
+  const { nodeId, needsHostAccess } = resolveStreamTarget(view, request, checkHost);
+  const keys = view.tasks.get(request.taskId)?.spec.KeyAccess;
+  const checkKeys = (): void => {
+    if (keys !== undefined && !isReadOnlyAction(request.action)) access.checkPrivilege(token, keys);
+  };
+  checkKeys();
+  return {
+    nodeId,
+    checkAccess() {
+      checkStream();
+      checkKeys();
+      if (needsHostAccess) checkHost();
+    },
+  };
+}
 
 /**
  * Validates a request and returns its node. Calls `checkHost` if the stream would give access to a

@@ -10,7 +10,8 @@ import {
   type ObjectWritePrivileges,
   type TxnResponse,
 } from "../../model/index.ts";
-import type { StreamRequest } from "../../model/workload/index.ts";
+import { findMissingKeyAccess, isTaskToken } from "../../model/key-access/index.ts";
+import type { KeyAccess, StreamRequest, WorkloadPrivilege } from "../../model/workload/index.ts";
 import type {
   IndexedResult,
   PagePosition,
@@ -26,19 +27,24 @@ import {
 } from "./authorization.ts";
 import { createDelegatedAuthorizer, decodeDelegation, isDelegation } from "./delegation.ts";
 import type { KubernetesAuthority } from "./kubernetes/authority.ts";
+import { TenantIndex } from "./kubernetes/tenants.ts";
 import { METHOD_ACL_CHECKS } from "./method-checks.ts";
 import { canRunHostAccessPods, getObjectWritePrivileges } from "./resources.ts";
 import { resolveStreamRule } from "./streams.ts";
+import { TaskTokenResolver } from "./task-token-resolver.ts";
 import { type ServerAclSettings, TokenResolver } from "./tokens.ts";
 import { findDeniedOps } from "./transactions.ts";
 import { wereRowsFilteredOut } from "./visible.ts";
 
-/** The server's single enforcement point for ACLs. With ACLs disabled, it costs one flag check. */
+/** The server's single enforcement point for ACLs. With ACLs disabled, it checks only tasks. */
 export class AclEnforcer {
   readonly tokens: TokenResolver;
   readonly settings: ServerAclSettings;
   readonly #state: StateStore;
   readonly #wall: () => number;
+  readonly #tasks: TaskTokenResolver;
+  /** Absent unless ACLs deny by default. */
+  readonly #tenants: TenantIndex | undefined;
   #kubernetes: KubernetesAuthority | undefined;
 
   constructor(options: {
@@ -48,14 +54,28 @@ export class AclEnforcer {
   }) {
     this.tokens = new TokenResolver({
       ...options,
-      resolveSigned(secret) {
+      resolveSigned: (secret) => {
+        if (isTaskToken(secret)) return this.#tasks.resolve(secret).authorizer;
         const delegation = decodeDelegation(options.state, secret);
         return delegation && createDelegatedAuthorizer(delegation);
       },
     });
     this.#wall = options.wall;
-    this.settings = options.settings;
-    this.#state = options.state;
+    const { state, settings } = options;
+    this.settings = settings;
+    this.#state = state;
+    const deniesByDefault = settings.enabled && settings.defaultPolicy === "deny";
+    this.#tenants = deniesByDefault ? new TenantIndex(state, settings, this.tokens) : undefined;
+    this.#tasks = new TaskTokenResolver({
+      state,
+      needsKeyList: settings.needsKeyList,
+      listTenants: (namespace) => this.#tenants?.getLimits(namespace).tenants,
+    });
+  }
+
+  /** Reports whether the request's token limits it. That of a task does so even without ACLs. */
+  appliesTo(request: object): boolean {
+    return this.settings.enabled || isTaskToken(getRequestToken(request));
   }
 
   /** Returns the steps to run before a request, if its token has many rules to compile. */
@@ -65,8 +85,8 @@ export class AclEnforcer {
 
   /** Returns true if the request has an ACL token that this server's state lacks. */
   lacksToken(request: object): boolean {
-    if (!this.settings.enabled) return false;
     const token = getRequestToken(request);
+    if (isTaskToken(token)) return this.#tasks.isUnknown(token);
     return this.tokens.isUnknown(token) && !isDelegation(token);
   }
 
@@ -83,8 +103,8 @@ export class AclEnforcer {
       requester?: AuthorizationContext,
     ) => IndexedResult<V>,
   ): StateRead<V> {
-    if (!this.settings.enabled) return read;
-    const checks: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
+    if (!this.appliesTo(request)) return read;
+    const checks = getChecks(method, request);
     if (isOpen(checks)) return read;
     let requester: AuthorizationContext | undefined;
     let authorizedIndex: number | undefined;
@@ -123,8 +143,8 @@ export class AclEnforcer {
     request: MethodRequest<M>,
     run: () => MethodResponse<M> | Promise<MethodResponse<M>>,
   ): Promise<MethodResponse<M>> {
-    if (!this.settings.enabled) return run();
-    const checks: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
+    if (!this.appliesTo(request)) return run();
+    const checks = getChecks(method, request);
     if (isOpen(checks)) return run();
     const requester = this.#createRequester(getRequestToken(request));
     authorize(checks, requester, request);
@@ -161,6 +181,20 @@ export class AclEnforcer {
     withDenialDetail(authorizer, () => requirePermission(authorizer.allowsGlobal("host", "write")));
   }
 
+  /** Throws an error with code `permission-denied` unless the token has a workload's privilege. */
+  checkPrivilege(token: string, privilege: WorkloadPrivilege): void {
+    if (privilege === "host") return this.checkHost(token);
+    const detail = this.#findMissingKeyAccess(token, privilege);
+    if (detail === undefined) return;
+    const message = "Permission denied: the workload has access to keys that the caller lacks";
+    throw new KvorumError("permission-denied", message, { detail });
+  }
+
+  /** Returns the text that ends the IDs of a token's sessions. It is empty except for tasks. */
+  getSessionSuffix(token: string): string {
+    return isTaskToken(token) ? this.#tasks.resolve(token).sessionSuffix : "";
+  }
+
   /**
    * Throws unless the token may use tasks that have host access. Unlike `checkHost`, this method
    * requires an explicit `host` rule if the token is limited to specific Kubernetes namespaces.
@@ -184,8 +218,8 @@ export class AclEnforcer {
   /** Returns the access control of the Kubernetes API, which is loaded on the first call. */
   async loadKubernetes(): Promise<KubernetesAuthority> {
     const { KubernetesAuthority } = await import("./kubernetes/authority.ts");
-    const { tokens, settings } = this;
-    const options = { tokens, settings, state: this.#state, wall: this.#wall };
+    const { tokens } = this;
+    const options = { tokens, tenants: this.#tenants, state: this.#state, wall: this.#wall };
     this.#kubernetes ??= new KubernetesAuthority(options);
     return this.#kubernetes;
   }
@@ -197,7 +231,10 @@ export class AclEnforcer {
   getWritePrivileges({ options, seen }: MethodRequest<"Kubernetes.Write">): ObjectWritePrivileges {
     const delegation = decodeDelegation(this.#state, options.token);
     if (delegation === undefined)
-      return getObjectWritePrivileges(this.tokens.authorizer(options.token));
+      return {
+        ...getObjectWritePrivileges(this.tokens.authorizer(options.token)),
+        findMissingKeyAccess: (access) => this.#findMissingKeyAccess(options.token, access),
+      };
     if (seen === 0 && !delegation.mayCreate)
       throw new KvorumError("permission-denied", "Permission denied", {
         detail: "the verb create",
@@ -215,12 +252,18 @@ export class AclEnforcer {
     return { isOperator, user: delegation.user };
   }
 
+  #findMissingKeyAccess(token: string, access: KeyAccess): string | undefined {
+    if (isDelegation(token)) return "a service account has no access to keys";
+    return findMissingKeyAccess(this.tokens.authorizer(token), access, this.settings.needsKeyList);
+  }
+
   #createRequester(token: string): AuthorizationContext {
     return {
       authorizer: this.tokens.authorizer(token),
       tokens: this.tokens,
       state: this.#state,
       needsKeyList: this.settings.needsKeyList,
+      sessionSuffix: this.getSessionSuffix(token),
     };
   }
 }
@@ -237,6 +280,17 @@ function rejectDeniedTransaction<M extends MethodName>(
   if (method !== "Txn.Apply" && method !== "Txn.Read") return undefined;
   const errors = findDeniedOps(requester, (request as MethodRequest<"Txn.Apply">).ops);
   return errors.length === 0 ? undefined : { results: [], errors };
+}
+
+function getChecks<M extends MethodName>(method: M, request: object): MethodAclChecks<M> {
+  const checks: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
+  const isRefused = checks.allowsTasks !== true && isTaskToken(getRequestToken(request));
+  return isRefused ? { authorize: refuseTask } : checks;
+}
+
+function refuseTask(): never {
+  const message = "Permission denied: a task's token is valid only for keys and sessions";
+  throw new KvorumError("permission-denied", message);
 }
 
 function authorize<M extends MethodName>(

@@ -17,6 +17,8 @@ export interface AuthorizationContext {
   readonly state: StateStore;
   /** Whether listing keys requires `list` access (`acl.enable_key_list_policy`). */
   readonly needsKeyList: boolean;
+  /** Limits the caller to the sessions whose IDs end with this text. */
+  readonly sessionSuffix?: string;
 }
 
 /** The ACL checks for one RPC method. */
@@ -36,6 +38,8 @@ export interface MethodAclChecks<M extends MethodName> {
   ) => ResponseValue<MethodResponse<M>>;
   /** Marks a call that waits for data. It is authorized again before it responds. */
   readonly waits?: true;
+  /** Accepts the token of a task, which all other methods refuse. */
+  readonly allowsTasks?: true;
   /**
    * Lets a blocking query keep the permissions that it had when it arrived. A removed node learns
    * of its removal from such a query, although its token is deleted at the same time.

@@ -6,6 +6,7 @@ import {
   type MethodName,
   type PreparedQuery,
   REMOTE_EXEC_EVENT,
+  type Session,
   TASK_LOG_REQUEST_EVENT,
   USER_EVENT_PREFIX,
 } from "../../model/index.ts";
@@ -96,47 +97,55 @@ function authorizeHistoryChange({ authorizer }: AuthorizationContext, keys: KeyS
 export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M> } = {
   ...RESOURCE_ACL_CHECKS,
   ...USAGE_ACL_CHECKS,
-  "KV.Apply": { authorize: (requester, { write }) => authorizeKvWrite(requester, write) },
-  "KV.Get": readsKey,
-  "KV.Lifetime": readsKey,
+  "KV.Apply": {
+    allowsTasks: true,
+    authorize: (requester, { write }) => authorizeKvWrite(requester, write),
+  },
+  "KV.Get": { allowsTasks: true, ...readsKey },
+  "KV.Lifetime": { allowsTasks: true, ...readsKey },
   "KV.List": {
+    allowsTasks: true,
     ...listsKeys,
     filter: ({ authorizer }, entries) =>
       filterVisibleRows(entries, ({ key }) => authorizer.allows("key", key, "read")),
   },
   "KV.Keys": {
+    allowsTasks: true,
     ...listsKeys,
     filter: ({ authorizer }, keys) =>
       filterVisibleRows(keys, (key) => authorizer.allows("key", key, "read")),
   },
   // The reader omits the changes that the token may not read.
   "Changes.Read": {
+    allowsTasks: true,
     authorize(requester, { subject }) {
       if (subject.kind === "kv") listsKeys.authorize(requester, subject);
     },
   },
   "Session.Create": {
+    allowsTasks: true,
     authorize: ({ authorizer }, { session }) =>
       requirePermission(authorizer.allows("session", session.node, "write")),
   },
-  "Session.Destroy": { authorize: checkSession },
-  "Session.Renew": { authorize: checkSession },
+  "Session.Destroy": { allowsTasks: true, authorize: checkSession },
+  "Session.Renew": { allowsTasks: true, authorize: checkSession },
   "Session.Get": {
-    filter: ({ authorizer }, session) =>
-      session !== undefined && authorizer.allows("session", session.node, "read")
-        ? session
-        : undefined,
+    allowsTasks: true,
+    filter: (requester, session) =>
+      session !== undefined && canAccessSession(requester, session, "read") ? session : undefined,
   },
   "Session.List": {
-    filter: ({ authorizer }, sessions) =>
-      filterVisibleRows(sessions, ({ node }) => authorizer.allows("session", node, "read")),
+    allowsTasks: true,
+    filter: (requester, sessions) =>
+      filterVisibleRows(sessions, (session) => canAccessSession(requester, session, "read")),
   },
   "Session.Node": {
-    filter: ({ authorizer }, sessions) =>
-      filterVisibleRows(sessions, ({ node }) => authorizer.allows("session", node, "read")),
+    allowsTasks: true,
+    filter: (requester, sessions) =>
+      filterVisibleRows(sessions, (session) => canAccessSession(requester, session, "read")),
   },
-  "Txn.Apply": { filter: filterTxnResults },
-  "Txn.Read": { filter: filterTxnResults },
+  "Txn.Apply": { allowsTasks: true, filter: filterTxnResults },
+  "Txn.Read": { allowsTasks: true, filter: filterTxnResults },
   "Catalog.Register": {
     authorize: (requester, { registration }) => authorizeRegistration(requester, registration),
   },
@@ -354,12 +363,17 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
 };
 
 /** Requires write access to the session's node. The handler deals with unknown sessions. */
-function checkSession(
-  { authorizer, state }: AuthorizationContext,
-  { id }: { readonly id: string },
-): void {
-  const session = state.sessions.get(id).value;
-  if (session !== undefined) requirePermission(authorizer.allows("session", session.node, "write"));
+function checkSession(requester: AuthorizationContext, { id }: { readonly id: string }): void {
+  const session = requester.state.sessions.get(id).value;
+  if (session !== undefined) requirePermission(canAccessSession(requester, session, "write"));
+}
+
+function canAccessSession(
+  { authorizer, sessionSuffix = "" }: AuthorizationContext,
+  { id, node }: Session,
+  access: "read" | "write",
+): boolean {
+  return id.endsWith(sessionSuffix) && authorizer.allows("session", node, access);
 }
 
 function checkEvent(

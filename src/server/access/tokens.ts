@@ -7,6 +7,7 @@ import {
   AuthorizerFactory,
 } from "../../model/acl/index.ts";
 import { type AclTokenRow, ANONYMOUS_SECRET, ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
+import { getTaskAccessorId, getTokenTaskId, isTaskToken } from "../../model/key-access/index.ts";
 import type { StateStore } from "../state/index.ts";
 import { createUnknownTokenError } from "./authorization.ts";
 import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "./grants.ts";
@@ -93,7 +94,8 @@ export class TokenResolver {
    * message if the token is unknown or has expired.
    */
   authorizer(secret: string): Authorizer {
-    return this.#settings.enabled ? this.#resolve(secret).authorizer : ALLOW_ALL;
+    const isEnforced = this.#settings.enabled || isTaskToken(secret);
+    return isEnforced ? this.#resolve(secret).authorizer : ALLOW_ALL;
   }
 
   /**
@@ -106,6 +108,7 @@ export class TokenResolver {
 
   /** Returns a token's accessor ID, or "" if ACLs are disabled or the token does not exist. */
   findAccessorId(secret: string): string {
+    if (isTaskToken(secret)) return getTaskAccessorId(getTokenTaskId(secret));
     if (!this.#settings.enabled) return "";
     if (secret === "") return ANONYMOUS_TOKEN_ID;
     this.#invalidateStaleCache();

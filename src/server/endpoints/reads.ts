@@ -16,9 +16,15 @@ import {
   type TxnResponse,
   type TxnResult,
 } from "../../model/index.ts";
-import { EMPTY_ASSIGNMENTS, getTrustedCaCertificates } from "../../model/workload/index.ts";
+import {
+  EMPTY_ASSIGNMENTS,
+  getTrustedCaCertificates,
+  STORE_TOKEN_VARIABLE,
+  withKeyAccessVariable,
+} from "../../model/workload/index.ts";
 import { type AuthorizationContext, createUnknownTokenError } from "../access/authorization.ts";
 import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "../access/grants.ts";
+import { issueTaskToken } from "../access/task-signatures.ts";
 import { sortByNetworkDistance } from "../reads/near.ts";
 import {
   type AclFilteredKeyRange,
@@ -116,7 +122,13 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     const found = state.workloads.assignments(nodeId, watch, sinceIndex, held);
     // Return no assignments for a removed node. Requests with an unknown node ID pass the ACL
     // check, and the node's tasks and secrets remain in the store for a short time.
-    return found.value.node === undefined ? { ...found, value: EMPTY_ASSIGNMENTS } : found;
+    if (found.value.node === undefined) return { ...found, value: EMPTY_ASSIGNMENTS };
+    const key = state.workloads.cluster().value?.taskKey;
+    if (key === undefined) return found;
+    const value = withKeyAccessVariable(found.value, STORE_TOKEN_VARIABLE, ({ id }) =>
+      issueTaskToken(key, id),
+    );
+    return { ...found, value };
   },
   "Swarm.Authorities": (state, _request, watch) => {
     const { index, value: cluster } = state.workloads.cluster(watch);

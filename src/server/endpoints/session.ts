@@ -27,7 +27,7 @@ export async function createSession(
   const behavior = parseBehavior(session.behavior);
   checkTtl(session.ttl, context.settings.sessionTtlMinMs);
   if (!isNodeReady(context, session)) await waitForNode(context, session);
-  const created = { ...session, id: generateSessionId(context), behavior };
+  const created = { ...session, id: generateSessionId(context, options.token), behavior };
   const label = labelElection(context, options.token, session.node, measureValue(created));
   const { clock } = context.platform;
   const startedAt = clock.now();
@@ -121,9 +121,11 @@ function checkTtl(ttl: string, minMs: number): void {
   );
 }
 
-function generateSessionId(context: ServerContext): string {
+function generateSessionId(context: ServerContext, token: string): string {
+  const suffix = context.access.getSessionSuffix(token);
   for (;;) {
-    const id = generateUuid(context.platform.random);
+    const random = generateUuid(context.platform.random);
+    const id = random.slice(0, random.length - suffix.length) + suffix;
     if (context.state.sessions.get(id).value === undefined) return id;
   }
 }

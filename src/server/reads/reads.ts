@@ -245,7 +245,7 @@ export class ReadRouter {
       return { ...result, next: scan.next, isFullyVisible: isFullyVisible(request, requester) };
     };
     const read = this.#withAclAndSelection(method, request, options, found);
-    if (options.filter === "" || !this.#deps.access.settings.enabled) return read;
+    if (options.filter === "" || !this.#deps.access.appliesTo(request)) return read;
     const unfiltered = { ...options, filter: "" };
     const readAll = this.#createReader(method, { ...request, options: unfiltered }, unfiltered);
     return (watch, page) => ({
@@ -286,7 +286,7 @@ export class ReadRouter {
       { method, request: { nodeMeta }, options: { ...options, filter: "" } },
       found,
     );
-    return access.settings.enabled
+    return access.appliesTo(request)
       ? select(access.guard(method, request, all))
       : this.#shared.share({ method, request, options }, select(all));
   }

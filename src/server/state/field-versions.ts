@@ -176,6 +176,8 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareKept(4, ["tasks/"], ["stopGraceMs", "isResumable", "resumes"]),
   "tasks/networkTaskId": [4, "reject"],
   ...declareRequired(4, TASK_SPECS, ["NetworkOwner", "IsGateway"]),
+  ...declareRequired(9, TASK_SPECS, ["KeyAccess"]),
+  "clusters/taskKey": [9, "reject"],
   "tasks/volumes.options": [4, "keep"],
   ...declareRequired(4, TASK_SPECS, ["Volumes.Nfs"]),
   ...declareKept(4, TASK_SPECS, ["VolumeGroupChange"]),

@@ -112,6 +112,7 @@ const CONTAINER_WORKLOAD: Required<Omit<ContainerSpec, "PullOptions">> = {
 const TASK_WORKLOAD: Required<
   Omit<TaskSpec, "ContainerSpec" | "Placement" | "AdmittedTemplate" | "Gates">
 > = {
+  KeyAccess: { Read: ["shop/"], Write: [] },
   NetworkAttachmentSpec: { ContainerID: "a" },
   Resources: { Limits: { Pids: 1 } },
   RestartPolicy: { Condition: "none" },

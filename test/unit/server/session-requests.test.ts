@@ -24,6 +24,7 @@ function createLeader(overrides: object = {}) {
   let draws = 0;
   const context = {
     state: bench.store,
+    access: { getSessionSuffix: () => "" },
     settings: { sessionTtlMinMs: 10_000 },
     logVersions: {},
     leadership: { isLeader: true },

@@ -8,11 +8,15 @@ import {
   setKeptAlive,
 } from "../../../lib/platform/index.ts";
 import { TokenBucket } from "../../../lib/util/async/token-bucket.ts";
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import { unmapIpv4Address } from "../../../lib/util/net/ip.ts";
 import { ClientLimitError } from "../errors.ts";
 import type { ClientLimitSettings } from "../interfaces.ts";
 import { CLIENT_PRUNE_INTERVAL_MS, TRAFFIC_ACCOUNTING_INTERVAL_MS } from "../limits.ts";
 import { ExcessConnections } from "./excess-connections.ts";
+
+/** The agent's API and its endpoints for tasks share one gauge. */
+const getOpenConnections = memoizeByObject((_metrics: Metrics) => ({ count: 0 }));
 
 const STREAM_RETRY_MS = 1_000;
 
@@ -39,7 +43,7 @@ export class PerClientLimiter {
   readonly #clock: Clock;
   readonly #connections: Gauge;
   readonly #exceeded: Readonly<Record<keyof ClientLimitSettings, Counter>>;
-  #open = 0;
+  readonly #open: { count: number };
   #prunedAt = 0;
 
   constructor(
@@ -49,6 +53,7 @@ export class PerClientLimiter {
     this.#settings = settings;
     this.#clock = clock;
     this.excess = new ExcessConnections(clock);
+    this.#open = getOpenConnections(metrics);
     this.#connections = metrics.gauge("http.connections", "Open HTTP connections");
     this.#exceeded = {
       connections: metrics.counter(
@@ -137,7 +142,7 @@ export class PerClientLimiter {
       this.excess.refuse(socket, connections);
       return;
     }
-    this.#connections.set(++this.#open);
+    this.#connections.set(++this.#open.count);
     socket.once("close", () => this.#onClose(address, socket));
     if (address === "") return;
     if (client === undefined) this.#clients.set(address, this.#newClient(socket));
@@ -157,7 +162,7 @@ export class PerClientLimiter {
   }
 
   #onClose(address: string, socket: Socket): void {
-    this.#connections.set(--this.#open);
+    this.#connections.set(--this.#open.count);
     const client = this.#clients.get(address);
     if (client === undefined) return;
     countSocket(client, socket);

@@ -34,6 +34,7 @@ import { fetchNodeNetworks, sendNodeReport } from "./node-calls.ts";
 import { startKubeletOnDemand } from "./on-demand-kubelet.ts";
 import { TaskServiceRegistrar } from "./registrations.ts";
 import { TaskStreamAcceptor } from "./stream-acceptor.ts";
+import { TaskEndpoints } from "./task-endpoints.ts";
 import { TaskDockerSocketServer } from "./task-socket.ts";
 import { getPublishedPortOptions } from "./traffic.ts";
 import { createRecoveryHooks } from "./volume-recovery.ts";
@@ -106,6 +107,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     directory,
     engineApi: config.engine.api,
   });
+  const endpoints = new TaskEndpoints(scope, { ...options, directory });
   const node = { name: agent.name, address: config.advertiseAddr };
   // Docker may be installed or started later, so its default socket is probed even if it is absent.
   const engineAddress = engine ?? (config.engine.host === "none" ? undefined : DEFAULT_DOCKER_HOST);
@@ -144,7 +146,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
         await transfers?.runner.setVolumes(response.value.volumes ?? []);
         recovery.setVolumes(response.value.volumes ?? []);
         backups?.update(response.value.volumes ?? []);
-        const value = await socket.redirect(response.value);
+        const value = await endpoints.provide(await socket.redirect(response.value));
         if ((value.delta ?? value).tasks.length > 0) options.usage.notifyTasksAssigned();
         return ending ? rejectOnAbort(signal) : { ...response, value };
       },

@@ -57,10 +57,15 @@ export class NamespaceNetwork extends RealNetwork {
     address: string,
     onConnection: (connection: Connection) => ConnectionHandlers,
   ): Promise<Listener> {
+    return this.listenAt(await this.openServer(address), address, onConnection);
+  }
+
+  /** Opens a listening socket, which another server can adopt. */
+  async openServer(address: string): Promise<net.Server> {
     const server = await this.#open("tcp", address);
     if (!(server instanceof net.Server))
       throw new KvorumError("unavailable", `Cannot listen on ${address} in ${this.#path}`);
-    return this.listenAt(server, address, onConnection);
+    return server;
   }
 
   #open(kind: "udp" | "tcp", address: string): Promise<unknown> {

@@ -129,6 +129,8 @@ const taskSpec = record<TaskSpec>({
     record({ Service: nonEmptyStringSchema, Aliases: list(nonEmptyStringSchema) }),
   ),
   IsGateway: optionalBooleanSchema,
+  // The leader replaces the value in a request.
+  KeyAccess: optional(record({ Read: list(stringSchema), Write: list(stringSchema) })),
   // Only the Kubernetes controllers set these fields.
   Gates: () => undefined,
   AdmittedTemplate: () => undefined,

@@ -17,6 +17,7 @@ import {
 } from "../services/anonymous-volumes.ts";
 import { retainAutoscaledReplicas } from "../services/autoscaling.ts";
 import { resolveNetworks, resolveSecretAndConfigIds } from "../services/dependencies.ts";
+import { withKeyAccess } from "../services/key-access.ts";
 import {
   applyServiceUpdate,
   checkServiceReferences,
@@ -43,7 +44,7 @@ export function applyService(
   stored?: ServiceRow,
 ): ObjectApplyOutcome {
   const resolved = resolveSecretAndConfigIds(tx.view, resolveNetworks(tx.view, input));
-  const scaled = retainAutoscaledReplicas(resolved, stored?.spec);
+  const scaled = retainAutoscaledReplicas(withKeyAccess(tx, resolved, stored?.spec), stored?.spec);
   const spec = stored === undefined ? scaled.spec : inheritState(scaled.spec, stored.spec);
   const warnings = [
     ...validateService(tx, spec, stored),

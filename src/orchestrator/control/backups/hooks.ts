@@ -36,6 +36,8 @@ export function findHookRefusal(
   command: string,
 ): string | undefined {
   const isApproved = task.spec.ContainerSpec?.Labels?.[label] === command;
+  if (!isApproved && task.spec.KeyAccess !== undefined)
+    return `service ${task.serviceName} has access to keys, so the hook runs only if its container has the same ${label} label`;
   if (isApproved || !hasTaskHostAccess(view, task)) return undefined;
   return `service ${task.serviceName} has host privileges, such as a bind mount, so the hook runs only if its container has the same ${label} label`;
 }

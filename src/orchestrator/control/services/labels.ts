@@ -5,6 +5,7 @@ import {
   getServiceOptions,
   getServiceView,
   isRestrictingRouteLabel,
+  KEY_ACCESS_LABELS,
   type Labels,
   parseOptionLabel,
   parseRouteOptionLabel,
@@ -33,6 +34,7 @@ export function checkLabels(
 ): readonly string[] {
   return Object.entries(spec.Labels).flatMap(([name, value]) => {
     if (!name.startsWith(LABEL_PREFIX) || before[name] === value) return [];
+    if (KEY_ACCESS_LABELS.includes(name)) return [];
     const parsed = parseOptionLabel(name, value);
     if (parsed === undefined && isRestrictingRouteLabel(name))
       return [`Unknown label ${name} keeps the service's routes closed`];

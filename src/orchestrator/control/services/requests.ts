@@ -21,6 +21,7 @@ import type { Transaction } from "../transaction.ts";
 import { retainAutoscaledReplicas } from "./autoscaling.ts";
 import { checkIngressNetworkExists } from "./cluster-checks.ts";
 import { checkReferencedObjectsExist, resolveNetworks } from "./dependencies.ts";
+import { withKeyAccess } from "./key-access.ts";
 import {
   applyServiceUpdate,
   checkServiceReferences,
@@ -43,7 +44,7 @@ export function createService(
   request: ControlRequest<"Service.Create">,
 ): CreatedObject {
   const scaled = retainAutoscaledReplicas(resolveSpec(tx, request.spec));
-  const spec = withOwnership(scaled.spec);
+  const spec = withOwnership(withKeyAccess(tx, scaled.spec));
   const ignored = validateService(tx, spec);
   checkServiceReferences(tx.view, spec, { id: "" });
   const { id, warnings } = insertService(tx, spec);
@@ -61,7 +62,7 @@ export function updateService(
   const source = credentialsFrom === "spec" ? row.spec : row.previousSpec;
   if (source === undefined)
     throw new ControlError("unresolved", "service does not have a previous spec");
-  const scaled = retainAutoscaledReplicas(resolved, row.spec);
+  const scaled = retainAutoscaledReplicas(withKeyAccess(tx, resolved, row.spec), row.spec);
   const spec = withOwnership(inheritCredentials(scaled.spec, source), row.spec);
   const warnings = [...validateService(tx, spec, row), ...scaled.warnings];
   checkServiceReferences(view, spec, { id: row.id, previous: row.spec });

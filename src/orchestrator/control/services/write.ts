@@ -39,6 +39,7 @@ import {
   checkReferencedObjectsExist,
   mapContainers,
 } from "./dependencies.ts";
+import { warnAboutUncheckedKeyLabels } from "./key-access.ts";
 import { checkLabels, checkRouteOptionSupport, warnAboutMissingRouteSecrets } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 
@@ -64,6 +65,7 @@ export function validateService(
   const warnings = [
     ...checkLabels(spec, tx.now, stored?.spec.Labels),
     ...warnAboutMissingRouteSecrets(view, spec),
+    ...warnAboutUncheckedKeyLabels(spec),
     ...checkAutoscaling(view, spec),
     ...checkProcessOptions(view, spec, stored?.spec),
     ...warnAboutForeignWriters(view, spec, stored?.spec),

@@ -41,6 +41,7 @@ import { changesOperatorLimit, withLimitOwner } from "../quotas/ownership.ts";
 import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
+import { approveKeyAccess } from "./key-approval.ts";
 import { enqueueLargeWrite, isLargeObject } from "./large-writes.ts";
 import { MAX_OBJECT_BYTES } from "./limits.ts";
 import { withOptInMark } from "./namespace-labels.ts";
@@ -99,10 +100,12 @@ export function planWrite(
     if (prepared === updated && !changesOperatorLimit(view, updated, before))
       return planUpdate(updated, seen, row);
   } else prepared = prepareUpdate(input, before);
+  // This precedes validation, because a replaced Job must have the same template as before.
+  const approved = approveKeyAccess(context, view, { object: prepared, before, privileges });
   const allocated =
     prepared.kind === "Service"
       ? allocateClusterIpAndNodePorts(prepared, { view, random: context.platform.random })
-      : prepared;
+      : approved.object;
   const errors = validateObject(allocated, before);
   if (errors.length > 0) throw createInvalidObjectError(target, errors);
   const [oldSize, size] = [before, input].map((of) => getNestedField(of, "spec.resources"));
@@ -120,7 +123,8 @@ export function planWrite(
   const definition = asDefinition(object);
   const now = context.platform.clock.wall();
   const withStatus = definition ? withDefinitionStatus(definition, view.resources, now) : object;
-  return planUpdate(withStatus, seen, row);
+  const plan = planUpdate(withStatus, seen, row);
+  return { ...plan, changes: [...plan.changes, ...approved.changes] };
 }
 
 export function planUpdate(

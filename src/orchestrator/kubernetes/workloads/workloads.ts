@@ -12,6 +12,7 @@ import {
   type TaskRow,
   type TaskSpec,
 } from "../../../model/workload/index.ts";
+import { findApprovedKeyAccess } from "../../../server/index.ts";
 import {
   applyServiceSpecUpdate,
   awaitsAdmission,
@@ -172,9 +173,13 @@ function* translateAdmitted(
 ): Steps<Pick<ServiceSpec, "TaskTemplate" | "EndpointSpec"> | undefined> {
   const translated = yield* translatePod(pass, { ...pod, template: mutated ?? pod.template });
   if (translated === undefined) return undefined;
+  // A webhook must not add a grant, because no deployer was checked for it.
+  const { annotations } = pod.template.metadata ?? {};
+  const KeyAccess = findApprovedKeyAccess(pass.view, pass.namespace, annotations);
   const TaskTemplate = {
     ...adjust(translated.TaskTemplate),
     ...REPLACEMENT_FIELDS[replace],
+    ...(KeyAccess && { KeyAccess }),
     // A rollback must give the same text, although kubectl reorders the fields.
     ...(mutated && { AdmittedTemplate: toCanonicalJson(mutated) }),
   };

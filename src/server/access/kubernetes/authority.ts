@@ -24,8 +24,8 @@ import {
 import type { StateStore } from "../../state/index.ts";
 import { encodeDelegation } from "../delegation.ts";
 import { canRunHostAccessPods, PUBLIC_KINDS } from "../resources.ts";
-import type { ServerAclSettings, TokenResolver } from "../tokens.ts";
-import { type AclHolder, TenantIndex } from "./tenants.ts";
+import type { TokenResolver } from "../tokens.ts";
+import type { AclHolder, TenantIndex } from "./tenants.ts";
 
 const READ_VERBS = ["get", "list", "watch"];
 const REVIEW_GROUPS = ["authentication.k8s.io", "authorization.k8s.io"];
@@ -44,7 +44,7 @@ export interface AccessDecision {
 
 interface KubernetesAuthorityOptions {
   readonly state: StateStore;
-  readonly settings: ServerAclSettings;
+  readonly tenants: TenantIndex | undefined;
   readonly tokens: TokenResolver;
   readonly wall: () => number;
 }
@@ -64,11 +64,9 @@ export class KubernetesAuthority {
   #preparing: Promise<void> | undefined;
 
   constructor(options: KubernetesAuthorityOptions) {
-    const { state, settings } = options;
-    this.state = state;
+    this.state = options.state;
     this.#options = options;
-    const deniesByDefault = settings.enabled && settings.defaultPolicy === "deny";
-    this.#tenants = deniesByDefault ? new TenantIndex(state, settings, options.tokens) : undefined;
+    this.#tenants = options.tenants;
   }
 
   /** The key of service account tokens. It is absent until all servers are upgraded. */

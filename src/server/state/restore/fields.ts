@@ -35,6 +35,7 @@ export const CLUSTER_FIELDS: FieldSources<ClusterRow> = {
   retainedBindings: "current",
   restricted: "current",
   acmeAccountKey: "current",
+  taskKey: "merged",
 };
 
 /** Only the labels and availability in the spec are desired state. */

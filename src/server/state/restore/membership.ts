@@ -29,6 +29,8 @@ export function* mergeCluster(restore: Restore): Steps {
   putRow(restore, "clusters", {
     ...(backup.kubernetes && { kubernetes: backup.kubernetes }),
     ...rewindFields(CLUSTER_FIELDS, cluster, backup),
+    // The backup's pod templates and tasks hold signatures of this key.
+    ...(backup.taskKey !== undefined && { taskKey: backup.taskKey }),
     spec: { ...backup.spec, CAConfig, EncryptionConfig },
   });
   yield 1;

@@ -25,7 +25,8 @@ describe("completion", () => {
   it("completes commands and subcommands", async () => {
     assert.deepEqual(await complete("kvorum "), Object.keys(COMMANDS).sort());
     assert.deepEqual(await complete("kvorum k"), ["keygen", "keyring", "kubeconfig", "kv"]);
-    const kvCommands = "delete export get history import purge-history put restore retain watch";
+    const kvCommands =
+      "apply delete export get history import purge-history put restore retain watch";
     assert.deepEqual(await complete("kvorum kv "), kvCommands.split(" "));
     assert.deepEqual(await complete("kvorum operator raft list"), ["list-peers"]);
   });

@@ -292,7 +292,7 @@ describe("history and undo [slow]", () => {
   });
 
   it("refuses a point that is invalid or in the future", async () => {
-    for (const at of ["", "-5s", "yesterday", "999999", "2999-01-01T00:00:00Z"])
+    for (const at of ["", "-5s", "yesterday", "999999999999", "2999-01-01T00:00:00Z"])
       assert.match((await run(`kv get -at=${at} ready`)).err, /Invalid point|in the future/);
   });
 

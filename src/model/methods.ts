@@ -115,6 +115,7 @@ import {
   txnOpSchema,
 } from "./schemas.ts";
 import type { Session } from "./session.ts";
+import { trafficSignalsSchema } from "./signal-schemas.ts";
 import type { TxnResponse } from "./txn.ts";
 import { USAGE_METHODS } from "./usage/methods.ts";
 import type { NamespaceContents } from "./workload/apply.ts";
@@ -711,6 +712,7 @@ export const RPC_METHODS = {
       seen: stringSchema,
       busy: list(stringSchema),
       closed: optional(pairs),
+      signals: optional(trafficSignalsSchema),
       refusingUpstreams: optional(list(stringSchema)),
       partial: optional(booleanSchema),
       extended: optional(booleanSchema),

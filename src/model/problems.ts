@@ -39,6 +39,10 @@ const TITLES: Readonly<Record<ProblemCode, string>> = {
   "rollback-paused": "Rollback paused",
   "job-failed": "Job failed",
   "backup-failing": "Backups failing",
+  "requests-failing": "Requests failing",
+  "overlay-failing": "Overlay network failing",
+  "proxy-failing": "Proxy does not answer",
+  "dns-failing": "DNS does not answer",
   "port-closed": "Port closed",
   "route-broken": "Route broken",
   "route-closed": "Route closed",
@@ -76,6 +80,7 @@ const CODES_WITH_LOGS: ReadonlySet<ProblemCode> = new Set([
 const STAGES: Readonly<Partial<Record<ProblemCode, ProblemCode>>> = {
   "server-unhealthy": "node-down",
   "node-drained": "node-draining",
+  "requests-failing": "route-broken",
   "certificate-expiring": "certificate-invalid",
   "store-nearly-full": "store-full",
 };

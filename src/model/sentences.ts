@@ -14,6 +14,19 @@ export const COMPOSED_SENTENCES = {
   "leader-silent": "The leader has not reported on the cluster, so problems may be missing",
   "server-lost":
     "It was removed after it failed, and the cluster has {n} of its {wanted} voters. Start it again, or add another server",
+  "requests-failing": "Requests through {names} keep failing: {reason}",
+  "request-no-task": "no task is ready",
+  "request-unreachable":
+    "no task answers on port {port}. Check the target port, that the application listens on 0.0.0.0, and the network",
+  "request-timeout": "clients give up before a task responds",
+  "request-server-error": "the tasks respond with server errors (5xx)",
+  "overlay-drops":
+    "Network {name} loses packets between {node} and {names}. Check that UDP port {port} is open between the nodes",
+  "overlay-drops-large":
+    "Network {name} loses full-size packets between {node} and {names}, while small ones arrive. Check the MTU of the path",
+  "overlay-untested": "The node cannot test its overlay networks: {text}",
+  "traffic-unreported":
+    "The node does not report on its traffic, and its routes may be out of date",
   "calls-failing":
     "Its agent runs, but no server accepts its calls, so its services and checks are out of date: {text}",
   "agent-certificate-ends": "Its agent's certificate is not valid after {time}",
@@ -478,8 +491,6 @@ export const RECOGNIZED_SENTENCES = {
     "The backend {name} of {address} has no selector and no usable address. Check the Service's EndpointSlices and events",
   "route-backend-blocked":
     "NetworkPolicy {policy} blocks the backend {name} of {address}. Allow its target port from pods with the label k8s-app=kvorum-proxy in the namespace kube-system",
-  "route-backend-refusing":
-    "All tasks of {name} refuse connections on port {port}. Check the route's target port, and that the application listens on 0.0.0.0",
   "route-path-literal":
     "The path of {address} is matched literally, not as a pattern. Use a prefix, such as /api",
   "acme-refused": "{name}: The CA refuses this name, so give the route a TLS secret: {text}",

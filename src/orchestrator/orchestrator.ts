@@ -34,7 +34,6 @@ import { TaskLogBroker } from "./log-broker.ts";
 import { NetworkPolicyPublisher } from "./network-policy/publisher.ts";
 import { removeEndedOneOffs } from "./one-offs.ts";
 import { readLogTail } from "./overview/log-tail.ts";
-import { ReportedNodeProblems } from "./overview/node-reports.ts";
 import { OverviewReader } from "./overview/reader.ts";
 import { ServiceTaskCounter } from "./queries/task-counts.ts";
 import { VolumeSizeCache } from "./queries/volumes.ts";
@@ -104,18 +103,18 @@ export function createOrchestrator(
   const transfers = new VolumeTransferManager(context);
   const spareCopies = new SpareCopyPlanner(context.platform.clock);
   const deliveries = new DeliveryBroker(context.platform.clock, spareCopies);
-  const traffic = new RoutingTablePublisher(context);
   const overview = new OverviewReader(context);
-  const nodeProblems = new ReportedNodeProblems(context);
+  const traffic = new RoutingTablePublisher(context, (poll) => overview.signals.record(poll));
   const sources = {
     context,
     ports: traffic,
+    signals: overview.signals,
     autoscaler,
     quotaWaits: controllers.quotaWaits,
     volumeSizes: new VolumeSizeCache(),
     spareCopies,
     taskCounts: new ServiceTaskCounter(),
-    readObjectProblems: () => overview.readObjectProblems(traffic.listRefusingUpstreams()),
+    readObjectProblems: () => overview.readObjectProblems(),
   };
   let policies: NetworkPolicyPublisher | undefined;
   let staleNodes: StaleNodeFinder | undefined;
@@ -139,8 +138,7 @@ export function createOrchestrator(
     requireReady();
     const error = await checkDeliveries(context, request as CheckedRequest, locate);
     if (error) return { error };
-    const queued = { caller: getCaller(request) };
-    return requests.run(queued, () =>
+    return requests.run({ caller: getCaller(request) }, () =>
       handleControlRequest(context, method, request, checkPrivilege),
     );
   };
@@ -157,7 +155,7 @@ export function createOrchestrator(
       await deleteRemovedVolumes(context, report);
       sources.volumeSizes.record(context.view(), report);
       const { known } = await reports.submit(report);
-      if (known) nodeProblems.record(report);
+      if (known) overview.nodeReports.record(report);
       return known ? answerReport(context, report) : { known };
     },
     "Swarm.TellLogs": async ({ session, pieces }) => ({
@@ -205,6 +203,7 @@ export function createOrchestrator(
     },
     async start(term: Scope) {
       traffic.open();
+      term.use(overview.signals.open());
       term.defer(() => traffic.close());
       term.defer(() => logs.close());
       term.defer(() => relay.closeAll());
@@ -225,8 +224,8 @@ export function createOrchestrator(
       if (options.acme) startAcme(context, term, { settings: options.acme, nodes: traffic });
     },
     summarize: async () => context.view().cluster && overview.summarize(),
-    listRefusingUpstreams: async () => traffic.listRefusingUpstreams(),
+    listRequestProblems: () => overview.listRequestProblems(),
     readLogTail: (problem, fireEvent) => readLogTail(problem, { ...context, logs, fireEvent }),
-    listNodeProblems: async () => [...nodeProblems.list(traffic)],
+    listNodeProblems: async () => overview.listNodeProblems(traffic),
   };
 }

@@ -23,7 +23,6 @@ export type {
 } from "./interfaces.ts";
 export { DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
 export type * from "./orchestrator-service.ts";
-export { listRefusalProblems } from "./overview/leader-problems.ts";
 export { getStoreRequirements } from "./quota/capacity.ts";
 export { ReadFloor } from "./reads/read-floor.ts";
 export { createServer, type Server } from "./server.ts";

@@ -84,8 +84,8 @@ export interface OrchestratorService {
   ): Promise<readonly string[]>;
   /** Returns the problems that nodes have reported to this server as their leader. */
   listNodeProblems(): Promise<readonly ClusterProblem[]>;
-  /** Returns the route backends, as `ID:PORT`, that refuse connections. Empty on a follower. */
-  listRefusingUpstreams(): Promise<readonly string[]>;
+  /** Returns the services whose requests keep failing. Empty on a follower. */
+  listRequestProblems(): Promise<readonly ClusterProblem[]>;
 }
 
 /** The orchestrator's part of the cluster overview, before any limit or filter is applied. */

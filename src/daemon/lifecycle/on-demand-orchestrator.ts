@@ -108,8 +108,8 @@ export function createOnDemandOrchestrator(
     handle: async (method, request, call) => (await selectHandler(method))(method, request, call),
     summarize: async () =>
       areWorkloadsActive(context.view()) ? (await load()).summarize() : undefined,
-    listRefusingUpstreams: async () =>
-      areWorkloadsActive(context.view()) ? (await load()).listRefusingUpstreams() : [],
+    listRequestProblems: async () =>
+      areWorkloadsActive(context.view()) ? (await load()).listRequestProblems() : [],
     readLogTail: async (...args) => (await load()).readLogTail?.(...args) ?? [],
     listNodeProblems: async () =>
       areWorkloadsActive(context.view()) ? (await load()).listNodeProblems() : [],

@@ -53,6 +53,7 @@ import { NodeAdmissionTracker } from "./joining/node-admission.ts";
 import { KubernetesListener } from "./kubernetes-listener.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES, NODE_DESCRIPTION_TIMEOUT_MS } from "./limits.ts";
 import type { MembershipFile, SwarmMembership } from "./membership.ts";
+import { startDnsCheck } from "./node/dns-check.ts";
 import { NodeTaskManager } from "./node/node-tasks.ts";
 import { NodeSession } from "./node/session.ts";
 import type { RunTasksOptions } from "./node/task-runner.ts";
@@ -416,6 +417,8 @@ export class SwarmNode implements AsyncDisposable {
       }),
     );
     this.#tasks = tasks;
+    const dns = overlay && startDnsCheck(scope, agent.config, platform, overlay);
+    const getSignals = () => ({ dnsError: dns?.error, overlay: overlay?.getSignal() });
     let routing: Disposable | undefined;
     scope.use(
       new NodeSession({
@@ -435,7 +438,10 @@ export class SwarmNode implements AsyncDisposable {
           // The empty table of a locked agent must not replace that of a running proxy.
           if (this.#deps.inner.state !== "locked")
             routing = scope.use(
-              this.#traffic.follow(createRoutingTableClient(agent, admitted.nodeId)),
+              this.#traffic.follow({
+                ...createRoutingTableClient(agent, admitted.nodeId),
+                getSignals,
+              }),
             );
           tasks.runAs(admitted.nodeId, work);
           this.#credentials.watchRotations(agent, { nodeId: admitted.nodeId, scope });

@@ -11,9 +11,18 @@ import type { NodeCondition, NodeRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { formatNodeRemoval, getNodeStatusCode, hasLeftCluster } from "../plan/index.ts";
 
+const MAX_LISTED_NODES = 5;
+
 /** Returns the node's name in the catalog. */
 export function getNodeName(node: NodeRow | undefined): string {
   return node?.agentName || (node?.description?.Hostname ?? "");
+}
+
+/** Lists the names of the first few nodes, for a sentence. */
+export function formatNodeNames({ nodes }: WorkloadStateView, ids: readonly string[]): string {
+  const names = [...new Set(ids)].map((id) => getNodeName(nodes.get(id))).sort();
+  const omitted = names.length - MAX_LISTED_NODES;
+  return names.slice(0, MAX_LISTED_NODES).join(", ") + (omitted > 0 ? ` (+${omitted})` : "");
 }
 
 export function getNodeCondition(node: NodeRow): NodeCondition {

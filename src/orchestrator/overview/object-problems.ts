@@ -25,6 +25,8 @@ export class ObjectProblems {
 }
 
 /** Reports whether such a problem can name a service, so that its views need the overview. */
-export function canHaveObjectProblems({ spec }: ServiceRow): boolean {
-  return ROUTE_LABEL in spec.Labels || spec.Owner?.FrontEnd === "kubernetes";
+export function canHaveObjectProblems({ spec, endpoint }: ServiceRow): boolean {
+  return (
+    endpoint.ports.length > 0 || ROUTE_LABEL in spec.Labels || spec.Owner?.FrontEnd === "kubernetes"
+  );
 }

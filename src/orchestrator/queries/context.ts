@@ -2,6 +2,7 @@ import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { Autoscaler } from "../autoscale/autoscaler.ts";
 import type { ObjectProblems } from "../overview/object-problems.ts";
+import type { TrafficSignalStore } from "../overview/traffic-signals.ts";
 import type { QuotaWaits } from "../plan/index.ts";
 import type { SpareCopyPlanner } from "../spare-copies.ts";
 import type { ServiceTaskCounter } from "./task-counts.ts";
@@ -17,6 +18,7 @@ export interface LeaderQuerySources {
      */
     getPortError(nodeId: string, port: string): string;
   };
+  readonly signals?: Pick<TrafficSignalStore, "countRequests">;
   readonly autoscaler?: Pick<Autoscaler, "explain">;
   readonly quotaWaits?: Pick<QuotaWaits, "isWaiting">;
   readonly volumeSizes?: VolumeSizeCache;

@@ -34,7 +34,6 @@ interface Subscriber {
   busySince: number;
   /** Error messages by published port, for ports that the node failed to open. */
   closed: Readonly<Record<string, string>>;
-  refusingUpstreams: readonly string[];
   /** Number of long polls in progress. */
   waiting: number;
   gone: Disposable | undefined;
@@ -77,7 +76,10 @@ export class RoutingTablePublisher {
   #appliedIndex = -1;
   #appliedGeneration: number | undefined;
 
-  constructor(context: OrchestratorContext) {
+  readonly #onPoll: ((request: RoutingUpdateRequest) => void) | undefined;
+
+  constructor(context: OrchestratorContext, onPoll?: (request: RoutingUpdateRequest) => void) {
+    this.#onPoll = onPoll;
     this.#context = context;
     this.#nodes = new Condition(context.platform.clock);
     this.#tasks = new Condition(context.platform.clock);
@@ -128,14 +130,6 @@ export class RoutingTablePublisher {
     return new Map([...this.#subscribers].map(([nodeId, { closed }]) => [nodeId, closed]));
   }
 
-  /** Returns the route backends, as `ID:PORT`, that refuse a node which is not down. */
-  listRefusingUpstreams(): readonly string[] {
-    const reported = [...this.#subscribers].flatMap(([nodeId, { refusingUpstreams }]) =>
-      this.#isDown(nodeId) ? [] : refusingUpstreams,
-    );
-    return [...new Set(reported)].sort();
-  }
-
   /** Calls `listener` with each port whose errors change, until the result is disposed of. */
   watchPortErrors(listener: (port: string) => void): Disposable {
     return this.#portListeners.add(listener);
@@ -148,18 +142,10 @@ export class RoutingTablePublisher {
       if (before[port] !== closed[port]) this.#portListeners.emit(port);
   }
 
-  async changes({
-    nodeId,
-    seen,
-    busy,
-    closed = {},
-    refusingUpstreams = [],
-    partial = false,
-    extended = false,
-    routeOptions = false,
-    nodesDigest,
-    waitMs,
-  }: RoutingUpdateRequest): Promise<RoutingTableUpdate> {
+  async changes(request: RoutingUpdateRequest): Promise<RoutingTableUpdate> {
+    this.#onPoll?.(request);
+    const { nodeId, seen, busy, closed = {}, nodesDigest, waitMs } = request;
+    const { partial = false, extended = false, routeOptions = false } = request;
     const [name, version] = seen.split("/");
     const known = name === this.#epochId ? Number(version) : 0;
     const subscriber = this.#subscribers.get(nodeId) ?? {
@@ -167,7 +153,6 @@ export class RoutingTablePublisher {
       busy: new Set(),
       busySince: 0,
       closed: {},
-      refusingUpstreams,
       waiting: 0,
       gone: undefined,
     };
@@ -180,7 +165,6 @@ export class RoutingTablePublisher {
     subscriber.version = known;
     subscriber.busy = new Set(busy);
     this.#setPortErrors(subscriber, closed);
-    subscriber.refusingUpstreams = refusingUpstreams;
     subscriber.waiting += 1;
     this.#servesAddresses ||= nodesDigest !== undefined;
     this.#tasks.notify();

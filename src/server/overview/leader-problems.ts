@@ -14,7 +14,6 @@ import type { ServerContext } from "../context.ts";
 import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "../limits.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { listQuotaProblems } from "../quota/problems.ts";
-import type { WorkloadStateView } from "../state/index.ts";
 import { listDataProblems } from "../verification/problems.ts";
 import type { StoreEvidence } from "./store-health.ts";
 
@@ -23,13 +22,12 @@ export async function listLeaderProblems(
   context: ServerContext,
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly ClusterProblem[]> {
-  const refusing = (await orchestrator?.listRefusingUpstreams()) ?? [];
   return [
     ...listQuotaProblems(context.quota),
     ...listDataProblems(context),
     ...listBackupProblems(context),
     ...((await orchestrator?.listNodeProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),
-    ...(refusing.length === 0 ? [] : listRefusalProblems(context.state.workloads.view(), refusing)),
+    ...((await orchestrator?.listRequestProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),
   ];
 }
 
@@ -47,43 +45,6 @@ function explainMissingSchedule({ settings, raft, state }: ServerContext): Expla
     if (description?.HasBackupRepository === true && status.state === "ready")
       return explain("backup-unscheduled", { node: settings.nodeName });
   return undefined;
-}
-
-/** Returns a problem for each service or endpoint whose tasks all refuse a route's connections. */
-export function listRefusalProblems(
-  view: WorkloadStateView,
-  upstreams: Iterable<string>,
-): readonly ClusterProblem[] {
-  const problems = new Map<string, ClusterProblem>();
-  for (const key of upstreams) {
-    const [, id = "", port] = /^(.+):(\d+)$/.exec(key) ?? [];
-    const backend = describeBackend(view, id, Number(port));
-    if (backend === undefined) continue;
-    const Reason = explain("route-backend-refusing", backend.params);
-    problems.set(id, {
-      Code: "route-broken",
-      Severity: "warning",
-      Node: "",
-      ...backend.subject,
-      ...toProblemText(Reason),
-      Count: (problems.get(id)?.Count ?? 0) + 1,
-    });
-    if (problems.size === MAX_OVERVIEW_ITEMS) break;
-  }
-  return [...problems.values()];
-}
-
-/** Returns a backend's name and its tasks' port, or `undefined` if it no longer exists. */
-function describeBackend(view: WorkloadStateView, id: string, port: number) {
-  const name = view.services.get(id)?.spec.Name;
-  if (name !== undefined) return { subject: { Service: name }, params: { name, port: `${port}` } };
-  const spec = view.endpoints.get(id)?.spec;
-  const target = spec?.Ports.find(({ Port, Protocol }) => Port === port && Protocol === "tcp");
-  if (spec === undefined || target === undefined) return undefined;
-  return {
-    subject: { Service: "", Resource: `Service ${spec.Namespace}/${spec.Name.split(".")[0]}` },
-    params: { name: spec.Name, port: `${target.TargetPort}` },
-  };
 }
 
 type LeaderReport = Omit<StoreEvidence, "canReadNode"> & {

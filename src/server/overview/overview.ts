@@ -54,6 +54,14 @@ import { createRunningCheckTest, isEsmCheck, isExternalNode } from "./unchecked-
 const MAX_OVERVIEW_TASK_GROUPS = 3_000;
 const MAX_OVERVIEW_MESSAGE_LENGTH = 500;
 
+const DEGRADING_CODES: readonly ClusterProblem["Code"][] = [
+  "calls-failing",
+  "server-unhealthy",
+  "overlay-failing",
+  "proxy-failing",
+  "dns-failing",
+];
+
 const NO_WORKLOADS: WorkloadSummary = {
   problems: [],
   rollouts: [],
@@ -225,7 +233,9 @@ async function inspectCluster(
   const absent = new Set(unsorted.filter(isAbsent).map(({ Name }) => Name));
   const storeProblems = listStoreProblems(context, evidence, absent);
   const nodes = await slices.drive(
-    sortInSteps(markDegraded(unsorted, storeProblems), (a, b) => compareStrings(a.Name, b.Name)),
+    sortInSteps(markDegraded(unsorted, [...storeProblems, ...otherProblems]), (a, b) =>
+      compareStrings(a.Name, b.Name),
+    ),
   );
   // Omit the failing checks of tasks, because the orchestrator already reports those failures in
   // more detail.
@@ -333,14 +343,12 @@ function listReceiverProblems({ state }: ServerContext): readonly ClusterProblem
   );
 }
 
-/** Marks the nodes that gossip reaches, but that cannot do their part in the store. */
+/** Marks the nodes that gossip reaches, but that cannot do their part. */
 function markDegraded(
   nodes: readonly OverviewNode[],
   problems: readonly ClusterProblem[],
 ): OverviewNode[] {
-  const faults = problems.filter(
-    ({ Code }) => Code === "calls-failing" || Code === "server-unhealthy",
-  );
+  const faults = problems.filter(({ Code }) => DEGRADING_CODES.includes(Code));
   const names = new Set(faults.map(({ Node }) => Node));
   return nodes.map((node) => (names.has(node.Name) ? { ...node, Condition: "degraded" } : node));
 }

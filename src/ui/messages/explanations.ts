@@ -230,6 +230,42 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Сервер удалён после отказа, голосующих в кластере: {n} из {wanted}. Запустите его или добавьте другой сервер",
     zh: "它在故障后被移除，集群现有 {n} 个投票者，原为 {wanted} 个。请重新启动它，或添加另一台服务器",
   },
+  "requests-failing": {
+    ru: "Запросы через {names} постоянно завершаются ошибкой: {reason}",
+    zh: "经由 {names} 的请求持续失败：{reason}",
+  },
+  "request-no-task": {
+    ru: "нет готовых задач",
+    zh: "没有就绪的任务",
+  },
+  "request-unreachable": {
+    ru: "ни одна задача не отвечает на порту {port}. Проверьте целевой порт, сеть и то, что приложение слушает 0.0.0.0",
+    zh: "没有任务在端口 {port} 上应答。请检查目标端口和网络，并确认应用监听 0.0.0.0",
+  },
+  "request-timeout": {
+    ru: "клиенты отключаются, не дождавшись ответа задачи",
+    zh: "客户端在任务响应之前已放弃",
+  },
+  "request-server-error": {
+    ru: "задачи отвечают ошибками сервера (5xx)",
+    zh: "任务返回服务器错误（5xx）",
+  },
+  "overlay-drops": {
+    ru: "Сеть {name} теряет пакеты между {node} и {names}. Проверьте, что UDP-порт {port} открыт между узлами",
+    zh: "网络 {name} 在 {node} 与 {names} 之间丢包。请检查节点之间的 UDP 端口 {port} 是否开放",
+  },
+  "overlay-drops-large": {
+    ru: "Сеть {name} теряет пакеты полного размера между {node} и {names}, хотя малые доходят. Проверьте MTU на пути",
+    zh: "网络 {name} 在 {node} 与 {names} 之间丢失最大尺寸的数据包，而小数据包可以到达。请检查路径的 MTU",
+  },
+  "overlay-untested": {
+    ru: "Узел не может проверить свои оверлейные сети: {text}",
+    zh: "节点无法测试其覆盖网络：{text}",
+  },
+  "traffic-unreported": {
+    ru: "Узел не сообщает о своём трафике, и его маршруты могут быть устаревшими",
+    zh: "节点未报告其流量状况，其路由可能已过期",
+  },
   "calls-failing": {
     ru: "Агент работает, но ни один сервер не принимает его вызовы, поэтому его сервисы и проверки устарели: {text}",
     zh: "其代理在运行，但没有服务器接受它的调用，因此其服务和检查已过时：{text}",
@@ -671,10 +707,6 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "route-backend-blocked": {
     ru: "NetworkPolicy {policy} блокирует бэкенд {name} для {address}. Разрешите доступ к его целевому порту подам с меткой k8s-app=kvorum-proxy в пространстве имён kube-system",
     zh: "NetworkPolicy {policy} 阻止了对 {address} 的后端 {name} 的访问。请允许命名空间 kube-system 中带有标签 k8s-app=kvorum-proxy 的 Pod 访问其目标端口",
-  },
-  "route-backend-refusing": {
-    ru: "Все задачи {name} отклоняют соединения на порту {port}. Проверьте целевой порт маршрута и убедитесь, что приложение слушает 0.0.0.0",
-    zh: "{name} 的所有任务都拒绝端口 {port} 上的连接。请检查路由的目标端口，并确认应用监听 0.0.0.0",
   },
   "route-path-literal": {
     ru: "Путь в {address} сравнивается буквально, а не как шаблон. Используйте префикс, например /api",

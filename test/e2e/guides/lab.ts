@@ -37,6 +37,11 @@ export class Lab implements AsyncDisposable {
     return this.machines.find(({ host }) => host.name === name) ?? assert.fail(`No ${name}`);
   }
 
+  /** Sets the token for the final verification, if no page exports one. */
+  useToken(token: string): void {
+    this.#token = token;
+  }
+
   async boot(): Promise<void> {
     await Promise.all(this.machines.map((machine) => machine.boot()));
   }

@@ -167,7 +167,7 @@ describe("the order of problems", () => {
     const context = createLeaderContext(new StateStore({ pause: async () => undefined }));
     const orchestrator = {
       summarize: async () => ({ nodes: [], problems }),
-      listRefusingUpstreams: async () => [],
+      listRequestProblems: async () => [],
       listNodeProblems: async () => [],
     } as unknown as OrchestratorService;
     const [first] = await listClusterProblems(context, orchestrator);
@@ -194,7 +194,7 @@ describe("the notifier's view of the cluster", () => {
     const context = createLeaderContext(new StateStore({ pause: async () => undefined }));
     const orchestrator = {
       summarize: async () => ({ nodes: [], problems: [cause, ...effects] }),
-      listRefusingUpstreams: async () => [],
+      listRequestProblems: async () => [],
       listNodeProblems: async () => [],
     } as unknown as OrchestratorService;
     const problems = await listClusterProblems(context, orchestrator);
@@ -242,7 +242,7 @@ describe("the notifier's view of the cluster", () => {
     const context = createLeaderContext(new StateStore({ pause: async () => undefined }));
     const listed = await listClusterProblems(context, {
       summarize: async () => ({ nodes: [], problems }),
-      listRefusingUpstreams: async () => [],
+      listRequestProblems: async () => [],
       listNodeProblems: async () => [],
     } as unknown as OrchestratorService);
     assert.deepEqual(

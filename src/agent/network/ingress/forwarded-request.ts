@@ -5,6 +5,8 @@ import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 export interface ForwardedRequest {
   readonly exchange: HttpExchange;
   readonly upstream: NonNullable<IngressRoute["backend"]>;
+  /** The monotonic time of the first attempt. */
+  readonly startedAt: number;
   readonly clientAddress: string;
   readonly authority: string;
   /** The path with its query. */

@@ -1,5 +1,7 @@
 import type { Clock } from "../../../lib/platform/index.ts";
+import type { RequestFailure } from "../../../model/workload/index.ts";
 import { LostTaskDetector, type ProxyBackend, type RoundRobinBalancer } from "../proxy/index.ts";
+import { CLIENT_PATIENCE_MS } from "../signals/index.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 import type { ForwardedRequest, RequestOutcome } from "./forwarded-request.ts";
@@ -18,13 +20,15 @@ interface Attempts {
   readonly wasDropped: boolean;
 }
 
+/** Receives each request that has ended, with the cause if it has failed. */
+type RequestListener = (request: ForwardedRequest, failure: RequestFailure | undefined) => void;
+
 const NO_ATTEMPTS: Attempts = { tried: new Set(), count: 0, wasDropped: false };
 
 /** Sends requests to tasks over pooled connections, and tracks which tasks are still responding. */
 export class HttpRequestForwarder implements Disposable {
   readonly #clock: Clock;
-  /** Called with each request that no task has answered. */
-  readonly #onFailure: (request: ForwardedRequest) => void;
+  readonly #onEnd: RequestListener;
   readonly #pool: ConnectionPool;
   readonly #sessions: Http2SessionPool;
   readonly #lostTasks: LostTaskDetector;
@@ -37,8 +41,8 @@ export class HttpRequestForwarder implements Disposable {
   /** Until this time, a request waits if its route has no task. */
   #emptyDeadline = 0;
 
-  constructor(clock: Clock, onFailure: (request: ForwardedRequest) => void, startupWaitMs = 0) {
-    this.#onFailure = onFailure;
+  constructor(clock: Clock, onEnd: RequestListener, startupWaitMs = 0) {
+    this.#onEnd = onEnd;
     this.#unreachableDeadline = clock.now() + startupWaitMs;
     this.#clock = clock;
     this.#pool = new ConnectionPool(clock);
@@ -82,8 +86,9 @@ export class HttpRequestForwarder implements Disposable {
         return this.#send(request, previous, getBalancer, onOutcome);
       }
       this.#count(backend.taskId, -1);
-      if (outcome === "finished" || outcome === "reusable") return;
-      if (outcome === "unanswered" && !isRepeatable(exchange)) return this.#fail(request);
+      if (outcome === "finished" || outcome === "reusable") return this.#finish(request);
+      if (outcome === "unanswered" && !isRepeatable(exchange))
+        return this.#fail(request, "unreachable");
       // A closed pooled connection does not mean that the task has failed, so the task stays
       // eligible for the retry.
       if (!wasPooled) balancer.markFailed(backend);
@@ -97,9 +102,16 @@ export class HttpRequestForwarder implements Disposable {
     this.#send(request, backend, getBalancer, onOutcome);
   }
 
-  #fail(request: ForwardedRequest): void {
-    sendStatusResponse(request.exchange, 502);
-    this.#onFailure(request);
+  #finish(request: ForwardedRequest): void {
+    const { status } = request.exchange;
+    if (status !== 0) this.#onEnd(request, status >= 500 ? "server-error" : undefined);
+    else if (this.#clock.now() - request.startedAt >= CLIENT_PATIENCE_MS)
+      this.#onEnd(request, "timeout");
+  }
+
+  #fail(request: ForwardedRequest, failure: "no-task" | "unreachable"): void {
+    sendStatusResponse(request.exchange, failure === "no-task" ? 503 : 502);
+    this.#onEnd(request, failure);
   }
 
   #waitOrFail(
@@ -109,8 +121,7 @@ export class HttpRequestForwarder implements Disposable {
   ): void {
     const deadline = count === 0 ? this.#emptyDeadline : this.#unreachableDeadline;
     if (wasDropped || this.#clock.now() >= deadline || this.#waiting.size >= MAX_WAITING_REQUESTS) {
-      if (count === 0) sendStatusResponse(request.exchange, 503);
-      else this.#fail(request);
+      this.#fail(request, count === 0 ? "no-task" : "unreachable");
       return;
     }
     // Each attempt adds a listener. The deadline limits their number.

@@ -5,6 +5,7 @@ import { parseCidrs, type Subnet } from "../../../lib/util/net/subnet.ts";
 import {
   type IngressProxyConfig,
   type IngressRoute,
+  type RequestFailure,
   restrictsAccess,
   type ServiceRoutingInfo,
 } from "../../../model/workload/index.ts";
@@ -32,7 +33,6 @@ import {
   rewritePath,
   toCanonicalPath,
 } from "./paths.ts";
-import { RefusalDetector } from "./refusal-detector.ts";
 import { RouteGuard } from "./route-guard.ts";
 import { RouteMatcher } from "./route-matcher.ts";
 import { RouteSettler } from "./route-settler.ts";
@@ -48,7 +48,6 @@ interface Upstream {
 export class HttpIngressProxy implements IngressProxy {
   readonly #options: IngressOptions;
   readonly #forwarder: HttpRequestForwarder;
-  readonly #refusals: RefusalDetector;
   readonly #guard: RouteGuard;
   readonly #settler: RouteSettler;
   readonly #trustedProxies: readonly Subnet[];
@@ -70,10 +69,9 @@ export class HttpIngressProxy implements IngressProxy {
     this.#options = options;
     this.#forwarder = new HttpRequestForwarder(
       options.clock,
-      ({ upstream }) => this.#suspect(upstream),
+      ({ upstream }, failure) => this.#recordOutcome(upstream, failure),
       options.startupWaitMs,
     );
-    this.#refusals = new RefusalDetector(options.clock);
     this.#guard = new RouteGuard(options.ports.https, options.logger);
     this.#settler = new RouteSettler(options.clock, options.routeSettleMs ?? ROUTE_SETTLE_MS);
     this.#trustedProxies = parseCidrs(options.trustedProxies);
@@ -109,10 +107,6 @@ export class HttpIngressProxy implements IngressProxy {
     return { ...this.#http.portErrors, ...this.#https.portErrors };
   }
 
-  get refusingUpstreams(): readonly string[] {
-    return this.#refusals.refusing;
-  }
-
   async update({ config, openPorts }: IngressState): Promise<void> {
     if (config !== this.#config) this.#configuring = this.#configure(config);
     const { http, https } = this.#options.ports;
@@ -124,13 +118,12 @@ export class HttpIngressProxy implements IngressProxy {
   drain(): void {
     this.#http.drain();
     this.#https.drain();
-    this.#refusals[Symbol.dispose]();
   }
 
   [Symbol.dispose](): void {
     this.#isDisposed = true;
     this.#settler[Symbol.dispose]();
-    for (const part of [this.#http, this.#https, this.#forwarder, this.#guard, this.#refusals])
+    for (const part of [this.#http, this.#https, this.#forwarder, this.#guard])
       part[Symbol.dispose]();
   }
 
@@ -219,6 +212,7 @@ export class HttpIngressProxy implements IngressProxy {
     const request = {
       exchange,
       upstream: backend,
+      startedAt: this.#options.clock.now(),
       clientAddress: client.address,
       authority,
       url: path + query,
@@ -229,11 +223,17 @@ export class HttpIngressProxy implements IngressProxy {
     this.#forwarder.forward(request, () => this.#getBalancer(backend));
   }
 
-  #suspect(backend: NonNullable<IngressRoute["backend"]>): void {
+  #recordOutcome(
+    backend: NonNullable<IngressRoute["backend"]>,
+    failure: RequestFailure | undefined,
+  ): void {
     const key = getUpstreamKey(backend);
-    this.#refusals.suspect(key, () =>
-      this.#usedUpstreams.has(key) ? this.#getBalancer(backend).backends : [],
-    );
+    this.#options.requests?.record(key, failure);
+    if (failure !== "unreachable") return;
+    this.#options.requests?.followUp(key, () => {
+      const tasks = this.#usedUpstreams.has(key) ? this.#getBalancer(backend).backends : [];
+      return tasks.flatMap((task) => (task.fallback ? [task, task.fallback] : task));
+    });
   }
 
   /** Returns a backend's balancer, with the tasks that the routing table lists now. */

@@ -37,10 +37,6 @@ export const RESTORE_WAIT_MS = 30_000;
 export const TASK_RETRY_INTERVAL_MS = 200;
 /** Maximum number of requests that wait for a task. Further ones fail at once. */
 export const MAX_WAITING_REQUESTS = 4_096;
-/** The pause between probes of an upstream whose tasks refuse connections. */
-export const REFUSAL_PROBE_INTERVAL_MS = 5_000;
-/** How long a task may refuse connections. Without a health check, it is routed while it starts. */
-export const REFUSAL_GRACE_MS = 60_000;
 
 /** How long to delay requests that a route change newly allows, in case a restriction follows. */
 export const ROUTE_SETTLE_MS = 2_000;

@@ -86,6 +86,12 @@ export class OverlayDeviceManager {
     return [...this.#networks.values()].flatMap(({ network }) => network ?? []);
   }
 
+  /** Returns a network's MTU, if it has a bridge with the address that probes are sent to. */
+  getProbedMtu(vxlanId: number): number | undefined {
+    const local = this.#networks.get(vxlanId);
+    return local?.mac === deriveBridgeMacAddress(vxlanId) ? local.network?.mtu : undefined;
+  }
+
   /** Reports whether a container's veth pair exists. */
   isAttached(endpointId: string): boolean {
     const port = getBridgePortName(endpointId);

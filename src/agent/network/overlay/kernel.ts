@@ -1,4 +1,4 @@
-import { open } from "node:fs/promises";
+import { open, stat } from "node:fs/promises";
 import type { ProcessRunner } from "../../../lib/platform/index.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { wrapError } from "../../../lib/util/errors.ts";
@@ -222,6 +222,11 @@ export class KernelNetworkClient {
 
 export function getNetworkNamespacePath(name: string): string {
   return `/run/netns/${name}`;
+}
+
+/** Returns a number that changes when a namespace is recreated, or `undefined` if it is missing. */
+export async function readNamespaceId(name: string): Promise<number | undefined> {
+  return (await stat(getNetworkNamespacePath(name)).catch(() => undefined))?.ino;
 }
 
 function decodeLink({

@@ -25,6 +25,7 @@ import {
   type NetworkRow,
   type NodeNetworks,
   OVERLAY_OPTIONS,
+  type OverlaySignal,
   parseMtuOption,
   type TaskRow,
 } from "../../../model/workload/index.ts";
@@ -55,6 +56,8 @@ import { OverlayNetworkStore } from "./network-store.ts";
 import { createIpamDriver } from "./plugin/ipam-driver.ts";
 import { createNetworkDriver, type NetworkDriverBackend } from "./plugin/network-driver.ts";
 import { buildPluginError, HANDSHAKE_HANDLERS, servePlugin } from "./plugin/server.ts";
+import { ProbeSockets } from "./probe-sockets.ts";
+import { OverlayProber } from "./prober.ts";
 import type { LocalOverlayNetwork } from "./service-rules.ts";
 import { type GatewayInterface, type OverlayInterface, SourceGuard } from "./source-guard.ts";
 import { isWireGuardKey, WireGuardTunnel } from "./tunnel.ts";
@@ -134,6 +137,7 @@ export class OverlayNetworkManager {
   #kernelTables: ReadonlyMap<string, ForwardingTable> = new Map();
   #source: OverlayClusterClient | undefined;
   #latest: NodeNetworks | undefined;
+  #prober: OverlayProber | undefined;
   #policies: NetworkPolicyEnforcer | undefined;
   readonly #addresses: ContainerAddressTracker;
   readonly #displaced = new DisplacedContainerFinder();
@@ -259,6 +263,19 @@ export class OverlayNetworkManager {
     this.#address = source.address;
     this.#source = source;
     scope.spawn("overlay networks", (signal) => this.#watch(source, signal));
+    const prober = new OverlayProber({
+      clock: this.#options.platform.clock,
+      nodeId: source.nodeId,
+      getLatestNetworks: () => this.#latest,
+      getMtu: (vxlanId) => this.#devices.getProbedMtu(vxlanId),
+    });
+    this.#prober = prober;
+    const sockets = new ProbeSockets(this.#version, (probe) => prober.receive(probe));
+    scope.spawn("overlay probes", (signal) => prober.run(sockets, signal));
+  }
+
+  getSignal(): OverlaySignal | undefined {
+    return this.#prober?.getSignal();
   }
 
   /** Enforces the cluster's network policies until the scope closes. */

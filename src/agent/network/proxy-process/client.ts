@@ -10,19 +10,22 @@ import {
   type Logger,
   type Metrics,
   moveToHelperCgroup,
+  type Network,
   sendSignal,
+  waitAtMost,
   withoutAdminCapabilities,
 } from "../../../lib/platform/index.ts";
 import { assert, crashOnBug } from "../../../lib/util/assert.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
-import { getErrorMessage, isTimeout } from "../../../lib/util/errors.ts";
+import { getErrorMessage, isTimeout, KvorumError } from "../../../lib/util/errors.ts";
 import {
   createTrafficMetrics,
   type ProxyState,
   type ProxyStatus,
   type TrafficProxy,
 } from "../proxy/index.ts";
+import { probeConnection } from "../signals/index.ts";
 import { ProcessLink } from "./link.ts";
 import {
   getControlSocketPath,
@@ -37,11 +40,15 @@ import { diffStates } from "./state-changes.ts";
 /** Initial delay before the agent restarts the proxy. It doubles up to `RESTART_MAX_MS`. */
 const RESTART_MIN_MS = 50;
 const RESTART_MAX_MS = 5_000;
+const CHECK_TIMEOUT_MS = 3_000;
+/** How much of the standard error of a process that fails to start is reported. */
+const MAX_STARTUP_OUTPUT_LENGTH = 400;
 
 export interface ProxyProcessClientOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly network: Network;
   readonly settings: ProxySettings;
 }
 
@@ -105,6 +112,22 @@ export class ProxyProcessClient implements TrafficProxy {
       activeTasks: [],
       connections: 0,
     };
+  }
+
+  async check(): Promise<string | undefined> {
+    const { clock, settings } = this.#options;
+    const state = this.#desired?.state;
+    if (state === undefined || !hasPorts(state)) return undefined;
+    const status = await waitAtMost(clock, CHECK_TIMEOUT_MS, this.getStatus());
+    if (status === undefined) return "the proxy process does not respond";
+    if (this.#connection === undefined) return this.#error || "the proxy process keeps exiting";
+    // A published port is not probed, because the connection would reach a task.
+    const ports = state.ingress.openPorts.filter((port) => !status.ingressErrors?.[`${port}/tcp`]);
+    const [host = ""] = settings.hosts.includes("0.0.0.0") ? ["127.0.0.1"] : settings.hosts;
+    const errors = await Promise.all(
+      ports.map((port) => probeConnection(this.#options, { host, port })),
+    );
+    return errors.find((error) => error !== undefined);
   }
 
   async close(wish: "keep" | "stop"): Promise<"kept" | "stopped"> {
@@ -175,8 +198,14 @@ export class ProxyProcessClient implements TrafficProxy {
       detached: true,
       cwd: "/",
       env: {},
-      stdio: ["ignore", "ignore", "ignore", "pipe"],
+      stdio: ["ignore", "ignore", "pipe", "pipe"],
     });
+    let output = "";
+    child.stderr?.on(
+      "data",
+      (chunk) => (output = `${output}${chunk}`.slice(0, MAX_STARTUP_OUTPUT_LENGTH)),
+    );
+    const closed = new Promise((resolve) => child.once("close", resolve));
     await once(child, "spawn");
     child.unref();
     const [, , , socket] = child.stdio;
@@ -185,7 +214,12 @@ export class ProxyProcessClient implements TrafficProxy {
       await Promise.all([moveToHelperCgroup(child.pid), this.#connect(socket)]);
     } catch (error) {
       child.kill("SIGKILL");
-      throw error;
+      crashOnBug(error);
+      await waitAtMost(this.#options.clock, CHECK_TIMEOUT_MS, closed);
+      const reason = output.replace(/\s+/g, " ").trim() || getErrorMessage(error);
+      throw new KvorumError("unavailable", `the proxy process failed to start: ${reason}`);
+    } finally {
+      child.stderr?.destroy();
     }
     this.#options.logger.info("Started the proxy", { pid: child.pid });
   }

@@ -175,7 +175,7 @@ export class MainProcess {
     return {
       ports: this.#isTakingOver ? { ...predecessor?.ports, ...own.ports } : own.ports,
       ingressErrors: own.ingressErrors,
-      refusingUpstreams: [...new Set(all.flatMap((status) => status.refusingUpstreams ?? []))],
+      requests: all.flatMap(({ requests = [] }) => requests),
       activeTasks: all.flatMap(({ activeTasks }) => activeTasks),
       connections: all.reduce((sum, { connections }) => sum + connections, 0),
     };

@@ -12,7 +12,8 @@ process.on("SIGTERM", () => process.exit(0));
 const own: ProxyArguments = JSON.parse(process.argv[2] ?? "");
 const reporter = new Reporter(realClock);
 process.title = `kvorum: proxy ${own.role === "worker" ? "worker" : own.settings.directory}`;
-// The process has no standard error, because it outlives the agent's.
+// The agent reads standard error only during the start, because this process outlives it.
+process.stderr.on("error", () => undefined);
 process.on("uncaughtException", (error) => {
   reporter.createLogger(["error"]).error("The proxy has crashed", { error: error.stack });
   void reporter.flush();

@@ -1,10 +1,13 @@
 import type { Clock, Logger, RandomSource } from "../../../lib/platform/index.ts";
 import type {
   IngressProxyConfig,
+  RequestSignal,
   RoutingTableUpdate,
   RoutingUpdateRequest,
   ServiceRoutingInfo,
+  TrafficSignals,
 } from "../../../model/workload/index.ts";
+import type { RequestMonitor } from "../signals/index.ts";
 import type { ProxyBackend } from "./balancer.ts";
 import type { ListenFunction } from "./listen.ts";
 import type { ProxyProtocol } from "./proxy-header.ts";
@@ -18,6 +21,8 @@ export interface RoutingTableClient {
    * Rejects if no server is reachable.
    */
   changes(request: Omit<RoutingUpdateRequest, "nodeId">): Promise<RoutingTableUpdate>;
+  /** Returns the signals that other parts of the node measure. */
+  getSignals?(): Pick<TrafficSignals, "dnsError" | "overlay">;
 }
 
 /** The node's own addresses on overlay networks, through which it reaches tasks directly. */
@@ -52,6 +57,7 @@ export interface IngressOptions {
   readonly ports: IngressPorts;
   /** The networks (CIDRs) of the proxies whose forwarding headers are believed. */
   readonly trustedProxies: readonly string[];
+  readonly requests?: RequestMonitor;
   readonly hasAccessLog?: boolean | undefined;
   /** How long after its start the proxy waits for tasks that it cannot reach. Defaults to 0. */
   readonly startupWaitMs?: number;
@@ -69,8 +75,6 @@ export interface IngressState {
 /** Serves HTTP routes. */
 export interface IngressProxy extends Disposable {
   readonly portErrors: Readonly<Record<string, string>>;
-  /** See `RoutingUpdateRequest.refusingUpstreams`. */
-  readonly refusingUpstreams: readonly string[];
   /** IDs of the tasks that have requests in progress. */
   readonly activeTasks: Iterable<string>;
   /** The number of client connections. */
@@ -88,6 +92,8 @@ export interface PublishedPort {
   /** Candidate listen addresses. The first one that can be bound is used. */
   readonly hosts: readonly string[];
   readonly serviceName: string;
+  /** The service or endpoint and its port, as `ID:PORT`. */
+  readonly upstream: string;
   readonly backends: readonly ProxyBackend[];
   readonly isSticky: boolean;
   /** The networks that clients must be in. Absent if every client is allowed. */
@@ -115,8 +121,8 @@ export interface ProxyStatus {
   readonly ports: Readonly<Record<string, string>>;
   /** Why each ingress port, such as `80/tcp`, is closed. A proxy of an older release omits it. */
   readonly ingressErrors?: Readonly<Record<string, string>> | undefined;
-  /** See `RoutingUpdateRequest.refusingUpstreams`. A proxy of an older release omits it. */
-  readonly refusingUpstreams?: readonly string[] | undefined;
+  /** One entry for each upstream and process. A proxy of an older release omits it. */
+  readonly requests?: readonly RequestSignal[] | undefined;
   /** IDs of the tasks that a client is waiting for. */
   readonly activeTasks: readonly string[];
   /** The number of client connections. */
@@ -131,6 +137,8 @@ export interface TrafficProxy {
    * replaces the state of a proxy that has outlived the previous agent.
    */
   apply(state: ProxyState, source: "leader" | "disk"): Promise<void>;
+  /** Returns why the proxy does not serve its ports, or `undefined` if it does. */
+  check?(): Promise<string | undefined>;
   getStatus(): Promise<ProxyStatus>;
   /** Ends the agent's use of the proxy. With `keep`, a separate process may continue to serve. */
   close(wish: "keep" | "stop"): Promise<"kept" | "stopped">;

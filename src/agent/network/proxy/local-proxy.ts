@@ -1,3 +1,4 @@
+import { probeConnection, RequestMonitor } from "../signals/index.ts";
 import { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import {
   EMPTY_PROXY_STATE,
@@ -11,15 +12,15 @@ import { LostTaskDetector } from "./lost-task-detector.ts";
 import { PortListenerSet, type PortListenerSetOptions } from "./port-listeners.ts";
 
 export interface LocalProxyOptions
-  extends Omit<PortListenerSetOptions, "relays">,
-    Omit<IngressOptions, "findService"> {
+  extends Omit<PortListenerSetOptions, "relays" | "requests">,
+    Omit<IngressOptions, "findService" | "requests"> {
   /** Called when the first route appears. */
   readonly loadIngress: ((options: IngressOptions) => Promise<IngressProxy>) | undefined;
 }
 
 /** Serves published ports and HTTP routes in the current process. */
 export class LocalProxy implements TrafficProxy {
-  readonly #options: LocalProxyOptions;
+  readonly #options: LocalProxyOptions & { readonly requests: RequestMonitor };
   readonly #relays: ProxiedConnectionTracker;
   readonly #ports: PortListenerSet;
   #state = EMPTY_PROXY_STATE;
@@ -28,9 +29,10 @@ export class LocalProxy implements TrafficProxy {
   #isAccepting = true;
 
   constructor(options: LocalProxyOptions) {
-    this.#options = options;
+    const requests = new RequestMonitor(options.clock, (task) => probeConnection(options, task));
+    this.#options = { ...options, requests };
     this.#relays = new ProxiedConnectionTracker(new LostTaskDetector(options.clock));
-    this.#ports = new PortListenerSet({ ...options, relays: this.#relays });
+    this.#ports = new PortListenerSet({ ...this.#options, relays: this.#relays });
   }
 
   async apply(state: ProxyState): Promise<void> {
@@ -52,7 +54,7 @@ export class LocalProxy implements TrafficProxy {
     return {
       ports: this.#ports.results,
       ingressErrors: this.#ingress?.portErrors,
-      refusingUpstreams: this.#ingress?.refusingUpstreams,
+      requests: this.#options.requests.list(),
       activeTasks: [...this.#relays.activeTasks, ...(this.#ingress?.activeTasks ?? [])],
       connections: this.#relays.size + (this.#ingress?.connections ?? 0),
     };
@@ -61,6 +63,7 @@ export class LocalProxy implements TrafficProxy {
   /** Closes all ports for good, and asks HTTP clients to reconnect. Connections stay open. */
   async drain(): Promise<void> {
     this.#isAccepting = false;
+    this.#options.requests[Symbol.dispose]();
     this.#ingress?.drain();
     await this.#ports.update(new Map());
   }
@@ -68,6 +71,7 @@ export class LocalProxy implements TrafficProxy {
   async close(): Promise<"stopped"> {
     this.#isAccepting = false;
     const closing = this.#ports.update(new Map());
+    this.#options.requests[Symbol.dispose]();
     this.#relays.closeAll();
     this.#ingress?.[Symbol.dispose]();
     await closing;

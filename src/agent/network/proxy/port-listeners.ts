@@ -3,6 +3,7 @@ import { runInBackground } from "../../../lib/util/async/background.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { parseCidrs } from "../../../lib/util/net/subnet.ts";
+import type { RequestMonitor } from "../signals/index.ts";
 import { RoundRobinBalancer } from "./balancer.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { PublishedPort } from "./interfaces.ts";
@@ -22,6 +23,7 @@ export interface PortListenerSetOptions {
   readonly network: Network;
   readonly listen: ListenFunction;
   readonly getMetrics: (service: string) => TrafficMetrics;
+  readonly requests: RequestMonitor;
   readonly relays: ProxiedConnectionTracker;
 }
 
@@ -70,6 +72,7 @@ export class PortListenerSet {
       if (route.balancer.backends !== published.backends)
         route.balancer.backends = published.backends;
       route.balancer.isSticky = published.isSticky;
+      route.upstream = published.upstream;
       route.proxyProtocol = published.proxyProtocol;
     }
     while (this.#pending.size > 0) await Promise.all(this.#pending);
@@ -79,6 +82,7 @@ export class PortListenerSet {
     const route = {
       balancer: new RoundRobinBalancer(this.#options),
       metrics: this.#options.getMetrics(published.serviceName),
+      upstream: published.upstream,
       proxyProtocol: undefined,
       allow: published.allow && parseCidrs(published.allow),
     };

@@ -177,6 +177,7 @@ export class PublishedPortPlanner {
           port: port.PublishedPort ?? 0,
           hosts: this.#listHosts(port, isEndpoint),
           serviceName: service.name,
+          upstream: `${service.id}:${port.TargetPort}`,
           backends,
           isSticky: endpoint?.isSticky ?? false,
           ...("Allow" in port && { allow: port.Allow }),

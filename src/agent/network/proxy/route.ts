@@ -7,6 +7,8 @@ import type { ProxyProtocol } from "./proxy-header.ts";
 export interface PublishedPortRoute {
   readonly balancer: RoundRobinBalancer;
   readonly metrics: TrafficMetrics;
+  /** See `PublishedPort.upstream`. */
+  upstream: string;
   /** If `undefined`, no PROXY protocol header is sent. */
   proxyProtocol: ProxyProtocol | undefined;
   /** The networks that clients must be in, or `undefined` if every client is allowed. */

@@ -6,6 +6,7 @@ import {
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
+import { CLIENT_PATIENCE_MS, type RequestMonitor } from "../signals/index.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { ListenFunction } from "./listen.ts";
 import type { TrafficMetrics } from "./metrics.ts";
@@ -32,6 +33,7 @@ export interface TcpPortProxyOptions {
   readonly logger: Logger;
   readonly listen: ListenFunction;
   readonly route: PublishedPortRoute;
+  readonly requests: RequestMonitor;
   readonly relays: ProxiedConnectionTracker;
 }
 
@@ -91,7 +93,7 @@ export class TcpPortProxy implements AsyncDisposable {
    * safe.
    */
   async #serve(relay: ProxiedConnection): Promise<void> {
-    const { clock, logger, relays, route } = this.#options;
+    const { clock, logger, relays, requests, route } = this.#options;
     const startedAt = clock.now();
     const tried = new Set<string>();
     const client = route.balancer.isSticky ? relay.ends.from.host : "";
@@ -112,6 +114,7 @@ export class TcpPortProxy implements AsyncDisposable {
         proxyProtocol === undefined ? undefined : buildProxyHeader(proxyProtocol, relay.ends);
       if (await relay.join(backend, { first, counts: this.#counts })) {
         relays.watch(relay, backend, route.balancer);
+        requests.record(route.upstream, undefined);
         metrics.connections.add(1);
         metrics.connectTime.observe(clock.now() - startedAt);
         return;
@@ -119,6 +122,11 @@ export class TcpPortProxy implements AsyncDisposable {
       route.balancer.markFailed(backend);
       tried.add(backend.taskId);
     }
+    if (clock.now() - startedAt >= CLIENT_PATIENCE_MS)
+      requests.record(
+        route.upstream,
+        route.balancer.backends.length === 0 ? "no-task" : "unreachable",
+      );
     route.metrics.failures.add(1);
     relay.reset();
   }

@@ -10,6 +10,7 @@ import { runInBackground } from "../../../lib/util/async/background.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { NetworkRow, RoutingTableUpdate, TaskRow } from "../../../model/workload/index.ts";
+import { SelfCheck } from "../signals/index.ts";
 import { ApiRelay } from "./api-relay.ts";
 import type { EndpointDnsResolver } from "./endpoint-dns.ts";
 import { IngressController } from "./ingress-controller.ts";
@@ -87,6 +88,7 @@ export class TrafficRouter implements AsyncDisposable {
   readonly #options: TrafficRouterOptions;
   readonly #table: RoutingTable;
   readonly #proxy: TrafficProxy;
+  readonly #proxyCheck: SelfCheck;
   readonly #ports: PublishedPortPlanner;
   readonly #ingress: IngressController;
   readonly #saved: RoutingTableStore;
@@ -123,6 +125,7 @@ export class TrafficRouter implements AsyncDisposable {
     this.#options = options;
     this.#table = new RoutingTable(options.virtualAddresses);
     this.#proxy = options.proxy ?? createLocalProxy(options);
+    this.#proxyCheck = new SelfCheck(options.clock);
     this.#ports = new PublishedPortPlanner(options);
     this.#ingress = new IngressController(options.ingress?.ports ?? NO_INGRESS_PORTS, this.#table);
     const { overlayNetwork: network } = options;
@@ -233,6 +236,8 @@ export class TrafficRouter implements AsyncDisposable {
   follow(port: RoutingTableClient): Disposable {
     const end = new AbortController();
     runInBackground(this.#follow(port, end.signal), this.#logError);
+    const check = this.#proxy.check?.bind(this.#proxy);
+    if (check) runInBackground(this.#proxyCheck.run(check, end.signal), this.#logError);
     return { [Symbol.dispose]: () => end.abort() };
   }
 
@@ -287,8 +292,7 @@ export class TrafficRouter implements AsyncDisposable {
     const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
     while (!signal.aborted) {
       try {
-        const { activeTasks, ports, ingressErrors, refusingUpstreams } =
-          await this.#proxy.getStatus();
+        const { activeTasks, ports, ingressErrors, requests = [] } = await this.#proxy.getStatus();
         // The proxy opens a port by itself once another program has released it.
         if (this.#portResults !== undefined && !deepEqual(ports, this.#portResults))
           await this.#updateKernelRoutes(ports);
@@ -310,7 +314,10 @@ export class TrafficRouter implements AsyncDisposable {
           seen,
           busy,
           closed: { ...closed, ...this.#ports.listIngressErrors(this.#ingress.ports) },
-          refusingUpstreams,
+          signals: { requests, proxyError: this.#proxyCheck.error, ...port.getSignals?.() },
+          refusingUpstreams: requests
+            .filter(({ verdict, cause }) => verdict === "failing" && cause === "unreachable")
+            .map(({ upstream }) => upstream),
           partial: true,
           extended: true,
           routeOptions: true,

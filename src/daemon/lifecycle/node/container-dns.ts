@@ -20,7 +20,7 @@ const CONTAINER_DNS_ANSWER_LIMIT = 100;
  * stub and the second has the upstream servers.
  */
 const RESOLVER_FILES = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
-const LISTEN_ADDRESS = "0.0.0.0:53";
+export const CONTAINER_DNS_ADDRESS = "0.0.0.0:53";
 
 export interface ContainerDnsOptions extends Pick<RunTasksOptions, "traffic" | "environment"> {
   readonly agent: RunningServer | RunningClient;
@@ -57,7 +57,7 @@ export async function startContainerDns(
   const options: DnsOptions = {
     identity,
     settings,
-    listenAddresses: [LISTEN_ADDRESS],
+    listenAddresses: [CONTAINER_DNS_ADDRESS],
     listenOn: overlay.network,
     clientNames: traffic.names,
     clientZone: createEndpointZone(scope, traffic.endpointNames),
@@ -81,7 +81,7 @@ export async function startContainerDns(
             identity,
             settings,
             namespace: overlay.namespace,
-            address: LISTEN_ADDRESS,
+            address: CONTAINER_DNS_ADDRESS,
             socketPath: resolve(dataDir, "proxy", "dns.sock"),
             gracePeriodMs: config.engine.proxyGracePeriodMs,
           },

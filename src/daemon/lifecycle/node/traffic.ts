@@ -55,7 +55,7 @@ export function getPublishedPortOptions({
 /** Returns the client of the proxy process, or `undefined` if its program has not been built. */
 export function openProxyProcess(
   { bindAddr, dataDir, engine }: RuntimeConfig,
-  platform: Pick<Platform, "clock" | "metrics">,
+  platform: Pick<Platform, "clock" | "metrics" | "network">,
   logger: Logger,
 ): ProxyProcessClient | undefined {
   const settings = {

@@ -3,6 +3,7 @@ import type { Labels, PortConfig, TaskSpec } from "../spec.ts";
 import type { PasswordFile } from "./password-file.ts";
 import type { RouteOptions } from "./route-options.ts";
 import type { EndpointPort, HeldPort, RouteRule } from "./routing.ts";
+import type { TrafficSignals } from "./signals.ts";
 
 /** Routing information for a service: the tasks behind its published ports and DNS names. */
 export interface ServiceRoutingInfo {
@@ -156,7 +157,9 @@ export interface RoutingUpdateRequest {
   readonly busy: readonly string[];
   /** Maps published ports, such as `8080/tcp`, to the reason why they are not open on the node. */
   readonly closed?: Readonly<Record<string, string>> | undefined;
-  /** The backends of routes, as `ID:PORT`, whose tasks all keep refusing connections. */
+  /** Nodes older than 0.5.0 omit this field. */
+  readonly signals?: TrafficSignals | undefined;
+  /** The upstreams, as `ID:PORT`, that accept no connections. Older releases know only these. */
   readonly refusingUpstreams?: readonly string[] | undefined;
   /**
    * True if the node supports incremental updates. Otherwise, it receives all of a service's tasks

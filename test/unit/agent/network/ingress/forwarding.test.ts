@@ -55,6 +55,16 @@ describe("the ingress proxy on the wire", () => {
     return String(await buffer(send(requests)));
   }
 
+  it("reports each route's requests, and counts server errors but not client errors", async () => {
+    await startTask(({ url = "" }, response) => response.writeHead(Number(url.slice(1))).end());
+    for (const status of [200, 404, 500])
+      await exchange(buildRequest(`GET /${status} HTTP/1.1`, CLOSE));
+    await node.set([]);
+    assert.deepEqual(node.lastRequest?.signals?.requests, [
+      { upstream: "web:80", total: 3, failed: 1, verdict: "ok", cause: "server-error" },
+    ]);
+  });
+
   it("forwards request headers up to its limit, and responds to larger ones with 431", async () => {
     const cookie = "a".repeat(MAX_HEADER_BYTES - 1_024);
     await startTask(({ headers }, response) =>

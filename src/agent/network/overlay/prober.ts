@@ -1,0 +1,191 @@
+import { type Clock, type HostPort, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import {
+  isEncryptedNetwork,
+  isMultiHostNetwork,
+  type NodeNetworks,
+  OVERLAY_OPTIONS,
+  type OverlayLoss,
+  type OverlaySignal,
+} from "../../../model/workload/index.ts";
+import { OutcomeWindow, VERDICT_SPAN_MS } from "../signals/index.ts";
+import { encodeProbePacket, type OverlayProbe } from "./probe-packet.ts";
+
+const ROUND_MS = 2_500;
+/** A node exchanges probes with these neighbors in the ring of a network's sorted node IDs. */
+const RING_OFFSETS = [-2, -1, 1, 2];
+/** The rounds of two nodes are not aligned, so a single round without a probe is normal. */
+const SILENT_ROUNDS = 2;
+/** After this many rounds in which only small probes arrived, the loss is not random. */
+const SIZE_DEPENDENT_ROUNDS = 5;
+/** A longer gap between two rounds makes the neighbors miss probes through no fault of the path. */
+const MAX_ROUND_GAP_MS = 3 * ROUND_MS;
+const MAX_REPORTED_LOSSES = 32;
+/** The largest IP packet that fits into a UDP datagram with its VXLAN headers, rounded down. */
+const MAX_PROBE_BYTES = 65_000;
+
+export type ProbePath = "host" | "tunnel";
+
+export interface ProbeTransport {
+  /** Opens the sockets for receiving and for sending on these paths, and closes all others. */
+  prepare(paths: ReadonlySet<ProbePath>): Promise<void>;
+  send(path: ProbePath, packet: Buffer, to: HostPort): void;
+}
+
+export interface OverlayProberOptions {
+  readonly clock: Clock;
+  readonly nodeId: string;
+  getLatestNetworks(): NodeNetworks | undefined;
+  /** Returns a network's MTU, or `undefined` if this node has no bridge that can receive probes. */
+  getMtu(vxlanId: number): number | undefined;
+}
+
+interface Neighbor {
+  readonly nodeId: string;
+  readonly networkId: string;
+  readonly vxlanId: number;
+  readonly path: ProbePath;
+  readonly address: HostPort;
+}
+
+interface Arrivals {
+  readonly outcomes: OutcomeWindow<"lost" | "too-large">;
+  /** The round of this node in which a probe of each size last arrived. */
+  readonly heardIn: Record<OverlayProbe["size"], number>;
+  lastFullRound?: number;
+  mtu?: number;
+}
+
+/** Sends probes to a few nodes of each overlay network, and reports whose probes are missing. */
+export class OverlayProber {
+  readonly #options: OverlayProberOptions;
+  #latest: NodeNetworks | undefined;
+  #neighbors: readonly Neighbor[] = [];
+  #arrivals = new Map<string, Arrivals>();
+  readonly #socketOutcomes: OutcomeWindow<string>;
+  #round = 0;
+  #sendingSince = 0;
+  #sentAt = Number.NEGATIVE_INFINITY;
+
+  constructor(options: OverlayProberOptions) {
+    this.#options = options;
+    this.#socketOutcomes = new OutcomeWindow(options.clock);
+  }
+
+  async run(transport: ProbeTransport, signal: AbortSignal): Promise<void> {
+    const { clock, nodeId, getLatestNetworks } = this.#options;
+    while (!signal.aborted) {
+      const latest = getLatestNetworks();
+      if (latest !== undefined && latest !== this.#latest)
+        this.#neighbors = listNeighbors(latest, nodeId);
+      this.#latest = latest;
+      try {
+        await transport.prepare(new Set(this.#neighbors.map(({ path }) => path)));
+        this.#socketOutcomes.record(undefined);
+        this.#startRound();
+        for (const neighbor of this.#neighbors) this.#send(transport, neighbor);
+      } catch (error) {
+        crashOnBug(error);
+        this.#socketOutcomes.record(getErrorMessage(error));
+        this.#arrivals.clear();
+      }
+      await sleepUnlessAborted(clock, ROUND_MS, signal);
+    }
+    await transport.prepare(new Set());
+  }
+
+  receive(probe: OverlayProbe): void {
+    const arrivals = this.#arrivals.get(getKey(probe));
+    if (arrivals === undefined) return;
+    arrivals.heardIn[probe.size] = this.#round;
+    arrivals.mtu = probe.mtu;
+    if (probe.size === "small") return;
+    if (probe.round > (arrivals.lastFullRound ?? probe.round) + 1) arrivals.outcomes.record("lost");
+    arrivals.lastFullRound = probe.round;
+    arrivals.outcomes.record(undefined);
+  }
+
+  getSignal(): OverlaySignal | undefined {
+    if (this.#neighbors.length === 0) return undefined;
+    const now = this.#options.clock.now();
+    return {
+      isSending:
+        now - this.#sentAt <= MAX_ROUND_GAP_MS && now - this.#sendingSince >= VERDICT_SPAN_MS,
+      error: this.#socketOutcomes.judge() === "ok" ? undefined : this.#socketOutcomes.cause,
+      losses: this.#neighbors
+        .flatMap((each) => this.#findLoss(each) ?? [])
+        .slice(0, MAX_REPORTED_LOSSES),
+    };
+  }
+
+  #findLoss(neighbor: Neighbor): OverlayLoss | undefined {
+    const outcomes = this.#arrivals.get(getKey(neighbor))?.outcomes;
+    const verdict = outcomes?.judge() ?? "ok";
+    if (verdict === "ok") return undefined;
+    const { nodeId, networkId, address, path } = neighbor;
+    const port = address.port + (path === "tunnel" ? 1 : 0);
+    return { nodeId, networkId, verdict, port, isSizeDependent: outcomes?.cause === "too-large" };
+  }
+
+  /** Records a loss for each silent neighbor. Counts rounds, because this process may pause. */
+  #startRound(): void {
+    const { clock, getMtu } = this.#options;
+    if (clock.now() - this.#sentAt > MAX_ROUND_GAP_MS) this.#sendingSince = clock.now();
+    this.#sentAt = clock.now();
+    const round = ++this.#round;
+    const previous = this.#arrivals;
+    this.#arrivals = new Map();
+    for (const neighbor of this.#neighbors) {
+      if (getMtu(neighbor.vxlanId) === undefined) continue;
+      const arrivals: Arrivals = previous.get(getKey(neighbor)) ?? {
+        outcomes: new OutcomeWindow(clock),
+        heardIn: { full: round, small: round },
+      };
+      this.#arrivals.set(getKey(neighbor), arrivals);
+      const { full, small } = arrivals.heardIn;
+      if (round - full > SILENT_ROUNDS)
+        arrivals.outcomes.record(small - full >= SIZE_DEPENDENT_ROUNDS ? "too-large" : "lost");
+    }
+  }
+
+  #send(transport: ProbeTransport, neighbor: Neighbor): void {
+    const { nodeId, getMtu } = this.#options;
+    const { vxlanId, path, address } = neighbor;
+    const mtu = getMtu(vxlanId) ?? 0;
+    // As in TCP, the smaller MTU of the two ends limits the packets.
+    const theirMtu = this.#arrivals.get(getKey(neighbor))?.mtu ?? 0;
+    const fullBytes = Math.min(mtu, theirMtu, MAX_PROBE_BYTES);
+    const probe = { nodeId, vxlanId, mtu, round: this.#round };
+    transport.send(path, encodeProbePacket({ ...probe, size: "small" }, 0), address);
+    transport.send(path, encodeProbePacket({ ...probe, size: "full" }, fullBytes), address);
+  }
+}
+
+function getKey({ vxlanId, nodeId }: Neighbor | OverlayProbe): string {
+  return `${vxlanId}/${nodeId}`;
+}
+
+function listNeighbors(latest: NodeNetworks, ownId: string): readonly Neighbor[] {
+  return latest.networks.flatMap(({ network, members }) => {
+    const ring = Object.keys(members)
+      .filter((id) => latest.nodes[id]?.address)
+      .sort();
+    const at = ring.indexOf(ownId);
+    const vxlanIds = network.driverOptions[OVERLAY_OPTIONS.vxlanIds];
+    if (at < 0 || !vxlanIds || !isMultiHostNetwork(network)) return [];
+    const ids = new Set(
+      RING_OFFSETS.flatMap((offset) => ring.at((at + offset) % ring.length) ?? []),
+    );
+    ids.delete(ownId);
+    return [...ids].map(
+      (nodeId): Neighbor => ({
+        nodeId,
+        networkId: network.id,
+        vxlanId: Number.parseInt(vxlanIds, 10),
+        path: isEncryptedNetwork(network) || latest.encryptsAll === true ? "tunnel" : "host",
+        address: { host: latest.nodes[nodeId]?.address ?? "", port: latest.dataPathPort },
+      }),
+    );
+  });
+}

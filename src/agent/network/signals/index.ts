@@ -1,0 +1,4 @@
+export { probeConnection } from "./connection-probe.ts";
+export { OutcomeWindow, VERDICT_SPAN_MS } from "./outcome-window.ts";
+export { CLIENT_PATIENCE_MS, RequestMonitor } from "./request-monitor.ts";
+export { SelfCheck } from "./self-check.ts";

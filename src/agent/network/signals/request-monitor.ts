@@ -1,0 +1,106 @@
+import { type Clock, type HostPort, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
+import type { RequestFailure, RequestSignal } from "../../../model/workload/index.ts";
+import { OUTCOME_INTERVAL_MS, OutcomeWindow } from "./outcome-window.ts";
+
+/** A client that leaves without a response after this long has given up, not changed its mind. */
+export const CLIENT_PATIENCE_MS = 2_000;
+/** Bounds a node's report. Upstreams with failures come first. */
+const MAX_REPORTED_UPSTREAMS = 100;
+const MAX_PROBED_TASKS = 4;
+
+interface Upstream {
+  readonly requests: OutcomeWindow<RequestFailure>;
+  /** The requests, and the probes that stood in for them. */
+  readonly attempts: OutcomeWindow<RequestFailure>;
+  hasNewRequest: boolean;
+  /** Set while the upstream is being probed. */
+  probing: AbortController | undefined;
+}
+
+/** Counts the outcomes of requests by upstream, which is a service or endpoint as `ID:PORT`. */
+export class RequestMonitor implements Disposable {
+  readonly #clock: Clock;
+  readonly #probe: (task: HostPort) => Promise<string | undefined>;
+  readonly #upstreams = new Map<string, Upstream>();
+  #isDisposed = false;
+
+  /** `probe` returns an error message if a task does not accept a connection. */
+  constructor(clock: Clock, probe: (task: HostPort) => Promise<string | undefined>) {
+    this.#clock = clock;
+    this.#probe = probe;
+  }
+
+  /** Records a failed request, or a successful one if `cause` is `undefined`. */
+  record(key: string, cause: RequestFailure | undefined): void {
+    let upstream = this.#upstreams.get(key);
+    if (upstream === undefined) {
+      upstream = {
+        requests: new OutcomeWindow(this.#clock),
+        attempts: new OutcomeWindow(this.#clock),
+        hasNewRequest: true,
+        probing: undefined,
+      };
+      this.#upstreams.set(key, upstream);
+    }
+    upstream.requests.record(cause);
+    upstream.attempts.record(cause);
+    upstream.hasNewRequest = true;
+  }
+
+  /**
+   * Fills the pauses between requests with probes until a task accepts a connection, so that one
+   * visit to a broken route is enough to report it.
+   */
+  followUp(key: string, listTasks: () => readonly HostPort[]): void {
+    const upstream = this.#upstreams.get(key);
+    if (upstream === undefined || upstream.probing !== undefined || this.#isDisposed) return;
+    upstream.probing = new AbortController();
+    runInBackground(this.#probeWhileIdle(upstream, listTasks, upstream.probing.signal), crashOnBug);
+  }
+
+  /** Lists the upstreams with recent attempts, and forgets the others. */
+  list(): readonly RequestSignal[] {
+    const signals: RequestSignal[] = [];
+    for (const [upstream, { requests, attempts, probing }] of this.#upstreams) {
+      if (attempts.count().total === 0 && probing === undefined) this.#upstreams.delete(upstream);
+      else
+        signals.push({
+          upstream,
+          ...requests.count(),
+          verdict: attempts.judge(),
+          cause: attempts.cause,
+        });
+    }
+    return signals
+      .sort(
+        (a, b) => Number(a.verdict === "ok") - Number(b.verdict === "ok") || b.failed - a.failed,
+      )
+      .slice(0, MAX_REPORTED_UPSTREAMS);
+  }
+
+  [Symbol.dispose](): void {
+    this.#isDisposed = true;
+    for (const { probing } of this.#upstreams.values()) probing?.abort();
+    this.#upstreams.clear();
+  }
+
+  async #probeWhileIdle(
+    upstream: Upstream,
+    listTasks: () => readonly HostPort[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    for (;;) {
+      upstream.hasNewRequest = false;
+      await sleepUnlessAborted(this.#clock, OUTCOME_INTERVAL_MS, signal);
+      if (signal.aborted) break;
+      if (upstream.hasNewRequest) continue;
+      const errors = await Promise.all(listTasks().slice(0, MAX_PROBED_TASKS).map(this.#probe));
+      const isUnreachable = errors.length > 0 && !errors.includes(undefined);
+      upstream.attempts.record(isUnreachable ? "unreachable" : undefined);
+      if (!isUnreachable && upstream.attempts.judge() === "ok") break;
+    }
+    upstream.probing = undefined;
+  }
+}

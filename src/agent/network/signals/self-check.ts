@@ -1,0 +1,35 @@
+import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { OUTCOME_INTERVAL_MS, OutcomeWindow } from "./outcome-window.ts";
+
+/** Repeats a check of one of the node's own servers, which cannot count requests that it misses. */
+export class SelfCheck {
+  readonly #clock: Clock;
+  readonly #outcomes: OutcomeWindow<string>;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#outcomes = new OutcomeWindow(clock);
+  }
+
+  /** The latest error, while the check keeps failing. */
+  get error(): string | undefined {
+    return this.#outcomes.judge() === "ok" ? undefined : this.#outcomes.cause;
+  }
+
+  /** Runs until `signal` aborts. `check` fails by returning a message or by rejecting. */
+  async run(check: () => Promise<string | undefined>, signal: AbortSignal): Promise<void> {
+    for (;;) {
+      const pauseMs = OUTCOME_INTERVAL_MS - (this.#clock.now() % OUTCOME_INTERVAL_MS);
+      await sleepUnlessAborted(this.#clock, Math.ceil(pauseMs), signal);
+      if (signal.aborted) return;
+      try {
+        this.#outcomes.record(await check());
+      } catch (error) {
+        crashOnBug(error);
+        this.#outcomes.record(getErrorMessage(error));
+      }
+    }
+  }
+}

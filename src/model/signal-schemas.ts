@@ -1,0 +1,47 @@
+import {
+  booleanSchema,
+  list,
+  nonNegativeIntSchema,
+  oneOf,
+  optional,
+  record,
+  type Schema,
+  stringSchema,
+} from "../lib/util/schema.ts";
+import type {
+  OverlayLoss,
+  OverlaySignal,
+  RequestSignal,
+  TrafficSignals,
+} from "./workload/index.ts";
+
+const verdict = oneOf("ok", "degraded", "failing");
+
+const requestSchema = record<RequestSignal>({
+  upstream: stringSchema,
+  total: nonNegativeIntSchema,
+  failed: nonNegativeIntSchema,
+  verdict,
+  cause: optional(oneOf("no-task", "unreachable", "timeout", "server-error")),
+});
+
+const lossSchema = record<OverlayLoss>({
+  nodeId: stringSchema,
+  networkId: stringSchema,
+  verdict,
+  port: nonNegativeIntSchema,
+  isSizeDependent: booleanSchema,
+});
+
+const overlaySchema = record<OverlaySignal>({
+  isSending: booleanSchema,
+  error: optional(stringSchema),
+  losses: list(lossSchema),
+});
+
+export const trafficSignalsSchema: Schema<TrafficSignals> = record<TrafficSignals>({
+  requests: list(requestSchema),
+  proxyError: optional(stringSchema),
+  dnsError: optional(stringSchema),
+  overlay: optional(overlaySchema),
+});

@@ -1,0 +1,48 @@
+/** The outcomes of a node's traffic. The node sends them with each poll for the routing table. */
+export interface TrafficSignals {
+  readonly requests: readonly RequestSignal[];
+  /** Why the node's proxy does not answer. */
+  readonly proxyError?: string | undefined;
+  /** Why one of the node's DNS servers does not answer. */
+  readonly dnsError?: string | undefined;
+  /** Absent unless the node is on an overlay network with other nodes. */
+  readonly overlay?: OverlaySignal | undefined;
+}
+
+/** `degraded`: attempts keep failing. `failing`: at least half of them do. */
+export type OutcomeVerdict = "ok" | "degraded" | "failing";
+
+export type RequestFailure = "no-task" | "unreachable" | "timeout" | "server-error";
+
+/** The requests of the last five minutes. A connection to a published port is one request. */
+export interface RequestCounts {
+  readonly total: number;
+  readonly failed: number;
+}
+
+export interface RequestSignal extends RequestCounts {
+  /** The service or endpoint, as `ID:PORT`. */
+  readonly upstream: string;
+  readonly verdict: OutcomeVerdict;
+  /** The cause of the latest failure. */
+  readonly cause?: RequestFailure | undefined;
+}
+
+export interface OverlaySignal {
+  /** True if the node has sent probes for so long that their absence means that they were lost. */
+  readonly isSending: boolean;
+  /** Why the node cannot send or receive probes. */
+  readonly error?: string | undefined;
+  readonly losses: readonly OverlayLoss[];
+}
+
+/** Another node's probes do not arrive. */
+export interface OverlayLoss {
+  readonly nodeId: string;
+  readonly networkId: string;
+  readonly verdict: OutcomeVerdict;
+  /** The UDP port that carries the network between the nodes. */
+  readonly port: number;
+  /** True if small packets arrive. */
+  readonly isSizeDependent: boolean;
+}

@@ -1,0 +1,133 @@
+import {
+  type ClusterProblem,
+  type Explanation,
+  explain,
+  quote,
+  toProblemText,
+} from "../../model/index.ts";
+import type {
+  NodeRow,
+  RequestCounts,
+  RoutingUpdateRequest,
+  TrafficSignals,
+} from "../../model/workload/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
+import { getNodeCondition, getNodeName } from "./node.ts";
+import { listOverlayProblems } from "./overlay-losses.ts";
+import { listRequestProblems } from "./request-failures.ts";
+
+/** A node reports every 10 s. After this long without a report, its traffic is unknown. */
+const REPORT_LIFETIME_MS = 30_000;
+/** A sender that has stopped is silent for this long before its neighbors report a loss. */
+const SENDER_LIFETIME_MS = 15_000;
+
+interface Report extends TrafficSignals {
+  readonly at: number;
+}
+
+/** Holds the nodes' latest traffic signals for one leadership term, and derives their problems. */
+export class TrafficSignalStore {
+  readonly #context: OrchestratorContext;
+  readonly #reports = new Map<string, Report>();
+  /** When this server became the leader, or `undefined` if it is not. */
+  #openedAt: number | undefined;
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+  }
+
+  /** Accepts reports until the result is disposed of. */
+  open(): Disposable {
+    this.#openedAt = this.#context.platform.clock.now();
+    return {
+      [Symbol.dispose]: () => {
+        this.#openedAt = undefined;
+        this.#reports.clear();
+      },
+    };
+  }
+
+  record({
+    nodeId,
+    signals,
+    refusingUpstreams = [],
+  }: Pick<RoutingUpdateRequest, "nodeId" | "signals" | "refusingUpstreams">): void {
+    if (this.#openedAt === undefined) return;
+    const refusal = { total: 0, failed: 0, verdict: "degraded", cause: "unreachable" } as const;
+    const requests = refusingUpstreams.map((upstream) => ({ upstream, ...refusal }));
+    const isNew = !this.#reports.has(nodeId);
+    this.#reports.set(nodeId, { requests, ...signals, at: this.#context.platform.clock.now() });
+    if (isNew) this.#forgetRemovedNodes();
+  }
+
+  /** Sums the recent requests to these services and endpoints over all nodes. */
+  countRequests(ids: ReadonlySet<string>): RequestCounts {
+    const counts = { total: 0, failed: 0 };
+    for (const { requests } of this.#listCurrent(REPORT_LIFETIME_MS).values())
+      for (const { upstream, total, failed } of requests) {
+        if (!ids.has(upstream.slice(0, upstream.lastIndexOf(":")))) continue;
+        counts.total += total;
+        counts.failed += failed;
+      }
+    return counts;
+  }
+
+  /** `known` has the problems of the replicated state, which may explain the failures. */
+  listServiceProblems(known: readonly ClusterProblem[]): readonly ClusterProblem[] {
+    return listRequestProblems(this.#context.view(), this.#listCurrent(REPORT_LIFETIME_MS), known);
+  }
+
+  listNodeProblems(): readonly ClusterProblem[] {
+    const view = this.#context.view();
+    const current = this.#listCurrent(REPORT_LIFETIME_MS);
+    const problems = listOverlayProblems(view, current, this.#listCurrent(SENDER_LIFETIME_MS));
+    for (const [id, row] of view.nodes.entries()) {
+      const add = (Code: ClusterProblem["Code"], reason: Explanation): void => {
+        const Severity = Code === "health-unknown" ? "warning" : "critical";
+        problems.push({
+          Code,
+          Severity,
+          Service: "",
+          Node: getNodeName(row),
+          Count: 1,
+          ...toProblemText(reason),
+        });
+      };
+      const { proxyError, dnsError, overlay } = current.get(id) ?? {};
+      if (proxyError !== undefined) add("proxy-failing", quote(proxyError));
+      if (dnsError !== undefined) add("dns-failing", quote(dnsError));
+      if (overlay?.error !== undefined)
+        add("health-unknown", explain("overlay-untested", { text: overlay.error }));
+      if (!current.has(id) && this.#isReportDue(row))
+        add("health-unknown", explain("traffic-unreported"));
+    }
+    return problems;
+  }
+
+  /** Gives a node time to report after an election, and after it has joined or returned. */
+  #isReportDue(node: NodeRow): boolean {
+    const { clock } = this.#context.platform;
+    if (this.#openedAt === undefined || !isPresent(node)) return false;
+    const unchangedMs = Math.abs(clock.wall() - node.updatedAt);
+    return Math.min(clock.now() - this.#openedAt, unchangedMs) > REPORT_LIFETIME_MS;
+  }
+
+  #listCurrent(maxAgeMs: number): ReadonlyMap<string, TrafficSignals> {
+    const { nodes } = this.#context.view();
+    const cutoff = this.#context.platform.clock.now() - maxAgeMs;
+    return new Map(
+      [...this.#reports].filter(([id, { at }]) => at >= cutoff && isPresent(nodes.get(id))),
+    );
+  }
+
+  #forgetRemovedNodes(): void {
+    const { nodes } = this.#context.view();
+    if (this.#reports.size <= nodes.size) return;
+    for (const id of this.#reports.keys())
+      if (nodes.get(id) === undefined) this.#reports.delete(id);
+  }
+}
+
+function isPresent(node: NodeRow | undefined): boolean {
+  return node?.status.state === "ready" && getNodeCondition(node) !== "restarting";
+}

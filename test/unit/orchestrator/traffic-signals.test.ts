@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { getProblemId } from "../../../src/model/index.ts";
+import type { TrafficSignals } from "../../../src/model/workload/index.ts";
+import { TrafficSignalStore } from "../../../src/orchestrator/overview/traffic-signals.ts";
+import { buildNodeProblem } from "../../../src/server/overview/store-health.ts";
+import { VolumeSwarm } from "./support/volume-swarm.ts";
+
+function open(swarm: VolumeSwarm) {
+  const store = new TrafficSignalStore(swarm.context);
+  store.open();
+  const getId = (host: string): string => swarm.findNodeId(host) ?? assert.fail(host);
+  const report = (host: string, signals: Partial<TrafficSignals> = {}): void =>
+    store.record({ nodeId: getId(host), signals: { requests: [], ...signals } });
+  return { store, getId, report, list: () => store.listNodeProblems().map(getProblemId).sort() };
+}
+
+describe("the nodes' traffic signals", () => {
+  it("are unknown for a ready node that has stopped reporting", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const { report, list } = open(swarm);
+    report("h1", { proxyError: "exited", dnsError: "silent" });
+    assert.deepEqual(list(), ["node/h1/dns-failing", "node/h1/proxy-failing"]);
+    swarm.clock.advanceTo(swarm.clock.now() + 31_000);
+    for (const host of ["h2", "h3"]) report(host);
+    assert.deepEqual(list(), ["node/h1/health-unknown"]);
+  });
+
+  it("blame the node that the broken paths share, but only if it sends probes", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const { getId, report, list } = open(swarm);
+    const loss = {
+      nodeId: getId("h1"),
+      networkId: "net",
+      verdict: "failing",
+      port: 4789,
+      isSizeDependent: false,
+    } as const;
+    for (const host of ["h2", "h3"]) report(host, { overlay: { isSending: true, losses: [loss] } });
+    report("h1", { overlay: { isSending: false, losses: [] } });
+    assert.deepEqual(list(), []);
+    report("h1", { overlay: { isSending: true, losses: [] } });
+    assert.deepEqual(list(), ["node/h1/overlay-failing"]);
+  });
+
+  it("name a service with failing requests, under its outage if it has one", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await swarm.deploy("web", {});
+    const { store, getId, report } = open(swarm);
+    const id = swarm.view.idOf("services", "web") ?? assert.fail();
+    const upstream = `${id}:80`;
+    store.record({ nodeId: getId("h1"), refusingUpstreams: [upstream] });
+    report("h2", {
+      requests: [{ upstream, total: 9, failed: 8, verdict: "failing", cause: "unreachable" }],
+    });
+    report("h3", { requests: [{ upstream, total: 20, failed: 1, verdict: "ok" }] });
+    const [problem] = store.listServiceProblems([]);
+    assert.deepEqual(
+      [problem?.Service, problem?.Code, problem?.Severity],
+      ["web", "route-broken", "critical"],
+    );
+    assert.match(problem?.Message ?? "", /through h1, h2 keep failing: no task answers on port 80/);
+    assert.deepEqual(store.countRequests(new Set([id])), { total: 29, failed: 9 });
+    const outage = { ...buildNodeProblem("crash-loop", ""), Service: "web" };
+    assert.equal(store.listServiceProblems([outage])[0]?.CausedBy, "service/web/failing");
+  });
+});

@@ -18,6 +18,8 @@ const SUBSCRIBERS_PER_STEP = 32;
 export interface ChangeBatch {
   readonly after: number;
   readonly page: ChangePage;
+  /** Whether the page is the feed's first of its epoch. */
+  readonly startsEpoch: boolean;
   readonly chunk: SharedChunk;
 }
 
@@ -87,11 +89,11 @@ export class ChangeFeed {
 
   async #follow(): Promise<void> {
     while (!this.#stop.signal.aborted) {
-      const after = this.#last.index;
+      const { index: after, epoch } = this.#last;
       const page = await this.#readWithRetries();
       this.#last = page;
       const chunk = createSharedChunk(formatPage(page, after, this.#options.format));
-      const batch = { after, page, chunk };
+      const batch = { after, page, chunk, startsEpoch: page.epoch !== epoch };
       await this.#notify((subscriber) => subscriber.deliver(batch));
     }
   }

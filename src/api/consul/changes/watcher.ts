@@ -57,7 +57,10 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
       while (this.#pendingBytes > MAX_PENDING_BYTES || this.#pending.length > MAX_PENDING_BATCHES)
         this.#takePending();
     } else {
-      this.#reset = { reason: page.reset, page };
+      // A client that connected after the restore has learned of it before the feed.
+      const isKnown =
+        page.reset === "restored" && batch.startsEpoch && page.epoch === (this.#epoch ?? "");
+      if (!isKnown) this.#reset = { reason: page.reset, page };
       this.#pending = [];
       this.#pendingBytes = 0;
     }

@@ -100,10 +100,10 @@ describe("/v1/changes [slow]", () => {
     // This stream joins a feed that still waits for the previous cluster.
     const joined = await follow(t, "kv/e/");
     await waitFor(() => [live, browser].every((each) => each.epoch === state.epoch));
-    for (const { resets, list } of [live, browser])
-      assert.deepEqual([resets, list], [["start", "restored"], []]);
     await put("kv/e/new");
-    await waitFor(() => joined.rows.has("e/new"));
+    await waitFor(() => [live, browser, joined].every(({ rows }) => rows.has("e/new")));
+    for (const { resets, rows } of [live, browser])
+      assert.deepEqual([resets, [...rows.keys()]], [["start", "restored"], ["e/new"]]);
     const lines = await watch(`kv watch -index=${index} -epoch=${epoch} e/`, 3, async () => {});
     assert.deepEqual(lines, ["listing (restored)", '  e/new ""', "N synced"]);
   });

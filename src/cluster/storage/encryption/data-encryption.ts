@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { FileSystem, Logger, Platform } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { KvorumError } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { DeferredChanges } from "../deferred-changes.ts";
 import { CorruptError } from "../errors.ts";
 import { FormatVersionFile } from "../format.ts";
@@ -64,6 +64,8 @@ export class DataEncryption {
   #configured: MasterKey | undefined;
   #unlockKey: MasterKey | undefined;
   #owned = false;
+  #keyChangeError: string | undefined;
+  #reencryptionError: string | undefined;
   #log: EncryptedLog | undefined;
   #queue: Promise<void> = Promise.resolve();
   #changed: () => void = () => undefined;
@@ -129,6 +131,11 @@ export class DataEncryption {
   /** The key that protects the data directory, or `undefined` if it is not encrypted. */
   get masterKey(): MasterKey | undefined {
     return this.#unlockKey ?? this.#configured;
+  }
+
+  /** Why the last change of the master key, or the re-encryption after it, has failed. */
+  get rotationError(): string | undefined {
+    return this.#keyChangeError ?? this.#reencryptionError;
   }
 
   /** Whether `unlock` must be called before the data can be read. */
@@ -286,8 +293,12 @@ export class DataEncryption {
       );
       this.#changed();
     });
-    this.#queue = done.catch(() => undefined); // the caller receives the error
-    return done;
+    this.#queue = done
+      .then(() => undefined, getErrorMessage)
+      .then((message) => {
+        this.#keyChangeError = message;
+      });
+    return this.#queue.then(() => done);
   }
 
   /**
@@ -327,8 +338,10 @@ export class DataEncryption {
         // kind of file.
         else if (isFirst && this.#stored !== undefined)
           await this.#encryptedFiles.reencrypt(signal);
+        this.#reencryptionError = undefined;
       } catch (error) {
         crashOnBug(error);
+        this.#reencryptionError = getErrorMessage(error);
         if (!signal.aborted)
           this.#logger.warn(
             "Failed to re-encrypt the data directory; will retry at the next start",

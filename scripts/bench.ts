@@ -3,17 +3,14 @@
 //
 // Prints the median results after each section and again at the end. With --peer (a
 // Consul-compatible executable), both programs run in alternating rounds and the ratio Kvorum/peer
-// is printed. With --etcd, the `keys` and `streams` sections also measure etcd. Both default to the
-// installed program; `none` excludes it.
+// is printed. With --etcd, the `deployed`, `keys` and `streams` sections also measure etcd. Both
+// default to the installed program; `none` excludes it.
 //
 // With --page, a fixed selection runs with default settings, and the results replace
 // the generated parts of docs/reference/benchmarks.md and README.md.
 //
-// Sections (see bench/README.md): rates, costs, keys, streams, waiting, locks, failover, start,
-// gossip, million, expiry, integrity, pressure, migration, cutover,
-// growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
-// agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies, ingress,
-// kubernetes, volumes, usage, usage-queries.
+// bench/README.md lists the sections.
+
 import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
@@ -21,6 +18,7 @@ import { findPeerProgram, getProgramFamily, PROGRAM } from "../test/support/prog
 import { benchAgents } from "./bench/agents.ts";
 import type { BenchContext } from "./bench/contestants.ts";
 import { benchCosts } from "./bench/cpu-cost.ts";
+import { benchDeployed } from "./bench/deployed/index.ts";
 import { benchDiscovery } from "./bench/discovery.ts";
 import { benchDns } from "./bench/dns.ts";
 import { benchEncryption } from "./bench/encryption.ts";
@@ -53,6 +51,7 @@ import { benchVolumes } from "./bench/volumes.ts";
 import { benchWaiting } from "./bench/waiting.ts";
 
 const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>> = {
+  deployed: benchDeployed,
   rates: benchRates,
   costs: benchCosts,
   keys: benchKeys,

@@ -33,13 +33,19 @@ export class Etcd implements AsyncDisposable {
     this.#directory = directory;
   }
 
-  static async form(program: string): Promise<Etcd> {
+  /** With `tls`, the servers encrypt their own traffic, and also serve TLS on port 8501. */
+  static async form(
+    program: string,
+    tls?: { readonly cert: string; readonly key: string },
+  ): Promise<Etcd> {
     const directory = createTempDirectory("etcd");
     const loopback = await freeLoopback();
     const hosts = Array.from({ length: SERVERS }, (_, at) => `${loopback}.${at + 1}`);
-    const members = hosts.map((host, at) => `e${at}=http://${host}:8300`).join();
+    const scheme = tls === undefined ? "http" : "https";
+    const members = hosts.map((host, at) => `e${at}=${scheme}://${host}:8300`).join();
     const servers = hosts.map((host, at) => {
-      const [peers, clients] = [`http://${host}:8300`, `http://${host}:8500`];
+      const peers = `${scheme}://${host}:8300`;
+      const clients = `http://${host}:8500${tls === undefined ? "" : `,https://${host}:8501`}`;
       const urls = [
         "--listen-peer-urls",
         peers,
@@ -60,6 +66,7 @@ export class Etcd implements AsyncDisposable {
         "--log-level",
         "error",
         ...urls,
+        ...(tls ? ["--peer-auto-tls", "--cert-file", tls.cert, "--key-file", tls.key] : []),
       ];
       return {
         host,

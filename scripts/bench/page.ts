@@ -1,15 +1,19 @@
 // Generates the results in docs/reference/benchmarks.md and the headline table in README.md.
+
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 import { getProgramFamily } from "../../test/support/programs.ts";
 import type { BenchContext } from "./contestants.ts";
+import { MIN_DEPLOYED_ROUND_SECONDS } from "./deployed/index.ts";
+import { WORKLOADS } from "./deployed/workloads.ts";
 import { type BenchResult, format, median, SECTION_PEERS } from "./results.ts";
 
 /** The sections of the page and their headings, in the order in which they run. */
 export const PAGE_SECTIONS: Readonly<Record<string, string>> = {
+  deployed: "Through a client agent, with TLS and ACLs",
   start: "Startup",
-  keys: "Key-value store, three servers",
+  keys: "Plain HTTP to the leader, three servers",
   costs: "Health queries on a follower, three servers",
   dns: "DNS over UDP, one server",
   failover: "Failover, three servers",
@@ -21,6 +25,14 @@ export const PAGE_SECTIONS: Readonly<Record<string, string>> = {
 
 /** Explanations that follow a section's table. */
 const SECTION_NOTES: Readonly<Record<string, string>> = {
+  deployed: `Three servers and a client agent use mutual TLS, gossip encryption and default-deny ACLs.
+    The application has its own token, and spreads its requests over 10,000 keys, or 500 services of
+    10 instances. CPU time is that of all four agents. A round lasts at least
+    ${MIN_DEPLOYED_ROUND_SECONDS} s. A first round is a single sample, in which Node.js still compiles
+    the code that earlier rows have not used. Consul's client is restarted until it uses the leader,
+    which is its best case; Kvorum's finds the leader itself. etcd has no client agent: a Node.js
+    program calls its leader through gRPC with TLS and authentication, and needs more CPU time
+    than wrk does for the others. etcd confirms reads with a quorum, and the others with a lease.`,
   keys: `etcd is driven through its JSON gateway, which costs more than gRPC, above all for reads.
     Memory is the sum of the resident set sizes. The rounds of 64 writers are five times as long as
     the others, so that they contain enough slow writes for the 99.9th percentile.`,
@@ -36,13 +48,8 @@ const SECTION_NOTES: Readonly<Record<string, string>> = {
  * program. Where a measurement has a better and a worse variant, both are listed.
  */
 const HEADLINES = [
-  "KV write, 1 connection",
-  "KV write, 64 connections",
-  "KV read, 64 connections",
-  "Notifying 1,000 watchers of a key",
-  "Health query for 10 instances (cached), stale, 16 connections",
-  "DNS SRV, 3 instances (cached)",
-  "DNS SRV, cycling through 10,000 services",
+  ...WORKLOADS.map(({ name }) => name),
+  "Client agent's memory, after the load",
   "Failover, from killing the leader to the next write",
   "Dev agent startup, to the first response",
   "Dev agent startup, to the first write",
@@ -130,7 +137,7 @@ export class ResultsPage {
       wrap(`All programs use their default settings, except that the limit on connections per
         client is raised and Consul's update check is off. They take turns under the same load. Each
         figure is the median of at least ${rounds} rounds, and a round of load lasts ${seconds} s.
-        Fresh servers and the memory per query are measured once. KV requests go to the leader, with
+        Fresh servers and the memory per query are measured once. KV requests have
         values of 100 bytes and the default consistency mode. CPU time
         is the sum over all servers unless a row says otherwise.`),
       wrap(`The ratio is Kvorum's figure divided by the other program's. Higher is better for rates, and lower
@@ -168,10 +175,10 @@ export class ResultsPage {
         },
     );
     return [
-      wrap(`${this.#versions} with default settings, in one run on one machine (${describeMachine()}).
-        A Kvorum agent uses mostly one core, so more cores would favor Consul. "Cached" rows repeat
-        one query, which Kvorum serves from a cache. etcd is driven through its JSON gateway, which
-        is slower than gRPC. A ratio is bold where Kvorum is behind.`),
+      wrap(`${this.#versions}, in one run on one machine (${describeMachine()}).
+        Requests go through a client agent to three warm servers, with TLS and ACLs; etcd's go
+        straight to its leader by gRPC. A Kvorum agent uses mostly one core, so more cores would
+        favor the others. A ratio is bold where Kvorum is behind.`),
       renderTable(rows),
     ];
   }

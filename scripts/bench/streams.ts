@@ -6,6 +6,7 @@ import { alternate, type BenchContext, ETCD_COLUMN, withClusters } from "./conte
 import { processorMs } from "./cpu-cost.ts";
 import { Etcd } from "./etcd.ts";
 import { fill, keyName } from "./fill.ts";
+import { buildGrpcHeaders, encodeField, encodeGrpcMessage, prefixLength } from "./grpc.ts";
 import { requestBytes } from "./raw-connection.ts";
 import { format, median } from "./results.ts";
 import { waitForIdleCpu } from "./watchers.ts";
@@ -189,17 +190,6 @@ function createEtcdTarget(etcd: Etcd, host: string): Target & Disposable {
   };
 }
 
-function buildGrpcHeaders(method: string): Record<string, string> {
-  return {
-    ":method": "POST",
-    ":scheme": "http",
-    ":authority": "bench",
-    ":path": `/etcdserverpb.${method}`,
-    "content-type": "application/grpc",
-    te: "trailers",
-  };
-}
-
 /** Encodes an HTTP/2 connection (RFC 9113) with one watch, whose windows never need an update. */
 function encodeEtcdWatch(): Buffer {
   const frame = (type: number, flags: number, stream: number, body: string): string =>
@@ -218,9 +208,3 @@ function encodeEtcdWatch(): Buffer {
   ];
   return Buffer.from(parts.join(""), "latin1");
 }
-
-// These encoders take and return one character for each byte, and support up to 127 bytes.
-const prefixLength = (bytes: string): string => String.fromCharCode(bytes.length) + bytes;
-const encodeGrpcMessage = (bytes: string): string => `\0\0\0\0${prefixLength(bytes)}`;
-const encodeField = (field: number, bytes: string): string =>
-  String.fromCharCode(field * 8 + 2) + prefixLength(bytes);

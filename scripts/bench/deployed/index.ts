@@ -1,0 +1,87 @@
+import { resolve } from "node:path";
+import { Scope } from "../../../src/lib/util/scope.ts";
+import { sleep } from "../../../test/support/until.ts";
+import { alternate, type BenchContext, ETCD_COLUMN } from "../contestants.ts";
+import { createCertificates } from "./certificates.ts";
+import { startFloor } from "./floor.ts";
+import { startSecuredEtcd } from "./secured-etcd.ts";
+import { Site } from "./site.ts";
+import { type Target, WORKLOADS, type Workload } from "./workloads.ts";
+
+/** Shorter rounds depend on where a garbage collection or a snapshot falls. */
+export const MIN_DEPLOYED_ROUND_SECONDS = 3;
+const REST_MS = 30_000;
+
+interface Entrant {
+  readonly column: number;
+  readonly target: Target;
+}
+
+/** Measures an application that uses its local client agent, in a cluster with TLS and ACLs. */
+export async function benchDeployed(bench: BenchContext): Promise<void> {
+  await using scope = new Scope();
+  const programs = bench.contestants.map(({ program }) => resolve(program));
+  const certificates = scope.use(await createCertificates(programs[0] ?? ""));
+  const sites: Site[] = [];
+  for (const program of programs) sites.push(scope.use(await Site.create(program, certificates)));
+  await Promise.all(sites.map((site) => site.start()));
+  const agents = sites.map((target, column): Entrant => ({ column, target }));
+  const stores = [...agents];
+  if (bench.etcd !== undefined) {
+    const target = scope.use(await startSecuredEtcd(bench.etcd, certificates));
+    stores.push({ column: ETCD_COLUMN, target });
+  }
+  const recordMemory = (when: string): void => {
+    for (const [column, site] of sites.entries())
+      bench.figures.add(
+        column,
+        `Client agent's memory, ${when}`,
+        "MiB",
+        "less",
+        site.clientMemoryMiB,
+      );
+  };
+
+  recordMemory("fresh");
+  for (const workload of WORKLOADS) {
+    const entrants = workload.kind === "health" || workload.kind === "dns" ? agents : stores;
+    for (const entrant of agents)
+      await measure(bench, entrant, workload, `${workload.name}, first round`);
+    await alternate(bench.rounds, entrants, (entrant) =>
+      measure(bench, entrant, workload, workload.name),
+    );
+  }
+  recordMemory("after the load");
+
+  const rested = sleep(REST_MS);
+  const floor = { column: 0, target: scope.use(await startFloor(certificates)) };
+  for (const workload of WORKLOADS.filter(({ connections }) => connections === 1)) {
+    await floor.target.load(workload, MIN_DEPLOYED_ROUND_SECONDS);
+    for (let round = 0; round < bench.rounds; round++)
+      await measure(bench, floor, workload, `${workload.name}, bare relay`);
+  }
+  await rested;
+  recordMemory(`${REST_MS / 1000} s later`);
+}
+
+/**
+ * Records one round. Kvorum's client finds the leader by itself. The other program's client is moved
+ * there, which is its best case, and the round is repeated if the client has left the leader.
+ */
+async function measure(
+  bench: BenchContext,
+  entrant: Entrant,
+  workload: Workload,
+  name: string,
+): Promise<void> {
+  const { column, target } = entrant;
+  const pinned = column > 0 && target instanceof Site ? target : undefined;
+  await pinned?.moveClientToLeader();
+  const seconds = Math.max(MIN_DEPLOYED_ROUND_SECONDS, Math.ceil(bench.seconds));
+  const beforeMs = target.cpuTimeMs();
+  const count = await target.load(workload, seconds);
+  const costUs = (1000 * (target.cpuTimeMs() - beforeMs)) / count;
+  if ((await pinned?.usesLeader()) === false) return measure(bench, entrant, workload, name);
+  bench.figures.add(column, name, "per second", "more", count / seconds);
+  bench.figures.add(column, `${name}: CPU time per request`, "µs", "less", costUs);
+}

@@ -1,0 +1,87 @@
+// The requests of the deployed setup, and the programs that send them.
+import { execFile } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+
+export const APPLICATION_TOKEN = "00000000-0000-4000-8000-00000000bbbb";
+/** The keys are `app/FOLDER/KEY`, with this many folders and this many keys in each. */
+export const FOLDER_SIZE = 100;
+export const SERVICES = 500;
+export const VALUE = "x".repeat(100);
+
+export interface Workload {
+  readonly name: string;
+  readonly kind: "put" | "get" | "mixed" | "health" | "dns";
+  readonly connections: number;
+}
+
+/** In the order in which they run. The first one meets agents that have served almost nothing. */
+export const WORKLOADS: readonly Workload[] = [
+  { name: "Put, 64 connections", kind: "put", connections: 64 },
+  { name: "Put, 1 connection", kind: "put", connections: 1 },
+  { name: "Get, 64 connections", kind: "get", connections: 64 },
+  { name: "Get, 1 connection", kind: "get", connections: 1 },
+  { name: "Lists of 100 keys, mixed with puts", kind: "mixed", connections: 16 },
+  { name: "Health of 500 services", kind: "health", connections: 16 },
+  { name: "DNS SRV of 500 services", kind: "dns", connections: 16 },
+];
+
+/** A running system under test. */
+export interface Target extends AsyncDisposable {
+  /** Sends requests for this long, and returns their number. Rejects if any fails. */
+  load(workload: Workload, seconds: number): Promise<number>;
+  /** Returns the CPU time of all its processes. */
+  cpuTimeMs(): number;
+}
+
+const PICK = `math.random(0, ${FOLDER_SIZE - 1})`;
+const FOLDER = `"/v1/kv/app/" .. ${PICK} .. "/"`;
+const PUT = `wrk.format("PUT", ${FOLDER} .. ${PICK}, nil, "${VALUE.slice(9)}" .. math.random(1e9))`;
+/** Lua expressions for wrk. */
+const REQUESTS = {
+  put: PUT,
+  get: `wrk.format("GET", ${FOLDER} .. ${PICK})`,
+  mixed: `math.random() < 0.5 and ${PUT} or wrk.format("GET", ${FOLDER} .. "?recurse")`,
+  health: `wrk.format("GET", "/v1/health/service/s" .. math.random(0, ${SERVICES - 1}) .. "?passing")`,
+};
+
+export const runCommand = promisify(execFile);
+
+/** Implements `Target.load` with wrk or dnsperf, which take little CPU time from the agents. */
+export async function sendLoad(
+  { host, directory }: { readonly host: string; readonly directory: string },
+  { name, kind, connections }: Workload,
+  seconds: number,
+): Promise<number> {
+  const file = join(directory, "requests");
+  const lines =
+    kind === "dns"
+      ? Array.from({ length: SERVICES }, (_, at) => `s${at}.service.consul SRV`)
+      : [
+          `math.randomseed(${randomInt(2 ** 30)})`,
+          `wrk.headers["X-Consul-Token"] = "${APPLICATION_TOKEN}"`,
+          `function request() return ${REQUESTS[kind]} end`,
+        ];
+  writeFileSync(file, `${lines.join("\n")}\n`);
+  const { stdout } = await (kind === "dns"
+    ? runCommand("dnsperf", [
+        `-s${host}`,
+        "-p8600",
+        `-d${file}`,
+        `-l${seconds}`,
+        `-q${connections}`,
+      ])
+    : runCommand("wrk", [
+        "-t1",
+        `-c${connections}`,
+        `-d${seconds}`,
+        `-s${file}`,
+        `http://${host}:8500`,
+      ]));
+  const count = (kind === "dns" ? /NOERROR (\d+) \(100/ : /(\d+) requests in/).exec(stdout)?.[1];
+  if (count === undefined || /Non-2xx|Socket errors/.test(stdout))
+    throw new Error(`Requests failed in "${name}":\n${stdout}`);
+  return Number(count);
+}

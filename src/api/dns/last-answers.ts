@@ -1,4 +1,5 @@
 import type { Clock, Counter } from "../../lib/platform/index.ts";
+import { IdTable } from "../../lib/util/collections/id-table.ts";
 import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import {
@@ -47,6 +48,7 @@ interface RemoteLookup {
 
 /** A pending lookup that has a last result. */
 interface Waiter {
+  readonly id: number;
   readonly lookup: RemoteLookup;
   readonly lateAt: number;
   readonly resolve: (result: LookupResult) => void;
@@ -73,7 +75,8 @@ export class LastAnswers {
   /** When each datacenter last failed a lookup, unless it has answered one since. */
   readonly #failedAt = new Map<string, number>();
   /** Bounded by `MAX_PENDING_QUERIES`. */
-  readonly #waiters = new Set<Waiter>();
+  readonly #waiters = new IdTable<Waiter>();
+  #lastWaiterId = 0;
   #isSweepScheduled = false;
   #generation = 0;
 
@@ -104,13 +107,13 @@ export class LastAnswers {
     const generation = this.#generation;
     const lateAt = now + (isOutage ? OUTAGE_ANSWER_DELAY_MS : LAST_ANSWER_DELAY_MS);
     return new Promise((resolve, reject) => {
-      const waiter = { lookup, lateAt, resolve };
-      if (entry !== undefined) this.#waiters.add(waiter);
+      const waiter = { id: ++this.#lastWaiterId, lookup, lateAt, resolve };
+      if (entry !== undefined) this.#waiters.set(waiter.id, waiter);
       this.#scheduleSweep();
       lookup.fetch().then((fetched) => {
         if (fetched === undefined) this.#fallBack(waiter);
         else {
-          this.#waiters.delete(waiter);
+          this.#waiters.delete(waiter.id);
           this.#failedAt.delete(lookup.datacenter);
           if (generation === this.#generation) this.#store(lookup.key, fetched, now);
         }
@@ -127,14 +130,14 @@ export class LastAnswers {
     clock.after(LATE_LOOKUP_SWEEP_MS, () => {
       this.#isSweepScheduled = false;
       const now = clock.now();
-      for (const waiter of this.#waiters) if (now >= waiter.lateAt) this.#fallBack(waiter);
+      for (const waiter of this.#waiters.values()) if (now >= waiter.lateAt) this.#fallBack(waiter);
       this.#scheduleSweep();
     });
   }
 
   /** Resolves a pending lookup with its cached result, unless that has expired. */
   #fallBack(waiter: Waiter): void {
-    if (!this.#waiters.delete(waiter)) return;
+    if (!this.#waiters.delete(waiter.id)) return;
     this.#failedAt.set(waiter.lookup.datacenter, this.#options.clock.now());
     const found = this.#serve(waiter.lookup);
     if (found !== undefined) waiter.resolve(found);
@@ -158,7 +161,8 @@ export class LastAnswers {
     const rows = countRows(found);
     // Most results are unchanged, and need not be measured again.
     if (previous?.index === index && countRows(previous.found) === rows) {
-      previous.found = found;
+      // Replacing an equal result would promote every response to the old generation.
+      if (!hasSameInstances(previous.found, found)) previous.found = found;
       previous.retryAt = 0;
       previous.filtered = undefined;
       previous.receivedAt = receivedAt;
@@ -211,6 +215,15 @@ function getMaxAgeMs({ allowStale, maxStaleMs, useCache, cacheMaxAgeMs }: DnsSet
   if (!allowStale) return 0;
   const maxAgeMs = Math.min(maxStaleMs, MAX_LAST_ANSWER_AGE_MS);
   return useCache && cacheMaxAgeMs > 0 ? Math.min(maxAgeMs, cacheMaxAgeMs) : maxAgeMs;
+}
+
+/** Compares two results of one index and length, which differ only if permissions have changed. */
+function hasSameInstances(a: LookupResult, b: LookupResult): boolean {
+  if (a.kind !== "instances" || b.kind !== "instances") return false;
+  return a.instances.every(({ service }, at) => {
+    const other = b.instances[at]?.service;
+    return service.id === other?.id && service.node === other.node;
+  });
 }
 
 function countRows(result: LookupResult): number {

@@ -1,3 +1,4 @@
+export type { WireMessage } from "./core/index.ts";
 export type * from "./core/messages.ts";
 export type * from "./core/types.ts";
 export { createEpoch, createReplacedError, isEpochReplacedBy } from "./epoch.ts";

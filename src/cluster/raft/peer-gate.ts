@@ -1,6 +1,5 @@
 import type { Logger, RandomSource } from "../../lib/platform/index.ts";
 import type { LogIndex, NodeId } from "../../lib/util/ids.ts";
-import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import {
   findServer,
   type GateMessage,
@@ -88,7 +87,7 @@ export class PeerGate {
       const wire =
         message.kind === "vote-request"
           ? { ...message, epoch, isFirstElection: core.isAtEpochStart }
-          : { ...V8_SPREAD_WORKAROUND, ...message, epoch };
+          : Object.assign({ epoch }, message);
       this.#lastSent = { message, wire };
     }
     const known = findServer(core.configuration, to)?.address;

@@ -1,4 +1,5 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
+import { IdTable } from "../../lib/util/collections/id-table.ts";
 import { KvorumError, LEADER_OVERLOADED_DETAIL } from "../../lib/util/errors.ts";
 import type { LogIndex, Term } from "../../lib/util/ids.ts";
 import { MAX_APPEND_ENTRIES } from "./core/index.ts";
@@ -18,7 +19,7 @@ export interface Proposal {
  */
 export class ProposalTracker {
   #queued: Proposal[] = [];
-  readonly #appended = new Map<LogIndex, Proposal>();
+  readonly #appended = new IdTable<Proposal>();
   readonly #maxBytes: number;
   #bytes = 0;
 
@@ -76,7 +77,7 @@ export class ProposalTracker {
     let index = first as number;
     for (const proposal of batch) {
       proposal.term = term;
-      this.#appended.set(index++ as LogIndex, proposal);
+      this.#appended.set(index++, proposal);
     }
   }
 
@@ -120,9 +121,11 @@ export class ProposalTracker {
 
   #rejectWhere(matches: (index: number) => boolean, error: KvorumError): void {
     const rejected: Proposal[] = [];
-    for (const [index, proposal] of this.#appended) if (matches(index)) rejected.push(proposal);
-    for (const index of [...this.#appended.keys()])
-      if (matches(index)) this.#appended.delete(index);
+    for (const [index, proposal] of this.#appended.entries()) {
+      if (!matches(index)) continue;
+      this.#appended.delete(index);
+      rejected.push(proposal);
+    }
     this.rejectBatch(rejected, error);
   }
 

@@ -8,6 +8,7 @@ import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { MethodName, StreamingRpcMethods } from "../../model/index.ts";
+import { unpackRaftMessage } from "./compact/raft.ts";
 import { ConnectionDrainer } from "./connection-drainer.ts";
 import type { DialTarget, RpcConnectionOwner } from "./connection-owner.ts";
 import type { Deadline } from "./deadlines.ts";
@@ -62,6 +63,7 @@ export class RpcConnection {
   readonly #retirement: ConnectionDrainer;
   readonly #replies = new ReplyReader();
   #hello: HelloMessage | undefined;
+  #isCompact = false;
   #receivedData = false;
   #securing = false;
   #peer: TlsPeer | undefined;
@@ -133,6 +135,11 @@ export class RpcConnection {
     return this.dialed?.purpose ?? this.#hello?.purpose ?? "client";
   }
 
+  /** Whether the peer reads the compact forms of messages. */
+  get isCompact(): boolean {
+    return this.#isCompact;
+  }
+
   /** See `IncomingCalls.isStreaming`. */
   get isStreaming(): boolean {
     return this.#serving.isStreaming;
@@ -191,7 +198,7 @@ export class RpcConnection {
   ): Promise<unknown> {
     const refused = this.#getSendError();
     return refused === undefined
-      ? this.#calls.call(method, request, options)
+      ? this.#calls.call(method, request, options, this.#isCompact)
       : Promise.reject(refused);
   }
 
@@ -331,7 +338,7 @@ export class RpcConnection {
   #onRaftMessage(body: Buffer, from: NodeId): void {
     if (this.purpose !== "cluster")
       throw new KvorumError("corrupt", `Unexpected raft message on a ${this.purpose} connection`);
-    this.#host.raft(from, decodeMsgpack(body, true));
+    this.#host.raft(from, unpackRaftMessage(decodeMsgpack(body, true)));
   }
 
   #handleHandshake(kind: number, body: Buffer): void {
@@ -344,13 +351,14 @@ export class RpcConnection {
     }
     if (kind !== FRAME_KIND.hello)
       throw new KvorumError("corrupt", `Cannot read handshake: frame ${kind} came first`);
-    const hello = decodeHello(body);
+    const { hello, isCompact } = decodeHello(body);
     const rejection = this.#host.refuse(hello, this);
     if (rejection !== undefined) {
       this.#rejectPeer(rejection);
       return;
     }
     this.#hello = hello;
+    this.#isCompact = isCompact;
     this.#reader.setLimit(limits.MAX_FRAME_BYTES);
     if (this.dialed === undefined)
       this.#outbox.urgent(FRAME_KIND.hello, encodeHello(this.#host.self("cluster")));

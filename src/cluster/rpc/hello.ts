@@ -1,6 +1,7 @@
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
+import { COMPACT_FORMS_VERSION } from "./compact/form.ts";
 
 /** Identifies the protocol in the handshake, so that other protocols are detected immediately. */
 const MAGIC = "kvorum-rpc";
@@ -47,19 +48,29 @@ export function rejectConsulProtocol(first: Uint8Array): void {
 }
 
 export function encodeHello(hello: HelloMessage): Buffer {
-  return encodeMsgpack({ magic: MAGIC, version: RPC_PROTOCOL_VERSION, ...hello });
+  return encodeMsgpack({
+    magic: MAGIC,
+    version: RPC_PROTOCOL_VERSION,
+    forms: COMPACT_FORMS_VERSION,
+    ...hello,
+  });
 }
 
 /**
  * Decodes a hello. Throws an error with code `corrupt` if it is malformed, or `unavailable` if its
  * protocol version differs.
  */
-export function decodeHello(bytes: Uint8Array): HelloMessage {
+export function decodeHello(bytes: Uint8Array): {
+  readonly hello: HelloMessage;
+  /** Whether the peer has the same compact forms. */
+  readonly isCompact: boolean;
+} {
   const value = decodeMsgpack(bytes);
   if (typeof value !== "object" || value === null) throw invalidHelloError();
   const {
     magic: peerMagic,
     version,
+    forms,
     purpose,
     id,
     name,
@@ -80,7 +91,8 @@ export function decodeHello(bytes: Uint8Array): HelloMessage {
     typeof address !== "string"
   )
     throw invalidHelloError();
-  return { purpose, id: asNodeId(id), name, datacenter, address };
+  const hello = { purpose, id: asNodeId(id), name, datacenter, address };
+  return { hello, isCompact: forms === COMPACT_FORMS_VERSION };
 }
 
 /**

@@ -3,6 +3,7 @@ import { markActivity } from "../../lib/util/activity.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
+import { IdTable } from "../../lib/util/collections/id-table.ts";
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError, SERVER_STARTING_DETAIL } from "../../lib/util/errors.ts";
 import type { PageStream } from "../../lib/util/page-stream.ts";
@@ -16,6 +17,7 @@ import {
   SENDING_AGENT,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
+import { CALL_FORMS, type ResponseForm } from "./compact/calls.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
 import type { RpcMetrics } from "./metrics.ts";
@@ -49,10 +51,16 @@ export interface IncomingCallsOptions {
   readonly fail: (error: KvorumError) => void;
 }
 
+interface RunningCall {
+  cancel: () => void;
+  /** Set if the caller expects a compact response. */
+  readonly form?: ResponseForm | undefined;
+}
+
 /** Handles the incoming calls and streams of one connection. */
 export class IncomingCalls {
   readonly #options: IncomingCallsOptions;
-  readonly #cancels = new Map<number, () => void>();
+  readonly #running = new IdTable<RunningCall>();
   readonly #uploads = new Map<number, IncomingStream>();
   readonly #downloads = new Map<number, OutgoingStream | OutgoingPages>();
   readonly #replies = new ReplyWriter();
@@ -85,8 +93,15 @@ export class IncomingCalls {
     this.#unconfirmedEnds += 1;
   }
 
-  /** Runs a call. `readsPages` is true if the peer can receive a reply in pages. */
-  call(id: number, method: unknown, request: unknown, readsPages: boolean): void {
+  /**
+   * Runs a call. `name` is a method or the number of a compact form. `readsPages` is true if the peer
+   * can receive a reply in pages.
+   */
+  call(id: number, name: unknown, fields: unknown, readsPages: boolean): void {
+    const form = typeof name === "number" ? CALL_FORMS[name] : undefined;
+    const method = form?.method ?? name;
+    const request =
+      form !== undefined && Array.isArray(fields) ? form.unpackRequest(fields) : fields;
     if (method === SIGN_CERTIFICATE_METHOD) {
       this.#sign(id, request);
       return;
@@ -109,7 +124,7 @@ export class IncomingCalls {
       this.#fail(id, error);
       return;
     }
-    this.#cancels.set(id, noop);
+    this.#running.set(id, { cancel: noop, form: form?.response });
     const onCancel = this.#createCancelRegistrar(id);
     if (isPagedMethod(method)) {
       const { options } = decoded as {
@@ -126,7 +141,7 @@ export class IncomingCalls {
         if (more === undefined && this.#pacer.tryHold(id, method, decoded, value)) return;
         if (!isPagedMethod(method)) this.#respond(id, value);
         else if (more === undefined) this.#respondWithList(id, value);
-        else if (!this.#cancels.has(id)) more[Symbol.dispose]();
+        else if (!this.#running.has(id)) more[Symbol.dispose]();
         else if (this.#options.isDraining() && RPC_METHODS[method].isReadOnly) {
           more[Symbol.dispose]();
           this.#fail(id, new KvorumError("unavailable", "Server is closing"));
@@ -144,7 +159,8 @@ export class IncomingCalls {
 
   #createCancelRegistrar(id: number): (cancel: () => void) => void {
     return (cancel) => {
-      if (this.#cancels.has(id)) this.#cancels.set(id, cancel);
+      const call = this.#running.get(id);
+      if (call !== undefined) call.cancel = cancel;
       else cancel(); // The caller gave up before the handler started to wait.
     };
   }
@@ -170,7 +186,7 @@ export class IncomingCalls {
       end = [id, ...encodeError(error)];
     }
     this.#downloads.delete(id);
-    if (this.#cancels.delete(id)) this.#endDownload(end);
+    if (this.#running.delete(id)) this.#endDownload(end);
   }
 
   async #respondWhole(
@@ -178,15 +194,15 @@ export class IncomingCalls {
     response: object,
     more: PageStream<unknown>,
   ): Promise<void> {
-    this.#cancels.set(call.id, () => more[Symbol.dispose]());
+    this.#running.set(call.id, { cancel: () => more[Symbol.dispose]() });
     const pieces = await encodeWholeReply(this.#options.clock, call, response);
-    if (!this.#cancels.delete(call.id)) return;
+    if (!this.#running.delete(call.id)) return;
     this.#options.outbox.bulkPieces(FRAME_KIND.reply, pieces);
     this.#checkBacklog();
   }
 
   #sign(id: number, request: unknown): void {
-    this.#cancels.set(id, noop);
+    this.#running.set(id, { cancel: noop });
     this.#options.sign(request).then(
       (value) => this.#respond(id, value),
       (error: unknown) => this.#fail(id, error),
@@ -204,7 +220,7 @@ export class IncomingCalls {
       this.#fail(id, error);
       return;
     }
-    this.#cancels.set(id, noop);
+    this.#running.set(id, { cancel: noop });
     switch (decoded.name) {
       case "Snapshot.Save":
         return this.#send(
@@ -219,8 +235,8 @@ export class IncomingCalls {
   }
 
   cancel(id: number): void {
-    const cancel = this.#cancels.get(id);
-    this.#cancels.delete(id);
+    const cancel = this.#running.get(id)?.cancel;
+    this.#running.delete(id);
     const gone = new KvorumError("unavailable", "Stream abandoned by the other server");
     this.#uploads.get(id)?.end(gone);
     this.#downloads.get(id)?.abort(gone);
@@ -244,8 +260,8 @@ export class IncomingCalls {
     this.#closed = true;
     for (const out of this.#downloads.values()) out.abort(reason);
     for (const body of this.#uploads.values()) body.end(reason);
-    for (const cancel of this.#cancels.values()) cancel();
-    this.#cancels.clear();
+    for (const { cancel } of this.#running.values()) cancel();
+    this.#running.clear();
   }
 
   #admit(id: number): RpcBackend | undefined {
@@ -258,16 +274,17 @@ export class IncomingCalls {
         id,
         new KvorumError("no-leader", "Server is starting", { detail: SERVER_STARTING_DETAIL }),
       );
-    else if (this.#cancels.size >= limits.MAX_CALLS_IN_FLIGHT)
+    else if (this.#running.size >= limits.MAX_CALLS_IN_FLIGHT)
       this.#fail(id, new KvorumError("unavailable", "Too many calls in flight"));
     else return handler;
     return undefined;
   }
 
   #respond(id: number, value: unknown): void {
-    if (!this.#cancels.delete(id) || this.#closed) return;
+    const form = this.#running.get(id)?.form;
+    if (!this.#running.delete(id) || this.#closed) return;
     try {
-      this.#options.outbox.bulk(FRAME_KIND.reply, this.#replies.write(id, value));
+      this.#options.outbox.bulk(FRAME_KIND.reply, this.#replies.write(id, value, form));
     } catch (error) {
       this.#fail(id, error);
       return;
@@ -282,7 +299,7 @@ export class IncomingCalls {
   }
 
   #fail(id: number, error: unknown): void {
-    this.#cancels.delete(id);
+    this.#running.delete(id);
     if (this.#closed) return;
     this.#logUnexpectedError(error);
     this.#options.outbox.bulk(FRAME_KIND.fail, encodeMsgpack([id, ...encodeError(error)]));
@@ -304,7 +321,7 @@ export class IncomingCalls {
     this.#stream(id, out, saving)
       .catch((error: unknown) => this.#fail(id, error))
       .finally(() => {
-        this.#cancels.delete(id);
+        this.#running.delete(id);
         this.#downloads.delete(id);
       })
       .catch(noop);

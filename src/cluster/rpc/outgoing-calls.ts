@@ -1,4 +1,5 @@
 import { type Clock, deferListStep } from "../../lib/platform/index.ts";
+import { IdTable } from "../../lib/util/collections/id-table.ts";
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import {
@@ -7,6 +8,7 @@ import {
   type MethodName,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
+import { CALL_FORMS, type ResponseForm } from "./compact/calls.ts";
 import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
@@ -21,6 +23,7 @@ import { IncomingStream, OutgoingStream } from "./stream.ts";
 interface PendingCall {
   readonly method: string;
   readonly caller?: string;
+  readonly form?: ResponseForm | undefined;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: Error) => void;
   deadline: Deadline | undefined;
@@ -44,9 +47,13 @@ export class OutgoingCalls {
   readonly #clock: Clock;
   readonly #pages = new Map<number, IncomingPages>();
   readonly #turns: PageTurns;
-  readonly #calls = new Map<number, PendingCall>();
+  readonly #calls = new IdTable<PendingCall>();
   readonly #downloads = new Map<number, Download>();
   readonly #uploads = new Map<number, OutgoingStream>();
+  /** Keeps the replies that `ReplyReader` shares identical after they are unpacked. */
+  #lastUnpacked: { readonly fields: unknown; readonly response: unknown } | undefined;
+  /** Whether a call has been sent since the last reply, so that more are likely to follow. */
+  #isBusy = false;
   #nextId = 0;
   #closed = false;
 
@@ -69,20 +76,28 @@ export class OutgoingCalls {
     method: MethodName | typeof SIGN_CERTIFICATE_METHOD,
     request: unknown,
     options: CallOptions,
+    isCompact = false,
   ): Promise<unknown> {
     const id = this.#newId();
     return new Promise((resolve, reject) => {
       const isPaged = isPagedMethod(method);
+      const formNumber = isCompact ? CALL_FORMS.findIndex((each) => each.method === method) : -1;
+      const form = formNumber < 0 ? undefined : CALL_FORMS[formNumber];
+      const fields: unknown[] =
+        form === undefined ? [id, method, request] : [id, formNumber, form.packRequest(request)];
       // The fourth field tells the server that it may reply in pages. Older servers ignore it.
-      const fields = isPaged ? [id, method, request, true] : [id, method, request];
+      if (isPaged) fields.push(true);
       const body = encodeMessage(fields, "Request");
       const deadline = this.#deadlines.add(options.timeoutMs, () =>
         this.#abort(id, new KvorumError("timeout", "rpc call timed out")),
       );
       const caller = isPaged ? getCaller(request as object) : "";
-      this.#calls.set(id, { method, caller, resolve, reject, deadline });
+      this.#calls.set(id, { method, caller, form: form?.response, resolve, reject, deadline });
       options.onCancel?.(() => this.#abort(id, new CancelledError()));
-      if (this.#calls.has(id)) this.#outbox.bulk(FRAME_KIND.call, body);
+      if (!this.#calls.has(id)) return;
+      if (this.#isBusy) this.#outbox.batchUntilEndOfTick(this.#clock);
+      this.#isBusy = true;
+      this.#outbox.bulk(FRAME_KIND.call, body);
     });
   }
 
@@ -151,7 +166,11 @@ export class OutgoingCalls {
     if (call === undefined && hasMore) this.#cancel(id);
     else if (call === undefined) this.#downloads.get(id)?.resolve(value);
     else
-      call.resolve(hasMore ? { ...(value as object), more: this.#expectPages(id, call) } : value);
+      call.resolve(
+        hasMore
+          ? { ...(value as object), more: this.#expectPages(id, call) }
+          : this.#unpack(call, value),
+      );
   }
 
   /** Handles a reply by decoding it in a later tick. Returns false if no call waits for it. */
@@ -160,7 +179,7 @@ export class OutgoingCalls {
     if (call === undefined) return false;
     // The following pages can arrive before the reply is decoded.
     const more = hasMore ? this.#expectPages(id, call) : undefined;
-    deferListStep(this.#clock, decode).then(
+    deferListStep(this.#clock, () => this.#unpack(call, decode())).then(
       (value) => call.resolve(more === undefined ? value : { ...(value as object), more }),
       (error: Error) => {
         more?.[Symbol.dispose]();
@@ -215,6 +234,15 @@ export class OutgoingCalls {
     this.#uploads.clear();
   }
 
+  /** Returns the response to a call. The first page of a large one is never compact. */
+  #unpack({ form }: PendingCall, fields: unknown): unknown {
+    if (form === undefined || !Array.isArray(fields)) return fields;
+    if (this.#lastUnpacked?.fields === fields) return this.#lastUnpacked.response;
+    const response = form.unpack(fields);
+    this.#lastUnpacked = { fields, response };
+    return response;
+  }
+
   #expectPages(id: number, { method, caller = "" }: PendingCall): IncomingPages {
     const pages = new IncomingPages(
       this.#clock,
@@ -242,6 +270,7 @@ export class OutgoingCalls {
     const call = this.#calls.get(id);
     if (call === undefined) return undefined;
     this.#calls.delete(id);
+    this.#isBusy = false;
     this.#uploads.get(id)?.abort(new KvorumError("unavailable", "Stream closed by its reader"));
     this.#uploads.delete(id);
     if (call.deadline !== undefined) this.#deadlines.cancel(call.deadline);

@@ -1,4 +1,5 @@
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
+import type { ResponseForm } from "./compact/calls.ts";
 import { encodeMessage } from "./frames.ts";
 import { MAX_FRAME_BYTES, MAX_REUSED_REPLY_BYTES } from "./limits.ts";
 
@@ -24,12 +25,14 @@ interface Reply {
  */
 export class ReplyWriter {
   #last: Reply | undefined;
+  #lastForm: ResponseForm | undefined;
 
   /** Encodes a response. Throws an error with code `too-large` if it exceeds the message limit. */
-  write(id: number, value: unknown): Buffer {
-    if (this.#last !== undefined && this.#last.value === value)
+  write(id: number, value: unknown, form?: ResponseForm): Buffer {
+    if (this.#last !== undefined && this.#last.value === value && this.#lastForm === form)
       return Buffer.concat([encodeMsgpack([id, false]).subarray(0, -1), this.#last.bytes]);
-    const encoded = encodeMessage([id, value], "Answer");
+    const encoded = encodeMessage([id, form === undefined ? value : form.pack(value)], "Answer");
+    this.#lastForm = form;
     this.#last = isStateRead(value) ? toCachedReply(encoded, value, MAX_FRAME_BYTES) : undefined;
     return encoded;
   }
@@ -47,6 +50,7 @@ export class ReplyReader {
     if (
       this.#last !== undefined &&
       from !== undefined &&
+      this.#last.bytes.length === body.length - from &&
       this.#last.bytes.equals(body.subarray(from))
     ) {
       return [readCallId(body, from), this.#last.value];
@@ -88,9 +92,9 @@ function readCallId(body: Buffer, valueOffset: number): number {
 
 /** Returns the offset of the value in a reply of this form whose ID has at most 32 bits. */
 function getValueOffset(body: Buffer, form: number = WHOLE_REPLY): number | undefined {
-  const [list = 0, first = 0] = body;
-  if (list !== form) return undefined;
+  if (body[0] !== form) return undefined;
+  const first = body[1] ?? 0;
   if (first < 0x80) return 2;
-  const bytes = { 204: 1, 205: 2, 206: 4 }[first];
-  return bytes === undefined ? undefined : 2 + bytes;
+  // The types uint 8, uint 16 and uint 32.
+  return first >= 0xcc && first <= 0xce ? 2 + 2 ** (first - 0xcc) : undefined;
 }

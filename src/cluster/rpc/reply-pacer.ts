@@ -40,7 +40,7 @@ export class ReplyPacer {
   /** Queues a large response under back pressure. Returns false if the caller must send it now. */
   tryHold(id: number, method: string, request: object, response: unknown): boolean {
     if (!isStateRead(response)) return false;
-    const group = this.#groups.get(response.value);
+    const group = this.#groups.size === 0 ? undefined : this.#groups.get(response.value);
     if (group !== undefined) {
       group.set(id, response);
       return true;

@@ -24,7 +24,9 @@ import {
   type StreamingRpcMethods,
   WAIT_TIMEOUT_FACTOR,
 } from "../../model/index.ts";
+import type { WireMessage } from "../raft/index.ts";
 import type { AddressBook } from "./address-book.ts";
+import { packRaftMessage } from "./compact/raft.ts";
 import { RpcConnection } from "./connection.ts";
 import type { RpcConnectionOwner } from "./connection-owner.ts";
 import { RpcConnectionTable } from "./connection-table.ts";
@@ -76,7 +78,9 @@ export class RpcTransport implements AsyncDisposable {
   #security: RpcTlsConfig;
   #signer: CertificateSigner = () =>
     Promise.reject(new KvorumError("permission-denied", "This agent does not issue certificates"));
-  #encoded: { readonly message: unknown; readonly bytes: Uint8Array } | undefined;
+  #encoded:
+    | { readonly message: unknown; readonly isCompact: boolean; readonly bytes: Uint8Array }
+    | undefined;
   #handler: RpcBackend | undefined;
   #externalHandler: ((peer: HelloMessage) => RpcBackend) | undefined;
   #guard: PeerAuthorizer | undefined;
@@ -225,15 +229,17 @@ export class RpcTransport implements AsyncDisposable {
 
   send(to: NodeId, address: string, message: unknown): void {
     if (this.#scope.closed) return;
-    this.#peers.configured(to, address).send(this.#encode(message));
+    const peer = this.#peers.configured(to, address);
+    peer.send(this.#encode(message, peer.link?.isCompact === true));
   }
 
   /** Encodes a Raft message, caching the last one because Raft sends it to several servers. */
-  #encode(message: unknown): Uint8Array {
+  #encode(message: unknown, isCompact: boolean): Uint8Array {
     const last = this.#encoded;
-    if (last !== undefined && last.message === message) return last.bytes;
-    const bytes = encodeMsgpack(message);
-    this.#encoded = { message, bytes };
+    if (last !== undefined && last.message === message && last.isCompact === isCompact)
+      return last.bytes;
+    const bytes = encodeMsgpack(isCompact ? packRaftMessage(message as WireMessage) : message);
+    this.#encoded = { message, isCompact, bytes };
     return bytes;
   }
 
@@ -270,7 +276,8 @@ export class RpcTransport implements AsyncDisposable {
     request: MethodRequest<M>,
     options: RpcCallOptions = {},
   ): Promise<MethodResponse<M>> {
-    const link = await this.#getLink(to);
+    const found = this.#getLink(to);
+    const link = found instanceof RpcConnection ? found : await found;
     // Responses are not validated. The servers of a cluster already trust each other's log entries,
     // so they also trust each other's responses.
     const timeoutMs =
@@ -358,16 +365,15 @@ export class RpcTransport implements AsyncDisposable {
     });
   }
 
-  #getLink(to: RpcTarget): Promise<RpcConnection> {
+  #getLink(to: RpcTarget): RpcConnection | Promise<RpcConnection> {
     if (this.#scope.closed)
       return Promise.reject(new KvorumError("unavailable", "Server is closing"));
     if ("id" in to) return this.#peers.configured(to.id, to.address).connected();
     const { address, datacenter = this.#options.datacenter } = to;
     const purpose = datacenter === this.#options.datacenter ? this.#purpose : "datacenter";
-    const link = this.#links.find(address, purpose);
-    return link === undefined
-      ? this.#dialer.shared({ address, purpose, datacenter })
-      : Promise.resolve(link);
+    return (
+      this.#links.find(address, purpose) ?? this.#dialer.shared({ address, purpose, datacenter })
+    );
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { Connection } from "../../lib/platform/index.ts";
+import type { Clock, Connection } from "../../lib/platform/index.ts";
 import { encodeFragmentFrame, encodeFrame, fitsInFrame } from "./frames.ts";
 import { MAX_FRAME_BYTES, MAX_PAGE_BACKLOG_BYTES } from "./limits.ts";
 
@@ -39,6 +39,7 @@ export class RpcSendQueue {
   #nextPart = 1;
   #full = false;
   #scheduled = false;
+  #isBatching = false;
   #closed = false;
   #progressWaiters: (() => void)[] = [];
 
@@ -78,7 +79,20 @@ export class RpcSendQueue {
     const bytes = whole ? encodeFrame(kind, body) : withKind(kind, body);
     this.#bulk.push({ id: whole ? 0 : this.#partId(), bytes, whole, offset: 0, onSent });
     this.#bulkBytes += bytes.byteLength;
-    this.#schedule();
+    if (!this.#isBatching) this.#schedule();
+  }
+
+  /**
+   * Holds requests and responses until the event loop has read its other sockets, so that the calls
+   * of many clients share one write. Raft and control frames are not held, and take them along.
+   */
+  batchUntilEndOfTick(clock: Pick<Clock, "soon">): void {
+    if (this.#isBatching) return;
+    this.#isBatching = true;
+    clock.soon(() => {
+      this.#isBatching = false;
+      this.#flush();
+    });
   }
 
   /**
@@ -142,11 +156,14 @@ export class RpcSendQueue {
   #schedule(): void {
     if (this.#scheduled || this.#full || this.#closed) return;
     this.#scheduled = true;
-    queueMicrotask(() => {
-      this.#scheduled = false;
-      this.#flush();
-    });
+    // `queueMicrotask` would create an async resource for each call.
+    void Promise.resolve().then(this.#flushScheduled);
   }
+
+  readonly #flushScheduled = (): void => {
+    this.#scheduled = false;
+    this.#flush();
+  };
 
   #flush(): void {
     while (!this.#full && !this.#closed && (this.#urgent.length > 0 || this.#bulk.length > 0)) {
@@ -169,7 +186,7 @@ export class RpcSendQueue {
       bytes += frame.byteLength;
       count++;
     }
-    this.#urgent = this.#urgent.slice(count);
+    if (count > 0) this.#urgent = count === this.#urgent.length ? [] : this.#urgent.slice(count);
     this.#urgentBytes -= bytes;
     return bytes;
   }
@@ -199,7 +216,8 @@ export class RpcSendQueue {
       }
       unfinished.push(next);
     }
-    this.#bulk.splice(0, at);
+    if (at === this.#bulk.length) this.#bulk = [];
+    else this.#bulk.splice(0, at);
     for (const rest of unfinished) this.#bulk.push(rest);
     return taken;
   }

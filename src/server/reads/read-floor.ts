@@ -1,5 +1,4 @@
 import { KvorumError, UNKNOWN_INDEX_DETAIL } from "../../lib/util/errors.ts";
-import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import {
   type MethodName,
   type ReadMeta,
@@ -41,8 +40,19 @@ export class ReadFloor {
     const key = isLocal ? group : `${datacenter} ${group}`;
     const floor = this.#indexes.get(key) ?? 0;
     const minAppliedIndex = Math.max(floor, callerFloor);
-    const options = { ...V8_SPREAD_WORKAROUND, ...requested, minAppliedIndex };
-    return send({ ...V8_SPREAD_WORKAROUND, ...request, options }).then(
+    // A spread that adds a property takes V8's slow path.
+    const options = {
+      datacenter,
+      token: requested.token,
+      consistency: requested.consistency,
+      maxStaleMs: requested.maxStaleMs,
+      minIndex: requested.minIndex,
+      minAppliedIndex,
+      maxWaitMs: requested.maxWaitMs,
+      filter: requested.filter,
+      acceptsPages: requested.acceptsPages,
+    } satisfies Record<keyof ReadOptions, unknown>;
+    return send({ ...request, options }).then(
       (response) => {
         const { meta } = response as { readonly meta: ReadMeta };
         const index = meta.dataIndex ?? meta.index;

@@ -120,11 +120,9 @@ class FastPathConnection implements RequestTransportInfo {
     this.#context = context;
     this.#writer = writer;
     this.#leave = leave;
-    this.#readsShared = enableSharedReadBuffer(
-      socket,
-      this.#onSharedRead,
-      context.routeContext.log,
-    );
+    this.#readsShared =
+      !("encrypted" in socket) &&
+      enableSharedReadBuffer(socket, this.#onSharedRead, context.routeContext.log);
     if (!this.#readsShared) socket.on("data", this.#onData);
     socket.on("end", this.#onEnd);
     socket.on("close", this.#onClose);

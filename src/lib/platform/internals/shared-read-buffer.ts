@@ -19,13 +19,17 @@ let known: OnreadSymbols | "none" | undefined;
 let hasWarned = false;
 
 /**
- * Makes an accepted socket read into a buffer that all sockets share, and passes the data
+ * Makes an open socket read into a buffer that all sockets share, and passes the data
  * synchronously to `onRead`. This emulates the `onread` option, which Node supports only when a
  * socket is constructed. Returns false, leaving the socket unchanged, if the Node version or socket
  * type is not supported.
  */
-export function enableSharedReadBuffer(socket: Socket, onRead: ReadCallback, log: Logger): boolean {
-  if (socket.constructor !== Socket) return false;
+export function enableSharedReadBuffer(
+  socket: Socket,
+  onRead: ReadCallback,
+  log?: Logger,
+): boolean {
+  if (!(socket instanceof Socket)) return false;
   const onread = findOnreadSymbols();
   const { _handle: handle } = socket as {
     readonly _handle?: { useUserBuffer?: (buffer: Uint8Array) => void } | null;
@@ -38,10 +42,10 @@ export function enableSharedReadBuffer(socket: Socket, onRead: ReadCallback, log
     typeof handle?.useUserBuffer !== "function"
   ) {
     if (!hasWarned)
-      log.warn(
+      log?.warn(
         "Cannot share a read buffer between connections on this version of Node; HTTP requests will use more CPU time",
       );
-    hasWarned = true;
+    hasWarned ||= log !== undefined;
     return false;
   }
   handle.useUserBuffer(SHARED);

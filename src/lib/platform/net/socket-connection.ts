@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import { assert } from "../../util/assert.ts";
 import { formatAddress } from "../dial/index.ts";
 import type { Connection, ConnectionHandlers, TlsHandshakeOptions } from "../interfaces.ts";
+import { enableSharedReadBuffer } from "../internals/shared-read-buffer.ts";
 import type { TlsPeer } from "./tls-context.ts";
 
 /** A TCP connection that can be upgraded to TLS. */
@@ -64,6 +65,7 @@ export class SocketConnection implements Connection {
         this.#watchClose(socket);
         onSecure(peer);
         this.#listen();
+        this.#bypassStream(socket);
       },
       onFailed: (error: Error) => {
         this.#isHandshaking = false;
@@ -78,6 +80,17 @@ export class SocketConnection implements Connection {
       tcp.unshift(first);
       context.handshakeAsServer(tcp, outcome);
     }
+  }
+
+  /** Delivers decrypted data without allocating a buffer and a tick callback for each read. */
+  #bypassStream(socket: Socket): void {
+    enableSharedReadBuffer(socket, (shared) => {
+      const bytes = Buffer.from(shared);
+      // TLS delivers the records that it has already read even after a pause.
+      if (socket.readableLength > 0 || socket.isPaused()) socket.push(bytes);
+      else this.#handlers?.onData(bytes);
+      return true;
+    });
   }
 
   #watchClose(socket: Socket): void {

@@ -224,8 +224,9 @@ describe("Rpc over TLS", () => {
     caller.secure(await createSecurity(ALL));
     called.secure(await createSecurity(ALL));
     assert.equal((await caller.greet(called.address)).id, called.self.id);
-    response?.("done" as never);
+    const result = { value: undefined, meta: { index: 7, lastContactMs: 0, knownLeader: true } };
+    response?.(result as never);
 
-    assert.equal(await waiting, "done");
+    assert.deepEqual(await waiting, result);
   });
 });

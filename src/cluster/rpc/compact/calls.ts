@@ -1,0 +1,163 @@
+// The compact forms of the most frequent calls. Naming each field costs more than its value.
+import type {
+  KvEntry,
+  KvWriteOp,
+  MethodName,
+  MethodRequest,
+  ReadOptions,
+  ReadResponse,
+  WriteOptions,
+} from "../../../model/index.ts";
+import type { Packed } from "./form.ts";
+import {
+  packEntry,
+  packInstance,
+  packMeta,
+  unpackEntry,
+  unpackInstance,
+  unpackMeta,
+} from "./rows.ts";
+
+/** An object with every field of `T`, whose values the method's schema has yet to validate. */
+type Unchecked<T> = Readonly<Record<keyof T, unknown>>;
+
+export interface ResponseForm {
+  pack(response: unknown): Packed;
+  unpack(fields: Packed): unknown;
+}
+
+export interface CallForm {
+  readonly method: MethodName;
+  packRequest(request: unknown): Packed;
+  /** Returns the request with its field names. The caller must validate it. */
+  unpackRequest(fields: Packed): unknown;
+  readonly response: ResponseForm | undefined;
+}
+
+/** A call names its form by the position in this list. */
+export const CALL_FORMS: readonly CallForm[] = [
+  defineCall({
+    method: "KV.Get",
+    packRequest: ({ key, options }) => [key, packReadOptions(options)],
+    unpackRequest: (fields) => ({ key: fields[0], options: unpackReadOptions(fields[1]) }),
+    response: defineRead(
+      (entry: KvEntry | undefined) => entry && packEntry(entry),
+      (fields) => fields && unpackEntry(fields),
+    ),
+  }),
+  defineCall({
+    method: "KV.List",
+    packRequest: ({ prefix, range, options }) => [prefix, range, packReadOptions(options)],
+    unpackRequest: (fields) => ({
+      prefix: fields[0],
+      range: fields[1],
+      options: unpackReadOptions(fields[2]),
+    }),
+    response: defineList(packEntry, unpackEntry),
+  }),
+  defineCall({
+    method: "KV.Apply",
+    packRequest: ({ write, wantsIndex, options }) => [
+      write.verb === "set" ? [write.key, write.value, write.flags, write.expiresAfterMs] : write,
+      wantsIndex,
+      options.datacenter,
+      options.token,
+      options.acceptsPages,
+    ],
+    unpackRequest: (fields) => ({
+      write: Array.isArray(fields[0]) ? unpackSet(fields[0]) : fields[0],
+      wantsIndex: fields[1],
+      options: {
+        datacenter: fields[2],
+        token: fields[3],
+        acceptsPages: fields[4],
+      } satisfies Unchecked<WriteOptions>,
+    }),
+    response: undefined,
+  }),
+  defineCall({
+    method: "Health.ServiceNodes",
+    packRequest: ({ service, connect, tags, nodeMeta, near, options }) => [
+      service,
+      connect,
+      tags,
+      nodeMeta,
+      near,
+      packReadOptions(options),
+    ],
+    unpackRequest: (fields) => ({
+      service: fields[0],
+      connect: fields[1],
+      tags: fields[2],
+      nodeMeta: fields[3],
+      near: fields[4],
+      options: unpackReadOptions(fields[5]),
+    }),
+    response: defineList(packInstance, unpackInstance),
+  }),
+];
+
+function defineCall<M extends MethodName>(form: {
+  readonly method: M;
+  packRequest(request: MethodRequest<M>): Packed;
+  unpackRequest(fields: Packed): Unchecked<MethodRequest<M>>;
+  readonly response: ResponseForm | undefined;
+}): CallForm {
+  return form;
+}
+
+function defineRead<T, P>(pack: (value: T) => P, unpack: (fields: P) => T): ResponseForm {
+  return {
+    pack: ({ value, meta }: ReadResponse<T>) => [pack(value), packMeta(meta)],
+    unpack: (fields: readonly [P, ReturnType<typeof packMeta>]) => ({
+      value: unpack(fields[0]),
+      meta: unpackMeta(fields[1]),
+    }),
+  };
+}
+
+function defineList<T, P>(pack: (row: T) => P, unpack: (fields: P) => T): ResponseForm {
+  return defineRead(
+    (rows: readonly T[]) => rows.map(pack),
+    (rows) => rows.map(unpack),
+  );
+}
+
+function packReadOptions(options: ReadOptions): Packed {
+  return [
+    options.datacenter,
+    options.token,
+    options.consistency,
+    options.maxStaleMs,
+    options.minIndex,
+    options.minAppliedIndex,
+    options.maxWaitMs,
+    options.filter,
+    options.acceptsPages,
+  ];
+}
+
+function unpackReadOptions(fields: unknown): Unchecked<ReadOptions> | undefined {
+  if (!Array.isArray(fields)) return undefined;
+  return {
+    datacenter: fields[0],
+    token: fields[1],
+    consistency: fields[2],
+    maxStaleMs: fields[3],
+    minIndex: fields[4],
+    minAppliedIndex: fields[5],
+    maxWaitMs: fields[6],
+    filter: fields[7],
+    acceptsPages: fields[8],
+  };
+}
+
+function unpackSet(fields: Packed): Unchecked<Extract<KvWriteOp, { readonly verb: "set" }>> {
+  return {
+    verb: "set",
+    key: fields[0],
+    value: fields[1],
+    flags: fields[2],
+    expiresAfterMs: fields[3],
+  };
+}

@@ -1,0 +1,13 @@
+/**
+ * Identifies the layout of all compact forms. Increment it when any of them changes. Two agents use
+ * the forms only if their hellos have the same number, and otherwise send fields by name.
+ */
+export const COMPACT_FORMS_VERSION = 1;
+
+/** The fields of a value by position. */
+export type Packed = readonly unknown[];
+
+/** Requires even the optional fields, so that a form does not compile until it has a new field. */
+export type AllFields<T> = { readonly [K in keyof Required<T>]: T[K] | OnlyIfOptional<T, K> };
+
+type OnlyIfOptional<T, K extends keyof T> = undefined extends T[K] ? undefined : never;

@@ -28,8 +28,9 @@ export {
   recoverCluster,
 } from "./recovery.ts";
 export { waitForSwap } from "./relay.ts";
+export { startServerAgent } from "./server.ts";
 export { disposeWithinTimeout, StartupAbortedError } from "./shutdown.ts";
 export { recoverFromSnapshot } from "./snapshot-recovery.ts";
-export { startAgent, startServerAgent } from "./start.ts";
+export { startAgent } from "./start.ts";
 export { openNodeStorage } from "./storage.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";

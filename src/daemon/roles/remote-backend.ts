@@ -14,6 +14,7 @@ import {
   WAIT_TIMEOUT_FACTOR,
 } from "../../model/index.ts";
 import { ReadFloor } from "../../server/index.ts";
+import { LeaderFinder } from "./leader-finder.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 import { StallDetector } from "./stall-detector.ts";
 
@@ -51,6 +52,8 @@ interface RetryPolicy {
   readonly isBodyConsumed?: () => boolean;
   /** Whether to return server errors without a prefix, as Consul does for snapshots. */
   readonly plain?: boolean;
+  /** The server for the first attempt, if not the first of the list. */
+  readonly preferred?: KnownServer | undefined;
 }
 
 /**
@@ -63,10 +66,12 @@ export class RemoteBackend implements RpcBackend {
   readonly #options: RemoteBackendOptions;
   readonly #stalls: StallDetector;
   readonly #floor: ReadFloor;
+  readonly #leaders: LeaderFinder;
 
   constructor(options: RemoteBackendOptions) {
     this.#options = options;
     this.#stalls = new StallDetector(options);
+    this.#leaders = new LeaderFinder(options);
     this.#floor = new ReadFloor(options.datacenter, options.readFloors);
   }
 
@@ -78,24 +83,34 @@ export class RemoteBackend implements RpcBackend {
     const { rpc, datacenter, platform } = this.#options;
     const began = platform.clock.now();
     const { gone, registerCancel, cancelAttempt } = trackCancellation(onCancel);
-    const { isIdempotent, timeoutMs } = RPC_METHODS[method];
-    return this.#callWithRetries({ isIdempotent, gone }, (server, isFirst) => {
-      const { address } = server;
-      const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
-      const response = this.#floor.call(method, adjusted.request, (sent) =>
-        rpc.call({ address, datacenter }, method, sent, {
-          waitMs: adjusted.waitMs,
-          ...this.#getTimeoutOverride(method, adjusted.waitMs),
-          onCancel: registerCancel,
-        }),
-      );
-      const isBlocking = adjusted.waitMs > 0;
-      if (!isBlocking) this.#stalls.watch(server, response);
+    const { isIdempotent, timeoutMs, by, isDrained } = RPC_METHODS[method];
+    const { options } = request as { readonly options?: Partial<ReadOptions> };
+    const isBlocking = (options?.minIndex ?? 0) > 0 && options?.maxWaitMs !== undefined;
+    // Stale reads, long polls and periodic reports stay spread over all servers.
+    const needsLeader =
+      by === "state"
+        ? !isBlocking && options?.consistency !== "stale"
+        : by === "leader" && isDrained;
+    const preferred = needsLeader ? this.#leaders.chooseServer(began) : undefined;
+    return this.#callWithRetries({ isIdempotent, gone, preferred }, async (server, isFirst) => {
+      const adjusted = isBlocking
+        ? this.#withRemainingWait(request, platform.clock.now() - began)
+        : { request, waitMs: 0 };
       // A read moves only once, so that a costly one cannot keep stalling one server after another.
       // A blocking query can move repeatedly, because several servers may fail while it waits.
-      if (isIdempotent && (isFirst || isBlocking) && timeoutMs === RPC_TIMEOUT_MS)
-        this.#stalls.trackRead({ server, isBlocking, interrupt: cancelAttempt }, response);
-      return response;
+      const mayMove = isIdempotent && (isFirst || isBlocking) && timeoutMs === RPC_TIMEOUT_MS;
+      const interrupt = mayMove ? cancelAttempt : undefined;
+      const id = this.#stalls.begin({ server, isBlocking, interrupt });
+      try {
+        return await this.#floor.call(method, adjusted.request, (sent) =>
+          rpc.call({ address: server.address, datacenter }, method, sent, {
+            timeoutMs: this.#getTimeoutMs(timeoutMs) + WAIT_TIMEOUT_FACTOR * adjusted.waitMs,
+            onCancel: registerCancel,
+          }),
+        );
+      } finally {
+        this.#stalls.end(id);
+      }
     });
   }
 
@@ -151,7 +166,7 @@ export class RemoteBackend implements RpcBackend {
     const { servers, platform, holdMs, noServersError } = this.#options;
     let failingSince: number | undefined;
     for (let tried = 1; ; tried++) {
-      const server = servers.first;
+      const server = (tried === 1 ? call.preferred : undefined) ?? servers.first;
       if (server === undefined) throw noServersError();
       const began = platform.clock.now();
       try {
@@ -193,10 +208,9 @@ export class RemoteBackend implements RpcBackend {
   }
 
   /** Applies the configured timeout, except to methods that have a timeout of their own. */
-  #getTimeoutOverride(method: MethodName, waitMs: number): { readonly timeoutMs?: number } {
+  #getTimeoutMs(methodTimeoutMs: number): number {
     const { timeoutMs = 0 } = this.#options;
-    const applies = timeoutMs > 0 && RPC_METHODS[method].timeoutMs === RPC_TIMEOUT_MS;
-    return applies ? { timeoutMs: timeoutMs + WAIT_TIMEOUT_FACTOR * waitMs } : {};
+    return timeoutMs > 0 && methodTimeoutMs === RPC_TIMEOUT_MS ? timeoutMs : methodTimeoutMs;
   }
 
   #pause(): Promise<void> {
@@ -211,13 +225,7 @@ export class RemoteBackend implements RpcBackend {
     request: MethodRequest<M>,
     elapsedMs: number,
   ): { readonly request: MethodRequest<M>; readonly waitMs: number } {
-    const { options } = request as { readonly options?: Partial<ReadOptions> };
-    if (
-      options?.minIndex === undefined ||
-      options.minIndex === 0 ||
-      options.maxWaitMs === undefined
-    )
-      return { request, waitMs: 0 };
+    const { options } = request as { readonly options: ReadOptions };
     const wanted = options.maxWaitMs === 0 ? this.#options.defaultWaitMs : options.maxWaitMs;
     // Wait at least 1 ms, because 0 selects the default wait time.
     const left = Math.max(1, Math.ceil(wanted - elapsedMs));

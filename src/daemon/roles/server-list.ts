@@ -15,6 +15,7 @@ export interface KnownServer {
 export class ServerList {
   readonly #random: Pick<RandomSource, "int">;
   #servers: KnownServer[] = [];
+  #leader: KnownServer | undefined;
 
   constructor(random: Pick<RandomSource, "int">) {
     this.#random = random;
@@ -27,6 +28,15 @@ export class ServerList {
   /** The server to try next, or `undefined` if none is known. */
   get first(): KnownServer | undefined {
     return this.#servers[0];
+  }
+
+  /** The server that was last found to be the leader, unless it has failed or left since. */
+  get leader(): KnownServer | undefined {
+    return this.#leader;
+  }
+
+  setLeader(address: string | undefined): void {
+    this.#leader = this.#servers.find((server) => server.address === address);
   }
 
   /** All servers, in the order in which to try them. */
@@ -45,10 +55,12 @@ export class ServerList {
     for (const server of servers)
       if (!known.has(server.name))
         this.#servers.splice(this.#random.int(this.#servers.length + 1), 0, server);
+    this.setLeader(this.#leader?.address);
   }
 
   /** Moves a failed server to the end of the list. */
   markFailed({ name }: KnownServer): void {
+    if (this.#leader?.name === name) this.#leader = undefined;
     const at = this.#servers.findIndex((server) => server.name === name);
     if (at >= 0) this.#servers.push(...this.#servers.splice(at, 1));
   }

@@ -1,6 +1,7 @@
-import type { RpcTransport } from "../../cluster/rpc/index.ts";
+import type { Deadline, RpcTransport } from "../../cluster/rpc/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
+import { IdTable } from "../../lib/util/collections/id-table.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 
 /** Age of an unanswered call at which its server is probed. */
@@ -17,10 +18,11 @@ const POLL_INTERVAL_MS = 5_000;
 
 type ServerHealth = "healthy" | "leaderless" | "silent";
 
-interface PendingRead {
+interface PendingCall {
   readonly server: KnownServer;
   readonly isBlocking: boolean;
-  readonly interrupt: () => void;
+  /** Makes the call move to the next server. It is `undefined` if the call may not move. */
+  readonly interrupt: (() => void) | undefined;
 }
 
 interface StallDetectorOptions {
@@ -36,10 +38,12 @@ interface StallDetectorOptions {
  */
 export class StallDetector {
   readonly #options: StallDetectorOptions;
-  /** True while a call is being timed. One sample at a time is enough. */
-  #isWatching = false;
+  /** The call that is being timed. One sample at a time is enough. */
+  #sample: { readonly id: number; readonly deadline: Deadline } | undefined;
   #isPollScheduled = false;
-  readonly #reads = new Set<PendingRead>();
+  /** The calls that may move. */
+  readonly #reads = new IdTable<PendingCall>();
+  #lastId = 0;
   /** The names of the servers that are being probed. */
   readonly #probed = new Set<string>();
 
@@ -47,23 +51,31 @@ export class StallDetector {
     this.#options = options;
   }
 
-  /** Probes the server if `response`, which is not that of a blocking query, is late. */
-  watch(server: KnownServer, response: Promise<unknown>): void {
+  /**
+   * Tracks a call until `end` is called with the returned ID. Probes the server if the call is late,
+   * and interrupts the call if the agent then fails over to another server.
+   */
+  begin(call: PendingCall): number {
     const { rpc, servers } = this.#options;
-    if (this.#isWatching || servers.size < 2) return;
-    this.#isWatching = true;
-    let isLate = false;
+    const id = ++this.#lastId;
+    if (call.interrupt !== undefined) {
+      this.#reads.set(id, call);
+      if (call.isBlocking) this.#schedulePoll();
+    }
+    if (call.isBlocking || this.#sample !== undefined || servers.size < 2) return id;
     const deadline = rpc.deadlines.add(PROBE_AFTER_MS, () => {
-      isLate = true;
-      this.#isWatching = false;
-      this.check(server);
+      this.#sample = undefined;
+      this.check(call.server);
     });
-    const onSettled = (): void => {
-      if (isLate) return;
-      rpc.deadlines.cancel(deadline);
-      this.#isWatching = false;
-    };
-    response.then(onSettled, onSettled);
+    this.#sample = { id, deadline };
+    return id;
+  }
+
+  end(id: number): void {
+    this.#reads.delete(id);
+    if (this.#sample?.id !== id) return;
+    this.#options.rpc.deadlines.cancel(this.#sample.deadline);
+    this.#sample = undefined;
   }
 
   /**
@@ -75,16 +87,8 @@ export class StallDetector {
     if (server !== undefined && this.#findReads(server).length > 0) this.check(server);
   }
 
-  /** Interrupts the read if the agent fails over to another server before `response` settles. */
-  trackRead(read: PendingRead, response: Promise<unknown>): void {
-    this.#reads.add(read);
-    if (read.isBlocking) this.#schedulePoll();
-    const forget = (): void => void this.#reads.delete(read);
-    response.then(forget, forget);
-  }
-
-  #findReads({ name }: KnownServer): readonly PendingRead[] {
-    return [...this.#reads].filter(({ server }) => server.name === name);
+  #findReads({ name }: KnownServer): readonly PendingCall[] {
+    return this.#reads.values().filter(({ server }) => server.name === name);
   }
 
   #schedulePoll(): void {
@@ -92,7 +96,7 @@ export class StallDetector {
     this.#isPollScheduled = true;
     this.#options.rpc.deadlines.add(POLL_INTERVAL_MS, () => {
       this.#isPollScheduled = false;
-      for (const { server } of this.#reads) this.check(server);
+      for (const { server } of this.#reads.values()) this.check(server);
       if (this.#reads.size > 0) this.#schedulePoll();
     });
   }
@@ -115,14 +119,14 @@ export class StallDetector {
     if (next !== undefined) {
       servers.markFailed(server);
       servers.prefer(next);
-      for (const read of this.#findReads(server)) if (!read.isBlocking) read.interrupt();
+      for (const read of this.#findReads(server)) if (!read.isBlocking) read.interrupt?.();
     }
     // The delay lets an election finish, and limits the probes while no server has a leader.
     if (health === "leaderless")
       await new Promise<void>((resolve) => rpc.deadlines.add(CONFIRMATION_TIMEOUT_MS, resolve));
     if (next === undefined) return;
     if ((await this.#probe(server, CONFIRMATION_TIMEOUT_MS)) === "healthy") return;
-    for (const read of this.#findReads(server)) read.interrupt();
+    for (const read of this.#findReads(server)) read.interrupt?.();
   }
 
   /**

@@ -275,6 +275,24 @@ function defineTests(): void {
     await until("all are loaded", () => listLoaded().length === KUBERNETES_MARKERS.length);
   });
 
+  it("loads Raft and the state machine on a server, but not on a client", async () => {
+    const recorder = join(directory, "record.cjs");
+    writeFileSync(recorder, CHUNK_RECORDER);
+    const record = (role: string) => ({
+      NODE_OPTIONS: `--require=${recorder}`,
+      COMPILED: join(directory, role),
+    });
+    const server = start(["-bootstrap"], {}, record("server"));
+    const config = { server: false, retry_join: [server.address], retry_interval: "1s" };
+    await waitForCatalog(start([], config, record("client")), 2);
+    const markers = ["Cannot transfer leadership to", "a command is empty"];
+    const loaded = ["server", "client"].map((role) => {
+      const source = readFileSync(join(directory, role), "utf8").replaceAll("\\\n", "");
+      return markers.filter((marker) => source.includes(marker));
+    });
+    assert.deepEqual(loaded, [markers, []]);
+  });
+
   it("stays inactive for callers that may not list nodes", async () => {
     const acl = {
       enabled: true,

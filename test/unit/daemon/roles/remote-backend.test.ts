@@ -83,6 +83,66 @@ describe("RemoteBackend", () => {
     await assert.rejects(destroy(), { message: "No known Consul servers" });
   });
 
+  describe("whose server is a follower", () => {
+    let leader: string;
+    let nowMs: number;
+    /** Returns the number of the server that has served a read. */
+    const read = async (changes = {}) =>
+      (await remote.call("KV.Get", { key: "k" as never, options: { ...READ, ...changes } })).meta
+        .lastContactMs;
+    const readUntil = (server: number) =>
+      until(
+        `s${server} serves the reads`,
+        async () => {
+          nowMs += 10;
+          return (await read()) === server;
+        },
+        30_000,
+        1,
+      );
+
+    beforeEach(() => {
+      nowMs = 0;
+      leader = servers[0]?.address ?? "";
+      for (const [at, server] of servers.entries()) {
+        const meta = { index: 1, lastContactMs: at + 1, knownLeader: true };
+        server.serve(
+          createFakeBackend({
+            "Status.Leader": async () => leader,
+            "KV.Get": async () => ({ value: undefined, meta }),
+          }),
+        );
+      }
+      addServers();
+      const clock = { ...options.platform.clock, now: () => nowMs as never };
+      remote = new RemoteBackend({ ...options, platform: { clock, random } });
+    });
+
+    it("calls the leader directly while it is busy, except for stale and blocking reads", async () => {
+      assert.equal(await read(), 2);
+      await readUntil(1);
+      assert.deepEqual([await read({ consistency: "stale" }), await read({ minIndex: 1 })], [2, 2]);
+      nowMs += 5_000;
+      assert.equal(await read(), 2);
+    });
+
+    it("follows a change of leader", async () => {
+      await readUntil(1);
+      leader = servers[1]?.address ?? "";
+      await readUntil(2);
+      assert.equal(list.leader?.name, "s2");
+    });
+
+    it("stays with the follower while it cannot reach the leader", async () => {
+      await readUntil(1);
+      await servers[0]?.[Symbol.asyncDispose]();
+      for (let call = 0; call < 50; call++, nowMs += 50) {
+        assert.equal(await read(), 2);
+        assert.equal(list.leader, undefined);
+      }
+    });
+  });
+
   it("applies the configured timeout to a call", { timeout: 20_000 }, async () => {
     servers[1]?.serve(createFakeBackend({ "Session.Destroy": () => new Promise(() => {}) }));
     addServers();

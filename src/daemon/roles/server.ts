@@ -1,0 +1,429 @@
+import { tmpdir } from "node:os";
+import { type PoolMember, parseServerTags } from "../../cluster/gossip/index.ts";
+import { createEpoch, type RaftNode, startRaft } from "../../cluster/raft/index.ts";
+import { RpcTransport } from "../../cluster/rpc/index.ts";
+import { deletePeersFile, markForRefill } from "../../cluster/storage/index.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import type { RpcBackend } from "../../model/index.ts";
+import { createAuthMethods } from "../../server/auth-methods/index.ts";
+import {
+  CommandTimers,
+  createServer,
+  type Server,
+  type ServerSettings,
+  StateEventPublisher,
+} from "../../server/index.ts";
+import { isRelaying, type RuntimeConfig } from "../config/index.ts";
+import { buildCallerPolicy } from "./access/caller-policy.ts";
+import { createAgentTokenBackend, withDefaultToken } from "./access/default-token.ts";
+import { enforcePeerAuthorization } from "./access/peer-authorization.ts";
+import { isAclDefaultDeny } from "./access/restriction.ts";
+import type { AgentTokenStore } from "./access/tokens.ts";
+import { AgentTlsManager, SWARM_DOMAIN } from "./agent-security.ts";
+import { advertiseClusterId, announceLeader, announceSnapshotRestore } from "./announcements.ts";
+import { AutoConfigServer } from "./certificates/auto-config-server.ts";
+import { registerRpcCertificateMetrics } from "./certificates/certificate-metrics.ts";
+import { serveCertificateRequests } from "./certificates/certificate-signer.ts";
+import { startAgentComponents } from "./components.ts";
+import { WanDatacenterRouter } from "./datacenters.ts";
+import { startConfiguredJoins } from "./membership/joins.ts";
+import { leaveAsServer } from "./membership/leave.ts";
+import { GossipMemberSource, toLanPoolMember } from "./membership/member-source.ts";
+import { openGossipPools } from "./membership/pools.ts";
+import { enforceMaxRejoinAge } from "./membership/rejoin-age.ts";
+import { createServerGossipOperations } from "./membership/server-pools.ts";
+import type { GossipPools, NodeOptions, OpenedStorage, RunningServer } from "./options.ts";
+import { rejoinConnectedServers } from "./reconnecting.ts";
+import { readRecoveryConfiguration } from "./recovery.ts";
+import { openRelay } from "./relay.ts";
+import { ReloadableSettings } from "./reloadable-settings.ts";
+import { RequestLimiter } from "./request-limits.ts";
+import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
+import { reportCertificateExpiry } from "./self-reports.ts";
+import { buildServerSettings } from "./server-settings.ts";
+import type { ShutdownController } from "./shutdown.ts";
+import { isAwaitingRestore, startBackups } from "./start-backups.ts";
+import { openNodeStorage } from "./storage.ts";
+
+/**
+ * Starts a server: storage, RPC port, Raft, gossip, endpoints and HTTP, in that order. They stop in
+ * reverse order. Rejects with code `disk`, `corrupt`, `config` or `unavailable` (address in use),
+ * and leaves nothing running.
+ */
+export async function startServerAgent(options: NodeOptions): Promise<RunningServer> {
+  const { config, platform, encryption } = options;
+  const logger = platform.log.logger;
+  const { scope, stopping } = createAgentScope(options, logger);
+  try {
+    const storage = scope.use(
+      await (options.openStorage ?? openNodeStorage)({
+        directory: config.dataDir,
+        wantedId: config.nodeId,
+        expectsPeers: config.bootstrapExpect > 1 || getJoinRpcAddresses(config).length > 0,
+        platform,
+        encryption,
+      }),
+    );
+    stopping.checkpoint();
+    if (config.dataDir !== "" && options.openStorage === undefined)
+      scope.use(await enforceMaxRejoinAge(config, platform));
+    const requestLimiter = new RequestLimiter(config.requestLimits, platform);
+    const { id } = storage;
+    const security = await AgentTlsManager.open(config, platform.files, options.identity);
+    const rpc = scope.use(
+      await RpcTransport.start({
+        platform,
+        id,
+        name: config.nodeName,
+        datacenter: config.datacenter,
+        bind: config.rpcBind,
+        advertise: config.rpcAdvertise,
+        pools: config.gossip,
+        maxConnectionsPerHost: config.limits.rpcMaxConnsPerClient,
+        helloTimeoutMs: config.limits.rpcHandshakeTimeoutMs,
+        security: security.current,
+      }),
+    );
+    stopping.checkpoint();
+    const hub = new StateEventPublisher(platform, new CommandTimers(platform));
+    security.attach(rpc);
+    scope.use(registerRpcCertificateMetrics(security, platform));
+    const usesSwarmCertificates = (): boolean =>
+      security.identity !== undefined && security.current.domain === SWARM_DOMAIN;
+    scope.use(
+      enforcePeerAuthorization(rpc, {
+        state: hub.state,
+        aclsDenyByDefault: isAclDefaultDeny(config),
+        usesSwarmCertificates,
+      }),
+    );
+    const autoConfigServer = await AutoConfigServer.open(config, platform.clock);
+    scope.use(
+      serveCertificateRequests({
+        config,
+        platform,
+        rpc,
+        security,
+        state: hub.state,
+        autoConfigServer,
+      }),
+    );
+    const raft = scope.use(await startRaftNode(options, { storage, rpc, hub, stopping }));
+    stopping.checkpoint();
+    const pools = await startPools(options, { id, rpc, hub, raft, scope });
+    stopping.checkpoint();
+    const renewal = { clock: platform.clock, autoReload: config.autoReload };
+    if (pools !== undefined) scope.use(reportCertificateExpiry(pools.lan, security, renewal));
+    const awaitsRestore = await isAwaitingRestore(options, raft);
+    const own: { tokens?: AgentTokenStore } = {};
+    const server = scope.use(
+      buildServer(options, {
+        storage,
+        rpc,
+        hub,
+        raft,
+        pools,
+        requestLimiter,
+        awaitsRestore,
+        replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
+      }),
+    );
+    scope.defer(() => handOver(server, options));
+    const joinsFirst =
+      pools !== undefined &&
+      config.devMode &&
+      [...config.join.startJoin, ...config.join.retryJoin].length > 0;
+    if (!joinsFirst && !awaitsRestore) await bootstrap(options, raft, rpc);
+    const relay = await openRelay(options, scope, pools, server.backend);
+    const node = createRunningNode(options, relay?.backend ?? server.backend, {
+      storage,
+      rpc,
+      hub,
+      raft,
+      server,
+      stopping,
+      pools,
+      security,
+      requestLimiter,
+    });
+    own.tokens = node.tokens;
+    await startBackups(options, { server, raft, hub, scope });
+    autoConfigServer?.begin(node.backend, pools?.lan);
+    node.opened(await startAgentComponents(node, options, scope, { reads: server.local, relay }));
+    stopping.checkpoint();
+    if (pools !== undefined)
+      await startConfiguredJoins({
+        config,
+        platform,
+        pools,
+        scope,
+        onExhausted: () => stopping.begin("not-joined"),
+      });
+    if (joinsFirst && !(await foundExistingServers(pools, config)))
+      await bootstrap(options, raft, rpc);
+    stopping.checkpoint();
+    stopping.markStarted({
+      depart: () => node.depart(),
+      reload: () => node.reload(),
+      beforeStop: options.beforeStop,
+    });
+    logger
+      .named("server")
+      .info("Server started", { id, name: config.nodeName, address: rpc.address });
+    return node;
+  } catch (error) {
+    throw await stopping.cleanUpFailedStart(error);
+  }
+}
+
+interface ServerComponents {
+  readonly storage: OpenedStorage;
+  readonly rpc: RpcTransport;
+  readonly hub: StateEventPublisher;
+  readonly raft: RaftNode;
+  readonly server: Server;
+  readonly stopping: ShutdownController;
+  readonly pools: GossipPools | undefined;
+  readonly security: AgentTlsManager;
+  readonly requestLimiter: RequestLimiter;
+}
+
+function buildServer(
+  { config, platform, orchestrator, identity, logVersion, readFloors, restart }: NodeOptions,
+  {
+    storage,
+    rpc,
+    hub,
+    raft,
+    pools,
+    requestLimiter,
+    replicationToken,
+    awaitsRestore,
+  }: Omit<ServerComponents, "server" | "stopping" | "security"> & {
+    readonly replicationToken: () => string;
+    readonly awaitsRestore: boolean;
+  },
+): Server {
+  const { datacenter } = config;
+  const remoteDatacenters =
+    pools === undefined
+      ? undefined
+      : new WanDatacenterRouter({
+          pools,
+          datacenter,
+          rpc,
+          platform,
+          holdMs: config.rpcHoldTimeoutMs,
+          defaultWaitMs: config.defaultQueryTimeMs,
+        });
+  return createServer({
+    settings: {
+      ...buildServerSettings(config, { id: storage.id, files: platform.files, replicationToken }),
+      usesSwarmCertificates: identity !== undefined,
+      logVersion,
+      awaitsRestore,
+    },
+    refill:
+      config.dataDir === ""
+        ? undefined
+        : (reason) => restart?.(() => markForRefill(platform.files, config.dataDir, reason)),
+    readFloors,
+    platform,
+    raft,
+    rpc,
+    hub,
+    joins: pools === undefined ? getJoinRpcAddresses(config) : [],
+    spoolDirectory: config.dataDir || tmpdir(),
+    expect: config.bootstrapExpect,
+    admit: (method) => requestLimiter.admit(method),
+    orchestrator,
+    logins: createAuthMethods(platform.clock, platform.web),
+    notifications: { web: platform.web, directory: config.dataDir },
+    ...(pools === undefined || remoteDatacenters === undefined
+      ? {}
+      : {
+          members: new GossipMemberSource(pools, datacenter, platform.clock, isRelaying(config)),
+          datacenters: remoteDatacenters,
+          pools: createServerGossipOperations(pools, remoteDatacenters, datacenter),
+        }),
+  });
+}
+
+/**
+ * Opens the gossip pools, passes server addresses from gossip to the RPC layer, and starts the
+ * leader's announcements.
+ */
+async function startPools(
+  { config, platform }: NodeOptions,
+  {
+    id,
+    rpc,
+    hub,
+    raft,
+    scope,
+  }: Pick<ServerComponents, "rpc" | "hub" | "raft"> & {
+    readonly id: ServerSettings["id"];
+    readonly scope: Scope;
+  },
+): Promise<GossipPools | undefined> {
+  const pools = await openGossipPools({ config, platform, id, rpcAddress: rpc.address });
+  if (pools === undefined) return undefined;
+  scope.defer(async () => {
+    await pools.wan?.[Symbol.asyncDispose]();
+    await pools.lan[Symbol.asyncDispose]();
+  });
+  const hasRelay = isRelaying(config);
+  const agents = new GossipMemberSource(pools, config.datacenter, platform.clock, hasRelay);
+  const locate = (member: PoolMember): void => {
+    const agent = toLanPoolMember(member, config.datacenter, platform.clock.now(), hasRelay);
+    if (agent?.server === true && agent.status === "alive") rpc.located(agent.id, agent.address);
+  };
+  scope.use(pools.lan.onMember(({ member }) => locate(member)));
+  for (const member of pools.lan.members()) locate(member);
+  scope.use(rejoinConnectedServers({ lan: pools.lan, agents, rpc, raft, clock: platform.clock }));
+  scope.use(advertiseClusterId(pools.lan, hub.state));
+  scope.use(announceLeader(pools.lan, raft));
+  scope.use(announceSnapshotRestore(pools.lan, raft, hub));
+  return pools;
+}
+
+async function startRaftNode(
+  { config, platform, machineOf }: NodeOptions,
+  { storage, rpc, hub, stopping }: Pick<ServerComponents, "storage" | "rpc" | "hub" | "stopping">,
+): Promise<RaftNode> {
+  const logger = platform.log.logger.named("server").named("raft");
+  const recoveryConfig = await readRecoveryConfiguration({
+    files: platform.files,
+    directory: config.dataDir,
+    storage: storage.raft,
+  });
+  if (recoveryConfig !== undefined)
+    logger.warn("Recovering from peers.json: writes that only the removed servers had are lost", {
+      servers: recoveryConfig.servers.length,
+    });
+  const raft = await startRaft({
+    recover: recoveryConfig,
+    id: storage.id,
+    storage: storage.raft,
+    transport: rpc,
+    machine: machineOf?.(hub) ?? hub.state,
+    clock: platform.clock,
+    random: platform.random,
+    log: logger,
+    metrics: platform.metrics,
+    raftMultiplier: config.raft.multiplier,
+    snapshotEntries: config.raft.snapshotThreshold,
+    tailEntries: config.raft.trailingLogs,
+    heapLimitBytes: platform.memory?.heapBytes,
+    onDiskFailure: (error) => {
+      logger.error("The disk failed, stopping this server", { error });
+      stopping.begin("disk");
+    },
+  });
+  if (recoveryConfig !== undefined) await deletePeersFile(platform.files, config.dataDir);
+  return raft;
+}
+
+/**
+ * Reports whether a dev agent found existing servers at its join addresses. In that case, the agent
+ * joins those servers instead of bootstrapping a new cluster.
+ */
+async function foundExistingServers(
+  { lan }: GossipPools,
+  { join, datacenter }: RuntimeConfig,
+): Promise<boolean> {
+  if (join.retryJoin.length > 0) await lan.join(join.retryJoin);
+  return lan
+    .members()
+    .some(
+      (member) =>
+        member.name !== lan.name &&
+        member.status === "alive" &&
+        parseServerTags(member)?.datacenter === datacenter,
+    );
+}
+
+/** Bootstraps a new cluster if the server is configured to and has no Raft state. */
+async function bootstrap(
+  { config, platform }: NodeOptions,
+  raft: RaftNode,
+  rpc: RpcTransport,
+): Promise<void> {
+  const { lastLogIndex, id } = raft.status();
+  if (!(config.bootstrap || config.devMode) || lastLogIndex > 0 || raft.fault !== undefined) return;
+  await raft.bootstrap(
+    [{ id, address: rpc.address, name: config.nodeName, suffrage: "voter" }],
+    createEpoch(platform.random),
+  );
+}
+
+/**
+ * Converts the join addresses to RPC addresses (`ip:port`). If an address has no port or has the
+ * gossip port, the server RPC port is used.
+ */
+function getJoinRpcAddresses({ join, ports }: RuntimeConfig): readonly string[] {
+  return [...join.startJoin, ...join.retryJoin].map((hint) => {
+    const [, host = hint, port] = /^(\[[^\]]+\]|[^:]+):(\d+)$/.exec(hint) ?? [];
+    if (port !== undefined && Number(port) !== ports.serfLan) return hint;
+    return `${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${ports.server}`;
+  });
+}
+
+async function handOver(server: Server, { platform }: NodeOptions): Promise<void> {
+  try {
+    await server.handOver();
+  } catch (error) {
+    platform.log.logger
+      .named("server")
+      .warn("Failed to transfer leadership", { error: getErrorMessage(error) });
+  }
+}
+
+type AssembledNode = RunningServer & AgentHandle;
+
+function createRunningNode(
+  options: NodeOptions,
+  store: RpcBackend,
+  components: ServerComponents,
+): AssembledNode {
+  const { config, platform } = options;
+  const { storage, rpc, hub, raft, server, stopping, pools, security, requestLimiter } = components;
+  const logger = platform.log.logger.named("server");
+  const live = new ReloadableSettings(config, platform, rpc);
+  const backend = live.withRateLimit(store);
+  const own = createAgentTokenBackend(config, backend);
+  let hasLeftRaft = false;
+  const depart = async (): Promise<void> => {
+    hasLeftRaft = await leaveAsServer({
+      raft,
+      backend: withDefaultToken(server.backend, () => own.tokens.forAgent),
+      pools,
+      clock: platform.clock,
+      logger,
+      handOver: () => server.handOver(),
+      drainMs: config.leaveDrainTimeMs,
+    });
+  };
+  const handle = createAgentHandle(options, {
+    id: storage.id,
+    live,
+    security,
+    requestLimiter,
+    setStoreQuota: (limits) => server.setStoreQuota(limits),
+    stopping,
+    depart,
+  });
+  return Object.assign(handle, {
+    hasLeftRaft: () => hasLeftRaft,
+    backend,
+    ...own,
+    callers: buildCallerPolicy(options, backend, hub.state),
+    pools,
+    raft,
+    state: hub.state,
+    rpcAddress: rpc.address,
+    members: () => server.members(),
+    loadKubernetesAuthority: () => server.loadKubernetesAuthority(),
+  });
+}

@@ -38,7 +38,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "cluster/gossip/core": [],
   "cluster/raft": ["lib/platform", "cluster/raft/core"],
   "cluster/raft/core": [],
-  "cluster/rpc": ["lib/platform", "model"],
+  "cluster/rpc": ["cluster/raft", "lib/platform", "model"],
   "cluster/storage": ["lib/platform", "cluster/raft"],
   server: [
     "model/key-access",

@@ -6,7 +6,8 @@ import { SHORT_CACHE_TTL_MS } from "./limits.ts";
 const FIRST_RETRY_DELAY_MS = 900;
 
 interface SharedRead<T> {
-  readonly result: Promise<T>;
+  /** Cleared with the entry, which a discarded hash table can keep alive (see `IdTable`). */
+  result: Promise<T> | undefined;
   readonly retryDelayMs: number;
   /** Monotonic time from which a query repeats the read. Infinite once there is a result. */
   retryAt: number;
@@ -31,13 +32,14 @@ export class SharedLookups<T> {
   get(key: string, load: () => Promise<T>): Promise<T> {
     const known = this.#entries.get(key);
     const now = this.#clock.now();
-    if (known !== undefined && now < known.retryAt) return known.result;
-    const loading = known === undefined ? load() : Promise.race([known.result, load()]);
+    if (known?.result !== undefined && now < known.retryAt) return known.result;
+    const loading = known?.result === undefined ? load() : Promise.race([known.result, load()]);
     const retryDelayMs = known === undefined ? FIRST_RETRY_DELAY_MS : 2 * known.retryDelayMs;
-    const entry = { result: loading, retryDelayMs, retryAt: now + retryDelayMs };
+    const entry: SharedRead<T> = { result: loading, retryDelayMs, retryAt: now + retryDelayMs };
     this.#entries.set(key, entry);
     const forget = (): void => {
       if (this.#entries.get(key) === entry) this.#entries.delete(key);
+      entry.result = undefined;
     };
     loading.then((result) => {
       const isCurrent = this.#entries.get(key) === entry;

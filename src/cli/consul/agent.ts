@@ -162,7 +162,7 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   log.release();
   terminal.print("==> Kvorum agent running!");
   manager.ready();
-  tuneGarbageCollector();
+  tuneGarbageCollector({ isClient: !running.agent.config.server });
   const [httpAddress] = running.agent.httpAddresses;
   if (config.devMode && config.ui.enabled && httpAddress?.startsWith("unix:") === false)
     terminal.print(`==> The web UI is at http://${httpAddress}${config.ui.contentPath}`);

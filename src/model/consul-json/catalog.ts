@@ -1,5 +1,5 @@
 import { quoteJson } from "../../lib/util/json.ts";
-import { memoizeByObject } from "../../lib/util/memoize.ts";
+import { memoizeRecurring } from "../../lib/util/memoize.ts";
 import type {
   CatalogNode,
   InstanceWithChecks,
@@ -21,7 +21,7 @@ export function writeNode(node: CatalogNode): string {
   return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"CreateIndex":${node.createIndex},"ModifyIndex":${node.modifyIndex}}`;
 }
 
-export const writeNodes = memoizeByObject((nodes: readonly CatalogNode[]): string =>
+export const writeNodes = memoizeRecurring((nodes: readonly CatalogNode[]): string =>
   writeJsonList(nodes, writeNode),
 );
 
@@ -51,7 +51,7 @@ export function writeServiceNode(instance: ServiceWithNode): string {
   return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"NodeMeta":${writeStringMap(node.meta)},"ServiceKind":${quoteJson(service.kind)},"ServiceID":${quoteJson(service.id)},"ServiceName":${quoteJson(service.service)},"ServiceTags":${writeStringList(service.tags ?? [])},"ServiceAddress":${quoteJson(service.address)},${tagged}"ServiceWeights":${writeWeights(service)},"ServiceMeta":${writeStringMap(service.meta ?? {})},"ServicePort":${service.port}${writePortsField(service, "ServicePorts")}${writeSocketPath(service, "ServiceSocketPath")},"ServiceEnableTagOverride":${service.enableTagOverride},"ServiceProxy":${writeProxySettings(service.proxy)},"ServiceConnect":${writeConnectSettings(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
-export const writeServiceNodes = memoizeByObject((instances: readonly ServiceWithNode[]): string =>
+export const writeServiceNodes = memoizeRecurring((instances: readonly ServiceWithNode[]): string =>
   writeJsonList(instances, writeServiceNode),
 );
 
@@ -84,7 +84,7 @@ export function writeNodeServiceList(
 }
 
 /** Encodes the `catalog/services` response, which maps service names to their tags. */
-export const writeServiceTags = memoizeByObject(
+export const writeServiceTags = memoizeRecurring(
   (services: Readonly<Record<string, readonly string[]>>): string =>
     writeJsonMap(services, writeStringList),
 );
@@ -94,7 +94,7 @@ export function writeInstanceWithChecks({ node, service, checks }: InstanceWithC
 }
 
 /** Encodes the `health/service` response: instances with their service and node checks. */
-export const writeInstancesWithChecks = memoizeByObject(
+export const writeInstancesWithChecks = memoizeRecurring(
   (instances: readonly InstanceWithChecks[]): string =>
     writeJsonList(instances, writeInstanceWithChecks),
 );

@@ -1,5 +1,5 @@
 import { type JsonObject, quoteJson, writeJson } from "../../lib/util/json.ts";
-import { memoizeByObject } from "../../lib/util/memoize.ts";
+import { memoizeRecurring } from "../../lib/util/memoize.ts";
 import { mapValues } from "../../lib/util/objects.ts";
 import type { Check } from "../catalog.ts";
 import {
@@ -32,7 +32,7 @@ export function writeChecks(checks: readonly Check[]): string {
 }
 
 /** Memoized `writeChecks`, for responses that are sent to many clients. */
-export const writeCheckList = memoizeByObject(writeChecks);
+export const writeCheckList = memoizeRecurring(writeChecks);
 
 /**
  * Encodes a `Check.definition` value that the `definition` decoder produced. Returns `{}` if the

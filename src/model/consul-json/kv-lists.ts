@@ -32,6 +32,8 @@ export class KvListCache {
    * list until it is garbage-collected.
    */
   #oversized: WeakRef<EncodedList> | undefined;
+  /** The argument of the latest cached encoding, which the blocking queries of one change share. */
+  #latest: Pick<EncodedList, "entries" | "bytes"> | undefined;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -44,6 +46,8 @@ export class KvListCache {
    */
   write(name: string, entries: readonly KvEntry[]): Buffer {
     const cached = this.#cache.peek(name);
+    if (entries === this.#latest?.entries && cached?.bytes === this.#latest.bytes)
+      return cached.bytes;
     const before = cached ?? this.#oversized?.deref();
     const same = before === undefined ? 0 : countEqualEntries(before, 0, entries, 0);
     if (before !== undefined && same === entries.length && same === before.entries.length) {
@@ -52,6 +56,7 @@ export class KvListCache {
     }
     const encoded = this.#encode(name, entries, before);
     this.#store(name, encoded);
+    if (encoded.retainedBytes <= this.#maxBytes) this.#latest = { entries, bytes: encoded.bytes };
     return encoded.bytes;
   }
 
@@ -59,6 +64,8 @@ export class KvListCache {
     const out = this.#out;
     const ends = new Uint32Array(entries.length);
     const known = before?.entries ?? [];
+    // Entries from another agent are new copies. Keeping the known ones lets those die young.
+    const retained = entries.slice();
     out.ascii("[");
     let seen = 0;
     for (let at = 0; at < entries.length; ) {
@@ -75,12 +82,19 @@ export class KvListCache {
       const from = getStartOffset(before, seen);
       const moved = out.size - from;
       out.bytes(before.bytes.subarray(from, before.ends[seen + same - 1]));
-      for (const last = at + same; at < last; at++, seen++)
+      for (const last = at + same; at < last; at++, seen++) {
         ends[at] = (before.ends[seen] as number) + moved;
+        retained[at] = known[seen] as KvEntry;
+      }
     }
     out.ascii("]");
     const bytes = out.take();
-    return { entries, ends, bytes, retainedBytes: estimateRetainedBytes(name, entries, bytes) };
+    return {
+      entries: retained,
+      ends,
+      bytes,
+      retainedBytes: estimateRetainedBytes(name, entries, bytes),
+    };
   }
 
   #store(name: string, encoded: EncodedList): void {

@@ -1,6 +1,6 @@
 import type { MaybeAsync } from "../../../lib/util/async/maybe-async.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { memoizeByObject } from "../../../lib/util/memoize.ts";
+import { memoizeRecurring } from "../../../lib/util/memoize.ts";
 import {
   type Check,
   type InstanceWithChecks,
@@ -201,7 +201,7 @@ export function parsePassingParam(call: HttpApiRequest): boolean {
 }
 
 /** Caches filtered lists, so that blocking queries woken by the same change share one result. */
-const filterPassing = memoizeByObject(
+const filterPassing = memoizeRecurring(
   (instances: readonly InstanceWithChecks[]): readonly InstanceWithChecks[] =>
     instances.filter(allPass),
 );

@@ -19,14 +19,14 @@ type PackedMeta = Values<
 >;
 
 export function packMeta(row: ReadMeta): PackedMeta {
-  return [
+  return toTuple(
     row.index,
     row.lastContactMs,
     row.knownLeader,
     row.dataIndex,
     row.filteredByAcls,
     row.penultimateKey,
-  ];
+  );
 }
 
 export function unpackMeta(fields: PackedMeta): ReadMeta {
@@ -47,7 +47,7 @@ type PackedEntry = Values<
 >;
 
 export function packEntry(row: KvEntry): PackedEntry {
-  return [
+  return toTuple(
     row.key,
     row.value,
     row.flags,
@@ -56,7 +56,7 @@ export function packEntry(row: KvEntry): PackedEntry {
     row.createIndex,
     row.modifyIndex,
     row.expiresAfterMs,
-  ];
+  );
 }
 
 export function unpackEntry(fields: PackedEntry): KvEntry {
@@ -76,7 +76,7 @@ export function unpackEntry(fields: PackedEntry): KvEntry {
 type PackedInstance = readonly [PackedNode, PackedService, readonly PackedCheck[]];
 
 export function packInstance({ node, service, checks }: InstanceWithChecks): PackedInstance {
-  return [packNode(node), packService(service), checks.map(packCheck)];
+  return toTuple(packNode(node), packService(service), checks.map(packCheck));
 }
 
 export function unpackInstance(fields: PackedInstance): InstanceWithChecks {
@@ -93,7 +93,7 @@ type PackedNode = Values<
 >;
 
 function packNode(row: CatalogNode): PackedNode {
-  return [
+  return toTuple(
     row.id,
     row.node,
     row.address,
@@ -102,7 +102,7 @@ function packNode(row: CatalogNode): PackedNode {
     row.meta,
     row.createIndex,
     row.modifyIndex,
-  ];
+  );
 }
 
 function unpackNode(fields: PackedNode): CatalogNode {
@@ -142,7 +142,7 @@ type PackedService = Values<
 >;
 
 function packService(row: ServiceInstance): PackedService {
-  return [
+  return toTuple(
     row.node,
     row.id,
     row.kind,
@@ -160,7 +160,7 @@ function packService(row: ServiceInstance): PackedService {
     row.modifyIndex,
     row.ports,
     row.socketPath,
-  ];
+  );
 }
 
 function unpackService(fields: PackedService): ServiceInstance {
@@ -206,7 +206,7 @@ type PackedCheck = Values<
 >;
 
 function packCheck(row: Check): PackedCheck {
-  return [
+  return toTuple(
     row.node,
     row.checkId,
     row.name,
@@ -220,7 +220,7 @@ function packCheck(row: Check): PackedCheck {
     row.definition,
     row.createIndex,
     row.modifyIndex,
-  ];
+  );
 }
 
 function unpackCheck(fields: PackedCheck): Check {
@@ -239,4 +239,9 @@ function unpackCheck(fields: PackedCheck): Check {
     createIndex: fields[11],
     modifyIndex: fields[12],
   } satisfies AllFields<Check>;
+}
+
+/** Avoids an array literal, which V8 may decide to allocate in the old generation from then on. */
+function toTuple<Fields extends readonly unknown[]>(...fields: Fields): Fields {
+  return fields;
 }

@@ -10,13 +10,20 @@ export const GARBAGE_COLLECTOR_FLAGS: readonly string[] = [
   ...(IS_NODE_20 ? ["--no-incremental-marking-task"] : []),
 ];
 
+/** A client agent keeps almost nothing that it allocates, and its heap is small. */
+export const CLIENT_GARBAGE_COLLECTOR_FLAGS: readonly string[] = [
+  // Once a cache has kept the first responses, V8 would allocate all later ones as old objects.
+  "--no-allocation-site-pretenuring",
+];
+
 let hasMarkingDeadline = true;
 
 /**
  * Configures V8's garbage collector for short pauses. This affects the whole process, so an embedded
  * agent must not call it. V8 rejects the prebuilt code cache afterwards, so call it after startup.
  */
-export function tuneGarbageCollector(): void {
+export function tuneGarbageCollector({ isClient = false } = {}): void {
+  if (isClient) for (const flag of CLIENT_GARBAGE_COLLECTOR_FLAGS) setFlagsFromString(flag);
   for (const flag of GARBAGE_COLLECTOR_FLAGS) setFlagsFromString(flag);
   hasMarkingDeadline = !IS_NODE_20;
 }

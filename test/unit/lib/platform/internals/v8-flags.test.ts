@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { GARBAGE_COLLECTOR_FLAGS } from "../../../../../src/lib/platform/internals/garbage-collector.ts";
+import {
+  CLIENT_GARBAGE_COLLECTOR_FLAGS,
+  GARBAGE_COLLECTOR_FLAGS,
+} from "../../../../../src/lib/platform/internals/garbage-collector.ts";
 import { ROOT } from "../../../../architecture/files.ts";
 
 /** Runs `script` in a new process, and returns the hash of V8's version and flags afterwards. */
@@ -16,7 +19,8 @@ function hashFlags(script: string, options: readonly string[] = []): string {
 
 describe("V8", () => {
   it("accepts the garbage collector's flags at run time", () => {
-    const script = `v8.setFlagsFromString("${GARBAGE_COLLECTOR_FLAGS.join(" ")}")`;
+    const flags = [...GARBAGE_COLLECTOR_FLAGS, ...CLIENT_GARBAGE_COLLECTOR_FLAGS];
+    const script = `v8.setFlagsFromString("${flags.join(" ")}")`;
     assert.match(hashFlags(script), /^\d+\n$/);
   });
 

@@ -110,15 +110,18 @@ export class LastAnswers {
       const waiter = { id: ++this.#lastWaiterId, lookup, lateAt, resolve };
       if (entry !== undefined) this.#waiters.set(waiter.id, waiter);
       this.#scheduleSweep();
-      lookup.fetch().then((fetched) => {
-        if (fetched === undefined) this.#fallBack(waiter);
-        else {
-          this.#waiters.delete(waiter.id);
-          this.#failedAt.delete(lookup.datacenter);
-          if (generation === this.#generation) this.#store(lookup.key, fetched, now);
-        }
-        resolve(fetched?.found ?? FAILED_LOOKUP);
-      }, reject);
+      lookup
+        .fetch()
+        .then((fetched) => {
+          if (fetched === undefined) this.#fallBack(waiter);
+          else {
+            this.#waiters.delete(waiter.id);
+            this.#failedAt.delete(lookup.datacenter);
+            if (generation === this.#generation) this.#store(lookup.key, fetched, now);
+          }
+          resolve(fetched?.found ?? FAILED_LOOKUP);
+        })
+        .catch(reject);
     });
   }
 

@@ -27,12 +27,10 @@ import { watchCaRotation } from "./ca-rotation.ts";
 import { handleControlRequest } from "./control/index.ts";
 import { ControllerManager } from "./controllers.ts";
 import { DeliveryBroker } from "./delivery-broker.ts";
-import { type CheckedRequest, checkDeliveries } from "./delivery-check.ts";
 import { type ControlRunner, createDispatcher, type EngineAdapterFactory } from "./dispatch.ts";
 import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { TaskLogBroker } from "./log-broker.ts";
 import { NetworkPolicyPublisher } from "./network-policy/publisher.ts";
-import { removeEndedOneOffs } from "./one-offs.ts";
 import { readLogTail } from "./overview/log-tail.ts";
 import { OverviewReader } from "./overview/reader.ts";
 import { ServiceTaskCounter } from "./queries/task-counts.ts";
@@ -40,9 +38,11 @@ import { VolumeSizeCache } from "./queries/volumes.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./routing/routing-publisher.ts";
+import { removeExpiredServices } from "./service-expiry.ts";
 import { SpareCopyPlanner } from "./spare-copies.ts";
 import { StaleNodeFinder } from "./stale-nodes.ts";
 import { startAcme } from "./start-acme.ts";
+import { checkStop, type StoppingRequest } from "./stops/requests.ts";
 import { openLocalStream, StreamRelay } from "./streams/relay.ts";
 import { authorizeStream } from "./streams/target.ts";
 import { VolumeTransferManager } from "./transfers/manager.ts";
@@ -136,7 +136,7 @@ export function createOrchestrator(
   const locate = (name: string) => deliveries.locate(context.view(), name, askSenders);
   const control: ControlRunner = async (method, request, checkPrivilege) => {
     requireReady();
-    const error = await checkDeliveries(context, request as CheckedRequest, locate);
+    const error = await checkStop({ ...context, openStream, locate }, request as StoppingRequest);
     if (error) return { error };
     return requests.run({ caller: getCaller(request) }, () =>
       handleControlRequest(context, method, request, checkPrivilege),
@@ -215,7 +215,7 @@ export function createOrchestrator(
       syncNodeRoles(context, term);
       watchCaRotation(context, term);
       deleteOrphanedVolumes(context, term);
-      removeEndedOneOffs(context, term, (target) => control("Service.Remove", { target }));
+      removeExpiredServices(context, term, (apply) => control("Workload.Apply", { apply }));
       controllers.start(term);
       transfers.run(term);
       spareCopies.start(context, term);

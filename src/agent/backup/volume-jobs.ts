@@ -1,5 +1,6 @@
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import type { SerialQueue } from "../../lib/util/async/serial-queue.ts";
+import { formatMebibytes } from "../../lib/util/byte-size.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   ExplainedError,
@@ -10,6 +11,7 @@ import {
   quote,
 } from "../../model/index.ts";
 import {
+  type ArrivingTask,
   BACKUP_LABELS,
   type BackupGrant,
   type BackupJob,
@@ -62,6 +64,8 @@ export interface JobContext {
     | "stageArchive"
     | "run"
   >;
+  /** Gets the images and files with which a task can start again. Rejects if that fails. */
+  readonly prefetch: (arriving: ArrivingTask, signal: AbortSignal) => Promise<void>;
   /** Runs a shell command in a task's container, and returns why it failed, if it did. */
   readonly runHook: (
     target: { readonly taskId: string; readonly container: string },
@@ -80,7 +84,7 @@ export interface JobContext {
 /** Saves a volume to the repository. Everything that can fail early does so before tasks stop. */
 export async function backUpVolume(
   context: JobContext,
-  { volume, hook, clusterId, series }: BackupGrant,
+  { volume, hook, clusterId, series, arriving = [] }: BackupGrant,
   lease: JobLease,
 ): Promise<BackupResult> {
   const { repository, volumes } = context;
@@ -102,6 +106,7 @@ export async function backUpVolume(
     await volumes.prepare();
     const { dataId, totalBytes } = await identifyData(context, localName, lease);
     const proposed = { volumeId: volume.id, clusterId, series, ...(dataId && { dataId }) };
+    for (const task of arriving) await context.prefetch(task, signal);
     const set = policy.stopsTasks ? await stopForBackup(context, volume, lease) : undefined;
     const description = {
       ...proposed,
@@ -198,6 +203,7 @@ export function restoreVolume(
         "upgrade all servers to restore a bind mount or run a hook",
       );
     await volumes.prepare();
+    if (exists) await checkRoom(context, localName, backup, signal);
     // Hold first, because waiting tasks start as soon as the engine has the volume.
     await stopUsers(context, localName, lease);
     if (!(await checkExists())) {
@@ -261,6 +267,22 @@ export async function cleanUpRestore(
     isEmpty ||= progress.isEmpty === true;
   });
   if (isEmpty && labels[LABEL_RESTORE] === jobId) await volumes.remove(localName);
+}
+
+/** Rejects unless a backup fits beside the volume's current contents. */
+async function checkRoom(
+  { volumes, nodeName: node }: JobContext,
+  localName: string,
+  { bytes = 0 }: StoredBackup,
+  signal: AbortSignal,
+): Promise<void> {
+  let spareBytes = Number.POSITIVE_INFINITY;
+  await volumes.run(localName, { kind: "measure" }, signal, (progress) => {
+    spareBytes = progress.spareBytes ?? spareBytes;
+  });
+  if (bytes <= spareBytes) return;
+  const sizes = { size: formatMebibytes(bytes), spare: formatMebibytes(spareBytes) };
+  throw new ExplainedError("disk", explain("disk-too-small", { node, ...sizes }));
 }
 
 /** Returns a volume's size and, if it can store one, its data ID. */

@@ -134,7 +134,7 @@ export interface TaskRunner {
   readonly readRunLogs: TaskDriver["logs"];
   /** Adds the port of the kubelet's metrics to the node's description. */
   setKubeletPort(port: number): void;
-  /** Gets the images and files of a task that is about to move here. Rejects if that fails. */
+  /** Gets the images and files of a task that is about to start here. Rejects if that fails. */
   prefetch(arriving: ArrivingTask, signal: AbortSignal): Promise<void>;
   /** Reports the node's inventory again. */
   refreshInventory(): Promise<void>;
@@ -261,6 +261,8 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     engine,
     processes: processOptions && { ...processOptions, sandboxes: processDriver.sandboxes },
   };
+  const prefetch: TaskRunner["prefetch"] = (arriving, signal) =>
+    prefetchTask(arriving, { driver: getDriver(arriving.task), deliveries }, signal);
   return {
     get idle() {
       return tasks.idle;
@@ -268,8 +270,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     engine,
     measured: { engine, list: () => listTasksToSample(tasks, processDirectory) },
     ...exposeToKubelet(tasks, description, getDriver),
-    prefetch: (arriving, signal) =>
-      prefetchTask(arriving, { driver: getDriver(arriving.task), deliveries }, signal),
+    prefetch,
     refreshInventory: async () => inventory?.refresh(),
     whileVolumeReleased: (name, remove) => keeper?.whileReleased(name, remove) ?? remove(),
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
@@ -279,6 +280,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
         clock,
         engine,
         clients,
+        prefetch,
         findContainer: find,
         findTarget: () => createStreamTarget(find(), targetOptions),
         logs: (logOptions, signal) => readLogs(find().task, logOptions, signal),

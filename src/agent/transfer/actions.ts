@@ -12,7 +12,7 @@ import {
 } from "../../model/workload/index.ts";
 import { TRANSFER_SYNC_INTERVAL_MS, VOLUME_RELEASE_TIMEOUT_MS } from "./limits.ts";
 import type { CopyRecord, PendingCopyStore } from "./pending-copies.ts";
-import type { VolumeWorkerLauncher } from "./volume-workers.ts";
+import { SCRATCH_VOLUME, type VolumeWorkerLauncher } from "./volume-workers.ts";
 import type { WorkerJob, WorkerProgress } from "./worker-jobs.ts";
 
 /** Holds the ID of the transfer that created an engine volume. */
@@ -59,11 +59,15 @@ export class TransferActionRunner {
     const { id, kind, stopsTasks, keepsSetuid = false } = transfer;
     await volumes.removeWorkers(this.#name);
     switch (action) {
-      case "prepare":
-        await this.#checkVolume();
+      case "prepare": {
+        const existing = await this.#checkVolume();
         await volumes.prepare();
         for (const task of arriving) await this.#context.prefetch(task, this.#signal);
-        return [];
+        if (kind !== "move") return [];
+        // This follows the pulls, which take space too.
+        const measured = existing === "missing" ? SCRATCH_VOLUME : this.#name;
+        return volumes.run(measured, { kind: "measure" }, this.#signal, this.#onProgress);
+      }
       case "send":
         if (stopsTasks) await this.#waitUntilUnused();
         return this.#runWorker({ kind: "send", isCopy: kind === "move" });

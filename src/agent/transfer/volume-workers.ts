@@ -26,6 +26,8 @@ import {
 
 /** Marks a worker's container. The value is the name of its volume. */
 const LABEL_WORKER = "io.kvorum.volume-worker";
+/** Stands for an empty volume that lasts as long as its worker. */
+export const SCRATCH_VOLUME = "";
 const KEY_BYTES = 32;
 const READ_CAPABILITIES = ["DAC_OVERRIDE"];
 const WRITE_CAPABILITIES = [...READ_CAPABILITIES, "CHOWN", "FOWNER", "FSETID", "SETFCAP"];
@@ -131,9 +133,12 @@ export class VolumeWorkerLauncher {
       throw new WorkerJobError(`${node.name}: cannot copy a volume: ${unsupported.hostNetwork}`);
     const image = await this.prepare();
     // The engine would create a missing volume.
-    if (!isDirectory(volume) && (await this.getLabels(volume)) === undefined)
+    const isNamed = volume !== SCRATCH_VOLUME && !isDirectory(volume);
+    if (isNamed && (await this.getLabels(volume)) === undefined)
       throw new KvorumError("not-found", `the engine has no volume named ${volume}`);
-    const body = buildContainer(image, volume, job.kind === "send");
+    // The engine refuses to mount an anonymous volume read-only.
+    const isReadOnly = job.kind === "send" || (job.kind === "measure" && volume !== SCRATCH_VOLUME);
+    const body = buildContainer(image, volume, isReadOnly);
     const id = await this.#createContainer(body);
     this.#running.add(id);
     try {
@@ -148,7 +153,7 @@ export class VolumeWorkerLauncher {
       return await this.#readResult(connection, onProgress);
     } finally {
       this.#running.delete(id);
-      await this.#removeContainer(id);
+      await this.#removeContainer(id, { removesVolumes: volume === SCRATCH_VOLUME });
     }
   }
 
@@ -273,9 +278,10 @@ export class VolumeWorkerLauncher {
     return this.#options.engine.list(`/containers/json?${query}`);
   }
 
-  async #removeContainer(id: string): Promise<void> {
+  async #removeContainer(id: string, { removesVolumes = false } = {}): Promise<void> {
     const { engine } = this.#options;
-    const { status } = await engine.call({ method: "DELETE", path: `/containers/${id}?force=1` });
+    const path = `/containers/${id}?force=1${removesVolumes ? "&v=1" : ""}`;
+    const { status } = await engine.call({ method: "DELETE", path });
     // The engine is already removing it.
     if (status === 409)
       await engine.call({ method: "POST", path: `/containers/${id}/wait?condition=removed` });

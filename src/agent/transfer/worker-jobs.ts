@@ -12,6 +12,7 @@ import {
   type LinkEndpoint,
   type LinkMessage,
   LinkPeerError,
+  measureFreeSpace,
   measureTree,
   replaceDataId,
   stageContents,
@@ -41,6 +42,8 @@ export type WorkerJob =
   | { readonly kind: "commit"; readonly id: string }
   /** Reports the volume's size and data ID, and assigns `newId` if it has none. */
   | { readonly kind: "identify"; readonly newId: string }
+  /** Reports the volume's size, and the room on its file system. */
+  | { readonly kind: "measure" }
   /** Removes staged contents. */
   | { readonly kind: "discard" };
 
@@ -58,6 +61,7 @@ export interface WorkerProgress {
   readonly endpoint?: LinkEndpoint;
   readonly bytes?: number;
   readonly totalBytes?: number;
+  readonly spareBytes?: number;
   /** Whether `discard` left the volume without files. */
   readonly isEmpty?: boolean;
   /** Whether the files that were sent or staged are all from one moment. */
@@ -131,6 +135,12 @@ export class WorkerJobRunner {
         this.#context.emit({ dataId: ensureDataId(this.#context.tree, job.newId) });
         this.#context.emit({ totalBytes: measureTree(this.#context.tree.root) });
         return [];
+      case "measure": {
+        const { tree, emit } = this.#context;
+        const { free, reserve } = measureFreeSpace(tree.root);
+        emit({ totalBytes: measureTree(tree.root), spareBytes: Math.max(0, free - reserve) });
+        return [];
+      }
       case "discard":
         discardStagedContents(this.#context.tree);
         this.#context.emit({ isEmpty: readdirSync(this.#context.tree.root).length === 0 });

@@ -7,7 +7,7 @@ import {
   type NamespaceContents,
 } from "../../model/workload/index.ts";
 import { createComposeError, type Diagnostic } from "./diagnostics.ts";
-import { followReplacements } from "./lifecycle.ts";
+import { findDeployedImage, followReplacements } from "./lifecycle.ts";
 import {
   isProjectObject,
   planCleanup,
@@ -15,7 +15,6 @@ import {
   type ResolvedImage,
   toLocatedComposeError,
 } from "./plan.ts";
-import { STACK_IMAGE_LABEL } from "./translate/context.ts";
 import type { TranslatedProject } from "./translate/project.ts";
 
 /** More ports than this cannot fit in a service's 256 KiB, because each takes over 54 bytes. */
@@ -108,13 +107,10 @@ function listDeployedImages(
   workload: TranslatedProject,
   current: NamespaceContents,
 ): ReadonlyMap<string, ResolvedImage> {
-  const deployed = new Map(current.services.map(({ spec }) => [spec.Name, spec]));
   return new Map(
     workload.services.flatMap(({ key, spec }) => {
-      const before = deployed.get(spec.Name);
-      const reference = before?.TaskTemplate.ContainerSpec?.Image;
-      const isSameTag = before?.Labels[STACK_IMAGE_LABEL] === spec.Labels[STACK_IMAGE_LABEL];
-      return isSameTag && reference !== undefined ? [[key, { reference }]] : [];
+      const reference = findDeployedImage(spec, current);
+      return reference !== undefined ? [[key, { reference }]] : [];
     }),
   );
 }

@@ -5,7 +5,12 @@ export {
   type Diagnostic,
   formatDiagnostic,
 } from "./diagnostics.ts";
-export { followReplacements, hasExitedReplica, isTargeted } from "./lifecycle.ts";
+export {
+  findDeployedImage,
+  followReplacements,
+  hasExitedReplica,
+  isTargeted,
+} from "./lifecycle.ts";
 export { planOneOff } from "./one-off.ts";
 export {
   getProjectOwner,

@@ -8,7 +8,7 @@ import {
   type ServiceSpec,
 } from "../../model/workload/index.ts";
 import { getServiceProgress, isTaskAbandoned, listNewestTasks } from "./status.ts";
-import { getServiceName } from "./translate/context.ts";
+import { getServiceName, STACK_IMAGE_LABEL } from "./translate/context.ts";
 import type { TranslatedProject, TranslatedService } from "./translate/project.ts";
 
 export interface LifecycleOptions {
@@ -33,6 +33,9 @@ export interface LifecycleOptions {
 /** Matches the paths of the spec changes for which docker compose would recreate a container. */
 const RECREATING_CHANGE =
   /^TaskTemplate\.(?!ForceUpdate|Placement|ContainerSpec\.PullOptions|.*\.VolumeOptions\.Labels)/;
+/** Matches the paths of the spec changes that start an update by themselves. */
+const SUPERSEDING_CHANGE =
+  /^TaskTemplate\.(?!ForceUpdate|ContainerSpec\.PullOptions|.*\.VolumeOptions\.Labels)/;
 
 /** Reports whether the command's options apply to a service, which is not just a dependency. */
 export function isTargeted(key: string, { named = [] }: Pick<LifecycleOptions, "named">): boolean {
@@ -120,9 +123,37 @@ export function dropUnstartedDependencies(
   return kept.length === 0 ? spec : { ...spec, DependsOn: kept };
 }
 
+/** Returns the pinned image with which a service is deployed or still runs, by the file's tag. */
+export function findDeployedImage(
+  { Name, Labels }: ServiceSpec,
+  { services, tasks }: NamespaceContents,
+): string | undefined {
+  const row = services.find(({ spec }) => spec.Name === Name);
+  const tag = Labels[STACK_IMAGE_LABEL];
+  if (row?.spec.Labels[STACK_IMAGE_LABEL] === tag)
+    return row?.spec.TaskTemplate.ContainerSpec?.Image;
+  const hasTag = (image = ""): boolean =>
+    image.startsWith(`${tag}@`) || image.startsWith(`${tag}:latest@`);
+  return tasks
+    .filter(({ serviceId, desiredState }) => serviceId === row?.id && desiredState === "running")
+    .map(({ spec }) => spec.ContainerSpec?.Image)
+    .find(hasTag);
+}
+
+/** Names the services whose `ForceUpdate` counter is raised only to retry a failed update. */
+function listRetriedServices({ services }: TranslatedProject, options: LifecycleOptions): string[] {
+  const { current } = options;
+  return services
+    .filter(({ key }) => !isRecreationForced(key, options))
+    .flatMap(({ spec }) => current.services.filter((row) => row.spec.Name === spec.Name))
+    .filter((row) => getServiceProgress(row, current.tasks).hasFailedUpdate)
+    .map(({ spec }) => spec.Name);
+}
+
 /**
  * Completes a request with the effects of replacing tasks: `depends_on.restart` and `--no-start`.
- * Only the leader knows which services change, so this calls `dryRun` if either applies.
+ * It also drops the retry of a failed update that an edit supersedes. Only the leader knows which
+ * services change, so this calls `dryRun` if any of these applies.
  */
 export async function followReplacements(
   workload: TranslatedProject,
@@ -138,10 +169,15 @@ export async function followReplacements(
         .map(([key]) => getServiceName(project, key)),
     ]),
   );
-  if (!options.skipsStart && [...triggers.values()].every((names) => names.length === 0))
-    return request;
+  const retried = listRetriedServices(workload, options);
+  const hasTriggers = [...triggers.values()].some((names) => names.length > 0);
+  if (!options.skipsStart && !hasTriggers && retried.length === 0) return request;
   const rows = new Map(options.current.services.map((row) => [row.spec.Name, row]));
-  const changed = (await options.dryRun(request)).filter(
+  const objects = await options.dryRun(request);
+  const edited = objects
+    .filter(({ changes = [] }) => changes.some(({ path }) => SUPERSEDING_CHANGE.test(path)))
+    .map(({ name }) => name);
+  const changed = objects.filter(
     ({ action, changes = [] }) =>
       action === "replace" || changes.some(({ path }) => RECREATING_CHANGE.test(path)),
   );
@@ -158,8 +194,9 @@ export async function followReplacements(
       const keepsRunning = stored !== undefined && !stored.Suspended && !replaced.has(spec.Name);
       return keepsRunning && !isRestarted ? spec : { ...spec, Suspended: true };
     }
-    if (stored === undefined || !isRestarted) return spec;
-    const ForceUpdate = stored.TaskTemplate.ForceUpdate + 1;
+    const isSuperseded = retried.includes(spec.Name) && edited.includes(spec.Name);
+    if (stored === undefined || !(isRestarted || isSuperseded)) return spec;
+    const ForceUpdate = stored.TaskTemplate.ForceUpdate + (isRestarted ? 1 : 0);
     return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } };
   };
   return { ...request, services: (request.services ?? []).map(follow) };

@@ -1,5 +1,5 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { getTraits, readError } from "../../model/index.ts";
+import { getTraits, readError, readMessage } from "../../model/index.ts";
 import {
   isTaskAwaitingHealth,
   isTaskReady,
@@ -99,7 +99,8 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
     isUnhealthy: unhealthy !== undefined,
   });
 
-  if (updateStatus?.awaitsPromotion)
+  const isHeld = readMessage(updateStatus)?.Code === "backend-cut-off";
+  if (updateStatus !== undefined && (updateStatus.awaitsPromotion || isHeld))
     return { state: "blocked", detail: updateStatus.message, lastExit };
   const hasOldTasks = all.some(
     (task) =>

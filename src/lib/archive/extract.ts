@@ -229,15 +229,21 @@ export class TreeExtractor {
   }
 }
 
+/** Returns the free bytes of a file system, and how many of them an extraction must leave. */
+export function measureFreeSpace(directory: string): { free: number; reserve: number } {
+  const { bavail, blocks, bsize } = statfsSync(directory);
+  const reserve = Math.min(MAX_FREE_SPACE_BYTES, Math.ceil(blocks * bsize * FREE_SPACE_SHARE));
+  return { free: bavail * bsize, reserve };
+}
+
 /** Throws an error with code `disk` unless `bytes` fit and leave a reserve. */
 export function checkFreeSpace(directory: string, bytes: number): void {
-  const { bavail, blocks, bsize } = statfsSync(directory);
-  const reserve = Math.min(MAX_FREE_SPACE_BYTES, blocks * bsize * FREE_SPACE_SHARE);
-  if (bavail * bsize >= bytes + reserve) return;
+  const { free, reserve } = measureFreeSpace(directory);
+  if (free >= bytes + reserve) return;
   const needed = bytes === 0 ? "" : `the data needs ${formatMebibytes(bytes)}, `;
   throw new KvorumError(
     "disk",
-    `not enough disk space: ${needed}${formatMebibytes(bavail * bsize)} is free, and ` +
+    `not enough disk space: ${needed}${formatMebibytes(free)} is free, and ` +
       `${formatMebibytes(reserve)} must stay free`,
   );
 }

@@ -1,7 +1,7 @@
 export { createPathPacker, unpackPath } from "./copy.ts";
 export { ensureDataId, replaceDataId } from "./data-id.ts";
 export { InvalidArchiveError } from "./entry.ts";
-export { checkFreeSpace, TreeExtractor } from "./extract.ts";
+export { checkFreeSpace, measureFreeSpace, TreeExtractor } from "./extract.ts";
 export { loadFileCalls } from "./file-calls.ts";
 export { FILE_SET_ROOT, type FileSet, packFileSet, readFileSet } from "./file-set.ts";
 export { confineImageArchive, readConfigDigest } from "./image-archive.ts";

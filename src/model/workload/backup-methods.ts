@@ -14,6 +14,7 @@ import { LIST_PAGES } from "../page-formats.ts";
 import type { CodedOutcome, StoredCode } from "../stored-explanations.ts";
 import type { ControlResult, PagedControlResult } from "./control.ts";
 import type { BackupJob, BackupOutcome, VolumeRecovery, VolumeRow } from "./rows.ts";
+import type { ArrivingTask } from "./volume-transfers.ts";
 
 /** A job, and the hold of a backup, lapse this long after their node's last renewal. */
 export const BACKUP_LEASE_MS = 60_000;
@@ -89,6 +90,8 @@ export interface BackupGrant {
    * Older backups of other volumes belong to an earlier namespace of that name.
    */
   readonly notBefore?: number | undefined;
+  /** The working tasks that a backup stops, whose images and files the node must have first. */
+  readonly arriving?: readonly ArrivingTask[] | undefined;
   /** Where a backup's hook must run, or why it cannot. */
   readonly hook?:
     | { readonly taskId: string; readonly container: string }

@@ -28,6 +28,8 @@ const ERROR_CODES = {
   /** The object has changed since the version that the request is based on. */
   "out-of-sequence": "conflict",
   initializing: "unavailable",
+  /** The nodes are still fetching images for the change. The client can repeat the request. */
+  preparing: "unavailable",
 } as const satisfies Record<string, ErrorCode>;
 
 export type ControlErrorCode = keyof typeof ERROR_CODES;

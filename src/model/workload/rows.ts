@@ -242,6 +242,8 @@ export interface ServiceRow extends Row {
   readonly versions: readonly ServiceVersion[];
   /** When a user requested a rebalance. Absent if none is pending. */
   readonly rebalanceAt?: number | undefined;
+  /** The names of the services that take over its routes. The leader removes it once they work. */
+  readonly successors?: readonly string[];
   /** The `specIndex` of the version whose canary update was promoted to a full rollout. */
   readonly promotedIndex?: number;
   /**

@@ -17,6 +17,7 @@ import {
 import { defineMethod, returns } from "../method.ts";
 import { NODE_CALL, RELAY } from "../method-classes.ts";
 import type { TaskLogOptions } from "./logs.ts";
+import type { ArrivingTask } from "./volume-transfers.ts";
 
 /** Maximum size of the frames in one `Stream.Send` call, as measured by `getFrameSize`. */
 export const MAX_STREAM_SEND_BYTES = 256 * 1024;
@@ -86,12 +87,14 @@ export function isReadOnlyAction({ kind }: StreamAction): boolean {
 }
 
 export function isEngineAction(action: StreamAction): action is EngineAction {
-  return !["exec", "attach", "connect", "dial", "logs"].includes(action.kind);
+  return !["exec", "attach", "connect", "dial", "logs", "prefetch"].includes(action.kind);
 }
 
 export type StreamAction =
   | ExecAction
   | EngineAction
+  /** Gets the images and files of the task's successor. Only the leader can ask for this. */
+  | { readonly kind: "prefetch"; readonly arriving: ArrivingTask }
   | { readonly kind: "attach"; readonly stdin: boolean }
   /** Connects to a TCP port of the task. */
   | { readonly kind: "connect"; readonly port: number }
@@ -200,7 +203,7 @@ export const streamRequestSchema = record<StreamRequest>({
   instance: optional(
     record<{ namespace: string; name: string }>({ namespace: stringSchema, name: stringSchema }),
   ),
-  action: discriminatedUnion<StreamAction>("kind", {
+  action: discriminatedUnion<Exclude<StreamAction, Action<"prefetch">>>("kind", {
     exec: record<ExecAction>({ kind: oneOf("exec"), ...commandFields }),
     spawn: record<Action<"spawn">>({ kind: oneOf("spawn"), ...commandFields }),
     run: record<Action<"run">>({

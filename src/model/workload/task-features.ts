@@ -16,6 +16,8 @@ export const ENGINE_ACTION_FEATURE_LEVEL = 2;
 export const DELIVERY_FEATURE_LEVEL = 3;
 /** The feature level at which an agent writes `TaskVolume.Tokens`. Tasks do not require it. */
 export const TOKEN_FEATURE_LEVEL = 4;
+/** The feature level at which an agent serves the stream action `prefetch`. */
+export const PREFETCH_FEATURE_LEVEL = 5;
 /** The feature level at which an agent serves `TaskSpec.KeyAccess`. */
 const KEY_ACCESS_FEATURE_LEVEL = 5;
 

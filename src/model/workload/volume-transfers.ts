@@ -90,6 +90,8 @@ export interface TransferReport extends CodedOutcome {
   /** Absent until the other side has connected. */
   readonly bytes?: number | undefined;
   readonly totalBytes?: number | undefined;
+  /** For `prepare`, how much the node can store. `totalBytes` is then the size of its copy. */
+  readonly spareBytes?: number | undefined;
   /** Set once the job has succeeded. */
   readonly warnings?: readonly string[] | undefined;
   readonly error?: string | undefined;
@@ -157,6 +159,7 @@ const reportSchema = record<TransferReport>({
   ),
   bytes: optional(nonNegativeIntSchema),
   totalBytes: optional(nonNegativeIntSchema),
+  spareBytes: optional(nonNegativeIntSchema),
   warnings: optional(list(stringSchema)),
   warningCodes: optional(list(storedCodeSchema)),
   error: optional(stringSchema),

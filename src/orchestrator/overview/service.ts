@@ -34,6 +34,7 @@ import {
   describeContainers,
   describeDelay,
   describeTask,
+  explainLostReach,
   findBlockingDependency,
   getSlowStartNote,
   hasSlotExhaustedRestarts,
@@ -158,6 +159,7 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
   const update =
     findFailedUpdate(state, cause) ??
     findPausedRollout(state) ??
+    findHeldUpdate(state) ??
     findStalledUpdate(state.view, state.service);
   const isEffect =
     update !== undefined && cause !== undefined && update.Code !== "update-rolled-back";
@@ -166,6 +168,15 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
     symptom,
     isEffect ? { ...update, CausedBy: cause.CausedBy ?? getProblemId(cause) } : update,
   ].filter((each) => each !== undefined);
+}
+
+function findHeldUpdate(state: ServiceState): ClusterProblem | undefined {
+  const reason = readMessage(state.service.updateStatus);
+  if (reason?.Code !== "backend-cut-off") return undefined;
+  return buildServiceProblem(state, "update-stalled", {
+    ...toProblemText(reason),
+    Severity: "warning",
+  });
 }
 
 /** Makes a failure an effect of its node's outage, if that outage also blocks the replacement. */
@@ -265,7 +276,7 @@ function findLostReplicas(state: ServiceState): ClusterProblem | undefined {
   const [task] = lost;
   if (task === undefined) return undefined;
   const node = view.nodes.get(task.nodeId);
-  const Reason = describeTask(task, node, view.nodes.size);
+  const Reason = explainLostReach(view, service) ?? describeTask(task, node, view.nodes.size);
   const CausedBy = node && findOutageId(node);
   return buildServiceProblem(state, "replicas-missing", {
     task,

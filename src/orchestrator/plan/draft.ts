@@ -29,10 +29,10 @@ export interface PlanContext {
   readonly now: number;
   /** The store index that the plan is based on. */
   readonly index: number;
-  /** The store as of `index`. Only for the rows of sidecars and their owners, and for webhooks. */
+  /** The store as of `index`. Only for the rows of other services, and for webhooks. */
   readonly view: Pick<
     WorkloadStateView,
-    "services" | "tasks" | "resources" | "idOf" | "tasksOfService"
+    "nodes" | "tasksOfNode" | "services" | "tasks" | "resources" | "idOf" | "tasksOfService"
   >;
   readonly quotaWaits?: QuotaWaits | undefined;
   /** Reports whether the quota has room for `count` changes like this one. */
@@ -83,7 +83,7 @@ export class ServiceDraft {
   readonly planState: PlanState;
   /** Describes the dependency that the current spec waits for, if any. */
   unmetDependency: Explanation | undefined;
-  /** Whether the update waits for room in the store. */
+  /** Whether the update waits for room in the store, or for a backend's agent. */
   isUpdateHeld = false;
   /** Set once this plan adds a replica during a rollout. */
   revisionSizes: readonly RevisionSize[] | undefined;

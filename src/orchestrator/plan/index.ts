@@ -21,6 +21,7 @@ export { includeRequestedNetworks } from "./placement/task-requirements.ts";
 export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";
 export { QuotaWaits } from "./quota-waits.ts";
+export { explainLostReach, hasAgent, isWorking } from "./reach.ts";
 export { RelocationChecker } from "./relocation.ts";
 export { isRestartAllowed } from "./restart-policy.ts";
 export { groupBySlot } from "./service-tasks.ts";
@@ -50,11 +51,17 @@ export {
   type RevisionContext,
   rollBackService,
 } from "./updates/revisions.ts";
-export { haveSameWorkload, isScaling } from "./updates/spec-changes.ts";
+export { haveSamePlacement, haveSameWorkload, isScaling } from "./updates/spec-changes.ts";
 export { TaskSpecMatcher } from "./updates/spec-matcher.ts";
 export { isUpdatePausedByUser } from "./updates/update-status.ts";
 export { isAbsentFromNode } from "./volumes/volume-inventories.ts";
-export { findSlotVolumeNode, isLeftBehindBy, isStateful, usesVolumes } from "./volumes/volumes.ts";
+export {
+  findSlotVolumeNode,
+  hasLocalData,
+  isLeftBehindBy,
+  isStateful,
+  usesVolumes,
+} from "./volumes/volumes.ts";
 export { suggestRemedies } from "./why/advisor.ts";
 export { describeContainers } from "./why/containers.ts";
 export { describeTask } from "./why/describe-task.ts";

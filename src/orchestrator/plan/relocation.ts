@@ -25,12 +25,16 @@ export class RelocationChecker {
    * Places all of the tasks on a node, where they count for later calls. If one does not fit, places
    * none and returns the reason.
    */
-  tryPlace(tasks: readonly TaskRow[], nodeId: string): string | undefined {
+  tryPlace(
+    tasks: readonly TaskRow[],
+    nodeId: string,
+    overrides: { readonly isPinned?: boolean } = {},
+  ): string | undefined {
     const cluster = toSchedulingState(this.#view, this.#nodeLoads);
     const placed: TaskRow[] = [];
     for (const task of tasks) {
       const host = this.#nodeLoads.host(nodeId);
-      const needs = { ...getTaskRequirements(task, cluster), busyVolume: undefined };
+      const needs = { ...getTaskRequirements(task, cluster), ...overrides, busyVolume: undefined };
       const filter = host === undefined ? "ready" : findFailingFilter(host, needs);
       if (filter !== undefined) {
         for (const other of placed) this.#nodeLoads.change(other, undefined);

@@ -13,6 +13,7 @@ import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import type { TaskPlacementStatus } from "./placement/placement-checker.ts";
+import { checkReach, isWorking } from "./reach.ts";
 import {
   buildRestartHistory,
   getRestartDelayEnd,
@@ -28,7 +29,7 @@ import {
   splitByRevision,
   staysInRevision,
 } from "./updates/revision-sizes.ts";
-import { requiresLocalVolumeNode } from "./volumes/volumes.ts";
+import { hasLocalData } from "./volumes/volumes.ts";
 
 /**
  * Replaces tasks that have ended or cannot stay on their node, as far as the restart policy allows.
@@ -164,8 +165,12 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
   const awaitsNode =
     fitness.kind === "lost" &&
     draft.findNode(task.nodeId) !== undefined &&
-    (task.volumes?.some(({ options }) => options === undefined) === true ||
-      requiresLocalVolumeNode(draft.service, task));
+    hasLocalData(draft.service, task);
+  const mayStillWork =
+    fitness.kind === "lost"
+      ? !awaitsNode && fitness.isAgentStopped === true
+      : outlastsDrain(draft, task);
+  if (mayStillWork && isWorking(task) && checkReach(draft) !== undefined) return;
   // The scheduler only relocates tasks that have not started, so the restart policy does not apply
   // to those moves.
   if (

@@ -11,6 +11,7 @@ import { replaceOrphanedSidecars } from "./network/shared-network.ts";
 import { placeTasks } from "./placement/place.ts";
 import { planRebalancing } from "./placement/rebalance.ts";
 import { planScheduledJobRun } from "./placement/schedule.ts";
+import { holdUpdateWithoutReach } from "./reach.ts";
 import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
@@ -58,6 +59,7 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
   planEndpoint(draft);
   if (draft.view.holdsReleasedTask) return yield* planReleasedTask(draft);
   holdUpdateWithoutRoom(draft);
+  holdUpdateWithoutReach(draft);
   if (isSuspended)
     stopTasksInSlots(draft, draft.slots(), { by: "scale", message: explain("service-suspended") });
   else if (isJob || !stopTasksForRecreate(draft)) {

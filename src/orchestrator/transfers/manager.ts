@@ -86,7 +86,8 @@ export class VolumeTransferManager {
     if (row.transfer === undefined)
       throw createNotFoundError(`volume ${volume} has not been moved, exported or imported`);
     const { id, kind, phase, error, errorCode, warnings = [], target, staleCopy } = row.transfer;
-    const report = this.#tracker.getReport(listJobs(row).at(-1));
+    const job = listJobs(row).at(-1);
+    const report = job?.action === "prepare" ? undefined : this.#tracker.getReport(job);
     const { bytes = row.transfer.bytes, totalBytes } = report ?? {};
     return withExplanations({
       ...{ id, kind, phase, warnings, bytes, totalBytes, volumeId: row.id },

@@ -4,7 +4,6 @@ import {
   type ArrivingTask,
   getServiceView,
   isTaskServing,
-  listContainers,
   type TaskRow,
   toVolumeNodeRef,
   type VolumeRow,
@@ -22,6 +21,7 @@ import {
   omitStoreMetadata,
   shouldTaskRun,
 } from "../plan/index.ts";
+import { toArrivingTask } from "../stops/successors.ts";
 import { hasUnavailableDependency } from "../unhealthy-tasks.ts";
 
 /** A move returns if a replica is not ready after this long, which allows for a database's recovery. */
@@ -31,24 +31,19 @@ const MAX_MOVE_START_FAILURES = 3;
 
 const MOVE_ORIGIN_LOG_VERSION = 7;
 
-/** Lists the running tasks for which a node must prepare, because their volume is moving to it. */
+/** Lists the running tasks for which a node must prepare, because a transfer restarts them there. */
 export function listArrivingTasks(
   view: WorkloadStateView,
   row: VolumeRow,
   nodeId: string,
 ): readonly ArrivingTask[] {
-  const { kind, phase, target } = row.transfer ?? {};
-  if (kind !== "move" || phase !== "preparing" || target?.nodeId !== nodeId) return [];
+  const { kind, phase, target, stopsTasks } = row.transfer ?? {};
+  const isDestination =
+    kind === "move" ? target?.nodeId === nodeId : kind === "export" && stopsTasks;
+  if (phase !== "preparing" || !isDestination) return [];
   const users = listVolumeTasks(view, row).filter(hasRunningContainer);
   const tasks = new Set(users.flatMap((task) => listNetworkGroup(view, task)));
-  return [...tasks].filter(hasRunningContainer).map((task) => {
-    const pullSecrets = listContainers(task.spec)
-      .flatMap(({ PullSecrets = [] }) => PullSecrets.filter(({ Kind }) => Kind === "secret"))
-      .flatMap(({ Name }) => view.secrets.get(view.idOf("secrets", Name) ?? "") ?? [])
-      // As in assignments, a Swarm secret cannot be read by name.
-      .filter(({ spec }) => spec.Entries !== undefined);
-    return { task, pullSecrets };
-  });
+  return [...tasks].filter(hasRunningContainer).map((task) => toArrivingTask(view, task));
 }
 
 /** Lists the tasks that run on one node because they share a network: an owner and its sidecars. */

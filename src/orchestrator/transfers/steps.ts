@@ -30,6 +30,8 @@ import { listPlacementWarnings } from "../control/volumes/companions.ts";
 import { rebindVolumes } from "../control/volumes/rebind.ts";
 import { listVolumeTasks } from "../control/volumes/references.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
+import { findLostReach } from "../stops/successors.ts";
+import { explainShortDisk } from "./disk-space.ts";
 import { listVolumeGroups } from "./groups.ts";
 import { type JobTracker, listJobs, type NodeJob } from "./jobs.ts";
 import { checkMovedReplicas, recordOrigin, restartMovedReplicas } from "./replicas.ts";
@@ -81,10 +83,15 @@ export function advanceTransfer(
     case "queued":
       if (transfer.kind !== "move" || hasCapacity(active, all)) enter("preparing");
       return;
-    case "preparing":
+    case "preparing": {
       if (failure !== undefined) return failTransfer(tx, active, failure);
       if (!jobs.every(hasSucceeded)) return;
-      return transfer.stopsTasks ? holdWhenIdle(tx, active) : enter("copying");
+      if (!transfer.stopsTasks) return enter("copying");
+      const tasks = rows.flatMap((row) => listVolumeTasks(tx.view, row));
+      const others = all.flatMap((other) => other.rows);
+      const obstacle = findLostReach(tx.view, tasks) ?? explainShortDisk(rows, others, tracker);
+      return obstacle === undefined ? holdWhenIdle(tx, active) : failTransfer(tx, active, obstacle);
+    }
     case "stopping":
       if (failure !== undefined) return failTransfer(tx, active, failure);
       if (rows.every((row) => isQuiet(tx.view, row))) enter("copying");

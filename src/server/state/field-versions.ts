@@ -164,6 +164,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareRequired(3, UPDATE_CONFIGS, ["Budget", "Recreate", "MinReady", "Partition", "Manual"]),
   ...declareKept(7, UPDATE_CONFIGS, ["Paused"]),
   ...declareRequired(7, SERVICE_SPECS, ["ReleasedBy"]),
+  "services/successors": [9, "reject"],
   "services/job.failedAt": [3, "keep"],
   "services/lastAutoscale": [3, "keep"],
   ...declareRequired(4, ["services/"], ["imageVolumes", "adoptedVolumes", "searchedPaths"]),

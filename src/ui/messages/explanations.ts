@@ -915,6 +915,14 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "stop-it-first": { ru: "сначала остановите его", zh: "请先停止它" },
   "move-skipped": { ru: "без переноса {names}: {reason}", zh: "不迁移 {names}：{reason}" },
   "move-no-data": { ru: "его нет на узле", zh: "节点上没有它" },
+  "backend-cut-off": {
+    ru: "новым задачам недоступен {service}, пока агент на {node} остановлен; запустите агент или удалите узел",
+    zh: "{node} 上的代理已停止，新任务无法访问 {service}；请启动该代理或移除节点",
+  },
+  "disk-too-small": {
+    ru: "{node}: недостаточно места на диске: данным нужно {size}, доступно {spare}",
+    zh: "{node}：磁盘空间不足：数据需要 {size}，可用 {spare}",
+  },
   "move-silent": { ru: "{node} не отвечает", zh: "{node} 没有响应" },
   "move-stalled": { ru: "на {node} нет прогресса уже {n} мин", zh: "{node} 已有 {n} 分钟没有进展" },
   "move-start-failed": {

@@ -13,6 +13,7 @@ import { runInBackground } from "../../../lib/util/async/background.ts";
 import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
 import { asJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type {
+  ArrivingTask,
   ExecAction,
   LogLine,
   StreamAction,
@@ -40,6 +41,7 @@ const SHARED_NETWORK_PREFIX = "container:";
 
 /** Provides the container and the logs of the task that a stream request targets. */
 export interface TaskStreamSource extends ContainerSource {
+  prefetch(arriving: ArrivingTask, signal: AbortSignal): Promise<void>;
   logs(options: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly LogLine[]>;
 }
 
@@ -71,6 +73,9 @@ async function startSession(
   switch (action.kind) {
     case "logs":
       return readLogs(action.options, action.timestamps);
+    case "prefetch":
+      await source.prefetch(action.arriving, signal);
+      return { run: async () => 0 };
     case "exec": {
       const target = source.findTarget();
       return target.kind === "container"

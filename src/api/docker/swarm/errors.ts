@@ -42,6 +42,7 @@ const DOCKER_ERRORS: Readonly<Record<ControlErrorCode, readonly [status: number,
     "rotation-in-progress": [500, "FailedPrecondition"],
     "out-of-sequence": [500, "Unknown"],
     initializing: [500, "Unknown"],
+    preparing: [500, "Unknown"],
   };
 
 /** Converts a rejected request to Docker's error response. Rethrows any other error. */

@@ -1,6 +1,7 @@
 import {
   type ComposeProject,
   describeUnpairedSidecar,
+  findDeployedImage,
   followReplacements,
   hasExitedReplica,
   isProjectObject,
@@ -173,6 +174,10 @@ export const composeUpCommand: DockerCommand = {
       timeoutMs,
     });
     if (code !== 0) return code;
+    const renamed = deployed.services
+      .filter(({ successors }) => successors?.every((name) => services.includes(name)))
+      .flatMap(({ id }) => deployed.tasks.filter(({ serviceId }) => serviceId === id));
+    if (goal === "ready" && renamed.length > 0) await waitForRemoval(call, project.name, renamed);
     await waitForSpareCopies(api, terminal, request.services ?? []);
     // Surplus and replaced replicas serve requests until they stop. Only --wait follows an update.
     const stoppingStates = goal === "ready" ? ["remove", "shutdown"] : ["remove"];
@@ -244,13 +249,11 @@ export async function planDeployment(
     isDryRun,
     isQuiet: flags.bool("quiet-build"),
     deployed: new Map(
-      current.services.map(({ spec }) => [
-        spec.Name,
-        {
-          tag: spec.Labels[STACK_IMAGE_LABEL] ?? "",
-          reference: spec.TaskTemplate.ContainerSpec?.Image ?? "",
-        },
-      ]),
+      workload.services.flatMap(({ spec }) => {
+        const reference = findDeployedImage(spec, current);
+        const tag = spec.Labels[STACK_IMAGE_LABEL] ?? "";
+        return reference === undefined ? [] : [[spec.Name, { tag, reference }] as const];
+      }),
     ),
   });
   const delivery = {

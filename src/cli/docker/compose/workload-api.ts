@@ -19,6 +19,9 @@ import {
 import type { Terminal } from "../../command.ts";
 import { describeErrorResponse, type EngineApiClient } from "../engine-api.ts";
 
+/** The leader waits 15 s for the nodes' pulls in each attempt, which gives them five minutes. */
+const MAX_PREPARING_ATTEMPTS = 20;
+
 /**
  * Thrown when the endpoint does not support the workload API, because it is a Docker Engine API or
  * because the agent or the leader is too old.
@@ -38,14 +41,18 @@ export async function callWorkloadApi<T>(
   api: EngineApiClient,
   path: string,
   body?: object,
+  attempt = 1,
 ): Promise<T> {
   const response = await api.client.call(
     body === undefined ? "GET" : "POST",
     `/v1/workload/${path}`,
     body === undefined ? {} : { body: JSON.stringify(body) },
   );
-  if (response.status !== 200) throw toWorkloadApiError(response);
-  return JSON.parse(response.body.toString("utf8")) as T;
+  if (response.status === 200) return JSON.parse(response.body.toString("utf8")) as T;
+  const error = toWorkloadApiError(response);
+  const isPreparing = error instanceof ControlError && error.failure.code === "preparing";
+  if (!isPreparing || attempt === MAX_PREPARING_ATTEMPTS) throw error;
+  return callWorkloadApi(api, path, body, attempt + 1);
 }
 
 /** Streams the output of a service's tasks. `query` has the parameters of the logs route. */

@@ -15,7 +15,7 @@ export interface VolumeBackupOptions {
   readonly nodeId: string;
   readonly platform: Pick<Platform, "clock" | "files" | "random">;
   readonly logger: Logger;
-  readonly runner: Pick<TaskRunner, "findContainer" | "engine" | "refreshInventory">;
+  readonly runner: Pick<TaskRunner, "findContainer" | "prefetch" | "engine" | "refreshInventory">;
   readonly volumes: VolumeWorkerLauncher;
 }
 
@@ -38,6 +38,7 @@ export function startVolumeBackups(
     repository: openRepository(config, platform),
     volumes,
     refreshInventory: () => runner.refreshInventory(),
+    prefetch: (arriving, signal) => runner.prefetch(arriving, signal),
     async runHook({ taskId, container }, command, signal) {
       const { dockerName } = runner.findContainer(taskId, container);
       if (dockerName === undefined) return "a process task cannot run a hook";

@@ -2,6 +2,7 @@ import {
   type AppliedObject,
   type ApplyRequest,
   type ApplyResult,
+  ControlError,
   formatVolumeReference,
   getServiceView,
   OBJECT_KINDS,
@@ -14,6 +15,7 @@ import {
   type WorkloadRows,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { listAwaitedSuccessors } from "../../stops/renames.ts";
 import {
   createBadRequestError,
   createOutOfSequenceError,
@@ -22,10 +24,10 @@ import {
 } from "../errors.ts";
 import { MAX_APPLY_OBJECTS } from "../limits.ts";
 import { deleteNetwork, getNetworkInUseMessage } from "../networks/remove.ts";
-import { checkOwner, withOwnership } from "../ownership.ts";
+import { checkOwner, isSameOwner, withOwnership } from "../ownership.ts";
 import { findByName, isCurrentVersion } from "../references.ts";
 import { describeSecretOrConfigUsage } from "../secrets-configs.ts";
-import { deleteService } from "../services/write.ts";
+import { applyServiceUpdate, deleteService } from "../services/write.ts";
 import type { Transaction } from "../transaction.ts";
 import {
   deleteVolume,
@@ -41,6 +43,8 @@ import {
   type ObjectApplyOutcome,
 } from "./objects.ts";
 import { applyService, checkAppliedServices } from "./services.ts";
+
+const SUCCESSORS_LOG_VERSION = 9;
 
 interface Remover<Row> {
   /**
@@ -96,9 +100,15 @@ export function* applyWorkload(
     for (const spec of specs ?? []) {
       const applied = wrapErrorsWithObjectRef({ kind, name: spec.Name }, (): AppliedObject => {
         const stored = findByName(tx.view, kind, spec.Name);
-        if (stored !== undefined) checkOwner(kind, stored.spec, owner);
+        const takeover = kind === "volume" ? checkVolumeTakeover(tx.view, spec.Name, owner) : [];
+        if (stored !== undefined && takeover.length === 0) checkOwner(kind, stored.spec, owner);
         const outcome = apply(tx, withOwnership(spec, ownership, stored?.spec), stored);
-        return { kind, name: spec.Name, warnings: [], ...outcome };
+        return {
+          kind,
+          name: spec.Name,
+          ...outcome,
+          warnings: [...takeover, ...(outcome.warnings ?? [])],
+        };
       });
       objects.push(applied);
       yield;
@@ -106,7 +116,8 @@ export function* applyWorkload(
   }
   function* removeAll(...kinds: readonly ObjectKind[]): Generator<void, void> {
     for (const removal of remove.filter(({ kind }) => kinds.includes(kind))) {
-      objects.push(wrapErrorsWithObjectRef(removal, () => removeObject(tx, removal, owner)));
+      const run = () => deferRemoval(tx, removal, request) ?? removeObject(tx, removal, owner);
+      objects.push(wrapErrorsWithObjectRef(removal, run));
       yield;
     }
   }
@@ -154,6 +165,46 @@ function checkRequest(request: ApplyRequest): void {
     });
     seen.add(key);
   }
+}
+
+/**
+ * Lets a project take over another project's unused volume, as after a rename, and returns the
+ * warning for that. Throws `ControlError` if the volume is in use.
+ */
+function checkVolumeTakeover(
+  view: WorkloadStateView,
+  name: string,
+  caller: ObjectOwner | undefined,
+): readonly string[] {
+  const row = findByName(view, "volume", name);
+  const owner = row?.spec.Owner;
+  if (row === undefined || owner?.FrontEnd !== "compose" || caller?.FrontEnd !== "compose")
+    return [];
+  if (isSameOwner(owner, caller)) return [];
+  if (describeVolumeUse(view, row) === undefined)
+    return [
+      `it passes from project ${owner.Name} to this one with its data; to use a volume without owning it, set external: true`,
+    ];
+  throw new ControlError(
+    "not-owner",
+    `volume ${name} belongs to project ${owner.Name}, and is in use; to take it over with its data, first run kvorum compose -p ${owner.Name} down, or to share it, set external: true`,
+  );
+}
+
+/** Marks a project's service for later removal, if its routes have no other backend yet. */
+function deferRemoval(
+  tx: Transaction,
+  { kind, name }: ObjectRemovalRequest,
+  { owner, services = [] }: ApplyRequest,
+): AppliedObject | undefined {
+  const isSupported = owner !== undefined && tx.context.logVersion() >= SUCCESSORS_LOG_VERSION;
+  const row = isSupported && kind === "service" ? findByName(tx.view, kind, name) : undefined;
+  const successors = row === undefined ? [] : listAwaitedSuccessors(tx.view, row, services);
+  if (row === undefined || successors.length === 0) return undefined;
+  checkOwner(kind, row.spec, owner);
+  applyServiceUpdate(tx, row, () => ({ ...row, successors }));
+  const warning = `it keeps serving its routes until ${successors.join(", ")} is ready`;
+  return { kind, name, id: row.id, action: "remove", warnings: [warning] };
 }
 
 function removeObject<Kind extends ObjectKind>(

@@ -2,14 +2,22 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type AppliedObject,
   type FieldChange,
+  getServiceView,
   getTaskView,
   omitCredentials,
   type ServiceRow,
   type ServiceSpec,
   serviceSpecSchema,
+  type TaskSpec,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { applyServiceSpecUpdate, omitStoreMetadata } from "../../plan/index.ts";
+import {
+  applyServiceSpecUpdate,
+  hasRunningContainer,
+  haveSamePlacement,
+  haveSameWorkload,
+  omitStoreMetadata,
+} from "../../plan/index.ts";
 import { wrapErrorsWithObjectRef } from "../errors.ts";
 import {
   warnAboutAnonymousVolumes,
@@ -45,7 +53,7 @@ export function applyService(
 ): ObjectApplyOutcome {
   const resolved = resolveSecretAndConfigIds(tx.view, resolveNetworks(tx.view, input));
   const scaled = retainAutoscaledReplicas(withKeyAccess(tx, resolved, stored?.spec), stored?.spec);
-  const spec = stored === undefined ? scaled.spec : inheritState(scaled.spec, stored.spec);
+  const spec = stored === undefined ? scaled.spec : inheritState(tx, scaled.spec, stored);
   const warnings = [
     ...validateService(tx, spec, stored),
     ...scaled.warnings,
@@ -61,8 +69,11 @@ export function applyService(
     const isUnchanged = deepEqual(serviceSpecSchema(stored.spec, "spec"), spec);
     if (!isUnchanged && !deepEqual(stored.spec.TaskTemplate, spec.TaskTemplate))
       warnings.push(...warnAboutAnonymousVolumes(tx, stored));
+    // Deploying a renamed service under its old name cancels its removal.
+    const { successors, ...kept } = stored;
     if (!isUnchanged)
-      applyServiceUpdate(tx, stored, (revision) => applyServiceSpecUpdate(stored, spec, revision));
+      applyServiceUpdate(tx, stored, (revision) => applyServiceSpecUpdate(kept, spec, revision));
+    else if (successors !== undefined) applyServiceUpdate(tx, stored, () => kept);
     if (spec.Owner?.FrontEnd === "compose") endRestartBackoff(tx, stored);
     return { id: stored.id, action: isUnchanged ? "unchanged" : "update", warnings, ...details };
   }
@@ -112,12 +123,30 @@ export function* checkAppliedServices(
  * Copies the `ForceUpdate` counter and registry credentials from the stored spec, because a
  * declarative file does not contain them.
  */
-function inheritState(spec: ServiceSpec, stored: ServiceSpec): ServiceSpec {
-  const ForceUpdate = Math.max(spec.TaskTemplate.ForceUpdate, stored.TaskTemplate.ForceUpdate);
+function inheritState(tx: Transaction, spec: ServiceSpec, stored: ServiceRow): ServiceSpec {
+  const ForceUpdate = chooseForceUpdate(tx, spec, stored);
   return inheritCredentials(
     { ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } },
-    stored,
+    stored.spec,
   );
+}
+
+/**
+ * Returns the `ForceUpdate` counter of an applied spec. A return to a spec that still runs takes the
+ * counter of its tasks, because retries of the abandoned update may have raised the stored one.
+ */
+function chooseForceUpdate(tx: Transaction, spec: ServiceSpec, stored: ServiceRow): number {
+  const wanted = getServiceView(spec).taskSpec;
+  const current = getServiceView(stored.spec).taskSpec;
+  if (wanted.ForceUpdate > current.ForceUpdate) return wanted.ForceUpdate;
+  const matches = (other: TaskSpec): boolean =>
+    haveSamePlacement(wanted, other) &&
+    haveSameWorkload({ ...wanted, ForceUpdate: other.ForceUpdate }, other);
+  if (current.ForceUpdate === 0 || matches(current)) return current.ForceUpdate;
+  const running = tx.base.tasksOfService(stored.id).filter(hasRunningContainer);
+  const specs = new Map(running.map((task) => [task.specIndex, task.spec]));
+  const counters = [...specs.values()].filter(matches).map(({ ForceUpdate }) => ForceUpdate);
+  return counters.length === 0 ? current.ForceUpdate : Math.max(...counters);
 }
 
 /** Lists the fields in which two specs differ, without registry credentials. */

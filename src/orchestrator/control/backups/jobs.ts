@@ -31,6 +31,7 @@ import {
   getVolumeTenant,
   isHeldAfterFailedRestore,
   isVolumeHeld,
+  parseBackupPolicy,
   RECOVERY_LOG_VERSION,
   RESTORE_HOLD_REASONS,
   type ServiceRow,
@@ -38,7 +39,8 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
+import { isAbsentFromNode, isWorking, omitStoreMetadata } from "../../plan/index.ts";
+import { findLostReach, toArrivingTask } from "../../stops/successors.ts";
 import { createPreconditionError } from "../errors.ts";
 import { BACKUP_HOOK_DELAY_MS, MAX_BACKUP_MESSAGE_LENGTH, MAX_BACKUP_WARNINGS } from "../limits.ts";
 import type { Transaction } from "../transaction.ts";
@@ -97,7 +99,10 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
   const namespace = view.resources.get(buildResourceId("Namespace", "", getVolumeTenant(row)));
   const notBefore = job.allowsEarlierNamespace ? undefined : namespace?.createdAt;
   const clusterId = view.cluster?.id ?? "";
-  return { volume: row, job, clusterId, series: series.id, hook, notBefore };
+  const stopsTasks = job.kind === "backup" && parseBackupPolicy(row).stopsTasks;
+  const stopped = stopsTasks ? listVolumeTasks(view, row).filter(isWorking) : [];
+  const arriving = stopped.map((task) => toArrivingTask(view, task));
+  return { volume: row, job, clusterId, series: series.id, hook, notBefore, arriving };
 }
 
 /**
@@ -127,6 +132,9 @@ export function renewBackupJob(
   if (job.holds === true && !(isOwnHold && isVolumeHeld(row, now)))
     throw createPreconditionError("the node lost contact with the leader, so the tasks resumed");
   const isNewHold = request.holds && job.holds !== true;
+  const lostReach =
+    isNewHold && job.kind === "backup" && findLostReach(view, listVolumeTasks(view, row));
+  if (lostReach) throw createPreconditionError(lostReach.Text);
   const { waitsFor: previousWait = "", ...running } = job;
   const waitsFor = request.waitsFor?.slice(0, MAX_BACKUP_MESSAGE_LENGTH) ?? "";
   // A node polls while the tasks stop, so write only when the lease needs it.

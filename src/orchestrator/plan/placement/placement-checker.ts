@@ -23,12 +23,18 @@ import { findOvercommittedTasks, isWithinCapacity } from "./overcommit.ts";
  */
 export type TaskPlacementStatus =
   | { readonly kind: "good" }
-  | { readonly kind: "lost"; readonly gone: boolean; readonly message?: Explanation }
+  | {
+      readonly kind: "lost";
+      readonly gone: boolean;
+      readonly isAgentStopped?: boolean;
+      readonly message?: Explanation;
+    }
   | { readonly kind: "moving"; readonly by: TaskDecisionSource; readonly message: Explanation };
 
 const GOOD: TaskPlacementStatus = { kind: "good" };
 const GONE: TaskPlacementStatus = { kind: "lost", gone: true };
 const DOWN: TaskPlacementStatus = { kind: "lost", gone: false };
+const AGENT_STOPPED: TaskPlacementStatus = { kind: "lost", gone: false, isAgentStopped: true };
 const ENGINE_LOST: TaskPlacementStatus = {
   kind: "lost",
   gone: false,
@@ -97,7 +103,7 @@ export class TaskPlacementChecker {
     const host = this.#nodeLoads.host(task.nodeId);
     if (host === undefined || hasLeftCluster(host.node)) return GONE;
     const { node } = host;
-    if (node.status.state === "down") return DOWN;
+    if (node.status.state === "down") return node.status.wasStopped ? AGENT_STOPPED : DOWN;
     if (isTaskEngineUnreachable(task, node) && mayHaveReachedEngine(task)) return ENGINE_LOST;
     if (node.status.state === "disconnected") return LEAVING;
     if (node.spec.Availability === "drain") return DRAINED;

@@ -4,6 +4,7 @@ import { isTaskReady, type ServiceRow, type TaskRow } from "../../../model/workl
 import type { ServiceDraft } from "../draft.ts";
 import { FAILOVER_RECHECK_DELAY_MS, NODE_FAILURE_WINDOW_MS } from "../limits.ts";
 import { addTask } from "../new-task.ts";
+import { checkReach } from "../reach.ts";
 import { shouldTaskRun } from "../states.ts";
 import { isUpdating } from "../updates/update-status.ts";
 import { findBestMove, getUnmovableReason } from "./balance.ts";
@@ -17,7 +18,7 @@ export function planRebalancing(draft: ServiceDraft): void {
   const { service, planState, context } = draft;
   const requested = service.rebalanceAt !== undefined;
   if (!requested && draft.view.options.rebalance !== "auto") return;
-  if (isUpdating(service)) return;
+  if (isUpdating(service) || checkReach(draft) !== undefined) return;
   const stableAt = getUnmovableReason(service) === undefined ? getStableTime(draft) : context.now;
   // No timer is needed for an unstable service, because it is replanned when its tasks change.
   if (stableAt === undefined) return;

@@ -43,6 +43,12 @@ export function requiresLocalVolumeNode(
   return task.slot !== 0 && listSlotStorageTemplates(service, task).length > 0;
 }
 
+/** Reports whether a scheduled task has data that binds its successors to its node. */
+export function hasLocalData(service: StorageService, task: TaskRow): boolean {
+  const hasLocalVolume = task.volumes?.some(({ options }) => options === undefined) === true;
+  return hasLocalVolume || requiresLocalVolumeNode(service, task);
+}
+
 /** Returns whether the service's current spec has local data that binds its slots to nodes. */
 export function isStateful(service: StorageService): boolean {
   return requiresLocalVolumeNode(service, { slot: 1, spec: getServiceView(service.spec).taskSpec });

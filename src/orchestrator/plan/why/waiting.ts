@@ -11,6 +11,7 @@ import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
 import { formatNodeRemoval } from "../node-status.ts";
 import { isTaskScheduled } from "../placement/node-loads.ts";
+import { explainLostReach } from "../reach.ts";
 import { groupBySlot } from "../service-tasks.ts";
 import { isRunning, isTaskLive, isTaskTerminal } from "../states.ts";
 import { describeContainers } from "./containers.ts";
@@ -34,6 +35,7 @@ export function listServiceBlockers(
   const stuck = troubled.find(({ status }) => status.state === "preparing" && status.error !== "");
   return [
     findUnmetDependency(view, service, slots.values()),
+    explainLostReach(view, service),
     unready.length > 0 && explain("tasks-unready", { n: unready.length }),
     (unready.some(isTaskPaused) ? explainPause() : readError(unhealthy?.status)) ??
       troubled.flatMap(describeContainers)[0],

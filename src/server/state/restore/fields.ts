@@ -86,6 +86,7 @@ export const SERVICE_FIELDS: BackupFieldSources<ServiceRow> = {
   updateStatus: "backup",
   job: "backup",
   versions: "backup",
+  successors: "backup",
   rebalanceAt: "backup",
   promotedIndex: "backup",
   searchedPaths: "backup",

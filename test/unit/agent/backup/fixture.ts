@@ -31,6 +31,8 @@ export class Fixture implements AsyncDisposable {
   onList = (): Promise<void> => Promise.resolve();
   /** Called after a restore has replaced the files. */
   onCommit = (_signal: AbortSignal): Promise<void> => Promise.resolve();
+  onPrefetch = async (): Promise<void> => undefined;
+  spareBytes = 2 ** 30;
   hookFailure: string | undefined;
   /** The data ID that the worker finds. */
   dataId: string | undefined;
@@ -86,6 +88,7 @@ export class Fixture implements AsyncDisposable {
       repository: this.#createRepository(),
       volumes: this.#createVolumes(scope),
       refreshInventory: async () => undefined,
+      prefetch: () => this.onPrefetch(),
       runHook: async () => this.hookFailure,
     });
   }
@@ -187,8 +190,9 @@ export class Fixture implements AsyncDisposable {
         if (agent.closed) throw new KvorumError("unavailable", "crashed");
         if (kind === "identify") {
           this.dataId ??= job.newId;
-          onProgress?.({ dataId: this.dataId });
+          onProgress?.({ dataId: this.dataId, totalBytes: 2 ** 20 });
         }
+        if (kind === "measure") onProgress?.({ spareBytes: this.spareBytes });
         if (kind === "commit") disk.set(name, { labels: {}, markers: new Map(JSON.parse(staged)) });
         if (kind === "commit") await this.onCommit(signal);
         onProgress?.({ isEmpty: disk.get(name)?.markers.size === 0 });

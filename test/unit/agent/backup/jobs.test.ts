@@ -725,3 +725,22 @@ describe("a VOLUME of a Compose service's image", () => {
         assert.equal(text.includes(`its backups omit ${path},`), isOmitted, text);
     });
 });
+
+describe("a job stops no task", () => {
+  it("if the task could not get its image after the backup", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const before = listRows(fixture.swarm.view.tasks);
+    fixture.onPrefetch = fail;
+    assert.match((await fixture.request("backup")) ?? "", /no repository/);
+    assert.deepEqual(listRows(fixture.swarm.view.tasks), before);
+  });
+
+  it("if the backup to restore does not fit on the disk", async () => {
+    await using fixture = await Fixture.create({});
+    await fixture.request("backup");
+    const before = listRows(fixture.swarm.view.tasks);
+    fixture.spareBytes = 0;
+    assert.match((await fixture.request("restore", { replaces: true })) ?? "", /not enough disk/);
+    assert.deepEqual(listRows(fixture.swarm.view.tasks), before);
+  });
+});

@@ -42,6 +42,8 @@ interface FakeVolume {
 
 /** The image `stateful` declares this volume. */
 const IMAGE_VOLUME = "/image";
+/** No host can pull this image. */
+export const UNKNOWN_IMAGE = "unknown:typo";
 
 /**
  * A swarm whose hosts have disks. As in Docker, a missing volume or directory is created empty.
@@ -68,7 +70,8 @@ export class VolumeSwarm extends KubeSwarm {
     const behaviour = {
       startMs: 50,
       stopMs: options.behaviour?.stopMs ?? 50,
-      prepares: (task: TaskRow) => swarm.#mount(task) !== undefined,
+      prepares: (task: TaskRow) =>
+        getTaskView(task.spec).main.Image !== UNKNOWN_IMAGE && swarm.#mount(task) !== undefined,
       starts: () => swarm.hasImages,
       ends: (task: TaskRow) => swarm.#count(task),
     };

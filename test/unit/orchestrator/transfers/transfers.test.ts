@@ -416,3 +416,38 @@ for (const Mode of [{ Replicated: { Replicas: 1 } }, { Global: {} }])
     assert.equal(world.swarm.tasks("db").length, 1);
     assert.deepEqual(world.row("data").spec.Labels, { "kvorum.backup": "6h" });
   });
+
+describe("the check before a transfer stops a task", () => {
+  async function assertRefused(
+    world: TransferWorld,
+    request: TransferRequest,
+    reason: RegExp,
+  ): Promise<void> {
+    const before = world.swarm.tasks("db");
+    await world.transfers.start(request);
+    await settle(world);
+    assert.match(world.row("data").transfer?.error ?? "", reason);
+    assert.deepEqual(world.swarm.tasks("db"), before);
+  }
+
+  it("fails a move whose volumes fit only one at a time", async () => {
+    await using world = await startDatabase();
+    world.machine("n2").spareBytes = 150 * 2 ** 20;
+    await assertRefused(world, MOVE, /n2: not enough disk space: the data needs 200/);
+  });
+
+  it("counts the stale copies that a move replaces as free space", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE);
+    await settle(world);
+    world.machine("n1").spareBytes = 0;
+    await world.transfers.start({ ...MOVE, node: "n1" });
+    assert.equal(await settle(world), "n1");
+  });
+
+  it("fails an export after which the task would lack its image", async () => {
+    await using world = await startDatabase();
+    world.machine("n1").missingImage = "db:1";
+    await assertRefused(world, EXPORT, /No such image/);
+  });
+});

@@ -31,6 +31,8 @@ interface FakeVolume {
 export class Machine {
   readonly volumes = new Map<string, FakeVolume>();
   isDiskFull = false;
+  /** The room that a worker measures. Each volume takes 100 MiB. */
+  spareBytes = 2 ** 30;
   missingImage = "";
   /** Whether tasks exit soon after they start, without becoming ready. */
   breaksTasks = false;
@@ -234,6 +236,11 @@ export class TransferWorld implements AsyncDisposable {
         this.#listMounted(nodeId).includes(name) ? "task" : undefined,
       removeWorkers: async () => undefined,
       run: async (name, job, signal, onProgress) => {
+        if (job.kind === "measure") {
+          const totalBytes = volumes.has(name) ? 100 * 2 ** 20 : 0;
+          onProgress?.({ totalBytes, spareBytes: machine.spareBytes });
+          return [];
+        }
         const volume = volumes.get(name) ?? assert.fail(`${nodeId} has no ${name}`);
         if (job.kind === "send" || job.kind === "stage") {
           const listener: Listener = { volume, signal };

@@ -1,4 +1,4 @@
-import { sleepUnlessAborted } from "../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import {
   ControlError,
   type ControlFailure,
@@ -6,10 +6,10 @@ import {
   type DeliverySearch,
   listDeliveries,
   parseDeliveredImage,
-} from "../model/workload/index.ts";
-import type { OrchestratorContext } from "../server/index.ts";
-import { findService } from "./control/references.ts";
-import { rollBackService } from "./plan/index.ts";
+} from "../../model/workload/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
+import { findService } from "../control/references.ts";
+import { rollBackService } from "../plan/index.ts";
 
 const POLL_INTERVAL_MS = 100;
 /** Timeout for asking the nodes for an image. The request proceeds if it expires. */

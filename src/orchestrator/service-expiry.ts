@@ -3,9 +3,15 @@ import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import { ONE_OFF_LABEL, type ServiceRow, type TaskRow } from "../model/workload/index.ts";
+import {
+  ONE_OFF_LABEL,
+  type ServiceRow,
+  type TaskRow,
+  type ApplyRequest,
+} from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import { isTaskScheduled, isTaskTerminal, shouldTaskRun } from "./plan/index.ts";
+import { haveTakenOver } from "./stops/renames.ts";
 
 const CHECK_INTERVAL_MS = 2000;
 /** How long a job remains after its end, so that its client can read why it failed. */
@@ -14,40 +20,47 @@ const ENDED_JOB_RETENTION_MS = 5000;
 const UNSCHEDULED_JOB_RETENTION_MS = 600_000;
 
 /**
- * Removes the jobs of `compose run --rm` that their clients have left behind. Runs until the
- * leadership term ends.
+ * Removes the jobs of `compose run --rm` that their clients have left behind, and the renamed
+ * services whose successors have taken over. Runs until the leadership term ends.
  */
-export function removeEndedOneOffs(
+export function removeExpiredServices(
   context: OrchestratorContext,
   term: Scope,
-  remove: (serviceId: string) => Promise<unknown>,
+  apply: (request: ApplyRequest) => Promise<unknown>,
 ): void {
   const { clock } = context.platform;
   const wake = new InterruptibleSleeper(clock);
-  term.spawn("one-off removal", async (signal) => {
+  term.spawn("service expiry", async (signal) => {
     signal.addEventListener("abort", wake.call);
-    const jobs = new Map<string, ServiceRow>();
+    const expiring = new Map<string, ServiceRow>();
     let known = new CowTree<ServiceRow>().freeze();
     while (!signal.aborted) {
       using _store = context.onceChanged(wake.call, ["services"]);
       const view = context.view();
       const slices = new TimeSlicer(clock);
       for (const { key, after } of diffTrees(known, view.services)) {
-        if (after?.spec.Labels[ONE_OFF_LABEL] === "remove" && after.job) jobs.set(key, after);
-        else jobs.delete(key);
+        const isOneOff = after?.spec.Labels[ONE_OFF_LABEL] === "remove" && after.job !== undefined;
+        if (isOneOff || after?.successors !== undefined) expiring.set(key, after);
+        else expiring.delete(key);
         await slices.next();
         if (signal.aborted) return;
       }
       known = view.services;
-      for (const job of jobs.values()) {
-        if (signal.aborted || !isAbandoned(job, view.tasksOfService(job.id), clock.wall()))
-          continue;
-        await remove(job.id).catch((error: unknown) => {
+      for (const row of expiring.values()) {
+        const hasExpired =
+          row.successors === undefined
+            ? isAbandoned(row, view.tasksOfService(row.id), clock.wall())
+            : haveTakenOver(view, row.successors);
+        if (signal.aborted || !hasExpired) continue;
+        // A concurrent deployment may have cancelled the removal.
+        const expectedVersions = [{ id: row.id, version: row.modifyIndex }];
+        const remove = [{ kind: "service", name: row.spec.Name }] as const;
+        await apply({ remove, expectedVersions }).catch((error: unknown) => {
           if (!(error instanceof KvorumError)) throw error;
-          context.logger.warn("Failed to remove a job; retrying", { error });
+          context.logger.warn("Failed to remove a service; retrying", { error });
         });
       }
-      await wake.sleep(jobs.size === 0 ? Number.POSITIVE_INFINITY : CHECK_INTERVAL_MS);
+      await wake.sleep(expiring.size === 0 ? Number.POSITIVE_INFINITY : CHECK_INTERVAL_MS);
     }
   });
 }

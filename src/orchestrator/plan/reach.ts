@@ -1,0 +1,126 @@
+// A node whose agent is stopped keeps its containers, but learns of no new overlay addresses. A
+// running task can therefore reach backends there that its successor could not.
+import { type Explanation, encodeMessage, explain, readMessage } from "../../model/index.ts";
+import { isExemptFromUpdate } from "./updates/update-config.ts";
+import {
+  getServiceView,
+  isTaskNodeUnreachable,
+  isTaskServing,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+} from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import type { ServiceDraft } from "./draft.ts";
+import { getNodeStatusCode } from "./node-status.ts";
+import { shouldTaskRun } from "./states.ts";
+import { beginUpdate, isUpdatePaused } from "./updates/update-status.ts";
+import { hasLocalData } from "./volumes/volumes.ts";
+
+/** Interval at which a held service is planned again, because other services can end the hold. */
+const REACH_RECHECK_INTERVAL_MS = 1_000;
+
+type ReachView = Pick<WorkloadStateView, "nodes" | "services" | "tasksOfNode" | "tasksOfService">;
+
+const stoppedNodesByTable = new WeakMap<object, readonly NodeRow[]>();
+const cutOffBackendsByView = new WeakMap<ReachView, readonly TaskRow[]>();
+
+/** Returns why a service's working tasks must stay, if new ones could not reach a backend. */
+export function explainLostReach(view: ReachView, service: ServiceRow): Explanation | undefined {
+  const backends = listCutOffBackends(view).filter(({ serviceId }) => serviceId !== service.id);
+  if (backends.length === 0) return undefined;
+  const working = view.tasksOfService(service.id).filter(isWorking);
+  const { dependencies } = getServiceView(service.spec);
+  const backend = backends.find((other) => {
+    // All pods share one network, so only the namespace relates them.
+    const isPod = service.spec.Owner?.FrontEnd === "kubernetes";
+    if (isPod && other.spec.Namespace !== service.spec.Namespace) return false;
+    // The machine may be off. A service that runs nowhere else fails over, unless it is known to
+    // be useless without the backend.
+    const isNeeded = dependencies.some(({ Service }) => Service === other.serviceName);
+    return working.some(
+      (task) =>
+        sharesNetwork(task, other) &&
+        (hasAgent(view, task) || (isNeeded && task.nodeId === other.nodeId)),
+    );
+  });
+  const node = backend && view.nodes.get(backend.nodeId);
+  if (backend === undefined || node === undefined) return undefined;
+  return explain("backend-cut-off", { service: backend.serviceName, node: node.agentName });
+}
+
+/** Like `explainLostReach`, and plans the service again while the reason lasts. */
+export function checkReach(draft: ServiceDraft): Explanation | undefined {
+  const { context, service, view } = draft;
+  const reason =
+    view.isJob || view.isSuspended ? undefined : explainLostReach(context.view, service);
+  if (reason !== undefined) draft.scheduleReplan(context.now + REACH_RECHECK_INTERVAL_MS);
+  return reason;
+}
+
+/** Holds an update whose new tasks could not reach a backend, and records that in its status. */
+export function holdUpdateWithoutReach(draft: ServiceDraft): void {
+  if (isUpdatePaused(draft.service)) return;
+  const isAtRisk = (task: TaskRow): boolean =>
+    !draft.isCurrent(task) && isWorking(task) && !isExemptFromUpdate(draft.service, task);
+  const slots = draft.areSettledCurrent ? draft.openSlots() : draft.slots();
+  const reason = slots.some(([, slot]) => slot.some(isAtRisk)) ? checkReach(draft) : undefined;
+  if (reason !== undefined) {
+    draft.isUpdateHeld = true;
+    beginUpdate(draft);
+  }
+  const { updateStatus } = draft.service;
+  if (updateStatus === undefined) return;
+  if (reason === undefined && readMessage(updateStatus)?.Code !== "backend-cut-off") return;
+  const resumed = updateStatus.state === "updating" ? "update-running" : "rollback-resumed";
+  const message = reason ?? explain(resumed);
+  if (message.Text !== updateStatus.message)
+    draft.changeService({ updateStatus: { ...updateStatus, ...encodeMessage(message) } });
+}
+
+/** Lists the last backends of services whose data keeps them on a node with a stopped agent. */
+function listCutOffBackends(view: ReachView): readonly TaskRow[] {
+  const isCutOff = (task: TaskRow): boolean => {
+    const service = view.services.get(task.serviceId);
+    if (service === undefined || service.job !== undefined) return false;
+    if (!isWorking(task) || !hasLocalData(service, task)) return false;
+    return !view.tasksOfService(service.id).some((peer) => isWorking(peer) && hasAgent(view, peer));
+  };
+  const backends =
+    cutOffBackendsByView.get(view) ??
+    listStoppedNodes(view).flatMap(({ id }) => view.tasksOfNode(id).filter(isCutOff));
+  cutOffBackendsByView.set(view, backends);
+  return backends;
+}
+
+function listStoppedNodes({ nodes }: ReachView): readonly NodeRow[] {
+  const stopped =
+    stoppedNodesByTable.get(nodes.root) ??
+    [...nodes.entries()].map(([, node]) => node).filter(isAgentStopped);
+  stoppedNodesByTable.set(nodes.root, stopped);
+  return stopped;
+}
+
+function isAgentStopped({ status }: NodeRow): boolean {
+  return status.state === "down"
+    ? status.wasStopped === true
+    : getNodeStatusCode(status) === "stopped";
+}
+
+/** Reports whether a task was serving at its last report, and is to keep running. */
+export function isWorking(task: TaskRow): boolean {
+  return shouldTaskRun(task) && isTaskServing(task);
+}
+
+/** Reports whether an agent currently supervises a task. */
+export function hasAgent({ nodes }: ReachView, task: TaskRow): boolean {
+  const node = nodes.get(task.nodeId);
+  return node !== undefined && !isAgentStopped(node) && !isTaskNodeUnreachable(task, node);
+}
+
+function sharesNetwork(task: TaskRow, other: TaskRow): boolean {
+  return task.networks.some(
+    ({ networkId, addresses }) =>
+      addresses.length > 0 && other.networks.some((one) => one.networkId === networkId),
+  );
+}

@@ -1,0 +1,225 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { planComposeDeployment } from "../../../src/api/compose/deploy-upload.ts";
+import { getServiceProgress } from "../../../src/api/compose/index.ts";
+import { translateUploadedProject } from "../../../src/api/compose/upload.ts";
+import { BadRequestError } from "../../../src/lib/util/errors.ts";
+import { Scope } from "../../../src/lib/util/scope.ts";
+import {
+  type ApplyRequest,
+  ControlError,
+  type StreamRequest,
+} from "../../../src/model/workload/index.ts";
+import { listRows } from "../../../src/orchestrator/control/index.ts";
+import { findService } from "../../../src/orchestrator/control/references.ts";
+import { assessService } from "../../../src/orchestrator/overview/service.ts";
+import { isWorking } from "../../../src/orchestrator/plan/index.ts";
+import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
+import { removeExpiredServices } from "../../../src/orchestrator/service-expiry.ts";
+import { checkStop, type StoppingRequest } from "../../../src/orchestrator/stops/requests.ts";
+import { readNamespace } from "../../../src/server/endpoints/namespace.ts";
+import { UNKNOWN_IMAGE, VolumeSwarm } from "./support/volume-swarm.ts";
+
+const db = { image: "db:1", volumes: ["pg:/data"] };
+const web = {
+  image: "web:1",
+  deploy: { replicas: 3, labels: { "kvorum.route": "shop.example.com:80" } },
+};
+const RESTART_WEB = { change: { action: "restart", serviceIds: ["shop_web"] } } as const;
+const RESTART_DB = { change: { action: "restart", serviceIds: ["shop_db"] } } as const;
+
+/** Rejects if the leader would refuse a request. The nodes cannot pull `missingImage`. */
+async function check(
+  swarm: VolumeSwarm,
+  request: StoppingRequest,
+  missingImage = "absent:1",
+): Promise<void> {
+  const openStream = async ({ action }: StreamRequest) => {
+    assert(action.kind === "prefetch");
+    if (action.arriving.task.spec.ContainerSpec?.Image === missingImage)
+      throw new BadRequestError("No such image");
+    return { close: async () => undefined };
+  };
+  const failure = await checkStop({ ...swarm.context, openStream, locate: assert.fail }, request);
+  if (failure !== undefined) throw new ControlError(failure.code, failure.message);
+}
+
+/** Runs the equivalent of `compose up --remove-orphans`. */
+async function up(swarm: VolumeSwarm, services: object, name = "shop"): Promise<void> {
+  const compose = JSON.stringify({ services, volumes: { pg: { name: "shop_pg" } } });
+  const cluster = {
+    readNamespace: async () => readNamespace(swarm.store, name).value,
+    countNodes: async () => 3,
+    async apply(apply: ApplyRequest) {
+      await check(swarm, { apply });
+      return (await swarm.control("Workload.Apply", { apply })).objects;
+    },
+  };
+  const workload = await translateUploadedProject({ name, compose });
+  await cluster.apply((await planComposeDeployment(cluster, workload, true)).request);
+  await swarm.run(1_000);
+}
+
+async function startShop(): Promise<VolumeSwarm> {
+  const swarm = await VolumeSwarm.create();
+  await up(swarm, { db, web });
+  assert.equal(listWorking(swarm).length, 4);
+  return swarm;
+}
+
+function listWorking({ view }: VolumeSwarm): string[] {
+  return listRows(view.tasks)
+    .filter(isWorking)
+    .map(({ id }) => id);
+}
+
+async function skip(swarm: VolumeSwarm, ms: number): Promise<void> {
+  swarm.clock.advanceTo(swarm.clock.now() + ms);
+  await swarm.run(1_500);
+}
+
+function getDatabaseNode(swarm: VolumeSwarm): string {
+  return swarm.findNodeId(swarm.hosts("shop_db")) ?? assert.fail();
+}
+
+describe("while the database's agent is stopped", () => {
+  async function stopAgent(swarm: VolumeSwarm, stopping = true): Promise<string> {
+    const nodeId = getDatabaseNode(swarm);
+    await new StatusReportBatcher(swarm.context).submit({ nodeId, stopping, statuses: [] });
+    swarm.setMemberStatus(nodeId, "failed");
+    await swarm.run(300);
+    await skip(swarm, 31_000);
+    assert.equal(swarm.view.nodes.get(nodeId)?.status.state, "down");
+    return nodeId;
+  }
+
+  it("its clients keep their tasks, and their rollout says why it waits", async () => {
+    await using swarm = await startShop();
+    const before = listWorking(swarm);
+    const nodeId = await stopAgent(swarm);
+    await up(swarm, { db, web: { ...web, image: "web:2" } });
+    assert.deepEqual(listWorking(swarm), before);
+    const row = findService(swarm.view, "shop_web");
+    assert.match(
+      getServiceProgress(row, listRows(swarm.view.tasks)).detail,
+      /cannot reach shop_db/,
+    );
+    const { problems } = assessService(swarm.view, row, swarm.clock.wall());
+    assert(problems.some(({ Code }) => Code === "update-stalled"));
+    await assert.rejects(check(swarm, RESTART_WEB), /cannot reach shop_db/);
+
+    swarm.setMemberStatus(nodeId, "alive");
+    await swarm.run(2_000);
+    await skip(swarm, 10_000);
+    assert.equal(findService(swarm.view, "shop_web").updateStatus?.state, "completed");
+  });
+
+  it("its clients fail over if the node fell silent instead", async () => {
+    await using swarm = await startShop();
+    const host = swarm.hosts("shop_db");
+    await stopAgent(swarm, false);
+    assert.equal(
+      swarm
+        .hosts("shop_web")
+        .split(",")
+        .filter((one) => one !== host).length,
+      3,
+    );
+  });
+
+  for (const depends_on of [[], ["db"]])
+    it(`the only replica of a service ${depends_on[0] ? "that depends on it stays" : "fails over"}`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      const other = swarm.findNodeId("h2") ?? "";
+      for (const id of [other, swarm.findNodeId("h3") ?? ""])
+        swarm.setNode(id, { Availability: "pause" });
+      await up(swarm, { db, web: { image: "web:1", depends_on } });
+      swarm.setNode(other, { Availability: "active" });
+      await stopAgent(swarm);
+      assert.equal(swarm.hosts("shop_web"), depends_on[0] ? "h1" : "h2");
+    });
+});
+
+describe("a restart", () => {
+  it("is refused if a node cannot pull the image", async () => {
+    await using swarm = await startShop();
+    await check(swarm, RESTART_WEB, "db:1");
+    await assert.rejects(check(swarm, RESTART_DB, "db:1"), /cannot prepare shop_db: No such image/);
+  });
+
+  it("is refused if the node of the data takes no new task", async () => {
+    await using swarm = await startShop();
+    swarm.setNode(getDatabaseNode(swarm), { Availability: "pause" });
+    await check(swarm, RESTART_WEB);
+    await assert.rejects(check(swarm, RESTART_DB), /cannot run shop_db/);
+  });
+
+  it("can be repeated if a node is still pulling", async () => {
+    await using swarm = await startShop();
+    const openStream = () => new Promise<never>(() => undefined);
+    const failure = checkStop({ ...swarm.context, openStream, locate: assert.fail }, RESTART_DB);
+    await swarm.run(100);
+    await skip(swarm, 20_000);
+    assert.equal((await failure)?.code, "preparing");
+  });
+});
+
+describe("a return to the running spec", () => {
+  for (const attempts of [1, 2])
+    it(`restarts nothing after ${attempts} failed deployments`, async () => {
+      await using swarm = await startShop();
+      const before = listWorking(swarm);
+      for (let attempt = 0; attempt < attempts; attempt++) {
+        await up(swarm, { db: { ...db, image: UNKNOWN_IMAGE }, web });
+        const { updateStatus, spec } = findService(swarm.view, "shop_db");
+        assert.deepEqual([updateStatus?.state, spec.TaskTemplate.ForceUpdate], ["paused", attempt]);
+      }
+      await up(swarm, { db, web });
+      assert.deepEqual(listWorking(swarm), before);
+    });
+});
+
+describe("a rename", () => {
+  for (const isUndone of [false, true])
+    it(`keeps a routed service ${isUndone ? "if it is undone" : "until its successor works"}`, async () => {
+      await using swarm = await startShop();
+      await using term = new Scope();
+      removeExpiredServices(swarm.context, term, (apply) =>
+        swarm.control("Workload.Apply", { apply }),
+      );
+      const before = listWorking(swarm);
+      swarm.hasImages = false;
+      await up(swarm, { db, app: web });
+      await skip(swarm, 3_000);
+      assert.deepEqual(listWorking(swarm), before);
+      if (isUndone) await up(swarm, { db, web });
+      swarm.hasImages = true;
+      await swarm.run(3_000);
+      const names = listRows(swarm.view.services).map(({ spec }) => spec.Name);
+      assert.deepEqual(new Set(names), new Set(["shop_db", isUndone ? "shop_web" : "shop_app"]));
+    });
+
+  it("stops a database only once its node has the new image", async () => {
+    await using swarm = await startShop();
+    const host = swarm.hosts("shop_db");
+    await assert.rejects(
+      up(swarm, { postgres: { ...db, image: "absent:1" }, web }),
+      /No such image/,
+    );
+    await up(swarm, { postgres: db, web });
+    assert.equal(swarm.hosts("shop_postgres"), host);
+  });
+
+  it("of the project takes over a volume once it is unused", async () => {
+    await using swarm = await startShop();
+    const host = swarm.hosts("shop_db");
+    await assert.rejects(up(swarm, { db }, "store"), /compose -p shop down/);
+    await swarm.composeDown("shop", false);
+    await up(swarm, { db }, "store");
+    assert.equal(swarm.hosts("store_db"), host);
+    assert.deepEqual(
+      listRows(swarm.view.volumes).map(({ spec }) => spec.Owner?.Name),
+      ["store"],
+    );
+  });
+});

@@ -9,7 +9,7 @@ import {
 
 /** Checks the backup labels of a service's bind mounts, and whether its volumes' hooks can run. */
 export function listContainerBackupWarnings(
-  { Labels = {}, Mounts = [], Privileged }: ContainerSpec,
+  { Labels = {}, Mounts = [], Privileged, Init }: ContainerSpec,
   volumes: readonly VolumeSpec[],
 ): readonly string[] {
   const binds = Mounts.filter(({ Type }) => Type === "bind");
@@ -28,5 +28,9 @@ export function listContainerBackupWarnings(
         warnings.push(
           `${volume.Name}: the service has host privileges, such as a bind mount, so it runs the hook only if it has the same ${label} label`,
         );
+  // PostgreSQL takes the death of any child for a crash, and PID 1 inherits those of a hook.
+  const hooks = [{ Labels }, ...volumes].map((one) => one.Labels[BACKUP_LABELS.hook]);
+  if (Init === undefined && hooks.some((hook) => hook?.includes("pg_basebackup")))
+    warnings.push("a failed pg_basebackup crashes a PostgreSQL that runs as PID 1; set init: true");
   return [...new Set(warnings)];
 }

@@ -18,12 +18,23 @@ const UPDATE = "begin; update a set n = n + 1; update b set n = n + 1; commit;";
 const UPDATES = `while sleep 0.02; do echo '${UPDATE}'; done`;
 const SUMS = "select a.n, b.n from a, b";
 const MARIADB = "mariadb -N -pexample";
-const SQLITE = "sqlite3 -cmd '.timeout 60000' /data/app.db";
+const SQLITE = "/usr/bin/sqlite3 -bail -cmd '.timeout 60000' /data/app.db";
+
+/** Returns the commands that make a program die in the middle of its copy, and that undo this. */
+function limitFileSize(program: string): { breakHook: string; repairHook: string } {
+  const script = `#!/bin/sh\nulimit -c 0; ulimit -f 1000; exec /usr/bin/${program} "$@"`;
+  const path = `/bin/${program}`;
+  return { breakHook: `echo '${script}' > ${path}; chmod +x ${path}`, repairHook: `rm ${path}` };
+}
 
 const DATABASES = {
   PostgreSQL: {
     service: "db",
-    command: "exec start-postgres",
+    // As in the official image, the server replaces its entrypoint.
+    command: `sed -i 's/postgres -c \\(.*\\) &/exec postgres -c \\1/' /bin/start-postgres; exec start-postgres`,
+    copy: "$PGDATA/pgsql_tmp.backup",
+    breakHook: "install -m 600 /dev/null $PGDATA/postgresql.conf.bak",
+    repairHook: "rm $PGDATA/postgresql.conf.bak",
     create: "pgbench -iq",
     update: "pgbench -n -R 20 -T 600",
     readSums: `psql -Atc '${PGBENCH_SUMS}'`,
@@ -36,6 +47,8 @@ const DATABASES = {
       flags="--user=postgres --datadir=/var/lib/mysql --innodb-log-file-size=8M"
       [ -d /var/lib/mysql/mysql ] || mariadb-install-db --force --skip-test-db $$flags
       exec mariadbd $$flags`,
+    copy: "/var/lib/mysql/backup.stream",
+    ...limitFileSize("mariadb-backup"),
     create: `mariadb -e "create database shop; use shop; ${TABLES} alter user root@localhost identified by 'example'"`,
     update: `${UPDATES} | ${MARIADB} shop`,
     readSums: `${MARIADB} shop -e '${SUMS}'`,
@@ -44,7 +57,9 @@ const DATABASES = {
   SQLite: {
     service: "app",
     command: "trap exit TERM; sleep 1000 & wait",
-    create: `${SQLITE} 'pragma journal_mode = wal; ${TABLES}'`,
+    copy: "/data/app.backup",
+    ...limitFileSize("sqlite3"),
+    create: `${SQLITE} 'pragma journal_mode = wal; ${TABLES} create table c as select zeroblob(40000000)'`,
     update: `${UPDATES} | ${SQLITE}`,
     readSums: `${SQLITE} '${SUMS}'`,
     checkHookRan: "cmp /data/app.db /data/app.backup",
@@ -71,7 +86,11 @@ describe("the manual's recipe", { timeout: 600_000 }, () => {
     return host.engine("exec", ...flags, container, "sh", "-ec", script);
   }
 
-  async function deploy(heading: keyof typeof DATABASES, changes: object = {}): Promise<void> {
+  async function deploy(
+    heading: keyof typeof DATABASES,
+    changes: object = {},
+    name = heading.toLowerCase(),
+  ): Promise<void> {
     const { service, command } = DATABASES[heading];
     const PATH = `${POSTGRES_ENV.PATH}:/usr/bin:/usr/sbin`;
     const override = {
@@ -79,9 +98,9 @@ describe("the manual's recipe", { timeout: 600_000 }, () => {
       pull_policy: "never",
       command: ["sh", "-ec", command],
       environment: { ...POSTGRES_ENV, PATH, MARIADB_ROOT_PASSWORD: "example" },
+      ...(heading === "PostgreSQL" && { stop_signal: "SIGINT" }),
       ...changes,
     };
-    const name = heading.toLowerCase();
     site.write("compose.yaml", readRecipe(heading));
     site.write(
       "compose.override.yaml",
@@ -109,6 +128,43 @@ describe("the manual's recipe", { timeout: 600_000 }, () => {
       const sums = await untilSucceeds("the database answers", () => exec(name, readSums));
       assert.match(sums, /^(-?[1-9]\d*)([|\t]\1)+$/);
       await exec(name, checkHookRan);
+    });
+
+  for (const heading of ["PostgreSQL", "MariaDB", "SQLite"] as const)
+    it(`keeps ${heading} serving when its hook fails or its disk is short`, async (t) => {
+      if (MISSING) return cannotRun(t, MISSING);
+      const { service, create, update, readSums, copy, breakHook, repairHook } = DATABASES[heading];
+      const project = `${heading.toLowerCase()}-faults`;
+      const name = `${project}_${service}`;
+      const root = await site.host("h1").engine("info", "-f", "{{.DockerRootDir}}");
+      const volume = { PostgreSQL: "pg", MariaDB: "maria", SQLite: undefined }[heading];
+      const disk = volume ? `${root}/volumes/${project}_${volume}` : join(site.directory, project);
+      await site.shell(`mkdir ${disk}; mount -t tmpfs -o size=400m tmpfs ${disk}`);
+      await deploy(heading, volume ? {} : { volumes: [`${disk}:/data`] }, project);
+      t.after(() => site.shell(`kvorum compose -p ${project} kill`));
+      await untilSucceeds("the tables exist", () => exec(name, create));
+      // The client keeps one connection, and ends at its first error.
+      await exec(name, `${update} || touch /tmp/failed`, "--detach");
+      const checkUnharmed = async (): Promise<void> => {
+        const sums = await exec(name, readSums);
+        await until("the client writes", async () => (await exec(name, readSums)) !== sums);
+        await exec(name, `test ! -e /tmp/failed; test ! -e ${copy}`);
+      };
+      const backUp = () =>
+        site.shell(`kvorum volume backup $(kvorum volume ls -q --filter service=${name})`);
+      await checkUnharmed();
+
+      await exec(name, breakHook);
+      await assert.rejects(backUp(), /the hook failed/);
+      await checkUnharmed();
+      await exec(name, repairHook);
+
+      await site.shell(`mount -o remount,size=$(($(du -sk ${disk} | cut -f1) * 3 / 2))k ${disk}`);
+      await assert.rejects(backUp(), /no room to copy/);
+      await checkUnharmed();
+
+      await site.shell(`mount -o remount,size=400m ${disk}`);
+      await backUp();
     });
 
   it("brings back the missing directory of a bind mount", async (t) => {

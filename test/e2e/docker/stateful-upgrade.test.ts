@@ -1,15 +1,16 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { Scope } from "../../../src/lib/util/scope.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { oldProgram } from "../../support/old-builds.ts";
+import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
 import { createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
-import { sleep, until } from "../../support/until.ts";
+import { sleep, until, untilSucceeds } from "../../support/until.ts";
 import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
-import { Host } from "./host.ts";
+import { Host, verifyHosts } from "./host.ts";
 
 const [WEB_PORT, DATABASE_PORT] = [8080, 8081];
 const PASSWORD = "example-password";
@@ -104,6 +105,31 @@ async function formSwarm([first, ...others]: readonly [Host, ...Host[]]): Promis
   await waitForHealthyManagers(first);
 }
 
+async function startManagers(
+  scope: Scope,
+  { network, directory, program }: { network: Network; directory: string; program: string },
+): Promise<[Host, Host, Host]> {
+  const hosts = network.hosts.map(
+    (host, at) =>
+      new Host({
+        ...host,
+        name: `h${at + 1}`,
+        directory: join(directory, `${at + 1}`),
+        engineCommand: [engineProgram()],
+        agentFlags: AGENT_FLAGS,
+      }),
+  ) as [Host, Host, Host];
+  for (const host of hosts) scope.defer(() => host[Symbol.asyncDispose]());
+  const image = join(directory, "busybox.tar");
+  await buildBusyboxArchive(image);
+  for (const host of hosts) host.program = program;
+  await Promise.all(
+    hosts.map((host) => host.start().then(() => host.engine("import", image, "busybox:1"))),
+  );
+  await formSwarm(hosts);
+  return hosts;
+}
+
 async function upgrade(host: Host): Promise<void> {
   await host.stopAgent();
   host.program = PROGRAM;
@@ -132,27 +158,8 @@ describe("a web service and a database deployed by the previous release", () => 
 
     const directory = createTempDirectory("db");
     using network = new Network(3);
-    const hosts = network.hosts.map(
-      (host, at) =>
-        new Host({
-          ...host,
-          name: `h${at + 1}`,
-          directory: join(directory, `${at + 1}`),
-          engineCommand: [engineProgram()],
-          agentFlags: AGENT_FLAGS,
-        }),
-    ) as [Host, Host, Host];
-    await using _hosts = {
-      [Symbol.asyncDispose]: async () =>
-        void (await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()))),
-    };
-    const image = join(directory, "busybox.tar");
-    await buildBusyboxArchive(image);
-    for (const host of hosts) host.program = program;
-    await Promise.all(
-      hosts.map((host) => host.start().then(() => host.engine("import", image, "busybox:1"))),
-    );
-    await formSwarm(hosts);
+    await using scope = new Scope();
+    const hosts = await startManagers(scope, { network, directory, program });
 
     const create = ["service", "create", "--detach", "--no-resolve-image"];
     await hosts[0].command("sh", "-c", `printf %s ${PASSWORD} > ${directory}/password`);
@@ -305,5 +312,93 @@ describe("a web service and a database deployed by the previous release", () => 
         `the web service responds on ${address}`,
         async () => (await get(`http://${address}:${WEB_PORT}/`)) === "ok\n",
       );
+  });
+});
+
+describe("a project with bound volumes and paused rollouts", () => {
+  it("keeps every container through an upgrade from the previous release", async (t) => {
+    const missing = missingForEngine();
+    if (missing !== undefined) return cannotRun(t, missing);
+    const program = await oldProgram(t, PREVIOUS_BUILD);
+    if (program === undefined) return;
+    const directory = createTempDirectory("pu");
+    using network = new Network(3);
+    await using scope = new Scope();
+    const hosts = await startManagers(scope, { network, directory, program });
+    const [first] = hosts;
+    const kvorum = (...args: string[]) =>
+      first.command(
+        "env",
+        "-u",
+        "DOCKER_HOST",
+        `KVORUM_HTTP_ADDR=${first.address}:8500`,
+        first.program,
+        ...args,
+      );
+    await kvorum("swarm", "update", "--dispatcher-heartbeat=60s");
+
+    const command = ["sh", "-c", `echo start >> /data/starts; ${WEB}`];
+    const up = (version: number, image: string, ...flags: string[]): Promise<string> => {
+      const common = { image: "busybox:1", pull_policy: "never", command };
+      const deploy = { replicas: 3, labels: { "kvorum.update.canary": "1" } };
+      const services = {
+        db: { ...common, image, volumes: ["db:/data"] },
+        web: { ...common, deploy, environment: [`V=${version}`] },
+      };
+      const file = join(directory, "compose.yaml");
+      writeFileSync(file, JSON.stringify({ name: "shop", services, volumes: { db: {} } }));
+      return kvorum("compose", "-f", file, "up", ...flags);
+    };
+    const readStates = () =>
+      kvorum("service", "inspect", "--format={{.UpdateStatus.State}}", "shop_db", "shop_web");
+    const create = ["service", "create", "--detach", "--no-resolve-image", "--replicas=3"];
+    await first.docker(
+      ...create,
+      "--name=shard",
+      "--mount=src=shard{{.Task.Slot}},dst=/data",
+      "busybox:1",
+      ...command,
+    );
+    await up(1, "busybox:1", "--wait");
+    await assert.rejects(up(2, "busybox:typo", "--wait"), /shop_db failed/);
+    await until("both rollouts pause", async () => (await readStates()) === "paused\npaused\n");
+    await until("seven tasks run", async () => (await listContainers(hosts, "sh")).length === 7);
+
+    const inspect = async (host: Host): Promise<string> =>
+      host.engine(
+        "inspect",
+        "--format={{.Name}} {{.State.StartedAt}}",
+        ...(await listContainers([host], "sh")),
+      );
+    const before = await Promise.all(hosts.map(inspect));
+    const database = await listContainers(hosts, "shop_db");
+    for (const host of hosts) await upgrade(host);
+    // Key access needs the current log version. The task also shows that the planner has run.
+    await untilSucceeds("the log version is raised", () =>
+      first.docker(
+        ...create,
+        "--name=probe",
+        "--label=kvorum.keys.read=probe/",
+        "busybox:1",
+        "sh",
+        "-c",
+        WEB,
+      ),
+    );
+    await until("the probe runs", async () => (await listContainers(hosts, "probe")).length === 3);
+    assert.deepEqual(await Promise.all(hosts.map(inspect)), before);
+    assert.equal(await readStates(), "paused\npaused\n");
+
+    await kvorum("service", "promote", "shop_web");
+    await up(2, "busybox:1", "--wait");
+    assert.deepEqual(await listContainers(hosts, "shop_db"), database);
+    await kvorum("service", "update", "--force", "--update-parallelism=3", "shard");
+    for (const host of hosts)
+      for (const id of await listContainers([host], "shard"))
+        await until(
+          "the replica has its earlier data",
+          async () => (await host.engine("exec", id, "cat", "/data/starts")) === "start\nstart",
+        );
+    await verifyHosts(hosts);
   });
 });

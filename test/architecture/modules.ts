@@ -277,6 +277,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "server/snapshot-archive",
     "server/consul-snapshot",
     "server",
+    "daemon/migration",
     "daemon/migration/takeover",
     "server/state",
     "cluster/storage",

@@ -101,7 +101,7 @@ async function save(
       `Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(path)}: ${getErrorMessage(error)}`,
     );
   }
-  for (const warning of exported?.warnings ?? []) terminal.print(escapeControlCharacters(warning));
+  for (const loss of exported?.losses ?? []) terminal.print(escapeControlCharacters(loss.message));
   terminal.print(`Saved and verified snapshot to index ${header.index}`);
   return 0;
 }

@@ -9,6 +9,7 @@ import type { Command, Terminal } from "../command.ts";
 import { failCommand, printResult, withApiClient } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
 import { JSON_FORMAT_FLAG } from "../json-format.ts";
+import { CUTOVER_LIMIT_FLAGS } from "./flags.ts";
 
 export const migrateStatusCommand: Command = {
   usage: "migrate status [options]",
@@ -35,17 +36,13 @@ export const migrateCutoverCommand: Command = {
   api: CLIENT_FLAGS,
   flags: [
     { name: "to", kind: "string", help: "The store to make active: kvorum or consul." },
-    {
-      name: "max-pause",
-      kind: "duration",
-      help: "The longest time to hold requests. Defaults to 10s. Half of the shortest session TTL applies if it is less.",
-    },
+    ...CUTOVER_LIMIT_FLAGS,
     {
       name: "dry-run",
       kind: "bool",
       help: "Runs the checks and a trial copy into the standby store, but holds no requests.",
     },
-    { name: "force", kind: "bool", help: "Accepts the losses that a refused cutover has listed." },
+    { name: "force", kind: "bool", help: "Accepts losses of every kind." },
   ],
   async run(flags, terminal) {
     const to = flags.string("to");
@@ -55,6 +52,7 @@ export const migrateCutoverCommand: Command = {
       to,
       "max-pause": flags.has("max-pause") && `${flags.big("max-pause")}ns`,
       "dry-run": flags.bool("dry-run"),
+      "accept-loss": flags.strings("accept-loss").join(",") || undefined,
       force: flags.bool("force"),
     };
     return callMigration({ flags, terminal }, "PUT", query, (body) =>

@@ -1,10 +1,13 @@
 import type { TlsClientOptions } from "../../api/client/index.ts";
+import { DataEncryption } from "../../cluster/storage/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import { isRelaying } from "../config/index.ts";
 import type { Relay } from "../migration/index.ts";
-import { loadCaCertificates, loadKeyPair } from "./https.ts";
+import { AgentTlsManager } from "./agent-security.ts";
+import { loadCaCertificates, loadHttpsOptions, loadKeyPair } from "./https.ts";
 import type { GossipPools, NodeOptions } from "./options.ts";
+import { parseConfiguredWatches } from "./watches.ts";
 
 /** Loads and opens the relay if the agent is migrating from Consul. */
 export async function openRelay(
@@ -22,9 +25,21 @@ export async function openRelay(
 export async function waitForSwap(options: NodeOptions, onReady: () => void): Promise<void> {
   if (!isRelaying(options.config) || options.config.server) return;
   const { waitForConsulToStop } = await import("../migration/index.ts");
-  // Code that is loaded now does not lengthen the gap between the two agents.
-  await import("../migration/takeover/index.ts");
-  await waitForConsulToStop({ ...options, onReady, tls: await loadTls(options) });
+  const checkHost = (): Promise<void> => rehearseStart(options);
+  await waitForConsulToStop({ ...options, checkHost, onReady, tls: await loadTls(options) });
+}
+
+/** Runs the checks of a start that do not need Consul's ports. */
+async function rehearseStart({ config, platform }: NodeOptions): Promise<void> {
+  const { dataDir: directory, dataKeyFile: keyFile } = config;
+  const consulDirectory = config.migration.consulDataDir;
+  parseConfiguredWatches(config);
+  await AgentTlsManager.open(config, platform.files, undefined);
+  await loadHttpsOptions(config, platform.files);
+  if (consulDirectory === "") return;
+  const { files } = await DataEncryption.open({ platform, directory, keyFile });
+  const { rehearseImport } = await import("../migration/takeover/index.ts");
+  await rehearseImport({ platform: { ...platform, files }, directory, consulDirectory });
 }
 
 /** Returns the credentials that a Consul client with this configuration shows to its servers. */

@@ -63,7 +63,10 @@ export const convertRole: RecordConverter = (record, { rows }) =>
 export const convertAuthMethod: RecordConverter = (record, target) => {
   const [name, type] = [record.text("Name"), record.text("Type")];
   if (!SUPPORTED_AUTH_METHODS.has(type))
-    target.warn(`Logins with auth method "${name}" will fail: type "${type}" is not supported`);
+    target.warn(
+      "auth-methods",
+      `Logins with auth method "${name}" will fail: type "${type}" is not supported`,
+    );
   target.rows.addObject("aclAuthMethods", {
     ...readObjectRow(record, name),
     type,

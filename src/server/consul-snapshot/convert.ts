@@ -5,13 +5,21 @@ import {
   decodeCoordinateUpdate,
   decodeRegistration,
   JsonDecodeError,
+  type LossKind,
+  type MigrationLoss,
+  toLosses,
   validateConfigEntry,
 } from "../../model/index.ts";
 import { SnapshotBuilder } from "../state/index.ts";
 import * as acl from "./acl.ts";
 import { GoStructReader, unwrapConfigEntry } from "./fields.ts";
 import { MAX_WARNINGS } from "./limits.ts";
-import { type ConsulRecord, readConsulRecords, SNAPSHOT_HEADER_RECORD_TYPE } from "./records.ts";
+import {
+  type ConsulRecord,
+  type ConsulRecordName,
+  readConsulRecords,
+  SNAPSHOT_HEADER_RECORD_TYPE,
+} from "./records.ts";
 import * as store from "./store.ts";
 import { type ConversionTarget, type RecordConverter, readIndexes } from "./target.ts";
 
@@ -28,7 +36,7 @@ const convertConfigEntry: RecordConverter = (record, target) => {
   const { Kind, Name, CreateIndex, ModifyIndex, Hash, ...all } = record.toJson();
   const fields = omitZeroValues(all);
   const rejection = validateConfigEntry(kind, name, fields);
-  if (rejection !== undefined) return target.skip(`(${rejection})`);
+  if (rejection !== undefined) return target.skip("config-entries", `(${rejection})`);
   target.rows.addObject("configEntries", {
     ...buildConfigEntry(kind, name, fields),
     ...readIndexes(record),
@@ -42,13 +50,12 @@ const convertConfigEntry: RecordConverter = (record, target) => {
  * record precedes those of its services and checks.
  */
 const convertRegistration: RecordConverter = (record, target) => {
-  if (record.text("PeerName") !== "") return target.skip("of peer clusters");
+  if (record.text("PeerName") !== "") return target.skip("peering", "of peer clusters");
   const { node, service, checks } = decodeRegistration(record.toJson(), {
     loose: true,
   }).registration;
   const { rows } = target;
-  if (record.struct("Service").structs("Ports").length > 0)
-    target.warn(`Service "${service?.id}" on node "${node.node}" keeps only its default port`);
+  if (service?.kind || service?.connect !== undefined) target.countMeshInstance();
   if (service !== undefined)
     rows.addRow("services", { ...service, ...readIndexes(record.struct("Service")) });
   for (const check of checks)
@@ -85,13 +92,45 @@ const CONVERTERS: ReadonlyMap<string, RecordConverter> = new Map([
   ["ACLBindingRule", acl.convertBindingRule],
 ]);
 
+/**
+ * Records that Consul creates by itself, also in a datacenter that does not use their feature. The
+ * CA and the virtual IPs matter only to mesh instances, which are counted as the loss.
+ */
+const BOOKKEEPING_RECORDS: ReadonlySet<string> = new Set<ConsulRecordName>([
+  "ChunkingState",
+  "ConnectCA",
+  "ConnectCAConfig",
+  "ConnectCAProviderState",
+  "FeatureGate",
+  "FederationState",
+  "FreeVirtualIP",
+  "KindServiceName",
+  "ServiceVirtualIP",
+  "SystemMetadata",
+]);
+
+const UNSUPPORTED_RECORDS: ReadonlyMap<string, LossKind> = new Map<ConsulRecordName, LossKind>([
+  ["Intention", "mesh"],
+  ["Peering", "peering"],
+  ["PeeringSecret", "peering"],
+  ["PeeringTrustBundle", "peering"],
+]);
+
+interface SkippedRecords {
+  /** `undefined` if nothing depends on the records. */
+  readonly kind: LossKind | undefined;
+  readonly count: number;
+}
+
 /** Converts the state of one Consul snapshot to Kvorum's format. */
 export class ConsulStateConverter {
   readonly #rows: SnapshotBuilder;
-  /** The number of skipped records, by type and reason. */
-  readonly #skipped = new Map<string, number>();
-  readonly #warnings: string[] = [];
-  #warningCount = 0;
+  /** Keyed by record type and reason. */
+  readonly #skipped = new Map<string, SkippedRecords>();
+  readonly #warnings: MigrationLoss[] = [];
+  /** The number of warnings beyond `MAX_WARNINGS`. */
+  readonly #unlistedWarnings = new Map<LossKind, number>();
+  #meshInstances = 0;
   #recordCount = 0;
 
   /** `index` is the Raft index of the snapshot, from its `meta.json`. */
@@ -101,9 +140,30 @@ export class ConsulStateConverter {
 
   /** Describes the records that were skipped or that behave differently, one line each. */
   get warnings(): readonly string[] {
-    const skipped = [...this.#skipped].map(([kind, count]) => `Skipped ${count} ${kind}`);
-    const omitted = this.#warningCount - this.#warnings.length;
-    return [...skipped, ...this.#warnings, ...(omitted > 0 ? [`${omitted} more warnings`] : [])];
+    return this.#listFindings().map(({ message }) => message);
+  }
+
+  /** Describes what applications would miss after a restore. */
+  get losses(): readonly MigrationLoss[] {
+    const mesh = `${this.#meshInstances} instance(s) use the service mesh, which Kvorum lacks`;
+    return [
+      ...toLosses("mesh", this.#meshInstances > 0 ? [mesh] : []),
+      ...this.#listFindings().flatMap(({ kind, message }) => (kind ? [{ kind, message }] : [])),
+    ];
+  }
+
+  #listFindings(): readonly { readonly kind: LossKind | undefined; readonly message: string }[] {
+    return [
+      ...[...this.#skipped].map(([noun, { kind, count }]) => ({
+        kind,
+        message: `Skipped ${count} ${noun}`,
+      })),
+      ...this.#warnings,
+      ...[...this.#unlistedWarnings].map(([kind, count]) => ({
+        kind,
+        message: `${count} more warnings`,
+      })),
+    ];
   }
 
   /**
@@ -150,27 +210,36 @@ export class ConsulStateConverter {
     }
     const target = this.#createTarget(type);
     const convert = CONVERTERS.get(type);
-    if (convert === undefined) return target.skip("that Kvorum does not use");
+    if (convert === undefined)
+      return this.#skip(getLossKind(type), `${type} record(s) that Kvorum does not use`);
     // A coordinate record holds a list of items, whereas other records hold a single item.
     for (const item of Array.isArray(value) ? value : [value]) {
       const fields = type === "ConfigEntry" ? unwrapConfigEntry(item) : new GoStructReader(item);
       if (isInDefaultNamespace(type, fields)) convert(fields, target);
-      else target.skip("of other namespaces or partitions");
+      else target.skip("namespaces", "of other namespaces or partitions");
     }
   }
 
   #createTarget(type: string): ConversionTarget {
     return {
       rows: this.#rows,
-      skip: (reason) => {
-        const kind = `${type} record(s) ${reason}`;
-        this.#skipped.set(kind, (this.#skipped.get(kind) ?? 0) + 1);
+      skip: (kind, reason) => this.#skip(kind, `${type} record(s) ${reason}`),
+      warn: (kind, message) => {
+        if (this.#warnings.length < MAX_WARNINGS) this.#warnings.push({ kind, message });
+        else this.#unlistedWarnings.set(kind, (this.#unlistedWarnings.get(kind) ?? 0) + 1);
       },
-      warn: (message) => {
-        if (++this.#warningCount <= MAX_WARNINGS) this.#warnings.push(message);
-      },
+      countMeshInstance: () => this.#meshInstances++,
     };
   }
+
+  #skip(kind: LossKind | undefined, noun: string): void {
+    this.#skipped.set(noun, { kind, count: (this.#skipped.get(noun)?.count ?? 0) + 1 });
+  }
+}
+
+/** Classifies a record type without a converter. An unknown type counts as a loss. */
+function getLossKind(type: string): LossKind | undefined {
+  return BOOKKEEPING_RECORDS.has(type) ? undefined : (UNSUPPORTED_RECORDS.get(type) ?? "other");
 }
 
 /**

@@ -64,7 +64,7 @@ function exportTemplatedPolicies(
   target: ExportTarget,
 ): readonly object[] {
   return templatedPolicies.map(({ templateName, name, datacenters }) => {
-    target.omit("templated policy grant(s), if Consul is older than 1.17");
+    target.omit("newer-fields", "templated policy grant(s), if Consul is older than 1.17");
     const variables = name === "" ? null : { Name: name };
     return { TemplateName: templateName, TemplateVariables: variables, Datacenters: datacenters };
   });

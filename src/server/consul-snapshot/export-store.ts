@@ -30,7 +30,8 @@ const INDEX_NAMES: ReadonlyMap<string, string> = new Map([
 const REGEXP_TOKENS = /\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]|\(\?</gs;
 
 export function exportKey(entry: KvEntry, { records, omit }: ExportTarget): void {
-  if (entry.expiresAfterMs !== undefined) omit("expiry time(s), so these keys stay until deleted");
+  if (entry.expiresAfterMs !== undefined)
+    omit("expiry", "expiry time(s), so these keys stay until deleted");
   records.add("KVS", {
     Key: new RawBytes(entry.key),
     Value: entry.value === "" ? null : new RawBytes(entry.value),
@@ -47,7 +48,7 @@ export function* exportStoreTables(tables: StateTables, target: ExportTarget): G
   const { records, omit } = target;
   yield* exportCatalog(tables, target);
   for (const [, session] of tables.sessions.rows.entries()) {
-    if (session.isLease) omit("session lease(s), so these sessions expire by their TTL");
+    if (session.isLease) omit("expiry", "session lease(s), so these sessions expire by their TTL");
     const ttl = session.ttl || (session.isLease ? `${session.lockDelayNs}ns` : "");
     yield records.add("Session", parseFields(writeSession({ ...session, ttl })));
   }
@@ -81,14 +82,20 @@ function* exportCatalog(tables: StateTables, { records, omit }: ExportTarget): G
     yield records.add("Register", { ...fields, NodeMeta: Meta });
   }
   for (const [, service] of tables.services.rows.entries()) {
-    if (service.ports !== undefined) omit("list(s) of named ports, if Consul is older than 1.22");
-    if (service.socketPath !== undefined) omit("socket path(s), if Consul is older than 1.10");
+    if (service.ports !== undefined)
+      omit("newer-fields", "list(s) of named ports, if Consul is older than 1.22");
+    if (service.socketPath !== undefined)
+      omit("newer-fields", "socket path(s), if Consul is older than 1.10");
     const Service = parseFields(writeService(service, "null"));
     yield records.add("Register", { Node: service.node, SkipNodeUpdate: true, Service });
   }
   for (const [, check] of tables.checks.rows.entries()) {
     const since = NEWER_CHECK_TYPES.get(check.type);
-    if (since) omit(`${check.type} check(s), once a Consul agent older than ${since} takes over`);
+    if (since)
+      omit(
+        "newer-fields",
+        `${check.type} check(s), once a Consul agent older than ${since} takes over`,
+      );
     const fields = parseFields(writeCheck(check, "null"));
     const Definition = convertDurationsToNs(asJsonObject(fields["Definition"]));
     const Check = { ...fields, Definition };
@@ -103,7 +110,8 @@ function* exportCatalog(tables: StateTables, { records, omit }: ExportTarget): G
  * fields of other entries, and a record that Consul cannot decode crashes its leader.
  */
 function exportConfigEntry(row: ConfigEntryRow, { records, omit }: ExportTarget): void {
-  if (row.updatedAt !== 0) return omit(`config entry: ${row.id}. Copy it with consul config write`);
+  if (row.updatedAt !== 0)
+    return omit("config-entries", `config entry: ${row.id}. Copy it with consul config write`);
   // Consul computes the status again. Its binary timestamps did not survive the import.
   const { Status, ...fields } = parseFields(row.fields);
   const indexes = { CreateIndex: row.createIndex, ModifyIndex: row.modifyIndex };

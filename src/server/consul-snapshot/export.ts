@@ -1,4 +1,5 @@
 import { byteStringToBytes, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
+import type { LossKind, MigrationLoss } from "../../model/index.ts";
 import { checkStateFormat, streamArchiveState, writeArchive } from "../snapshot-archive/index.ts";
 import {
   decodeKvRecord,
@@ -10,6 +11,7 @@ import { exportAclTables } from "./export-acl.ts";
 import { exportKey, exportStoreTables } from "./export-store.ts";
 import { ConsulRecordWriter, encodeValues } from "./record-writer.ts";
 import { OBJECT_INDEXES } from "./store.ts";
+import type { ExportTarget } from "./target.ts";
 
 /** Rows to export between two pauses, which takes about two milliseconds. */
 const ROWS_PER_PAUSE = 100;
@@ -22,8 +24,8 @@ const OWN_RECORDS: ReadonlyMap<string, string> = new Map([
 
 export interface ConsulSnapshotExport {
   readonly index: number;
-  /** Describes the data that the archive lacks, one line for each kind. */
-  readonly warnings: readonly string[];
+  /** The data that the archive lacks. */
+  readonly losses: readonly MigrationLoss[];
   /** The keys under a lock delay, which Consul's format cannot carry. */
   readonly delayedKeys: readonly string[];
   readonly chunks: AsyncIterable<Uint8Array>;
@@ -37,9 +39,9 @@ export async function exportConsulSnapshot(
   archive: AsyncIterable<Uint8Array>,
   pause?: () => Promise<void> | undefined,
 ): Promise<ConsulSnapshotExport> {
-  const omitted = new Map<string, number>();
-  const omit = (kind: string, count = 1): void => {
-    if (count > 0) omitted.set(kind, (omitted.get(kind) ?? 0) + count);
+  const omitted = new Map<string, { readonly kind: LossKind; readonly count: number }>();
+  const omit: ExportTarget["omit"] = (kind, noun, count = 1) => {
+    if (count > 0) omitted.set(noun, { kind, count: (omitted.get(noun)?.count ?? 0) + count });
   };
   const delayedKeys: string[] = [];
   let chunks: Uint8Array[] = [];
@@ -49,11 +51,18 @@ export async function exportConsulSnapshot(
       chunks = await exportState(state, omit, delayedKeys, pause);
     else for await (const chunk of state) chunks.push(chunk);
   });
-  omit("running lock delay(s), so these keys can be locked at once", delayedKeys.length);
+  omit(
+    "lock-delays",
+    "running lock delay(s), so these keys can be locked at once",
+    delayedKeys.length,
+  );
   const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
   return {
     index: meta.index,
-    warnings: [...omitted].map(([kind, count]) => `Left out ${count} ${kind}`),
+    losses: [...omitted].map(([noun, { kind, count }]) => ({
+      kind,
+      message: `Left out ${count} ${noun}`,
+    })),
     delayedKeys,
     chunks: writeArchive({ meta, id: meta.id, sizeBytes, chunks, isConsulFormat: true }),
   };
@@ -61,7 +70,7 @@ export async function exportConsulSnapshot(
 
 async function exportState(
   state: AsyncIterable<Uint8Array>,
-  omit: (kind: string, count?: number) => void,
+  omit: ExportTarget["omit"],
   delayedKeys: string[],
   pause?: () => Promise<void> | undefined,
 ): Promise<Uint8Array[]> {
@@ -73,7 +82,7 @@ async function exportState(
   for await (const chunk of state) {
     for (const record of reader.push(chunk)) {
       const ownKind = OWN_RECORDS.get(record.name);
-      if (ownKind !== undefined) omit(ownKind);
+      if (ownKind !== undefined) omit("history", ownKind);
       // Keys are most of a large store and depend on no other record, so they bypass the tables.
       if (record.name === "kv") exportKey(decodeKvRecord(record.body), target);
       if (record.name === "kv" || ownKind !== undefined) loader.skip();
@@ -88,6 +97,6 @@ async function exportState(
   // Every leader creates these defaults. They matter only once there are nodes for workloads.
   if (tables.objects.rows.nodes.size === 0) unlisted.add("clusters").add("networks");
   for (const [table, { size }] of Object.entries(tables.objects.rows))
-    if (!unlisted.has(table)) omit(`object(s) that only Kvorum has: ${table}`, size);
+    if (!unlisted.has(table)) omit("workloads", `object(s) that only Kvorum has: ${table}`, size);
   return [byteStringToBytes(encodeValues({ LastIndex: index }).bytes), ...target.records.flush()];
 }

@@ -35,6 +35,7 @@ export const RECORD_NAMES = {
   38: "PeeringTrustBundle",
   40: "PeeringSecret",
   42: "Resource",
+  45: "FeatureGate",
 } as const;
 export type ConsulRecordName = (typeof RECORD_NAMES)[keyof typeof RECORD_NAMES];
 

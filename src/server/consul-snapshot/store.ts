@@ -38,12 +38,15 @@ export const convertSessionRecord: RecordConverter = (record, { rows }) => {
 export const convertPreparedQuery: RecordConverter = (record, target) => {
   const service = record.struct("Service");
   if (service.text("Peer") !== "" || service.text("SamenessGroup") !== "")
-    return target.skip("for peer clusters");
+    return target.skip("peering", "for peer clusters");
   const failover = service.struct("Failover");
   const targets = failover.structs("Targets");
   const datacenters = targets.map((each) => each.text("Datacenter")).filter((name) => name !== "");
   if (datacenters.length < targets.length)
-    target.warn(`Prepared query ${record.text("ID")} no longer fails over to peer clusters`);
+    target.warn(
+      "peering",
+      `Prepared query ${record.text("ID")} no longer fails over to peer clusters`,
+    );
   const Failover =
     targets.length === 0 ? failover.toJson() : { NearestN: 0, Datacenters: datacenters };
   const json = { ...record.toJson(), Service: { ...service.toJson(), Failover } };

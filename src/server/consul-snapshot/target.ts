@@ -1,3 +1,4 @@
+import type { LossKind } from "../../model/index.ts";
 import type { SnapshotBuilder } from "../state/index.ts";
 import type { GoStructReader } from "./fields.ts";
 import type { ConsulRecordWriter } from "./record-writer.ts";
@@ -9,9 +10,11 @@ export interface ConversionTarget {
    * Reports that the current record is skipped. In the warning, `reason` is appended to the name of
    * the record type.
    */
-  skip(reason: string): void;
+  skip(kind: LossKind, reason: string): void;
   /** Reports that a restored record does not work as it did in Consul. */
-  warn(message: string): void;
+  warn(kind: LossKind, message: string): void;
+  /** Reports a service instance that depends on the service mesh. */
+  countMeshInstance(): void;
 }
 
 /** Converts one record. Throws `KvorumError` or `JsonDecodeError` if it is invalid. */
@@ -33,6 +36,6 @@ export function readIndexes(record: GoStructReader): RaftIndexes {
 /** The destination of exported rows. */
 export interface ExportTarget {
   readonly records: ConsulRecordWriter;
-  /** Reports an item that Consul will lack. In the warning, `kind` follows the number of items. */
-  omit(kind: string): void;
+  /** Reports an item that Consul will lack. In the warning, `noun` follows the number of items. */
+  omit(kind: LossKind, noun: string, count?: number): void;
 }

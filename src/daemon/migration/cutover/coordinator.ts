@@ -2,6 +2,13 @@ import { type Clock, Deadline, sleepUnlessAborted } from "../../../lib/platform/
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import {
+  formatAcceptLossFlag,
+  type LossKind,
+  type MigrationLoss,
+  toLosses,
+} from "../../../model/index.ts";
+import { describeIncompleteCopy, findMissingObjects, subtract } from "./comparison.ts";
 import { findStrayWrites, listDirectWrites } from "./direct-writes.ts";
 import {
   CONFIRMATION_POLL_MS,
@@ -40,7 +47,7 @@ const LOCK_DELAY_POLL_MS = 5_000;
 
 /** What a copy lacks. */
 export interface Omissions {
-  readonly leftOut: readonly string[];
+  readonly losses: readonly MigrationLoss[];
   readonly delayedKeys: readonly string[];
 }
 
@@ -59,8 +66,7 @@ export interface CutoverRequest {
   readonly maxPauseMs: number;
   /** Stops after the trial copy. */
   readonly isDryRun: boolean;
-  /** Accepts the loss of data that cannot move. */
-  readonly isForced: boolean;
+  readonly acceptedLosses: readonly LossKind[];
   /** Aborts when the command exits. */
   readonly signal: AbortSignal;
   readonly report: (line: string) => void;
@@ -118,8 +124,8 @@ export class Coordinator {
     const members = this.#site.listMembers();
     refuseIfAny(findBlockers(members, confirmations, usage));
     this.#acceptLosses([
-      ...(to === "kvorum" ? findStrandedServices(members, usage) : []),
-      ...(await findStrayWrites(this.#site.stores, to)),
+      ...toLosses("server-services", to === "kvorum" ? findStrandedServices(members, usage) : []),
+      ...toLosses("direct-writes", await findStrayWrites(this.#site.stores, to)),
     ]);
     const departed = findDeparted(members, confirmations);
     if (departed.length === 0) return;
@@ -129,10 +135,15 @@ export class Coordinator {
     for (const agent of departed) await this.#source.deleteConfirmation(agent);
   }
 
-  #acceptLosses(losses: readonly string[]): void {
-    const { isForced, report } = this.#request;
-    if (losses.length > 0 && !isForced) refuseIfAny([...losses, "Use -force to accept this."]);
-    for (const loss of losses) report(`Warning: ${loss}`);
+  #acceptLosses(losses: readonly MigrationLoss[]): void {
+    const { acceptedLosses, report } = this.#request;
+    const refused = losses.filter(({ kind }) => !acceptedLosses.includes(kind));
+    if (refused.length > 0)
+      refuseIfAny([
+        ...refused.map(({ message }) => message),
+        `Use -force to accept this. To accept no other loss, add ${formatAcceptLossFlag(refused)} instead.`,
+      ]);
+    for (const { message } of losses) report(`Warning: ${message}`);
   }
 
   /**
@@ -146,17 +157,17 @@ export class Coordinator {
     report(`Making a trial copy from ${STORE_TITLES[this.#from]} to ${STORE_TITLES[to]}...`);
     const startedAt = clock.now();
     const before = await this.#source.listObjects();
-    const { leftOut, delayedKeys, copied } = await this.#copy(record.version);
+    const { losses, delayedKeys, copied } = await this.#copy(record.version);
     if (delayedKeys.length > 0 && startedAt < waitUntil) {
       describeNames("Waiting for lock delays to end", delayedKeys).forEach(report);
       await sleepUnlessAborted(clock, LOCK_DELAY_POLL_MS, signal);
       return this.#rehearse(record, waitUntil);
     }
-    // Clients are still writing, so only objects that have not changed must be in the copy.
-    const after = await this.#source.listObjects();
-    refuseIncompleteCopy(subtract(before, copied.objects).filter((object) => after.has(object)));
+    const missing = findMissingObjects(before, await this.#source.listObjects(), copied.objects);
+    refuseIfAny(describeIncompleteCopy(missing));
     const expectedMs = Math.max(QUIET_PERIOD_MS, clock.now() - startedAt);
-    this.#acceptLosses([...leftOut, ...describeNames("Lock delays would end early", delayedKeys)]);
+    const delays = describeNames("Lock delays would end early", delayedKeys);
+    this.#acceptLosses([...losses, ...toLosses("lock-delays", delays)]);
     this.#dropsLockDelays = delayedKeys.length > 0;
     const sessionLimitMs = getSessionPauseLimitMs(await this.#source.readUsage());
     const limitMs = Math.min(maxPauseMs, sessionLimitMs);
@@ -206,10 +217,10 @@ export class Coordinator {
     report(`${await this.#awaitConfirmations(hold, signal)} agents are holding requests.`);
     const keyIndex = await this.#source.readKeyIndex();
     const quietPeriod = sleepUnlessAborted(this.#site.clock, QUIET_PERIOD_MS, signal);
-    const { leftOut, delayedKeys, original, copied } = await this.#copy(hold.version);
+    const { losses, delayedKeys, original, copied } = await this.#copy(hold.version);
     if (!this.#dropsLockDelays)
       refuseIfAny(describeNames("Repeat the command. A lock delay has begun on", delayedKeys));
-    this.#acceptLosses(leftOut);
+    this.#acceptLosses(losses);
     await quietPeriod;
 
     const objects = await this.#source.listObjects();
@@ -229,7 +240,7 @@ export class Coordinator {
     const missing = subtract(original.objects, copied.objects);
     const isCurrent = (await this.#target.readRecord()).record?.version === hold.version;
     if (!isCurrent || copied.hash !== original.hash) missing.push("keys");
-    refuseIncompleteCopy(missing);
+    refuseIfAny(describeIncompleteCopy(missing));
     report(`Copied and verified ${original.count} keys and ${objects.size} other objects.`);
     return keyIndex;
   }
@@ -301,20 +312,8 @@ async function summarize(store: CutoverStore): Promise<Summary> {
   return { ...keys, objects };
 }
 
-function subtract(all: ReadonlySet<string>, omitted: ReadonlySet<string>): string[] {
-  return [...all].filter((item) => !omitted.has(item));
-}
-
 function refuseIfAny(reasons: readonly string[]): void {
   if (reasons.length > 0) throw new KvorumError("conflict", reasons.join("\n"));
-}
-
-function refuseIncompleteCopy(missing: readonly string[]): void {
-  if (missing.length === 0) return;
-  refuseIfAny([
-    ...describeNames("The copy differs from the original", missing),
-    "If this repeats, the snapshot omits these objects. Delete them, and create them again later.",
-  ]);
 }
 
 function createBusyError(): KvorumError {

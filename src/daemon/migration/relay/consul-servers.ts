@@ -67,7 +67,7 @@ export class ConsulServers implements StoreApi, Disposable {
   }
 }
 
-function toRouteResponse(message: IncomingMessage): RouteResponse {
+export function toRouteResponse(message: IncomingMessage): RouteResponse {
   const { rawHeaders } = message;
   return {
     status: message.statusCode ?? 500,

@@ -138,12 +138,14 @@ export class HttpStore implements CutoverStore {
     });
   }
 
-  async hashKeys(): Promise<{ readonly count: number; readonly hash: string }> {
+  async hashKeys(
+    include?: (entry: JsonObject) => boolean,
+  ): Promise<{ readonly count: number; readonly hash: string }> {
     const hash = createHash("sha256");
     let count = 0;
     await this.#scan("kv/?recurse", (entry) => {
       const { Key, Value, Flags, Session, LockIndex, CreateIndex, ModifyIndex } = entry;
-      if (asString(Key).startsWith(KEY_PREFIX)) return;
+      if (asString(Key).startsWith(KEY_PREFIX) || include?.(entry) === false) return;
       count++;
       const indexes = `${LockIndex} ${CreateIndex} ${ModifyIndex}`;
       hash.update(`${Key} ${Value ?? ""} ${Flags} ${Session ?? ""} ${indexes}\n`);
@@ -229,7 +231,7 @@ export class HttpStore implements CutoverStore {
     return this.#call({ url }, async (response) => {
       // The native parser shortens the pause. It rounds flags above 2^53 alike for both stores.
       for await (const rows of parseArrayInBatches(readChunks(response), JSON.parse)) {
-        for (const row of asJsonObjects(rows)) visit(row);
+        for (const row of asJsonObjects(rows)) if (!belongsToPeer(row)) visit(row);
         await waitForTimeSlice(this.#options.clock);
       }
     });
@@ -265,6 +267,12 @@ export class HttpStore implements CutoverStore {
       throw new KvorumError(code, `${title}'s servers failed on ${path}: ${reason}`);
     }
   }
+}
+
+/** Reports whether a node or a prepared query is one that a copy skips, and counts as a loss. */
+function belongsToPeer({ PeerName, Service }: JsonObject): boolean {
+  const { Peer, SamenessGroup } = asJsonObject(Service);
+  return Boolean(PeerName || Peer || SamenessGroup);
 }
 
 function toItem(name: string, row: JsonObject, mayExpire: boolean, mayChange = false): StoreItem {

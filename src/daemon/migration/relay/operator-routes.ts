@@ -2,6 +2,7 @@ import type { HttpApiRequest, Route, RouteResponse } from "../../../api/consul/i
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { tryParseDurationMs } from "../../../lib/util/duration.ts";
 import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { LOSS_KINDS, parseLossKinds } from "../../../model/index.ts";
 import { Coordinator, type Site } from "../cutover/coordinator.ts";
 import { findStrayWrites } from "../cutover/direct-writes.ts";
 import { DEFAULT_MAX_PAUSE_MS, MAX_PAUSE_MS } from "../cutover/limits.ts";
@@ -42,7 +43,11 @@ function startCutover(site: Site, { query }: HttpApiRequest): RouteResponse {
   const maxPauseMs = tryParseDurationMs(query.get("max-pause") || `${DEFAULT_MAX_PAUSE_MS}ms`) ?? 0;
   if (maxPauseMs <= 0 || maxPauseMs > MAX_PAUSE_MS)
     throw new BadRequestError(`"max-pause" must be a duration of up to ${MAX_PAUSE_MS / 1000}s`);
-  const flags = { isDryRun: query.has("dry-run"), isForced: query.has("force") };
+  const kinds = parseLossKinds(query.get("accept-loss") ?? "");
+  const flags = {
+    isDryRun: query.has("dry-run"),
+    acceptedLosses: query.has("force") ? LOSS_KINDS : kinds,
+  };
   return streamProgress((report, signal) =>
     new Coordinator(site, { to, maxPauseMs, ...flags, report, signal }).run(),
   );

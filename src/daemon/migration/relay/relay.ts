@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { Readable } from "node:stream";
 import type { TlsClientOptions } from "../../../api/client/index.ts";
 import { createRouteCaller, type Route, type RouteContext } from "../../../api/consul/index.ts";
 import { type GossipService, KVORUM_ROLE_TAG } from "../../../cluster/gossip/index.ts";
@@ -8,7 +7,7 @@ import { assert, crashOnBug } from "../../../lib/util/assert.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { RpcBackend } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import type { Omissions, Site } from "../cutover/coordinator.ts";
+import type { Site } from "../cutover/coordinator.ts";
 import { Participant } from "../cutover/participant.ts";
 import type { SiteMember } from "../cutover/preflight.ts";
 import {
@@ -18,6 +17,7 @@ import {
   type StoreName,
 } from "../cutover/store.ts";
 import { ConsulServers } from "./consul-servers.ts";
+import { copyStore } from "./copy-store.ts";
 import { createGatedBackend } from "./gated-backend.ts";
 import { createGatedRoutes } from "./gated-routes.ts";
 import { HttpStore, parseRecord } from "./http-store.ts";
@@ -25,8 +25,6 @@ import { createOperatorRoutes } from "./operator-routes.ts";
 import type { StoreApi } from "./store-api.ts";
 
 const RECORD_FILE = "migration-record.json";
-/** Matches the warnings about records that Consul creates by itself, and whose loss is harmless. */
-const CONSUL_BOOKKEEPING = /^Skipped \d+ (ChunkingState|FederationState|SystemMetadata) /;
 
 export interface RelayOptions {
   readonly config: RuntimeConfig;
@@ -115,25 +113,6 @@ export class Relay {
       kvorum: new HttpStore({ ...common, title: STORE_TITLES.kvorum, api: { send } }),
     };
   }
-}
-
-async function copyStore(
-  { consul, kvorum }: Readonly<Record<StoreName, HttpStore>>,
-  to: StoreName,
-  pause: () => Promise<void>,
-): Promise<Omissions> {
-  const snapshots = await import("../../../server/consul-snapshot/index.ts");
-  if (to === "kvorum") {
-    const archive = await consul.saveSnapshot();
-    const freedKeys = await snapshots.listFreedKeys(Readable.from(archive), pause);
-    const delayedKeys = await consul.filterDelayedKeys(freedKeys);
-    const skipped = await kvorum.restoreSnapshot(Readable.from(archive));
-    return { leftOut: skipped.filter((line) => !CONSUL_BOOKKEEPING.test(line)), delayedKeys };
-  }
-  const archive = Readable.from(await kvorum.saveSnapshot());
-  const { chunks, warnings, delayedKeys } = await snapshots.exportConsulSnapshot(archive, pause);
-  await consul.restoreSnapshot(chunks);
-  return { leftOut: warnings, delayedKeys };
 }
 
 function listSiteMembers(lan: GossipService): readonly SiteMember[] {

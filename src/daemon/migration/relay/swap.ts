@@ -13,16 +13,18 @@ export interface SwapOptions {
   readonly config: RuntimeConfig;
   readonly platform: Platform;
   readonly tls: TlsClientOptions;
+  /** Rejects if the agent could not start on this host. */
+  readonly checkHost: () => Promise<void>;
   /** Called when the operator may stop Consul. */
   readonly onReady: () => void;
 }
 
 /**
- * Waits while another agent listens on this agent's gossip port. Rejects with code `config` if this
- * agent could not relay, so that the operator finds out while Consul is still running.
+ * Waits while another agent listens on this agent's gossip port. Rejects if this agent could not
+ * start or relay, so that the operator finds out while Consul is still running.
  */
 export async function waitForConsulToStop(options: SwapOptions): Promise<void> {
-  const { config, platform, onReady } = options;
+  const { config, platform, checkHost, onReady } = options;
   const address = config.gossip.lan?.bind ?? "";
   for (let isFirst = true; ; isFirst = false) {
     // An idle connection closes at the moment that Consul exits, or when Consul times it out.
@@ -33,7 +35,11 @@ export async function waitForConsulToStop(options: SwapOptions): Promise<void> {
       .catch(ignoreOperationalError);
     if (connection === undefined) return;
     try {
-      if (isFirst) await checkServers(options).then(onReady);
+      if (isFirst) {
+        await checkHost();
+        await checkServers(options);
+        onReady();
+      }
       await closed;
     } finally {
       connection.destroy();

@@ -42,14 +42,9 @@ export async function importConsulDirectory(options: TransferOptions): Promise<v
   const { files } = platform;
   const logger = platform.log.logger.named("migration");
   await using _lock = await openDataDirectory(options);
-  const importedHash = (await files.read(join(directory, IMPORT_HASH_FILE)))?.toString();
-  // The operator may delete Consul's directory after the migration.
-  if (importedHash !== undefined && (await files.list(consulDirectory)).length === 0) return;
-  const source = await readConsulFiles(files, consulDirectory);
-  // The first line keeps the file from being empty, which would mean that an export has run.
-  const hashes = ["imported", ...hashItems(source)];
-  if (hashes.join("\n") === importedHash) return;
-  await checkSameNode(options);
+  const pending = await readPendingImport(options);
+  if (pending === undefined) return;
+  const { source, hashes, importedHash } = pending;
   const found = decodeRegistrations(source, Math.floor(platform.clock.wall()));
   for (const file of found.damaged) logger.warn("Ignoring a damaged file of Consul", { file });
   const common = new Map([...source].filter(([path]) => COMMON_FILES.includes(path)));
@@ -74,6 +69,36 @@ export async function importConsulDirectory(options: TransferOptions): Promise<v
   await mapConcurrently(changed, WRITE_CONCURRENCY, importItem);
   await writeFile(files, directory, [IMPORT_HASH_FILE, Buffer.from(hashes.join("\n"))]);
   logger.info("Imported Consul's data directory", { path: consulDirectory, files: source.size });
+}
+
+/** Rejects if an import would fail. It imports nothing, so Consul may still be running. */
+export async function rehearseImport(options: TransferOptions): Promise<void> {
+  const { platform, directory } = options;
+  await platform.files.makeDirectory(directory);
+  await using _lock = await platform.files.lock(directory);
+  await readPendingImport(options);
+}
+
+interface PendingImport {
+  readonly source: AgentFiles;
+  readonly hashes: readonly string[];
+  readonly importedHash: string | undefined;
+}
+
+/** Reads and validates Consul's state. Returns `undefined` if there is nothing to import. */
+async function readPendingImport(options: TransferOptions): Promise<PendingImport | undefined> {
+  const { platform, directory, consulDirectory } = options;
+  const { files } = platform;
+  const importedHash = (await files.read(join(directory, IMPORT_HASH_FILE)))?.toString();
+  // The operator may delete Consul's directory after the migration.
+  if (importedHash !== undefined && (await files.list(consulDirectory)).length === 0)
+    return undefined;
+  const source = await readConsulFiles(files, consulDirectory);
+  // The first line keeps the file from being empty, which would mean that an export has run.
+  const hashes = ["imported", ...hashItems(source)];
+  if (hashes.join("\n") === importedHash) return undefined;
+  await checkSameNode(options);
+  return { source, hashes, importedHash };
 }
 
 /**

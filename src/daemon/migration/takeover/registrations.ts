@@ -58,7 +58,10 @@ export function decodeRegistrations(files: AgentFiles, at: number): Registration
 }
 
 function addService({ services }: Registrations, stored: JsonObject, at: number): void {
-  const { Service, CreateIndex, ModifyIndex, ...fields } = asJsonObject(stored["Service"]);
+  // Only the mesh routes by locality, and the conversion of a snapshot drops it too.
+  const { Service, CreateIndex, ModifyIndex, Locality, ...fields } = asJsonObject(
+    stored["Service"],
+  );
   const proxy = fields["Kind"] && fields["Proxy"];
   const definition = decodeServiceDefinition(
     omitUnset({ ...fields, Name: Service, Token: stored["Token"], Proxy: proxy }),

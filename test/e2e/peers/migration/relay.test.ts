@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { after, describe, it } from "node:test";
 import { inNamespace } from "../../../support/in-namespace.ts";
 import { PROGRAM } from "../../../support/programs.ts";
@@ -37,6 +38,8 @@ inNamespace(
         tolerateSlowRestarts(site);
         server.configure("more", {
           verify_incoming_https: true,
+          // This is the default since Consul 1.14.
+          connect: { enabled: true },
           acl: { tokens: { default: ROOT_TOKEN } },
         });
         client.configure("more", { disable_remote_exec: false });
@@ -45,6 +48,20 @@ inNamespace(
         await kvorum.exited;
         assert.match(kvorum.log(), /Permission denied. Check migration.consul_servers/);
         assert.match((await client.run(PROGRAM, CUTOVER)).stderr, /does not run Kvorum/);
+      });
+
+      step("reports a file that it cannot import while Consul is still running", async () => {
+        const file = `${client.consulDataDir}/checks/${"a".repeat(64)}`;
+        mkdirSync(`${client.consulDataDir}/checks`, { recursive: true });
+        writeFileSync(
+          file,
+          JSON.stringify({ Check: { CheckID: "c" }, ChkType: { OSService: "cron" } }),
+        );
+        const kvorum = guide.startKvorum(client);
+        await kvorum.exited;
+        assert.match(kvorum.log(), /Cannot import Consul's file.*OSService/);
+        assert.doesNotMatch(kvorum.log(), /Waiting for Consul/);
+        rmSync(file);
       });
 
       step("refuses to relay with auto_encrypt", async () => {
@@ -120,6 +137,24 @@ inNamespace(
           await server.put("kv/direct", count++);
         assert.match(result.stderr, /Changed: key direct\n.*Consul is the active store/);
         assert.equal(result.status, 1);
+      });
+
+      step("refuses and accepts the same losses in the check and in the cutover", async () => {
+        const body = JSON.stringify({ SourceName: "a", DestinationName: "b", Action: "deny" });
+        const created = await server.api.json("POST", "/v1/connect/intentions", { body });
+        for (const command of [
+          "migrate check -max-pause=5m",
+          `${CUTOVER} -dry-run -max-pause=5m`,
+        ]) {
+          const { status, stdout, stderr } = await spare.run(
+            PROGRAM,
+            `${command} -accept-loss=peering`,
+          );
+          assert.match(stdout + stderr, /Skipped 1 Intention .*\n.* -accept-loss=mesh\s/);
+          assert.notEqual(status, 0);
+          await spare.output(PROGRAM, `${command} -accept-loss=mesh`);
+        }
+        await server.api.json("DELETE", `/v1/connect/intentions/${(created as { ID: string }).ID}`);
       });
 
       step("releases a held write if the command or its agent is killed", async () => {

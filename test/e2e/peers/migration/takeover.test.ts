@@ -133,6 +133,7 @@ async function exchangeStores(site: Site): Promise<void> {
   for (let turn = 0; turn < 2 * ROUNDS; turn++) {
     const [from, to] = turn % 2 === 0 ? [consul, kvorum] : [kvorum, consul];
     await changeRandomly(from, SEED + turn, 60);
+    if (from === consul) await consul.output(PROGRAM, "migrate check -accept-loss=mesh");
     const expected = await readStore(from);
     await copyStore(from, to);
     assert.deepEqual(await readStore(to), expected);

@@ -72,7 +72,7 @@ export class CutoverWorld {
   failedRequests = 0;
   /** The time that the next copy spends between saving and restoring. */
   nextCopyMs = 0;
-  leftOut: readonly string[] = [];
+  losses: Omissions["losses"] = [];
   /** When the lock delay of the key `lock` ends. */
   lockDelayEndsAt = 0;
   /** Called before and after each operation of the protocol. */
@@ -196,7 +196,7 @@ export class CutoverWorld {
       to,
       maxPauseMs: DEFAULT_MAX_PAUSE_MS,
       isDryRun: false,
-      isForced: false,
+      acceptedLosses: [],
       signal: new AbortController().signal,
       report: () => undefined,
       ...request,
@@ -270,7 +270,7 @@ export class CutoverWorld {
       store.notify();
       this.onRestored();
     });
-    return { leftOut: this.leftOut, delayedKeys };
+    return { losses: this.losses, delayedKeys };
   }
 
   async #runClient(process: Process, { gate }: Participant): Promise<void> {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { StoreName } from "../../../../src/daemon/migration/cutover/store.ts";
 import { getErrorMessage } from "../../../../src/lib/util/errors.ts";
+import { LOSS_KINDS, toLosses } from "../../../../src/model/index.ts";
 import { CutoverWorld } from "./cutover-world.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
@@ -178,9 +179,21 @@ describe("a simulated cutover", () => {
     world.stores.consul.put("late");
     assert.match(await world.cutOver("consul"), /written directly.*: key late/);
     world.stores.consul.content.keys.delete("late");
-    world.leftOut = ["2 workloads"];
+    world.losses = toLosses("workloads", ["2 workloads"]);
     assert.match(await world.cutOver("consul"), /2 workloads\nUse -force/);
-    assert.equal(await world.cutOver("consul", { isForced: true }), "");
+    assert.equal(await world.cutOver("consul", { acceptedLosses: LOSS_KINDS }), "");
+  });
+
+  it("accepts only the named kinds of loss, also if another appears after the trial copy", async () => {
+    const world = await createWorld();
+    const mesh = toLosses("mesh", ["a proxy"]);
+    world.losses = mesh;
+    const report = (line: string): void => {
+      if (line.startsWith("Expected")) world.losses = [...mesh, ...toLosses("peering", ["a peer"])];
+    };
+    const refusal = await world.cutOver("kvorum", { acceptedLosses: ["mesh"], report });
+    assert.match(refusal, /^a peer\n.* -accept-loss=peering .*\n.*aborted/);
+    assert.equal(await world.cutOver("kvorum", { acceptedLosses: ["mesh", "peering"] }), "");
   });
 
   it("reports a deletion on the retired store, but not one on the active store", async () => {
@@ -203,7 +216,7 @@ describe("a simulated cutover", () => {
   it("waits for a running lock delay, even with -force", async () => {
     const world = await createWorld();
     world.lockDelayEndsAt = world.now + 15_000;
-    const { result } = world.command("a", "kvorum", { isForced: true });
+    const { result } = world.command("a", "kvorum", { acceptedLosses: LOSS_KINDS });
     await world.runUntil("the delay ends", () => world.now >= world.lockDelayEndsAt);
     assert.equal(world.active, "consul");
     await world.runUntil("the command succeeds", () => result() === "");
@@ -212,14 +225,17 @@ describe("a simulated cutover", () => {
   it("aborts if a lock delay begins after the trial copy, even with -force", async () => {
     const world = await createWorld();
     world.onRestored = () => (world.lockDelayEndsAt = Infinity);
-    assert.match(await world.cutOver("kvorum", { isForced: true }), /begun on: lock\n.*aborted/);
+    assert.match(
+      await world.cutOver("kvorum", { acceptedLosses: LOSS_KINDS }),
+      /begun on: lock\n.*aborted/,
+    );
   });
 
   it("needs -force if some lock delay is always running", async () => {
     const world = await createWorld();
     world.lockDelayEndsAt = Infinity;
     assert.match(await world.cutOver("kvorum"), /would end early: lock\nUse -force/);
-    assert.equal(await world.cutOver("kvorum", { isForced: true }), "");
+    assert.equal(await world.cutOver("kvorum", { acceptedLosses: LOSS_KINDS }), "");
   });
 
   for (const to of ["kvorum", "consul"] as const)
@@ -231,7 +247,10 @@ describe("a simulated cutover", () => {
       await world.runUntil("the snapshot is saved", () => world.nextCopyMs === 0);
       world.freeze("c", 30_000);
       world.members.pop();
-      assert.match(await world.cutOver(to, { isForced: true }), /its key: .*agents.c.copier$/);
+      assert.match(
+        await world.cutOver(to, { acceptedLosses: LOSS_KINDS }),
+        /its key: .*agents.c.copier$/,
+      );
       await world.runUntil("the copy ends", () => frozen.result() !== undefined);
       world.kill("c");
       world.stores[world.active].content.confirmations.delete("c/copier");

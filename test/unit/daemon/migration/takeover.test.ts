@@ -90,6 +90,15 @@ describe("taking over Consul's data directory", () => {
     await assert.rejects(host.start(), /checks\/b+.*OSService/);
   });
 
+  it("imports a service that has a locality", async (t) => {
+    const host = await createHost(t);
+    const Locality = { Region: "eu", Zone: "a" };
+    host.write(`services/${FIRST}`, {
+      Service: { ID: "db", Service: "db", PeerName: "", Locality },
+    });
+    assert.deepEqual(await host.start(), ["db"]);
+  });
+
   it("refuses a missing directory and that of another node", async (t) => {
     const host = await createHost(t);
     rmSync(host.consulDirectory, { recursive: true });

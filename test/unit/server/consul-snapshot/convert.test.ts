@@ -10,19 +10,11 @@ import { ConsulStateConverter } from "../../../../src/server/consul-snapshot/ind
 import { streamArchiveState } from "../../../../src/server/snapshot-archive/index.ts";
 import { StateStore } from "../../../../src/server/state/index.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
+import { encodeState } from "./records.ts";
 
 const packr = new Packr({ useRecords: false });
 const INDEXES = { CreateIndex: 5, ModifyIndex: 7 };
 const NODE = { Node: "n1", Address: "10.0.0.1", ...INDEXES };
-
-/** Encodes records as Consul's `state.bin`. */
-function encodeState(records: readonly (readonly [type: number, value: unknown])[]): Buffer {
-  const body = records.flatMap(([type, value]) => [
-    Buffer.of(type),
-    Buffer.from(packr.pack(value)),
-  ]);
-  return Buffer.concat([packr.pack({ LastIndex: 50 }), ...body]);
-}
 
 async function readFixtureState(name: string): Promise<Buffer> {
   const url = new URL(`../../../fixtures/consul-snapshots/${name}.snap`, import.meta.url);
@@ -111,6 +103,22 @@ describe("converting a Consul snapshot", () => {
       "Skipped 1 KVS record(s) of other namespaces or partitions",
       "Skipped 2 Unknown(99) record(s) that Kvorum does not use",
     ]);
+  });
+
+  it("keeps the named ports of a service without a warning", async () => {
+    const Ports = [
+      { Name: "http", Port: 80, Default: true },
+      { Name: "admin", Port: 81 },
+    ];
+    const Service = { ID: "web", Service: "web", Ports, ...INDEXES };
+    const { state, warnings } = await restore(
+      encodeState([
+        [0, NODE],
+        [0, { ...NODE, Service }],
+      ]),
+    );
+    const [service] = state.tables.services.rows.valuesUnder("");
+    assert.deepEqual([service?.ports?.map(({ port }) => port), warnings], [[80, 81], []]);
   });
 
   it("keeps templated policies, their binding rules and expiration times", async () => {

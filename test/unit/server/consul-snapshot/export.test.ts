@@ -22,7 +22,7 @@ async function copyThroughConsulFormat(store: StateStore) {
     configurationIndex: index,
   };
   const archive = writeArchive({ meta, id: "1", sizeBytes: state.length, chunks: [state] });
-  const { chunks, warnings } = await exportConsulSnapshot(archive);
+  const { chunks, losses } = await exportConsulSnapshot(archive);
   const converted: Uint8Array[] = [];
   const header = await streamArchiveState(chunks, async (records) => {
     for await (const chunk of new ConsulStateConverter(index).convert(records))
@@ -31,7 +31,7 @@ async function copyThroughConsulFormat(store: StateStore) {
   assert.equal(header.stateFormat, undefined);
   const copy = new StateStore({ pause: async () => {} });
   await copy.restore(async () => converted.shift() ?? Buffer.of(), { index });
-  return { tables: copy.tables, warnings };
+  return { tables: copy.tables, warnings: losses.map(({ message }) => message) };
 }
 
 describe("exporting a snapshot for Consul", () => {

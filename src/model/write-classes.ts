@@ -1,10 +1,10 @@
 /** The writes of each class. The manual's table is generated from this and `UPKEEP_PURPOSES`. */
 export const WRITE_CLASSES = {
   neutral: {
-    title: "No growth",
+    title: "No or bounded growth",
     outcome: "Passes",
     writes:
-      "Deletes, writes that leave the data no larger, failed conditions, status from agents and controllers, gossip members, notifications, scaling or suspending a workload, replacing a task with one of about its size",
+      "Deletes, writes that leave the data no larger, and failed conditions. Also small additions to what exists: status from agents and controllers, gossip members, notifications, scaling or suspending a workload, replacing a task with one of about its size",
   },
   data: {
     title: "New data",

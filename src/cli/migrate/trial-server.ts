@@ -48,16 +48,17 @@ export async function startTrialServer(scope: Scope, signal: AbortSignal): Promi
     node_name: name,
     data_dir: directory,
     bind_addr: "127.0.0.1",
-    addresses: { http: address },
     ports: { dns: -1, serf_wan: -1 },
     acl: { enabled: true, default_policy: "deny", tokens: { initial_management: token } },
   };
   const file = join(directory, "settings.json");
   await platform.files.replace(file, Buffer.from(JSON.stringify(settings)));
   const flags = new Map([["config-file", [file]]]);
+  const config = await loadConfig({ flags, files: localConfigFileSystem, host: localHostInfo });
   const { state } = scope.use(
     await startServerAgent({
-      config: await loadConfig({ flags, files: localConfigFileSystem, host: localHostInfo }),
+      // The setting `addresses.http` would split the path at spaces.
+      config: { ...config, http: { ...config.http, listen: [address] } },
       platform: { ...platform, network: NO_NETWORK },
       openStorage: (options) => openNodeStorage({ ...options, directory: "" }),
     }),

@@ -149,6 +149,16 @@ describe("the restart grace period", () => {
 });
 
 describe("a longer heartbeat period", () => {
+  it("also applies to a stopped agent whose grace period is shorter", async () => {
+    await using swarm = await startCluster({ ...GRACE, Dispatcher: { HeartbeatPeriod: 8e9 } });
+    await announceStop(swarm);
+    swarm.setMemberStatus("n1", "failed");
+    await swarm.run(7_000);
+    assert.deepEqual(swarm.running("web"), ["1@n1"]);
+    await swarm.run(4_000);
+    assert.deepEqual(swarm.running("web"), ["1@n2"]);
+  });
+
   it("delays the failover of an unresponsive node, which receives no new tasks during the delay", async () => {
     await using swarm = await startCluster({ Dispatcher: { HeartbeatPeriod: 7e9 } });
     swarm.setMemberStatus("n1", "failed");

@@ -204,6 +204,20 @@ describe("affinity rules", () => {
     assert.deepEqual(listNodes(swarm, "db"), Array(60).fill(listNodes(swarm, "web")[0]));
   });
 
+  it("leave a running task in place when the task that it has affinity for is gone", async () => {
+    await using swarm = createSwarm(2);
+    swarm.addService("db", { TaskTemplate: template({ Labels: { app: "db" } }) });
+    swarm.addService("web", withRule("web", "db", { Effect: "attract" }));
+    await swarm.run(500);
+    const { id } = swarm.tasks("web")[0] ?? assert.fail();
+    swarm.removeService("db");
+    await swarm.run(2_000);
+    assert.deepEqual(
+      swarm.tasks("web").map((task) => [task.id, task.status.state]),
+      [[id, "running"]],
+    );
+  });
+
   it("take priority over spreading but never exclude a node when they are preferred rather than required", async () => {
     await using swarm = createSwarm(2);
     swarm.addService("db", { TaskTemplate: template({ Labels: { app: "db" } }) });

@@ -139,6 +139,12 @@ describe("translation", () => {
     );
   });
 
+  it("defaults to always restarting and to stop-first for a stack", async () => {
+    const { TaskTemplate, UpdateConfig } = getSpec(await readStack(app("ports: ['80:80']")));
+    assert.equal(TaskTemplate.RestartPolicy?.Condition ?? "any", "any");
+    assert.equal(UpdateConfig?.Order ?? "stop-first", "stop-first");
+  });
+
   it("expands templates for a stack but not for a Compose project, and warns about the difference", async () => {
     const file = app("hostname: '{{.Node.Hostname}}'");
     assert.equal(getContainer(await readCompose(file)).Expansion, "none");

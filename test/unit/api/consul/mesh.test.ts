@@ -66,6 +66,20 @@ describe("service mesh stubs", () => {
     });
   }
 
+  it("denies every connection if ACLs are enabled", async () => {
+    await using secured = await startHttpServer({
+      ...testOptions(new ScriptedBackend(), { accessControl: true }),
+      listenAddresses: ["127.0.0.1:0"],
+    });
+    const send = async (method: string, path: string): Promise<string> =>
+      (await fetch(`http://${secured.addresses[0]}/v1/${path}`, { method })).text();
+    assert.match(await send("POST", "agent/connect/authorize"), /"Authorized":false/);
+    assert.match(
+      await send("GET", "connect/intentions/check?source=a&destination=b"),
+      /"Allowed":false/,
+    );
+  });
+
   for (const request of ["POST connect/intentions", "PUT connect/intentions/x"]) {
     it(`rejects ${request}`, async () => {
       const [method = "", path = ""] = request.split(" ");

@@ -56,6 +56,20 @@ describe("a Kubernetes workload with the name of another front end's service", (
     assert.equal(other.at("message"), 'deployments.apps "other" not found');
   });
 
+  it("does not see Swarm's secrets in a list", async () => {
+    assert.equal(
+      await sendToSwarm("POST", "/secrets/create", { Name: "theirs", Data: "YQ==" }),
+      201,
+    );
+    await api.create("/api/v1/namespaces/default/secrets", { metadata: { name: "ours" } });
+    const { at } = await api.send("GET", "/api/v1/secrets");
+    const items = at("items") as { metadata: { name: string } }[];
+    assert.deepEqual(
+      items.map(({ metadata }) => metadata.name),
+      ["ours"],
+    );
+  });
+
   it("is created with a warning that names the owner", async () => {
     await createService("taken");
     const { warnings } = await api.create(DEPLOYMENTS, buildDeployment("taken"));

@@ -26,3 +26,16 @@ describe("a new task's warm-up period", () => {
       ]);
     });
 });
+
+it("ignores the usage of a task that has never been ready", async () => {
+  await using swarm = createSwarm(1, { ready: () => false });
+  swarm.addService("web");
+  await swarm.run(1_000);
+  const { serviceId, status } = swarm.tasks("web")[0] ?? assert.fail();
+  const usage = { getTaskUsage: () => buildSample(1) };
+  const later = swarm.clock.wall() + 600_000;
+  assert.equal(status.state, "running");
+  assert.deepEqual(collectTaskObservations(swarm.view, usage, serviceId, later), [
+    { state: "starting" },
+  ]);
+});

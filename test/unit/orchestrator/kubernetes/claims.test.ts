@@ -140,6 +140,16 @@ describe("binding a claim", () => {
     );
   });
 
+  it("mounts a hostPath volume as a bind, whose files the engine does not delete", async () => {
+    await using swarm = await KubeSwarm.start();
+    applyVolume(swarm, "a", { persistentVolumeReclaimPolicy: "Delete" });
+    applyClaim(swarm, "one");
+    applyPod(swarm, "first", "one");
+    await swarm.run(600);
+    const mounts = [...swarm.view.volumes.entries()].map(([, { spec }]) => spec.Driver?.Options);
+    assert.deepEqual(mounts, [{ type: "none", o: "bind", device: "/a" }]);
+  });
+
   it("lets pods on several nodes share an NFS volume", async () => {
     await using swarm = await KubeSwarm.start();
     const nfs = { server: "files.test", path: "/srv", readOnly: true };

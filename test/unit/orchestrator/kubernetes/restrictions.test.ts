@@ -158,6 +158,21 @@ describe("the restrictions of a namespace [slow]", () => {
     }
   });
 
+  it("count the ReplicaSet of a Deployment, but do not refuse it", async () => {
+    await using swarm = await start();
+    swarm.apply(
+      "ResourceQuota",
+      "q",
+      { spec: { hard: { "count/replicasets.apps": "0" } } },
+      ENFORCED,
+    );
+    await deploy(swarm, {});
+    assert.equal(countReady(swarm), 1);
+    assert.deepEqual(swarm.get("ResourceQuota", "q")?.status?.used, {
+      "count/replicasets.apps": "1",
+    });
+  });
+
   it("count the claims of a StatefulSet", async () => {
     await using swarm = await start();
     swarm.apply("ResourceQuota", "q", { spec: { hard: { "requests.storage": "3Gi" } } }, ENFORCED);
@@ -216,7 +231,8 @@ it("routes to listed pods, and to other addresses only with host access [slow]",
   swarm.apply("Service", "web", { spec: { ports: [{ port: 80 }] } });
   await deploy(swarm, {});
   const own = getPod(swarm).status?.podIP;
-  const addresses = [own, "192.0.2.1", "127.0.0.1", "x -j ACCEPT"].map((ip) => ({ ip }));
+  const unroutable = ["127.0.0.1", "169.254.1.1", "10.96.0.9", "x -j ACCEPT"];
+  const addresses = [own, "192.0.2.1", ...unroutable].map((ip) => ({ ip }));
   const subsets = [{ addresses, notReadyAddresses: [{ ip: "192.0.2.2" }], ports: [{ port: 81 }] }];
   const annotations = { "kvorum.io/any-address": "true" };
   swarm.apply("Endpoints", "web", { subsets }, { annotations, generation: undefined });

@@ -22,7 +22,7 @@ export type * from "./kv.ts";
 export * from "./limits.ts";
 export { RPC_TIMEOUT_MS, readOptionsSchema, writeOptionsSchema } from "./method.ts";
 export * from "./methods.ts";
-export * from "./migration-losses.ts";
+export * from "./migration/losses.ts";
 export * from "./node-checks.ts";
 export * from "./notifications.ts";
 export * from "./operator.ts";

@@ -1,4 +1,4 @@
-import { BadRequestError } from "../lib/util/errors.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
 
 /** The kinds of data that a move between Consul and Kvorum can lose. */
 export const LOSS_KINDS = [

@@ -195,6 +195,14 @@ const nodeReport = record<NodeReport>({
     record({ count: finiteNumberSchema, name: stringSchema, text: stringSchema }),
   ),
   inventory: optional(volumeInventorySchema),
+  volumeRequest: optional(
+    record({
+      action: oneOf("create", "use"),
+      taskId: stringSchema,
+      localName: stringSchema,
+      imagePath: optional(stringSchema),
+    }),
+  ),
   volumeSizes: optional(list(record({ localName: stringSchema, bytes: finiteNumberSchema }))),
   // The schema accepts any string as the task state, because the handler validates it.
   statuses: list(

@@ -637,6 +637,8 @@ export const RECOGNIZED_SENTENCES = {
     text: "waiting for the removed service {service} to stop using {volume}",
     wait: "brief",
   },
+  "data-not-shared":
+    "service {service} writes to the same data; remove one of the two, or deploy a file that defines both",
   "volumes-split": "its volumes are on different nodes: {first} and {second}",
   "own-volumes-on-node": "its volumes are on node {node}",
   "volume-moved": "volume {volume} is now on node {node}",

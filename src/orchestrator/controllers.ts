@@ -9,11 +9,7 @@ import {
 import { isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { untilAborted } from "../lib/util/steps.ts";
-import {
-  generateSwarmId,
-  VOLUME_TRACKING_LOG_VERSION,
-  type WorkloadChange,
-} from "../model/workload/index.ts";
+import { generateSwarmId, type WorkloadChange } from "../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { spawnOnWallClock } from "./clock-restart.ts";
@@ -186,10 +182,7 @@ export class ControllerManager {
     // Write node and network changes first, so that services are planned against the updated state.
     if (changes.length > 0) return changes;
     const now = clock.wall();
-    const volumeChanges = yield* planner.volumes(
-      now,
-      this.#context.logVersion() >= VOLUME_TRACKING_LOG_VERSION,
-    );
+    const volumeChanges = yield* planner.volumes(now, this.#context.logVersion());
     if (volumeChanges.length > 0) return volumeChanges;
     this.#ids.beginBatch();
     while (changes.length < MAX_PLAN_CHANGES) {

@@ -24,7 +24,7 @@ import { NetworkAttachmentManager } from "./attachments.ts";
 import { Autoscaler } from "./autoscale/autoscaler.ts";
 import { bootstrapSwarm, type ClusterOptions } from "./bootstrap.ts";
 import { watchCaRotation } from "./ca-rotation.ts";
-import { handleControlRequest } from "./control/index.ts";
+import { handleControlRequest, judgeVolumeRequest } from "./control/index.ts";
 import { ControllerManager } from "./controllers.ts";
 import { DeliveryBroker } from "./delivery-broker.ts";
 import { type ControlRunner, createDispatcher, type EngineAdapterFactory } from "./dispatch.ts";
@@ -65,12 +65,15 @@ const loadRegistry = () => import("./kubernetes/registry/index.ts");
 /** Answers the questions in a node's report. */
 async function answerReport(
   context: OrchestratorContext,
-  { inventory, unhealthyTask, images }: NodeReport,
+  { nodeId, inventory, volumeRequest, unhealthyTask, images }: NodeReport,
 ): Promise<NodeReportResult> {
   const search = images && findUnusedImages(context.view(), images);
   return {
     known: true,
     ...(inventory && { hasInventory: true }),
+    ...(volumeRequest && {
+      volumeVerdict: await judgeVolumeRequest(context, nodeId, volumeRequest),
+    }),
     ...(unhealthyTask && { verdict: judgeUnhealthyTask(context.view(), unhealthyTask) }),
     ...(search && { unusedImages: await new TimeSlicer(context.platform.clock).drive(search) }),
   };

@@ -195,6 +195,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       node,
       sharedNetworks: options.sharedNetworks,
       onExit: (taskId) => noteContainerExit(tasks, taskId),
+      sendVolumeRequest: (volumeRequest) => port.report({ nodeId, statuses: [], volumeRequest }),
       judgeUnhealthy: async (unhealthyTask) =>
         (await port.report({ nodeId, statuses: [], unhealthyTask })).verdict ?? "replace",
     });

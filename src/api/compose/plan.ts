@@ -7,6 +7,7 @@ import {
   type ApplyRequest,
   type ControlFailure,
   findDeliveredFiles,
+  findNewlySharedData,
   getServiceView,
   getVolumeLocalName,
   isMountExempt,
@@ -162,12 +163,22 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
     .filter((spec) => defined.has(spec.Name) && !spec.Suspended)
     .filter((spec) => !services.some(({ Name }) => Name === spec.Name));
   warnAboutUnpairedSidecars(services, untouched, diagnostics);
+  const getsSecondWriter = (name: string): boolean => {
+    const orphan = rows.get(name);
+    return services.some(
+      (spec) => orphan && findNewlySharedData(spec, rows.get(spec.Name), orphan),
+    );
+  };
   const request = {
     namespace: project.name,
     owner: getProjectOwner(project.name),
     ...toSpecs(workload),
     services: services.map((spec) => dropUnstartedDependencies(spec, workload, current)),
     volumes: [...volumes.values()],
+    // Older servers reject this field, so it is sent only where it matters.
+    ...(!ignoresOrphans &&
+      !options.removesOrphans &&
+      omitEmpty({ orphans: orphans.filter(getsSecondWriter) })),
     remove: options.removesOrphans
       ? orphans.map((name) => ({ kind: "service" as const, name }))
       : [],

@@ -35,6 +35,11 @@ export interface ApplyRequest {
   readonly services?: readonly ServiceSpec[];
   readonly routes?: readonly RouteSpec[];
   readonly remove?: readonly ObjectRemovalRequest[];
+  /**
+   * The names of services that the owner's files no longer define. The request fails if it would
+   * add a second writer to their data.
+   */
+  readonly orphans?: readonly string[];
   /** If one of these services has been changed or removed since its version, the request fails. */
   readonly expectedVersions?: readonly Omit<VersionedSpec, "spec">[];
   /** Validates the request and returns the plan without writing anything. */

@@ -11,6 +11,7 @@ import type {
   VolumeInventory,
   VolumeRow,
 } from "./rows.ts";
+import type { VolumeRequest, VolumeVerdict } from "./volume-records.ts";
 
 /** A cluster-level Docker Engine API request, which an agent forwards to the leader. */
 export interface EngineRequest {
@@ -155,6 +156,7 @@ export interface NodeReport {
   /** The ID of a Compose task that has turned unhealthy, for which the node needs a verdict. */
   readonly unhealthyTask?: string | undefined;
   readonly inventory?: VolumeInventory | undefined;
+  readonly volumeRequest?: VolumeRequest | undefined;
   readonly volumeSizes?:
     | readonly { readonly localName: string; readonly bytes: number }[]
     | undefined;
@@ -183,6 +185,8 @@ export interface NodeReportResult {
   readonly unusedImages?: readonly string[];
   /** True if the reported inventory is stored. Older leaders ignore it. */
   readonly hasInventory?: boolean;
+  /** The answer to `volumeRequest`. Older leaders omit it, and record a volume after its use. */
+  readonly volumeVerdict?: VolumeVerdict;
 }
 
 /**

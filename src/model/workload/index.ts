@@ -49,6 +49,7 @@ export * from "./run-state.ts";
 export { applyRequestSchema } from "./schemas/objects.ts";
 export { serviceSpecSchema } from "./schemas/service.ts";
 export * from "./service-options.ts";
+export * from "./shared-data.ts";
 export * from "./slot-storage.ts";
 export type * from "./spec.ts";
 export * from "./stale-nodes.ts";
@@ -64,5 +65,6 @@ export {
   type VolumeStorage,
 } from "./view/storage.ts";
 export * from "./view/task.ts";
+export * from "./volume-records.ts";
 export * from "./volume-transfers.ts";
 export * from "./volumes.ts";

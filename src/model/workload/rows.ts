@@ -247,10 +247,12 @@ export interface ServiceRow extends Row {
   /** The `specIndex` of the version whose canary update was promoted to a full rollout. */
   readonly promotedIndex?: number;
   /**
-   * Volume bindings by slot number. They are retained on scale-down, so that a recreated slot runs
-   * on the node that has its data.
+   * The node of each slot, by slot number, including slots that were scaled down. The planner copies
+   * it from the volume that lists the slot. It decides placement only if no volume does.
    */
   readonly volumeBindings?: Readonly<Record<string, VolumeBinding>>;
+  /** The IDs of services that write to the same data. No task is placed while one of them exists. */
+  readonly yieldsTo?: readonly string[];
   /** For a Compose service, the paths at which its image has declared volumes. */
   readonly imageVolumes?: readonly string[];
   /** Docker's names for the anonymous volumes that were taken over, by `getAnonymousVolumeName`. */
@@ -612,6 +614,13 @@ export interface VolumeRow extends Row {
    * data. With `removable`, no service refers to the volume, so a user may delete it in the engine.
    */
   readonly data?: "required" | "removable";
+  /**
+   * The slots that mount the volume by its local name and have used it, as `SERVICE.NUMBER`. They
+   * run where the volume is, even after their service is recreated or restored.
+   */
+  readonly slots?: readonly string[];
+  /** The name of the claim that had this data until a restore removed the claim. */
+  readonly previousClaim?: string;
   /**
    * How many times the volume has changed nodes. It orders the copies that nodes report. An unbound
    * volume has it, even if it is 0, only if it has had a node.

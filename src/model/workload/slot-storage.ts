@@ -43,6 +43,10 @@ const SYSTEM_PATH =
 
 const NO_STORAGE: readonly SlotStorage[] = [];
 
+export function isSystemPath(normalizedPath: string): boolean {
+  return SYSTEM_PATH.test(normalizedPath);
+}
+
 /** Reports whether a task belongs to a Compose project. The tasks of a stack do not. */
 export function isComposeTask({ serviceLabels }: Pick<TaskRow, "serviceLabels">): boolean {
   return serviceLabels[STACK_SERVICE_LABEL] !== undefined;
@@ -109,7 +113,7 @@ export function listSlotStorageTemplates(
     if (one.kind === "anonymous") return [{ ...toAnonymous(mount.Target ?? ""), mount }];
     if (one.kind !== "writable-bind") return [];
     const localName = normalizeMountPath(one.hostPath);
-    return SYSTEM_PATH.test(localName) ? [] : [{ kind: "bind", localName, mount }];
+    return isSystemPath(localName) ? [] : [{ kind: "bind", localName, mount }];
   });
   const declared = listUncoveredTargets(task.spec, isCompose ? (service.imageVolumes ?? []) : [])
     .filter((Target) => !isMountExempt(Labels, { Target }))

@@ -18,12 +18,12 @@ import {
   getBackupDueTime,
   getVolumeLocalName,
   hasBackupLabels,
+  isAbsentFromNode,
   isEngineManagedVolume,
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { VolumeBackupSummary } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { isAbsentFromNode } from "../plan/index.ts";
 
 /** A backup counts as missed this long after its time, or when the next one is due. */
 const MAX_BACKUP_DELAY_MS = 3_600_000;

@@ -54,7 +54,7 @@ export {
 export { haveSamePlacement, haveSameWorkload, isScaling } from "./updates/spec-changes.ts";
 export { TaskSpecMatcher } from "./updates/spec-matcher.ts";
 export { isUpdatePausedByUser } from "./updates/update-status.ts";
-export { isAbsentFromNode } from "./volumes/volume-inventories.ts";
+export { buildSlotRecord } from "./volumes/volume-records.ts";
 export {
   findSlotVolumeNode,
   hasLocalData,

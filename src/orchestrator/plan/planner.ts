@@ -10,6 +10,8 @@ import {
   type ServiceRow,
   type ServiceView,
   type TaskRow,
+  VOLUME_RECORD_LOG_VERSION,
+  VOLUME_TRACKING_LOG_VERSION,
   type VolumeRow,
   type WorkloadChange,
 } from "../../model/workload/index.ts";
@@ -178,6 +180,7 @@ export class Planner {
         for (const task of view.tasksOfService(key))
           this.#planState.volumes.checkedTasks.delete(task);
       this.#planState.putService(key, after);
+      if (after === undefined) woken.add(this.#waiting);
       setMembership(this.#global, key, after !== undefined && getServiceView(after.spec).isGlobal);
       setMembership(this.#balanced, key, after !== undefined && isBalanced(after));
       yield;
@@ -295,7 +298,7 @@ export class Planner {
   }
 
   get tracksVolumes(): boolean {
-    return this.#planState.volumes.isTracking;
+    return this.#planState.volumes.recordsSlots;
   }
 
   get addresses(): NetworkAllocator {
@@ -326,17 +329,20 @@ export class Planner {
 
   /**
    * Returns the changes that follow volumes to the nodes that replace theirs. Call this before
-   * planning services. `isTracking` says whether the servers support a row for every volume.
+   * planning services.
    */
-  *volumes(now: number, isTracking: boolean): Generator<void, readonly WorkloadChange[]> {
+  *volumes(now: number, logVersion: number): Generator<void, readonly WorkloadChange[]> {
     const { volumes } = this.#planState;
     const view = this.#view;
-    if (view === undefined || !isTracking) return [];
-    for (const [id] of volumes.isTracking ? [] : view.services.entries()) {
+    if (view === undefined || logVersion < VOLUME_TRACKING_LOG_VERSION) return [];
+    const recordsSlots = logVersion >= VOLUME_RECORD_LOG_VERSION;
+    const isUpgraded = !volumes.isTracking || recordsSlots !== volumes.recordsSlots;
+    for (const [id] of isUpgraded ? view.services.entries() : []) {
       this.#queue.add(id);
       yield;
     }
     volumes.isTracking = true;
+    volumes.recordsSlots = recordsSlots;
     if (!this.#needsUpkeep) return [];
     this.#needsUpkeep = !(yield* planVolumeUpkeep(this.#planState, { now, index: view.index }));
     return volumes.takeChanges();

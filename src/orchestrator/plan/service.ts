@@ -54,8 +54,8 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
   const { isJob, isSuspended } = draft.view;
   recordImageVolumes(draft);
   adoptTaskVolumes(draft);
-  const hasNewBindings = yield* recordVolumeBindings(draft);
   const hasNewVolumes = yield* recordVolumes(draft);
+  const hasNewBindings = yield* recordVolumeBindings(draft);
   planEndpoint(draft);
   if (draft.view.holdsReleasedTask) return yield* planReleasedTask(draft);
   holdUpdateWithoutRoom(draft);

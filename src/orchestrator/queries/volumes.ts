@@ -3,6 +3,7 @@ import {
   describeVolumeOwner,
   getVolumeDisplayName,
   getVolumeLocalName,
+  isAbsentFromNode,
   isTransferActive,
   isVolumeHeld,
   type NodeReport,
@@ -15,7 +16,6 @@ import {
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { getNodeHostname, iterateServiceVolumes, listRows } from "../control/index.ts";
 import { isDataMissing } from "../control/volumes/references.ts";
-import { isAbsentFromNode } from "../plan/index.ts";
 
 /** The sizes that the nodes have last reported. They are not replicated. */
 export class VolumeSizeCache {
@@ -50,6 +50,9 @@ export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeLi
   const volumes: VolumeDetails[] = [];
   const managedByNode = new SetMap<string, string>();
   for (const [, row] of view.volumes.entries()) {
+    yield;
+    // The data of a claim that a restore has removed is listed as unmanaged for as long as it exists.
+    if (row.previousClaim !== undefined && getState(view, row, false, now) !== "missing") continue;
     const localName = getVolumeLocalName(row);
     for (const place of [row.binding, ...(row.staleCopies ?? [])])
       if (place !== undefined) managedByNode.add(place.nodeId, localName);
@@ -82,7 +85,6 @@ export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeLi
       const copyState = copy.removing || row.removing ? "removing" : "stale";
       volumes.push({ ...common, ...describePlace(copy), state: copyState, services: [], ...age });
     }
-    yield;
   }
   const nodes = listRows(view.nodes);
   for (const node of nodes) {

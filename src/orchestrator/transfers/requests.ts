@@ -6,6 +6,7 @@ import {
   getActiveBackupJob,
   getVolumeDisplayName,
   getVolumeLocalName,
+  isAbsentFromNode,
   isEngineManagedVolume,
   isHeldAfterFailedRestore,
   type NodeRow,
@@ -32,7 +33,7 @@ import {
   findVolumeCopy,
   listVolumeServices,
 } from "../control/volumes/references.ts";
-import { isAbsentFromNode, omitStoreMetadata, RelocationChecker } from "../plan/index.ts";
+import { omitStoreMetadata, RelocationChecker } from "../plan/index.ts";
 import { listVolumeGroups, type VolumeGroup } from "./groups.ts";
 import { drainNode } from "./steps.ts";
 import { chooseTarget, explainUnavailableNode, explainUnsuitableTarget } from "./targets.ts";

@@ -2,6 +2,7 @@ import {
   getServiceView,
   getVolumeDisplayName,
   getVolumeLocalName,
+  isAbsentFromNode,
   isSameMachine,
   isTransferActive,
   type NodeRow,
@@ -11,7 +12,7 @@ import {
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createPreconditionError } from "../control/errors.ts";
 import { getNodeHostname } from "../control/index.ts";
-import { compilePlacement, isAbsentFromNode, RelocationChecker } from "../plan/index.ts";
+import { compilePlacement, RelocationChecker } from "../plan/index.ts";
 import type { VolumeGroup } from "./groups.ts";
 
 /** Returns why a node cannot take part in a transfer, or `undefined` if it can. */

@@ -32,8 +32,12 @@ export function* describeRestoreLosses(
   for (const [id, row] of before.volumes.entries()) {
     yield;
     const { binding, removing } = row;
-    if (binding === undefined || removing === true || after.volumes.get(id)?.binding) continue;
-    const namesakes = after.volumesOfLocalName(getVolumeLocalName(row));
+    if (binding === undefined || removing === true || row.previousClaim !== undefined) continue;
+    const kept = after.volumes.get(id);
+    if (kept?.binding && kept.previousClaim === undefined) continue;
+    const namesakes = after
+      .volumesOfLocalName(getVolumeLocalName(row))
+      .filter((one) => one.previousClaim === undefined);
     if (namesakes.some((one) => one.binding?.nodeId === binding.nodeId)) continue;
     const isSuccessor = namesakes.some((one) => one.binding?.hostname === binding.hostname);
     const names = isSuccessor ? substituted : forgotten;

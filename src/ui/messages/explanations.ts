@@ -1160,6 +1160,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "ожидает, пока удалённый сервис {service} освободит {volume}",
     zh: "等待已移除的服务 {service} 停止使用 {volume}",
   },
+  "data-not-shared": {
+    ru: "сервис {service} пишет в те же данные; удалите один из двух или разверните файл, в котором описаны оба",
+    zh: "服务 {service} 写入相同的数据；请移除其中一个，或部署同时定义两者的文件",
+  },
   "volumes-split": {
     ru: "её тома на разных узлах: {first} и {second}",
     zh: "其卷位于不同节点：{first} 和 {second}",

@@ -295,7 +295,7 @@ describe("a restore of an older snapshot", () => {
     swarm.restartControllers();
     const [stopped, forgotten] = runToEnd(describeRestoreLosses(before, swarm.view));
     assert.match(stopped ?? "", /StatefulSet default\/set \(from 2 replicas to 1\), db$/);
-    assert.match(forgotten ?? "", /data on h\d, default\/data-set-1 on h\d\./);
+    assert.match(forgotten ?? "", /snapshot: default\/data-set-1 on h\d\./);
     await swarm.run(500);
     swarm.apply("StatefulSet", "set", buildStatefulSet(2));
     await deploy(swarm, SHOP);
@@ -375,7 +375,7 @@ describe("a restore of an older snapshot", () => {
     await deploy(swarm, options);
     swarm.restore(snapshot);
     await swarm.run(500);
-    assert.deepEqual(swarm.ls(), ["data h1 unmanaged"]);
+    assert.deepEqual(swarm.ls(), ["data h1 unused"]);
   });
 });
 

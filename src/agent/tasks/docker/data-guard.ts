@@ -11,9 +11,11 @@ import {
   getTaskView,
   getVolumeDisplayName,
   getVolumeLocalName,
+  getVolumeSlot,
+  isBackupLabel,
   isEngineManagedVolume,
   isMountExempt,
-  type Labels,
+  isRequiredAfterUse,
   listUncoveredTargets,
   type Mount,
   normalizeMountPath,
@@ -23,7 +25,18 @@ import { TaskError } from "../errors.ts";
 import type { TaskAssignment } from "../interfaces.ts";
 import { getObjectField } from "./container-state.ts";
 import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
+import { createMissingDataError, VolumeGrants, type VolumeRequestSender } from "./volume-grants.ts";
 import type { VolumeInventoryReporter } from "./volume-inventory.ts";
+
+interface ResolvedMount {
+  /** The mount, with the slot's own volume in place of an anonymous one. */
+  readonly mount: Mount;
+  readonly localName: string;
+  readonly row: VolumeRow | undefined;
+  /** Whether later tasks need the data, so that it must have a record. */
+  readonly isPinned: boolean;
+  readonly imagePath?: string | undefined;
+}
 
 /**
  * Makes sure that a container starts with its data. The engine creates a missing volume or
@@ -32,10 +45,16 @@ import type { VolumeInventoryReporter } from "./volume-inventory.ts";
 export class VolumeDataGuard {
   readonly #engine: DockerClient;
   readonly #inventory: Pick<VolumeInventoryReporter, "refresh">;
+  readonly #grants: VolumeGrants;
 
-  constructor(engine: DockerClient, inventory: Pick<VolumeInventoryReporter, "refresh">) {
+  constructor(
+    engine: DockerClient,
+    inventory: Pick<VolumeInventoryReporter, "refresh">,
+    send: VolumeRequestSender,
+  ) {
     this.#engine = engine;
     this.#inventory = inventory;
+    this.#grants = new VolumeGrants(send);
   }
 
   /** Rejects with `TaskError` if one of a task's volume objects is stale or missing on this node. */
@@ -46,40 +65,55 @@ export class VolumeDataGuard {
     }
   }
 
+  /** Runs `create` for a task volume. One that has a record must be missing, and needs a grant. */
+  async createTaskVolume(
+    work: TaskAssignment,
+    localName: string,
+    create: () => Promise<unknown>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const row = findRow(work, localName);
+    if (row === undefined || !isEngineManagedVolume(row)) await create();
+    else if (await this.#isMissing(localName)) {
+      await this.#grants.create({ taskId: work.task.id, localName }, signal, create);
+      await this.#inventory.refresh();
+    }
+  }
+
   /**
    * Checks a container's mounts, and creates its new volumes with labels. Returns the spec to
    * create the container with. Templates in `spec` must already be expanded.
    */
-  async prepare(work: TaskAssignment, spec: ContainerSpec): Promise<ContainerSpec> {
-    const { task } = work;
+  async prepare(
+    work: TaskAssignment,
+    spec: ContainerSpec,
+    signal: AbortSignal,
+  ): Promise<ContainerSpec> {
     const mounts: Mount[] = [];
     let hasCreated = false;
-    const imageMounts = await this.#listImageVolumes(work, spec);
-    for (const mount of [...(spec.Mounts ?? []), ...imageMounts]) {
-      const isKept =
-        task.keepsAnonymousVolumes === true &&
-        mount.Type === "volume" &&
-        !mount.Source &&
-        !isMountExempt(task.serviceLabels, mount);
-      const ownName = getAnonymousVolumeName(task, mount.Target ?? "");
-      const Source = isKept ? (task.adoptedVolumes?.[ownName] ?? ownName) : mount.Source;
-      const row = findRow(work, mount.Type === "bind" ? normalizeMountPath(Source ?? "") : Source);
+    for (const resolved of await this.#resolveMounts(work, spec)) {
+      const { mount, row } = resolved;
       const isData = mount.Type === "volume" || (mount.Type === "bind" && !mount.ReadOnly);
       if (row !== undefined && isData) await this.#check(work, row);
-      if (mount.Type === "volume" && Source) {
-        const labels = imageMounts.includes(mount)
-          ? { [ENGINE_VOLUME_LABELS.target]: mount.Target ?? "" }
-          : {};
-        if (await this.#create(work, { ...mount, Source }, row, labels)) hasCreated = true;
-      }
-      if (isKept) mounts.push({ ...mount, Source: Source ?? "" });
-      else if (mount.BindOptions?.CreateMountpoint && row?.data === "required")
+      if (mount.Type === "volume" && mount.Source && (await this.#create(work, resolved, signal)))
+        hasCreated = true;
+      if (mount.BindOptions?.CreateMountpoint && row?.data === "required")
         mounts.push({ ...mount, BindOptions: { ...mount.BindOptions, CreateMountpoint: false } });
       else mounts.push(mount);
     }
     // The planner must know of an image's volume before the task can end and be replaced.
     if (hasCreated) await this.#inventory.refresh();
     return mounts.length === 0 ? spec : { ...spec, Mounts: mounts };
+  }
+
+  /**
+   * Resolves once the records of a container's volumes say that they have its data. Call this before
+   * every start. Only a first use needs the servers.
+   */
+  async recordUse(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
+    for (const { row, localName, imagePath, isPinned } of await this.#resolveMounts(work, spec))
+      if (isPinned && !(row && isUseRecorded(work, row)))
+        await this.#grants.use({ taskId: work.task.id, localName, imagePath }, signal);
   }
 
   /** Throws an error that makes the task wait if `error` is about a directory that had its data. */
@@ -106,14 +140,18 @@ export class VolumeDataGuard {
       );
     if (row.data !== "required" || !isEngineManagedVolume(row)) return;
     if (await this.#isMissing(getVolumeLocalName(row)))
-      throw new TaskError(
-        joinExplanations([
-          explain("data-missing-here", { volume: name }),
-          explain("fix-missing-data", {
-            command: `kvorum volume adopt --empty ${formatVolumeReference(row)}`,
-          }),
-        ]),
-      );
+      throw createMissingDataError(name, formatVolumeReference(row));
+  }
+
+  async #resolveMounts(
+    work: TaskAssignment,
+    spec: ContainerSpec,
+  ): Promise<readonly ResolvedMount[]> {
+    const imageMounts = await this.#listImageVolumes(work, spec);
+    return [
+      ...(spec.Mounts ?? []).map((mount) => resolveMount(work, mount)),
+      ...imageMounts.map((mount) => ({ ...resolveMount(work, mount), imagePath: mount.Target })),
+    ];
   }
 
   /** Returns anonymous mounts for the volumes that the main container's image declares. */
@@ -134,25 +172,29 @@ export class VolumeDataGuard {
   /** Creates a volume of the `local` driver unless it exists. Returns whether it did. */
   async #create(
     { task }: TaskAssignment,
-    { Source: Name = "", VolumeOptions = {} }: Mount,
-    row: VolumeRow | undefined,
-    extraLabels: Labels,
+    { mount, localName, row, imagePath, isPinned }: ResolvedMount,
+    signal: AbortSignal,
   ): Promise<boolean> {
+    const { VolumeOptions = {} } = mount;
     const { Name: Driver, Options: DriverOpts = {} } = VolumeOptions.DriverConfig ?? {};
-    if ((Driver || "local") !== "local" || !(await this.#isMissing(Name))) return false;
+    if ((Driver || "local") !== "local" || !(await this.#isMissing(localName))) return false;
     const Labels = {
       ...VolumeOptions.Labels,
       [ENGINE_VOLUME_LABELS.owner]: `service ${task.serviceName}`,
       ...(row && buildEngineVolumeLabels(row)),
       [ENGINE_VOLUME_LABELS.service]: task.serviceName,
       [ENGINE_VOLUME_LABELS.slot]: String(task.slot),
-      ...extraLabels,
+      ...(imagePath && { [ENGINE_VOLUME_LABELS.target]: imagePath }),
     };
-    const body = { Name, Labels, Driver: "local", DriverOpts };
-    const create = { method: "POST", path: "/volumes/create", body };
+    const body = { Name: localName, Labels, Driver: "local", DriverOpts };
+    const call = { method: "POST", path: "/volumes/create", body };
     // If the engine refuses the volume, creating the container reports it in Swarm's words.
     const ignoredStatuses = [400, 403, 404, 409, 500];
-    const created = await wrapDockerErrors(() => this.#engine.request(create), { ignoredStatuses });
+    const create = () => wrapDockerErrors(() => this.#engine.request(call), { ignoredStatuses });
+    // The data of a volume with a device outlives the volume.
+    const needsGrant = isPinned && DriverOpts["device"] === undefined;
+    const subject = { taskId: task.id, localName, imagePath };
+    const created = await (needsGrant ? this.#grants.create(subject, signal, create) : create());
     return created !== undefined;
   }
 
@@ -160,6 +202,43 @@ export class VolumeDataGuard {
     const path = `/volumes/${encodeURIComponent(name)}`;
     return (await this.#engine.call({ method: "GET", path })).status === 404;
   }
+}
+
+function resolveMount(work: TaskAssignment, given: Mount): ResolvedMount {
+  const { task } = work;
+  const isExempt = isMountExempt(task.serviceLabels, given);
+  const isKept =
+    task.keepsAnonymousVolumes === true && given.Type === "volume" && !given.Source && !isExempt;
+  const ownName = getAnonymousVolumeName(task, given.Target ?? "");
+  const mount = isKept ? { ...given, Source: task.adoptedVolumes?.[ownName] ?? ownName } : given;
+  const localName = getLocalName(work, mount);
+  const row = findRow(work, localName);
+  const isAttached = task.volumes?.some(({ volumeId }) => volumeId === row?.id) === true;
+  const isNamed = getTaskView(task.spec).storage.some(
+    (one) =>
+      one.kind === "local" &&
+      one.mount.Target === mount.Target &&
+      !isMountExempt(task.serviceLabels, one.mount),
+  );
+  const isBackedUp = Object.keys(mount.VolumeOptions?.Labels ?? {}).some(isBackupLabel);
+  const isRequired = row ? isRequiredAfterUse(row, task) : task.slot !== 0 || isBackedUp;
+  return { mount, localName, row, isPinned: isRequired && (isKept || isAttached || isNamed) };
+}
+
+function getLocalName({ task, assigned }: TaskAssignment, { Type, Source = "" }: Mount): string {
+  if (Type === "bind") return normalizeMountPath(Source);
+  if (Type !== "task") return Source;
+  const { volumeId } = task.volumes?.find(({ name }) => name === Source) ?? {};
+  const row = assigned.volumes?.find(({ id }) => id === volumeId);
+  return row === undefined ? "" : getVolumeLocalName(row);
+}
+
+function isUseRecorded({ task }: TaskAssignment, row: VolumeRow): boolean {
+  if (row.data !== "required" || row.binding?.nodeId !== task.nodeId) return false;
+  const isDeclared = task.volumes?.some(({ name, volumeId }) => name && volumeId === row.id);
+  const slot = isDeclared ? undefined : getVolumeSlot(task);
+  // Records list no slots while the cluster has an older server.
+  return slot === undefined || (row.slots?.includes(slot) ?? true);
 }
 
 /** Returns the volume object whose data, or stale copy, has this name on the task's node. */

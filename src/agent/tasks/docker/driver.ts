@@ -57,13 +57,14 @@ import { ContainerCommandRunner } from "./exec.ts";
 import type { StartingContainer } from "./hook-container.ts";
 import { buildHostsFile, HOSTS_PATH, needsHostsFile } from "./hosts-file.ts";
 import { ImagePuller, type ImagePullerOptions } from "./images.ts";
+import { createContainerOnData } from "./implicit-volumes.ts";
 import { LogConfigBuilder } from "./log-config.ts";
 import { streamContainerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
 import { ContainerMountBuilder, type ContainerMountBuilderOptions } from "./mounts.ts";
 import { getDockerContainerName, getSandboxName } from "./names.ts";
 import { DockerNetworkManager, type DockerNetworkManagerOptions } from "./networks.ts";
-import { createContainer, inspectContainer, removeContainer } from "./operations.ts";
+import { inspectContainer, removeContainer } from "./operations.ts";
 import type { OrphanedContainerCleaner } from "./orphan-cleaner.ts";
 import { listRegistryAuths } from "./registry-auth.ts";
 import {
@@ -83,6 +84,7 @@ import { SidecarCoordinator } from "./shared-network.ts";
 import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./task-file-writer.ts";
 import { DockerSandboxDriver, needsSandboxContainer } from "./task-sandbox.ts";
 import { UnhealthyReview } from "./unhealthy-review.ts";
+import type { VolumeRequestSender } from "./volume-grants.ts";
 import type { VolumeInventoryReporter } from "./volume-inventory.ts";
 import type { VolumeKeeper } from "./volume-keeper.ts";
 import type { VolumePermissionOptions } from "./volume-permissions.ts";
@@ -106,6 +108,7 @@ export interface DockerTaskDriverOptions
   readonly beforeStart?:
     | ((work: TaskAssignment, container: StartingContainer, signal: AbortSignal) => Promise<void>)
     | undefined;
+  readonly sendVolumeRequest: VolumeRequestSender;
   node(): Promise<NodeDescription>;
   judgeUnhealthy(taskId: string): Promise<UnhealthyVerdict>;
 }
@@ -142,7 +145,7 @@ export class DockerTaskDriver implements TaskDriver {
     this.#images = new ImagePuller(options);
     this.#logConfig = new LogConfigBuilder(options);
     this.#networks = new DockerNetworkManager(scope, options);
-    this.#guard = new VolumeDataGuard(engine, options.inventory);
+    this.#guard = new VolumeDataGuard(engine, options.inventory, options.sendVolumeRequest);
     this.#volumes = new DockerVolumeManager({ ...options, watch: this.#watch, guard: this.#guard });
     this.#mounts = new ContainerMountBuilder(options);
     this.#commands = new ContainerCommandRunner(engine);
@@ -217,6 +220,7 @@ export class DockerTaskDriver implements TaskDriver {
       if (this.#sidecars.isGatewayClosed(work.task))
         throw new TaskError(explain("network-owner-ended"));
       const expansion = expandTemplates(work, await this.#options.node());
+      await this.#guard.recordUse(work, expansion.spec, signal);
       await this.#writePayloads(work, expansion);
       const start = (target: string): Promise<void> =>
         this.#mounts.start(work, expansion.spec, () =>
@@ -454,7 +458,7 @@ export class DockerTaskDriver implements TaskDriver {
     const logConfig = await this.#logConfig.build(work.task.spec.LogDriver, given.Image ?? "");
     const joinsSandbox = work.run !== undefined && needsSandboxContainer(work.task);
     const attachments = joinsSandbox ? undefined : await this.#networks.attach(work);
-    const spec = await this.#guard.prepare(work, given);
+    const spec = await this.#guard.prepare(work, given, signal);
     await this.sandboxes.holdVolumes(work, spec, signal);
     const redirected = (await this.#options.deliveries?.redirectMounts(spec)) ?? spec;
     const mounts = await this.#mounts.prepare(work, redirected);
@@ -475,7 +479,7 @@ export class DockerTaskDriver implements TaskDriver {
         logConfig,
         networkContainer,
       });
-      const isNew = await createContainer(this.#engine, {
+      const isNew = await createContainerOnData(this.#engine, work, {
         name,
         body: image === undefined ? config : { ...config, Image: image },
         platform: spec.Platform,

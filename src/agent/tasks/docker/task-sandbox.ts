@@ -14,10 +14,11 @@ import type { SandboxDriver, TaskAssignment, TaskSandbox } from "../interfaces.t
 import type { TaskFileStore } from "../task-files.ts";
 import { buildTaskSandboxConfig } from "./container.ts";
 import { wrapDockerErrors } from "./errors.ts";
+import { createContainerOnData } from "./implicit-volumes.ts";
 import { type ContainerMountBuilder, mountToJson } from "./mounts.ts";
 import { getSandboxName } from "./names.ts";
 import type { ContainerNetworkConfig, DockerNetworkManager } from "./networks.ts";
-import { createContainer, inspectContainer, removeContainer } from "./operations.ts";
+import { inspectContainer, removeContainer } from "./operations.ts";
 import { buildBaseSandboxConfig, ensureSandboxImage } from "./sandboxes.ts";
 import { VOLUMES_DIRECTORY } from "./volume-access.ts";
 import { setVolumePermissions, type VolumePermissionOptions } from "./volume-permissions.ts";
@@ -104,7 +105,7 @@ export class DockerSandboxDriver implements SandboxDriver {
     await removeLeftovers();
     if (engine.isPodman) await this.#end(name);
     await removeContainer(engine, name);
-    const taskVolumes = await volumes.create(work);
+    const taskVolumes = await volumes.create(work, signal);
     await this.#create(work, { taskVolumes, attachments: await networks.attach(work), signal });
     const start = { method: "POST", path: `/containers/${name}/start`, signal };
     await wrapDockerErrors(() => engine.request(start), {
@@ -172,7 +173,12 @@ export class DockerSandboxDriver implements SandboxDriver {
       attachments,
     });
     const { endpoints } = attachments;
-    await createContainer(engine, { name: getSandboxName(task), body, endpoints, signal });
+    await createContainerOnData(engine, work, {
+      name: getSandboxName(task),
+      body,
+      endpoints,
+      signal,
+    });
   }
 }
 

@@ -175,7 +175,8 @@ export function isVolumeKeeper(container: JsonObject): boolean {
 }
 
 function isNeededOnNode(row: VolumeRow, nodeId: string): boolean {
-  const isReleased = row.removing === true || row.data === "removable";
+  const isReleased =
+    row.removing === true || row.data === "removable" || row.previousClaim !== undefined;
   return row.binding?.nodeId === nodeId && !isReleased && isEngineManagedVolume(row);
 }
 

@@ -95,15 +95,16 @@ export class DockerVolumeManager {
   }
 
   /** Creates the task's volumes that do not exist, and returns the names of all of them. */
-  async create(work: TaskAssignment): Promise<readonly string[]> {
+  async create(work: TaskAssignment, signal: AbortSignal): Promise<readonly string[]> {
     await this.#options.guard.checkVolumes(work);
     const settings = listEngineVolumes(work.task.spec).map((volume) =>
       getVolumeSettings(work, volume),
     );
-    for (const body of settings)
-      await wrapDockerErrors(() =>
-        this.#engine.request({ method: "POST", path: "/volumes/create", body }),
-      );
+    for (const body of settings) {
+      const call = { method: "POST", path: "/volumes/create", body };
+      const create = () => wrapDockerErrors(() => this.#engine.request(call));
+      await this.#options.guard.createTaskVolume(work, body.Name, create, signal);
+    }
     return settings.map(({ Name }) => Name);
   }
 

@@ -145,6 +145,7 @@ export const applyRequestSchema = rejectUnknownFields(
         }),
       ),
     ),
+    orphans: optional(list(stringSchema)),
     expectedVersions: optional(list(record({ id: stringSchema, version: uint64NumberSchema }))),
     dryRun: optionalBooleanSchema,
   }),

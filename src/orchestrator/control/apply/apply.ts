@@ -43,6 +43,7 @@ import {
   type ObjectApplyOutcome,
 } from "./objects.ts";
 import { applyService, checkAppliedServices } from "./services.ts";
+import { separateOrphanedWriters } from "./shared-volumes.ts";
 
 const SUCCESSORS_LOG_VERSION = 9;
 
@@ -135,6 +136,7 @@ export function* applyWorkload(
   yield* applyAll("route", request.routes, applyRoute);
   yield* removeAll("network", "secret", "config", "volume");
   yield* checkAppliedServices(tx, objects);
+  yield* separateOrphanedWriters(tx, request);
   const results = yield* warnAboutAmbiguousAliases(tx.view, objects);
   const hideNewId = (object: AppliedObject): AppliedObject =>
     object.action === "create" || object.action === "replace" ? { ...object, id: "" } : object;
@@ -151,6 +153,7 @@ function checkRequest(request: ApplyRequest): void {
       (request[`${kind}s`] ?? []).map(({ Name }) => ({ kind, name: Name })),
     ),
     ...(request.remove ?? []),
+    ...(request.orphans ?? []).map((name) => ({ kind: "service" as const, name })),
   ];
   if (objects.length > MAX_APPLY_OBJECTS)
     throw createBadRequestError(

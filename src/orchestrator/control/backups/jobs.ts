@@ -29,6 +29,7 @@ import {
   getVolumeDisplayName,
   getVolumeLocalName,
   getVolumeTenant,
+  isAbsentFromNode,
   isHeldAfterFailedRestore,
   isVolumeHeld,
   parseBackupPolicy,
@@ -39,7 +40,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { isAbsentFromNode, isWorking, omitStoreMetadata } from "../../plan/index.ts";
+import { isWorking, omitStoreMetadata } from "../../plan/index.ts";
 import { findLostReach, toArrivingTask } from "../../stops/successors.ts";
 import { createPreconditionError } from "../errors.ts";
 import { BACKUP_HOOK_DELAY_MS, MAX_BACKUP_MESSAGE_LENGTH, MAX_BACKUP_WARNINGS } from "../limits.ts";

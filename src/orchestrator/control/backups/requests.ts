@@ -10,6 +10,7 @@ import {
   getActiveBackupJob,
   getVolumeDisplayName,
   getVolumeLocalName,
+  isAbsentFromNode,
   type NodeRow,
   predatesBackup,
   protectStaleCopies,
@@ -20,7 +21,7 @@ import {
   withRecovery,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
+import { omitStoreMetadata } from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { findNode, getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";

@@ -9,6 +9,7 @@ import {
   getVolumeDisplayName,
   getVolumeTenant,
   hasBackupLabels,
+  isAbsentFromNode,
   isTransferActive,
   isVolumeHeld,
   RESTORE_HOLD_REASONS,
@@ -16,7 +17,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
+import { omitStoreMetadata } from "../../plan/index.ts";
 import type { Transaction } from "../transaction.ts";
 import { findCompanions } from "../volumes/companions.ts";
 

@@ -29,6 +29,7 @@ import { findByName, findNode, findService } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import { detachVolume, rebindVolumes } from "../volumes/rebind.ts";
 import { checkVolumeIsIdle } from "../volumes/references.ts";
+import { releaseRecordedSlots } from "../volumes/slots.ts";
 
 const NO_NODE = { nodeId: "", agentId: "", hostname: "" } as const;
 
@@ -90,6 +91,7 @@ export function releaseSlotVolumeBindings(
   const put = { ...omitStoreMetadata(service), volumeBindings: bindings };
   tx.put("services", put);
   releaseDeclaredVolumes(tx, [...volumes.values()], target);
+  releaseRecordedSlots(tx, service, (slot) => bindings[slot] !== service.volumeBindings?.[slot]);
   return { released };
 }
 

@@ -6,6 +6,7 @@ import {
   generateSwarmId,
   getVolumeDisplayName,
   getVolumeLocalName,
+  isAbsentFromNode,
   isDockerAnonymousName,
   isEngineManagedVolume,
   isSameMachine,
@@ -20,7 +21,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
-import { isAbsentFromNode, needsScheduling, omitStoreMetadata } from "../../plan/index.ts";
+import { needsScheduling, omitStoreMetadata } from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { findNode, getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
@@ -103,7 +104,8 @@ function removeSupersededRow(tx: Transaction, row: VolumeRow, node: NodeRow): vo
   const localName = getVolumeLocalName(row);
   const other = findVolumeOnNode(tx.view, localName, node);
   if (other === undefined || other.id === row.id) return;
-  if (other.service === undefined || other.binding?.nodeId !== node.id || other.staleCopies)
+  const isShared = other.binding?.nodeId !== node.id || other.staleCopies !== undefined;
+  if (other.service === undefined || (isShared && other.previousClaim === undefined))
     throw createPreconditionError(
       `${localName} on ${getNodeHostname(node)} belongs to volume ${formatVolumeReference(other)}`,
     );

@@ -7,6 +7,7 @@ import {
   getServiceView,
   getVolumeDisplayName,
   getVolumeLocalName,
+  isAbsentFromNode,
   isSameMachine,
   isTransferActive,
   listPersistentVolumes,
@@ -16,7 +17,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { compilePlacement, isAbsentFromNode, isLeftBehindBy } from "../../plan/index.ts";
+import { compilePlacement, isLeftBehindBy } from "../../plan/index.ts";
 import { getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 

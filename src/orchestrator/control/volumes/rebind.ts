@@ -1,12 +1,13 @@
 import type { RowInput } from "../../../model/index.ts";
 import {
   formatVolumeReference,
+  isAbsentFromNode,
   isSameMachine,
   type NodeRow,
   toVolumeNodeRef,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
-import { evictTask, isAbsentFromNode, isRunning, omitStoreMetadata } from "../../plan/index.ts";
+import { evictTask, isRunning, omitStoreMetadata } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";
 import { listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";

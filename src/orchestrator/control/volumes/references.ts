@@ -6,6 +6,7 @@ import {
   formatVolumeReference,
   getServiceView,
   getVolumeLocalName,
+  isAbsentFromNode,
   isHeldAfterFailedRestore,
   isSameMachine,
   isTransferActive,
@@ -20,13 +21,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import {
-  isAbsentFromNode,
-  isRunning,
-  isTaskScheduled,
-  isTaskTerminal,
-  usesVolumes,
-} from "../../plan/index.ts";
+import { isRunning, isTaskScheduled, isTaskTerminal, usesVolumes } from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { listRows } from "../references.ts";
 

@@ -6,6 +6,7 @@ import {
   formatVolumeReference,
   getVolumeDisplayName,
   getVolumeLocalName,
+  isAbsentFromNode,
   isTransferActive,
   isVolumeHeld,
   type ServiceRow,
@@ -16,7 +17,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { isAbsentFromNode, omitStoreMetadata, usesVolumes } from "../../plan/index.ts";
+import { omitStoreMetadata, usesVolumes } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";
 import { getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";

@@ -166,11 +166,19 @@ function locateData(draft: ServiceDraft, task: TaskRow): DataLocation {
   const { service, planState, context } = draft;
   const { volumes, nodeLoads } = planState;
   const slot = draft.slot(getSlotKey(task));
-  const remote = checkRemovedRemoteUsers(draft, task);
-  if (remote !== undefined) return remote;
+  const rival = checkOtherWriters(draft) ?? checkRemovedRemoteUsers(draft, task);
+  if (rival !== undefined) return rival;
   const own = locateTaskData({ service, slot, volumes, nodeLoads, now: context.now }, task);
   if (own.kind === "node") return checkRemovedUsers(draft, task, own.node) ?? own;
   return own.kind === "none" ? (locateSidecarData(draft, task) ?? own) : own;
+}
+
+/** Blocks a service while another one has its data, and no file declares that they share it. */
+function checkOtherWriters({ service, planState }: ServiceDraft): DataLocation | undefined {
+  const [other] = service.yieldsTo?.flatMap((id) => planState.view?.services.get(id) ?? []) ?? [];
+  if (other === undefined) return undefined;
+  const error = explain("data-not-shared", { service: other.spec.Name });
+  return { kind: "blocked", error, remedies: [] };
 }
 
 /**

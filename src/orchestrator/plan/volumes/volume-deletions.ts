@@ -3,6 +3,7 @@
 import { type Explanation, explain } from "../../../model/index.ts";
 import {
   getVolumeLocalName,
+  isAbsentFromNode,
   listPersistentVolumes,
   listSlotStorage,
   type NodeRow,
@@ -10,7 +11,6 @@ import {
   toVolumeNodeRef,
 } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
-import { isAbsentFromNode } from "./volume-inventories.ts";
 import { usesVolumes } from "./volumes.ts";
 
 /** Returns a warning for each deleted volume of a task. Call this before `attachVolumes`. */

@@ -1,11 +1,5 @@
 import { SetMap } from "../../../lib/util/collections/set-map.ts";
-import {
-  type EngineVolume,
-  getVolumeLocalName,
-  isEngineManagedVolume,
-  type NodeRow,
-  type VolumeRow,
-} from "../../../model/workload/index.ts";
+import type { EngineVolume, NodeRow } from "../../../model/workload/index.ts";
 import { hasLeftCluster } from "../node-status.ts";
 
 /** A volume that a node has reported. */
@@ -66,12 +60,4 @@ export function willReportVolumes(node: NodeRow): boolean {
   const { description, status } = node;
   if (description === undefined) return status.state === "unknown";
   return description.ReportsVolumes === true && !hasLeftCluster(node);
-}
-
-/** Reports whether a node has listed all of its volumes, and this one is not among them. */
-export function isAbsentFromNode(row: VolumeRow, { inventory }: NodeRow): boolean {
-  if (inventory === undefined || inventory.isPartial === true || !isEngineManagedVolume(row))
-    return false;
-  const localName = getVolumeLocalName(row);
-  return !inventory.volumes.some((volume) => volume.localName === localName);
 }

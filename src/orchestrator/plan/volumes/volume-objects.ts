@@ -1,3 +1,4 @@
+import { SetMap } from "../../../lib/util/collections/set-map.ts";
 import { type Explanation, explain } from "../../../model/index.ts";
 import {
   getVolumeLocalName,
@@ -82,6 +83,8 @@ export class VolumeRegistry {
   readonly inventories = new InventoryIndex();
   /** Whether all servers support `VOLUME_TRACKING_LOG_VERSION`. */
   isTracking = false;
+  /** Whether all servers support `VOLUME_RECORD_LOG_VERSION`. */
+  recordsSlots = false;
   /** The task rows whose volumes are known to be recorded, and usable on the task's node. */
   readonly checkedTasks = new WeakSet<TaskRow>();
   readonly #names = new Map<string, string>();
@@ -90,6 +93,8 @@ export class VolumeRegistry {
   readonly #bound = new Map<string, VolumeRow>();
   /** The rows by the name of the service that owns them, and then by ID. */
   readonly #owned = new Map<string, Map<string, VolumeRow>>();
+  readonly #bySlot = new SetMap<string, VolumeRow>();
+  readonly #byPreviousClaim = new SetMap<string, VolumeRow>();
   /** The places by local name, and then by machine key. */
   readonly #places = new Map<string, Map<string, VolumePlace>>();
   /** IDs of the volumes that the current batch writes. */
@@ -117,6 +122,14 @@ export class VolumeRegistry {
 
   listOwnedRows(serviceName: string): readonly VolumeRow[] {
     return [...(this.#owned.get(serviceName)?.values() ?? [])];
+  }
+
+  listSlotRows(slot: string): readonly VolumeRow[] {
+    return [...this.#bySlot.get(slot)];
+  }
+
+  listRowsOfPreviousClaim(name: string): readonly VolumeRow[] {
+    return [...this.#byPreviousClaim.get(name)];
   }
 
   findPlace(localName: string, node: VolumeNodeRef): VolumePlace | undefined {
@@ -178,6 +191,8 @@ export class VolumeRegistry {
     if (old !== undefined) this.#unindex(old);
     if (row === undefined) return;
     this.#rows.set(id, row);
+    for (const slot of row.slots ?? []) this.#bySlot.add(slot, row);
+    if (row.previousClaim !== undefined) this.#byPreviousClaim.add(row.previousClaim, row);
     this.#names.set(row.spec.Name.toLowerCase(), id);
     if (row.binding?.nodeId) this.#bound.set(id, row);
     if (row.service !== undefined)
@@ -191,6 +206,8 @@ export class VolumeRegistry {
 
   #unindex(row: VolumeRow): void {
     this.#rows.delete(row.id);
+    for (const slot of row.slots ?? []) this.#bySlot.delete(slot, row);
+    if (row.previousClaim !== undefined) this.#byPreviousClaim.delete(row.previousClaim, row);
     this.#bound.delete(row.id);
     const owned = this.#owned.get(row.service ?? "");
     if (owned?.delete(row.id) && owned.size === 0) this.#owned.delete(row.service ?? "");

@@ -9,6 +9,7 @@ import {
   getVolumeDisplayName,
   getVolumeLocalName,
   hasComposeStorage,
+  isAbsentFromNode,
   isDockerAnonymousName,
   isHeldAfterFailedRestore,
   isSameMachine,
@@ -25,7 +26,6 @@ import {
 } from "../../../model/workload/index.ts";
 import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
 import { compilePlacement, type NodePredicate } from "../placement/constraint.ts";
-import { isAbsentFromNode } from "./volume-inventories.ts";
 import {
   describeVolumeNodeConflict,
   resolveVolumeClaims,
@@ -44,9 +44,11 @@ import {
 } from "./volume-search.ts";
 import { findForeignWriter, findUnreportedNode } from "./volume-takeover.ts";
 import {
+  findRecordedNode,
   findSlotVolumeNode,
   followSlotData,
   isLeftBehindBy,
+  listSlotRecords,
   requiresLocalVolumeNode,
   resolveVolumeNode,
   usesVolumes,
@@ -136,6 +138,8 @@ export function listTaskVolumeNames(service: ServiceRow, task: TaskRow): readonl
 function findSlotNode(context: VolumeContext, task: TaskRow): VolumeNodeRef | undefined {
   const { service, slot, volumes, nodeLoads } = context;
   if (!requiresLocalVolumeNode(service, task)) return undefined;
+  const recorded = findRecordedNode(context, task);
+  if (recorded !== undefined) return recorded;
   const findNode = (id: string): NodeRow | undefined => nodeLoads.host(id)?.node;
   const bound = findSlotVolumeNode(service, task.slot, slot, findNode);
   if (bound === undefined || !volumes.isTracking) return bound;
@@ -202,11 +206,29 @@ function checkInheritedData(
  * create its other volumes or directories empty.
  */
 function checkLeftBehind(
-  { service, volumes, nodeLoads }: VolumeContext,
+  context: VolumeContext,
   task: TaskRow,
   own: VolumeNodeRef,
 ): DataObstacle | undefined {
   if (task.nodeId !== "") return undefined;
+  const places = listSlotRecords(context, task).flatMap((row) =>
+    row.binding ? [{ row, node: row.binding, isStale: false }] : [],
+  );
+  const present = places
+    .filter(({ node }) => isSameMachine(node, own))
+    .map(({ row }) => getVolumeLocalName(row));
+  const left =
+    places.find(({ row }) => !present.includes(getVolumeLocalName(row))) ??
+    findUnlistedLeftBehind(context, task, own);
+  return left && describeLeftBehind(left, own);
+}
+
+/** Finds a volume that a slot has left behind, if its record does not list the slot. */
+function findUnlistedLeftBehind(
+  { service, volumes, nodeLoads }: VolumeContext,
+  task: TaskRow,
+  own: VolumeNodeRef,
+): VolumePlace | undefined {
   const storage = listSlotStorage(service, task, nodeLoads.host(own.nodeId)?.node);
   const names = storage.map(({ localName }) => localName);
   if (!names.some((name) => volumes.findPlace(name, own)?.row.generation)) return undefined;
@@ -217,11 +239,13 @@ function checkLeftBehind(
     row.data === "required" &&
     origins.some((origin) => origin.isSuperseded !== true && isSameMachine(origin, node)) &&
     (nodeLoads.host(node.nodeId)?.node.status.state ?? "down") === "down";
-  const left = names
+  return names
     .filter((name) => volumes.findPlace(name, own) === undefined)
     .flatMap((name) => volumes.listPlaces(name))
     .find((one) => !one.isStale && (isLeftBehindBy(service, one.row) || isSharedOnLostOrigin(one)));
-  if (left === undefined) return undefined;
+}
+
+function describeLeftBehind(left: VolumePlace, own: VolumeNodeRef): DataObstacle {
   const error = describeVolumeNodeConflict(own, left.node);
   if (left.row.spec.HostPath !== undefined)
     return block(error, ...listAdoptionRemedies(left.row, own));

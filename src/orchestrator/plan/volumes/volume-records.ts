@@ -5,19 +5,21 @@ import { type Explanation, explain, joinExplanations } from "../../../model/inde
 import {
   buildSlotVolumeSpec,
   ENGINE_VOLUME_LABELS,
-  getServiceView,
   getVolumeDisplayName,
   getVolumeLocalName,
   hasBackupLabels,
   hasComposeStorage,
+  isAbsentFromNode,
   isEngineManagedVolume,
   isOneOff,
+  isRequiredAfterUse,
   isSameMachine,
   isSharedVolume,
   isVolumeHeld,
   listSlotStorage,
   listUncoveredTargets,
   type NodeRow,
+  type ServiceRow,
   type SlotStorage,
   type TaskRow,
   toVolumeNodeRef,
@@ -30,11 +32,10 @@ import { listSearchedDevices } from "../placement/devices.ts";
 import { isTaskScheduled } from "../placement/node-loads.ts";
 import { noteSlowStart, noteUnreadyTime } from "../slow-start.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
-import { isAbsentFromNode } from "./volume-inventories.ts";
 import { resolveVolumeClaims } from "./volume-objects.ts";
 import { listAdoptableCopies, listDeclaredDirectories } from "./volume-search.ts";
 import { adoptSubstitutes, listServiceVolumes } from "./volume-takeover.ts";
-import { hasPersistentVolumes, usesVolumes } from "./volumes.ts";
+import { hasPersistentVolumes, listSlotRecords, usesVolumes } from "./volumes.ts";
 
 /** Maximum number of image volumes that a service records. Images declare one or two. */
 const MAX_IMAGE_VOLUMES = 32;
@@ -100,16 +101,26 @@ function bindDeclaredVolumes(
     const copy = listAdoptableCopies(planState, row).find((one) => one.node.id === node.id);
     const { localName: LocalName, generation } = copy?.reported ?? {};
     const adopted = LocalName && { spec: { ...row.spec, LocalName }, data: "required" as const };
-    // The declared volume takes the place of the row that a Swarm service left.
+    // The declared volume takes the place of the row that a Swarm service or a restore left.
     const previous = volumes.findPlace(LocalName ?? getVolumeLocalName(row), binding)?.row;
     if (previous?.service !== undefined) volumes.delete(previous);
-    volumes.write({ ...row, binding, ...adopted, ...(generation && { generation }) });
+    const inherited = previous?.service === undefined ? {} : getHistory(previous);
+    volumes.write({ ...row, binding, ...adopted, ...(generation && { generation }), ...inherited });
   }
   return claims.volumes.map(({ name, row }) => ({
     name,
     volumeId: row.id,
     ...(isSharedVolume(row.spec) && { options: row.spec.Driver?.Options ?? {} }),
   }));
+}
+
+/** Returns what a record knows of its data, for the record that replaces it. */
+function getHistory({ generation, staleCopies, slots }: VolumeRow): Partial<VolumeRow> {
+  return {
+    ...(generation && { generation }),
+    ...(staleCopies && { staleCopies }),
+    ...(slots && { slots }),
+  };
 }
 
 /** A user may have just deleted a removable volume, so its data is not required until a start. */
@@ -123,18 +134,48 @@ function buildSlotVolume(
   storage: SlotStorage,
   node: NodeRow,
 ): VolumeRow {
-  const id = context.newVolumeId();
-  const reported = planState.volumes.inventories.get(node.id, storage.localName);
+  const { now, index } = context;
+  const isNameTaken = (name: string): boolean => planState.volumes.find(name) !== undefined;
+  return buildSlotRecord(service, storage, node, {
+    id: context.newVolumeId(),
+    now,
+    index,
+    isNameTaken,
+  });
+}
+
+interface NewRecordOptions {
+  readonly id: string;
+  readonly now: number;
+  readonly index: number;
+  isNameTaken(name: string): boolean;
+}
+
+/**
+ * Builds the record of a slot's volume or directory. Its name derives from its place, so that the
+ * store accepts only one of two concurrent records for the same data.
+ */
+export function buildSlotRecord(
+  service: ServiceRow,
+  storage: SlotStorage,
+  node: NodeRow,
+  { id, now, index, isNameTaken }: NewRecordOptions,
+): VolumeRow {
+  const place = `${storage.localName}@${node.id}`;
+  let Name = place;
+  // A volume keeps its name when it moves away.
+  for (let count = 1; isNameTaken(Name); count++) Name = `${place}.${count}`;
+  const reported = node.inventory?.volumes.find((one) => one.localName === storage.localName);
   const { generation } = reported ?? {};
   return {
     id,
     createIndex: 0,
     modifyIndex: 0,
-    createdAt: context.now,
-    updatedAt: context.now,
-    spec: buildSlotVolumeSpec(id, storage, service.spec),
+    createdAt: now,
+    updatedAt: now,
+    spec: { ...buildSlotVolumeSpec(id, storage, service.spec), Name },
     service: service.spec.Name,
-    binding: { ...toVolumeNodeRef(node.id, node), index: context.index },
+    binding: { ...toVolumeNodeRef(node.id, node), index },
     ...(generation && { generation }),
     // `docker volume prune` could delete it before the task has a container.
     ...(storage.adopted && reported && { data: "required" }),
@@ -142,9 +183,9 @@ function buildSlotVolume(
 }
 
 /**
- * Gives a row to each volume that a task has started with, and marks its data as required. Stops
- * the tasks whose volumes are held or have moved. Returns whether anything is left to record, in
- * which case no task may be deleted yet.
+ * Stops the tasks whose volumes are held or have moved, and records the volumes that tasks have
+ * started with unasked, as under an older agent or leader. Returns whether anything is left to
+ * record, in which case no task may be deleted yet.
  */
 export function* recordVolumes(draft: ServiceDraft): Generator<void, boolean> {
   const { volumes } = draft.planState;
@@ -177,11 +218,17 @@ function recordTaskVolumes(
   node: NodeRow,
 ): boolean {
   const { service, context } = draft;
-  const { volumes } = draft.planState;
+  const { volumes, nodeLoads } = draft.planState;
   if (!shouldTaskRun(task) || !usesVolumes(service, task)) return false;
   const ref = toVolumeNodeRef(node.id, node);
   // The labels of a volume can change without a new task.
   const spec = draft.isCurrent(task) ? draft.view.taskSpec : task.spec;
+  const records = listSlotRecords({ service, volumes, nodeLoads }, task);
+  const findRecord = (localName: string): VolumeRow | undefined => {
+    const local = volumes.findPlace(localName, ref)?.row;
+    if (local !== undefined && records.includes(local)) return local;
+    return records.find((row) => getVolumeLocalName(row) === localName) ?? local;
+  };
   const uses = [
     ...(task.volumes ?? []).flatMap(({ name, volumeId }) => {
       const row = name === "" ? undefined : volumes.get(volumeId);
@@ -189,7 +236,7 @@ function recordTaskVolumes(
     }),
     ...listSlotStorage(service, { ...task, spec }, node)
       .filter(({ kind, adopted }) => kind !== "anonymous" || task.keepsAnonymousVolumes || adopted)
-      .map((storage) => ({ row: volumes.findPlace(storage.localName, ref)?.row, storage })),
+      .map((storage) => ({ row: findRecord(storage.localName), storage })),
   ];
   const [obstacle] = uses.flatMap(
     ({ row }) => (row && findStopReason(row, ref, context.now)) ?? [],
@@ -243,14 +290,10 @@ function describeUse(
   storage: SlotStorage | undefined,
 ): VolumeRow {
   const { spec } = draft.service;
-  // A global service starts with an empty volume on each new node, so such a volume is required
-  // only if it is backed up. A claim exists once in the cluster, even if a DaemonSet mounts it.
-  const isPerNode = row.service !== undefined && getServiceView(spec).isGlobal;
-  const isBackedUp = hasBackupLabels(row) || row.backup?.savedAt !== undefined;
-  const isRequired = row.binding !== undefined && (isBackedUp || !isPerNode);
+  const isRequired = row.binding !== undefined && isRequiredAfterUse(row, task);
   const used = isRequired && row.data !== "required" ? { ...row, data: "required" as const } : row;
   if (storage === undefined || !draft.isCurrent(task)) return used;
-  const current = buildSlotVolumeSpec(row.id, storage, spec);
+  const current = { ...buildSlotVolumeSpec(row.id, storage, spec), Name: row.spec.Name };
   // Of the services that share a directory, the one with backup labels describes it.
   const addsBackups =
     storage.kind === "bind" && !hasBackupLabels(row) && hasBackupLabels({ ...row, spec: current });

@@ -3,7 +3,10 @@ import {
   type EngineVolume,
   getBoundDirectory,
   getServiceView,
+  getVolumeLocalName,
+  getVolumeNamespaceUid,
   hasComposeStorage,
+  isAbsentFromNode,
   isEngineManagedVolume,
   isFromSameNamespace,
   listPersistentVolumes,
@@ -17,7 +20,7 @@ import {
 import type { NodePredicate } from "../placement/constraint.ts";
 import { isTaskScheduled } from "../placement/node-loads.ts";
 import { shouldTaskRun } from "../states.ts";
-import { isAbsentFromNode, willReportVolumes } from "./volume-inventories.ts";
+import { willReportVolumes } from "./volume-inventories.ts";
 import type { VolumeContext } from "./volume-objects.ts";
 import { listSubstitutes } from "./volume-takeover.ts";
 import { resolveVolumeNode } from "./volumes.ts";
@@ -55,10 +58,26 @@ export function listAdoptableCopies(
   context: Pick<VolumeContext, "volumes" | "nodeLoads">,
   row: VolumeRow,
 ): readonly DataHolder[] {
+  const recorded = listPreviousClaimData(context, row);
+  if (recorded.length > 0) return recorded;
   // A row with a local name has already been given the data of that name.
   return listUnclaimedCopies(context, row).filter(
     ({ reported }) => !reported || row.spec.LocalName || isFromSameNamespace(row, reported),
   );
+}
+
+/** Returns the data that a claim had before a restore removed it, even if that data is missing. */
+function listPreviousClaimData(
+  { volumes, nodeLoads }: Pick<VolumeContext, "volumes" | "nodeLoads">,
+  claim: VolumeRow,
+): readonly DataHolder[] {
+  if (!mayAdoptData(claim) || claim.spec.LocalName) return [];
+  return volumes.listRowsOfPreviousClaim(claim.spec.Name).flatMap((row) => {
+    const node = nodeLoads.host(row.binding?.nodeId ?? "")?.node;
+    const isOwn = getVolumeNamespaceUid(row) === getVolumeNamespaceUid(claim);
+    if (node === undefined || !isOwn || row.removing === true) return [];
+    return [{ node, row, reported: { localName: getVolumeLocalName(row) } }];
+  });
 }
 
 /** Returns the data that has an unbound volume's name, even that of an earlier namespace. */

@@ -1,6 +1,7 @@
 // Updates the volume rows whose nodes have been replaced, or whose data a user has deleted.
 import {
   getVolumeLocalName,
+  isAbsentFromNode,
   isVolumeHeld,
   type NodeRow,
   protectStaleCopies,
@@ -10,7 +11,6 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { PlanState } from "../plan-state.ts";
-import { isAbsentFromNode } from "./volume-inventories.ts";
 
 /**
  * Plans the changes to volumes that follow from the nodes' state. Yields after each volume. Returns
@@ -38,7 +38,9 @@ export function* planVolumeUpkeep(
       isAbsentFromNode(row, node)
     ) {
       volumes.noteDeleted(row);
-      const emptied = protectStaleCopies(endBackupSeries(row));
+      const emptied = protectStaleCopies(
+        endBackupSeries(row.slots?.length ? { ...row, slots: [] } : row),
+      );
       const { binding: _binding, data: _data, ...unbound } = emptied;
       if (staleCopies.length > 0 || isKeptForBackups(state, row)) {
         if (emptied !== row) volumes.write(emptied);

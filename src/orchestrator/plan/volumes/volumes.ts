@@ -1,10 +1,16 @@
 // Binds the slots of a service to the nodes that hold their data.
 import {
+  addVolumeSlot,
+  formatVolumeSlot,
   getServiceView,
   getTaskView,
+  getVolumeLocalName,
+  isOneOff,
   isSameMachine,
   listSlotStorage,
   listSlotStorageTemplates,
+  MAX_VOLUME_SLOTS,
+  pinsSlots,
   type ServiceRow,
   type StorageService,
   type TaskRow,
@@ -64,10 +70,39 @@ export function isLeftBehindBy(service: ServiceRow, row: VolumeRow): boolean {
   );
 }
 
+type RecordContext = Pick<VolumeContext, "service" | "volumes" | "nodeLoads">;
+type SlotTask = Pick<TaskRow, "slot" | "spec" | "serviceId">;
+
+/** Returns the records that list a task's slot, among the volumes that the task mounts. */
+export function listSlotRecords(
+  { service, volumes, nodeLoads }: RecordContext,
+  task: SlotTask,
+): readonly VolumeRow[] {
+  return volumes.listSlotRows(formatVolumeSlot(service.spec.Name, task.slot)).filter((row) => {
+    const node = nodeLoads.host(row.binding?.nodeId ?? "")?.node;
+    const names = listSlotStorage(service, task, node).map(({ localName }) => localName);
+    return pinsSlots(row, node) && names.includes(getVolumeLocalName(row));
+  });
+}
+
 /**
- * Returns the volume binding that a slot should have. The actual placement of the slot's tasks
- * overrides the stored binding, because a leader that runs an earlier version places tasks without
- * reading or updating the binding.
+ * Returns the node of a slot's records. They differ while an operator takes the volumes from a lost
+ * node one by one, and the slot then stays with the node that it was given last.
+ */
+export function findRecordedNode(
+  context: RecordContext,
+  task: SlotTask,
+): VolumeBinding | undefined {
+  const nodes = listSlotRecords(context, task).flatMap(({ binding }) => binding ?? []);
+  const stored = context.service.volumeBindings?.[task.slot];
+  const newestFirst = nodes.toSorted((a, b) => b.index - a.index);
+  return newestFirst.find((node) => node.hostname === stored?.hostname) ?? newestFirst[0];
+}
+
+/**
+ * Returns the binding of a slot that no record lists, because an older agent or leader has started
+ * its tasks. Their actual placement overrides the stored binding, which the oldest leaders neither
+ * read nor update.
  */
 function deriveBinding(
   service: ServiceRow,
@@ -125,8 +160,8 @@ export function resolveVolumeNode(
  * no volume row tells.
  */
 export function followSlotData(
-  { service, volumes, nodeLoads }: Pick<VolumeContext, "service" | "volumes" | "nodeLoads">,
-  task: Pick<TaskRow, "slot" | "spec" | "serviceId">,
+  { service, volumes, nodeLoads }: RecordContext,
+  task: SlotTask,
   from: VolumeNodeRef,
 ): VolumeNodeRef | undefined {
   const node = resolveVolumeNode(from, nodeLoads)?.node;
@@ -143,14 +178,18 @@ export function followSlotData(
 export function* recordVolumeBindings(draft: ServiceDraft): Generator<void, boolean> {
   const { service } = draft;
   const { volumeBindings: stored = {} } = service;
-  const slots = isStateful(service) ? draft.slots() : draft.openSlots();
-  const started = slots.flatMap(([key, slot]) => (slot.some(hasTaskEverStarted) ? key : []));
+  const hasData = isStateful(service);
+  const slots = hasData ? draft.slots() : draft.openSlots();
+  const used = slots.flatMap(([key, slot]) =>
+    hasData || slot.some(hasTaskEverStarted) ? key : [],
+  );
   const changed: Record<string, VolumeBinding> = {};
-  for (const key of new Set([...started, ...Object.keys(stored).map(Number)])) {
+  for (const key of new Set([...used, ...Object.keys(stored).map(Number)])) {
     if (typeof key !== "number") continue;
     yield;
     const binding = findCurrentBinding(draft, key);
     if (binding !== undefined && binding.nodeId !== stored[key]?.nodeId) changed[key] = binding;
+    if (binding?.nodeId) addSlotToRecords(draft, key, binding);
   }
   if (Object.keys(changed).length === 0) return false;
   draft.changeService({ volumeBindings: { ...stored, ...changed } });
@@ -161,9 +200,27 @@ export function* recordVolumeBindings(draft: ServiceDraft): Generator<void, bool
 function findCurrentBinding(draft: ServiceDraft, slot: number): VolumeBinding | undefined {
   const { service, planState, context } = draft;
   const { volumes, nodeLoads } = planState;
+  const task = { slot, spec: draft.view.taskSpec, serviceId: service.id };
+  const recorded = findRecordedNode({ service, volumes, nodeLoads }, task);
+  if (recorded !== undefined) return { ...recorded, index: context.index };
   const binding = deriveBinding(service, slot, draft.slot(slot), draft.findNode);
   if (!binding?.nodeId || resolveVolumeNode(binding, nodeLoads) === undefined) return binding;
-  const task = { slot, spec: draft.view.taskSpec, serviceId: service.id };
   const node = followSlotData({ service, volumes, nodeLoads }, task, binding);
   return node?.nodeId && node !== binding ? { ...node, index: context.index } : binding;
+}
+
+/** Lists a slot in the records of the volumes that it used under an older agent or leader. */
+function addSlotToRecords(draft: ServiceDraft, slot: number, node: VolumeNodeRef): void {
+  const { service, planState, context } = draft;
+  const { volumes, nodeLoads } = planState;
+  if (!volumes.recordsSlots || isOneOff(service.spec)) return;
+  const task = { slot, spec: draft.view.taskSpec, serviceId: service.id };
+  const recorded = listSlotRecords({ service, volumes, nodeLoads }, task).map(getVolumeLocalName);
+  for (const { localName } of listSlotStorage(service, task, draft.findNode(node.nodeId))) {
+    const { row, isStale } = volumes.findPlace(localName, node) ?? {};
+    if (row?.data !== "required" || isStale || recorded.includes(localName)) continue;
+    const listed = addVolumeSlot(row, formatVolumeSlot(service.spec.Name, slot));
+    if (listed === row || row.slots?.length === MAX_VOLUME_SLOTS) continue;
+    if (volumes.isFull || !volumes.write(listed)) draft.scheduleReplan(context.now);
+  }
 }

@@ -7,8 +7,6 @@ import { WATCH_TOPICS } from "../topics.ts";
 
 /** The log version from which a restore keeps what is known of lost tasks and of backups. */
 export const KEEP_HISTORY_LOG_VERSION = 5;
-/** From this log version, a restore also keeps the location of a volume that has never moved. */
-export const KEEP_FIRST_USE_LOG_VERSION = 9;
 
 export interface RestoreOptions {
   /** The state that the restore replaces. */

@@ -20,7 +20,6 @@ import {
 import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
 import {
-  KEEP_FIRST_USE_LOG_VERSION,
   KEEP_HISTORY_LOG_VERSION,
   listRows,
   putRow,
@@ -31,7 +30,7 @@ import {
 /**
  * Keeps the rows of the slot volumes that the snapshot does not know, because they describe disks
  * that a restore does not change. Declared volumes are part of their workload's definition, so they
- * go with it. Only rows of log version 4 have `service`.
+ * go with it. Only rows of log version 4 have `service`. From version 9, `keepVolumeRecords` applies.
  */
 export function* keepSlotVolumes(restore: Restore): Steps {
   const { current, restored, knownVolumes: known, newerVolumes } = restore;
@@ -42,16 +41,13 @@ export function* keepSlotVolumes(restore: Restore): Steps {
   for (const row of current.objects.rows.volumes.valuesUnder("")) {
     yield 1;
     const { service, data, removing, spec } = row;
-    if (service === undefined || removing || spec.HostPath) continue;
-    const node = current.objects.rows.nodes.get(row.binding?.nodeId ?? "");
-    const isOnDisk = hasCopy(node, getVolumeLocalName(row));
-    // The volume of a service that is deployed again has no `data` until its task starts.
-    const isReused = isOnDisk && restore.logVersion >= KEEP_FIRST_USE_LOG_VERSION;
-    if (data === undefined && !isReused) continue;
+    if (service === undefined || data === undefined || removing || spec.HostPath) continue;
     const rivals = known.get(getVolumeLocalName(row)) ?? [];
     if (rivals.some((rival) => rival.id === row.id || sharesNode(rival, row))) continue;
     // As after the removal of a service, a user may delete the volume in the engine.
-    const isReleased = findService(restored, service) === undefined && isOnDisk;
+    const isReleased =
+      findService(restored, service) === undefined &&
+      hasCopy(current.objects.rows.nodes.get(row.binding?.nodeId ?? ""), getVolumeLocalName(row));
     putRow(restore, "volumes", isReleased ? { ...row, data: "removable" } : row);
     newerVolumes.push(row);
   }
@@ -202,7 +198,7 @@ function findService({ objects }: StateTables, name: string): ServiceRow | undef
   return objects.rows.services.get(objects.findId("services", name.toLowerCase()) ?? "");
 }
 
-function hasCopy(node: NodeRow | undefined, localName: string): boolean {
+export function hasCopy(node: NodeRow | undefined, localName: string): boolean {
   return node?.inventory?.volumes.some((volume) => volume.localName === localName) ?? false;
 }
 
@@ -211,11 +207,11 @@ function listPlaces({ binding, staleCopies = [] }: VolumeRow): readonly VolumeNo
 }
 
 /** Reports whether a volume has its data, or a stale copy, on a node. */
-function isOnNode(row: VolumeRow, node: VolumeNodeRef): boolean {
+export function isOnNode(row: VolumeRow, node: VolumeNodeRef): boolean {
   return listPlaces(row).some((place) => isSameMachine(place, node));
 }
 
-function sharesNode(a: VolumeRow, b: VolumeRow): boolean {
+export function sharesNode(a: VolumeRow, b: VolumeRow): boolean {
   return listPlaces(a).some((place) => isOnNode(b, place));
 }
 

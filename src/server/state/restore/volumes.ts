@@ -13,28 +13,29 @@ import {
   isTransferActive,
   type NodeRow,
   toVolumeNodeRef,
+  VOLUME_RECORD_LOG_VERSION,
   type VolumeRow,
   withRecovery,
 } from "../../../model/workload/index.ts";
 import { listRowsByIndexGroup } from "../objects/trees.ts";
 import type { Steps } from "../steps.ts";
-import {
-  KEEP_FIRST_USE_LOG_VERSION,
-  KEEP_HISTORY_LOG_VERSION,
-  listRows,
-  putRow,
-  type Restore,
-} from "./context.ts";
+import { KEEP_HISTORY_LOG_VERSION, listRows, putRow, type Restore } from "./context.ts";
 import { keepSlotVolumes } from "./slots.ts";
+import { keepVolumeRecords } from "./volume-records.ts";
 
 const ERROR_CODE_LOG_VERSION = 7;
 
 /** Finds the data of each volume, then keeps the state of its backups and transfers. */
 export function* mergeVolumes(restore: Restore): Steps {
   yield* keepVolumeLocations(restore);
-  yield* replaceEmptyClaimVolumes(restore);
-  yield* dropFinishedRemovals(restore);
-  yield* keepSlotVolumes(restore);
+  if (restore.logVersion >= VOLUME_RECORD_LOG_VERSION) {
+    yield* keepVolumeRecords(restore);
+    yield* replaceEmptyClaimVolumes(restore);
+  } else {
+    yield* replaceEmptyClaimVolumes(restore);
+    yield* dropFinishedRemovals(restore);
+    yield* keepSlotVolumes(restore);
+  }
   const keepBackups =
     restore.logVersion < KEEP_HISTORY_LOG_VERSION ? keepBackupSeries : keepBackupResults;
   for (const row of listRows(restore.restored, "volumes")) {
@@ -51,8 +52,8 @@ export function* mergeVolumes(restore: Restore): Steps {
 }
 
 /**
- * Keeps the location of each volume that has changed nodes or received its data since the backup,
- * because a restore does not change the disks. Only rows of log version 4 have a generation.
+ * Keeps the location of each volume that has changed nodes since the backup, because a restore
+ * does not change the disks. Only rows of log version 4 have a generation.
  */
 function* keepVolumeLocations(restore: Restore): Steps {
   // A volume that was forgotten and then adopted has a new ID, but the same name on its old node.
@@ -85,10 +86,7 @@ function* keepVolumeLocations(restore: Restore): Steps {
       findReported(backup);
     if (current?.binding === undefined || backup.removing === true) continue;
     const { binding, generation = 0, staleCopies = [], updatedAt: since } = current;
-    const knowsData = backup.data && backup.binding && isSameMachine(backup.binding, binding);
-    const hasNewData =
-      restore.logVersion >= KEEP_FIRST_USE_LOG_VERSION && current.data === "required" && !knowsData;
-    if (generation === 0 && !hasNewData) continue;
+    if (generation === 0) continue;
     if (current.id === backup.id && generation < (backup.generation ?? 0)) continue;
     // The backup's slots find the volume through this entry, even if the copy has been deleted.
     const { nodeId = "", agentId = "", hostname = "" } = backup.binding ?? {};

@@ -19,6 +19,10 @@ export interface DataSet {
   readonly writer: SimContainer;
   readonly engine: SimEngine;
   readonly volume: SimVolume;
+  /** The highest revision that has written to the data. */
+  readonly revision: number;
+  /** When the writer started. */
+  readonly startedMs: number;
 }
 
 /**
@@ -94,7 +98,7 @@ export class DataLedger {
     const write = this.#describeWrite(engine, event.container);
     if (write === undefined) return;
     const last = this.dataSets.get(write.name);
-    const revision = Number(readVariable(write.writer, "REVISION"));
+    const { revision } = write;
     const isWanted = revision > (this.#deletedRevisions.get(write.workload) ?? 0);
     const continuesData = last !== undefined && write.volume.contents.includes(last.record);
     const isStart = event.action === "start";
@@ -105,7 +109,14 @@ export class DataLedger {
     // Data that has been given up can still be deleted, so only an empty volume begins new data.
     const beginsData = isStart && isWanted && write.volume.contents.length === 0;
     write.volume.contents.push(write.record);
-    if (continuesData || beginsData) this.dataSets.set(write.name, write);
+    if (continuesData) {
+      const { startedMs } = isStart ? write : last;
+      this.dataSets.set(write.name, {
+        ...write,
+        startedMs,
+        revision: Math.max(revision, last.revision),
+      });
+    } else if (beginsData) this.dataSets.set(write.name, write);
   }
 
   #describeWrite(engine: SimEngine, writer: SimContainer): DataSet | undefined {
@@ -117,7 +128,9 @@ export class DataLedger {
     const slot = writer.labels["com.docker.swarm.task.name"]?.split(".").at(-2);
     const suffix = { slot: `.${slot}`, node: `@${engine.name}`, workload: "" }[owner.scope];
     const record = `${owner.name} ${this.#scheduler.stamp()}`;
-    return { name: owner.name + suffix, workload: owner.name, record, writer, engine, volume };
+    const revision = Number(readVariable(writer, "REVISION"));
+    const write = { record, writer, engine, volume, revision, startedMs: this.#scheduler.now };
+    return { name: owner.name + suffix, workload: owner.name, ...write };
   }
 
   #checkOnlyWriter({ engine, volume, writer }: DataSet): void {

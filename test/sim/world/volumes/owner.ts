@@ -28,16 +28,16 @@ export class WorkloadOwner {
     const { name, interrupt } = this.workload;
     const isRemoved = this.removedRevision === this.deployment.revision;
     const choice = isRemoved ? 0 : random.int(20);
-    if (choice < 11) await this.deploy();
-    else if (choice < 13) await this.deploy(0);
+    if (choice < 11) await this.deploy(this.#pickReplicas(), choice % 2 === 1);
+    else if (choice < 13) await this.deploy(0, choice % 2 === 1);
     else if (choice < 16) await user.run(`interrupt ${name}`, interrupt);
     else await this.#remove(choice < 19 ? "remove" : "destroy");
   }
 
   /** Deploys a new revision. Returns whether the cluster has acknowledged it. */
-  async deploy(replicas = this.#pickReplicas()): Promise<boolean> {
+  async deploy(replicas = this.#pickReplicas(), keepsOrphans = false): Promise<boolean> {
     const { name, deploy } = this.workload;
-    const deployment = { revision: this.deployment.revision + 1, replicas };
+    const deployment = { revision: this.deployment.revision + 1, replicas, keepsOrphans };
     this.deployment = deployment;
     const command = `deploy ${name}:${deployment.revision} with ${replicas} replicas`;
     const outcome = await this.#options.user.run(command, (connection) =>

@@ -24,6 +24,8 @@ export interface Deployment {
   readonly revision: number;
   /** At most 1, unless each slot has its own data. */
   readonly replicas: number;
+  /** Whether a renamed Compose service leaves its earlier self in place. */
+  readonly keepsOrphans?: boolean;
 }
 
 export interface StatefulWorkload {
@@ -111,7 +113,7 @@ function createComposeProject(
     name,
     scope: isNamed ? "workload" : "slot",
     waitsForData: "while-deployed",
-    deploy(connection, { revision, replicas }) {
+    deploy(connection, { revision, replicas, keepsOrphans }) {
       const service = {
         image: `${image}:${revision}`,
         environment: [`WORKLOAD=${name}`, `REVISION=${revision}`],
@@ -124,7 +126,7 @@ function createComposeProject(
       const file = isNamed
         ? { services: { [random.pick(["db", "store"])]: service }, volumes: { data: {} } }
         : { services: { db: service } };
-      return new ComposeClient(connection).up(name, file);
+      return new ComposeClient(connection).up(name, file, { removesOrphans: !keepsOrphans });
     },
     interrupt: (connection) =>
       new ComposeClient(connection).setRunState(name, random.pick(["stop", "start", "restart"])),

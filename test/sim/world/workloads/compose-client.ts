@@ -27,11 +27,11 @@ export class ComposeClient implements ClusterClient {
     this.#options = buildCallOptions(connection);
   }
 
-  /** Deploys the contents of a Compose file, and removes the services that it no longer has. */
-  async up(name: string, file: object): Promise<void> {
+  /** Deploys the contents of a Compose file. */
+  async up(name: string, file: object, { removesOrphans = true } = {}): Promise<void> {
     const project = await translateUploadedProject({ name, compose: JSON.stringify(file) });
     try {
-      const { request } = await planComposeDeployment(this, project, true);
+      const { request } = await planComposeDeployment(this, project, removesOrphans);
       await this.apply(request);
     } catch (error) {
       throw error instanceof ComposeError ? new KvorumError("bad-request", error.message) : error;

@@ -9,8 +9,10 @@ import type { DockerClient } from "../../../../src/lib/docker-client/index.ts";
 import type { JsonObject } from "../../../../src/lib/util/json.ts";
 import {
   type Mount,
+  type NodeReportResult,
   ONE_OFF_LABEL,
   type TaskRow,
+  type VolumeRequest,
   type VolumeRow,
 } from "../../../../src/model/workload/index.ts";
 import { supervisedTask } from "./supervised.ts";
@@ -25,7 +27,9 @@ async function prepare(
   row: Partial<VolumeRow>,
   existing: readonly string[],
   fields: Partial<TaskRow> = {},
+  answer: (request: VolumeRequest) => NodeReportResult = () => ({ known: true }),
 ) {
+  const requests: string[] = [];
   const created: JsonObject[] = [];
   const engine = {
     call: async ({ path }: { path: string }) => ({
@@ -34,9 +38,16 @@ async function prepare(
     request: async ({ body }: { body: JsonObject }) => created.push(body),
     inspect: async () => ({ Config: { Volumes: { "/cache/": {}, "/data": {} } } }),
   };
-  const guard = new VolumeDataGuard(engine as unknown as DockerClient, {
-    refresh: async () => undefined,
-  });
+  const guard = new VolumeDataGuard(
+    engine as unknown as DockerClient,
+    {
+      refresh: async () => undefined,
+    },
+    async (request) => {
+      requests.push(`${request.action} ${request.localName}`);
+      return answer(request);
+    },
+  );
   const spec = { Image: "db:1", Mounts: [mount] };
   const task = {
     ...supervisedTask({ ContainerSpec: spec }),
@@ -52,8 +63,10 @@ async function prepare(
     ...row,
   };
   const assigned = { secrets: [], configs: [], networks: [], volumes: [volume as VolumeRow] };
-  const { Mounts } = await guard.prepare({ task, assigned }, spec);
-  return { Mounts, created };
+  const { signal } = new AbortController();
+  const { Mounts } = await guard.prepare({ task, assigned }, spec, signal);
+  await guard.recordUse({ task, assigned }, spec, signal);
+  return { Mounts, created, requests };
 }
 
 describe("a node that prepares a container", () => {
@@ -69,7 +82,31 @@ describe("a node that prepares a container", () => {
     assert.deepEqual(await prepare(DATA, { data: "required" }, ["data"]), {
       Mounts: [DATA],
       created: [],
+      requests: [],
     });
+  });
+
+  it("asks the leader before it creates a volume, and before a slot first uses one", async () => {
+    const ask = async (row: Partial<VolumeRow>, existing: string[]) =>
+      (await prepare(DATA, row, existing)).requests;
+    assert.deepEqual(await ask({}, []), ["create data", "use data"]);
+    assert.deepEqual(await ask({ data: "required", slots: ["db.2"] }, ["data"]), ["use data"]);
+    assert.deepEqual(await ask({ data: "required", slots: ["db.1"] }, ["data"]), []);
+  });
+
+  it("obeys a refusal, although its assignments show an unused volume", async () => {
+    const volumeVerdict = { kind: "missing", name: "data", reference: "data@h1" } as const;
+    await assert.rejects(
+      prepare(DATA, {}, [], {}, () => ({ known: true, volumeVerdict })),
+      /adopt --empty data@h1/,
+    );
+  });
+
+  it("retries a first use while the leader does not answer", async () => {
+    const fail = (): never => {
+      throw new Error("No cluster leader");
+    };
+    await assert.rejects(prepare(DATA, {}, ["data"], {}, fail), { code: "unavailable" });
   });
 
   it("refuses to mount a stale copy", async () => {

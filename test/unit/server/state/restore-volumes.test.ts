@@ -29,13 +29,14 @@ describe("the restore of a volume that has never moved", () => {
     assert.deepEqual([row.binding?.nodeId, row.data], ["n2", "required"]);
   });
 
-  it("takes the snapshot's row if the volume is still unused", () => {
+  it("keeps the current node of a volume that is still unused", () => {
     const { binding, data } = restoreVolume({}, { binding: bindTo("n2") });
-    assert.deepEqual([binding?.nodeId, data], ["n1", undefined]);
+    assert.deepEqual([binding?.nodeId, data], ["n2", undefined]);
   });
 
-  it("takes the snapshot's row if it already knows of the data", () => {
-    assert.equal(restoreVolume({ data: "removable" }, { data: "required" }).data, "removable");
+  it("requires the data if either state does", () => {
+    assert.equal(restoreVolume({ data: "removable" }, { data: "required" }).data, "required");
+    assert.equal(restoreVolume({ data: "required" }, { data: "removable" }).data, "required");
   });
 
   it("takes the snapshot's row before log version 9", () => {

@@ -42,7 +42,7 @@ export const workloadRoutes: readonly Route[] = [
     description: "Create, update and remove the objects of a project in one transaction",
     parameters: WRITE_PARAMETERS,
     body: createJsonBodyRule(
-      "The specs in `services`, `networks`, `secrets`, `configs`, `volumes` and `routes`, and optionally `namespace`, `owner`, `remove`, `expectedVersions` (the `id` and `version` of services) and `dryRun`",
+      "The specs in `services`, `networks`, `secrets`, `configs`, `volumes` and `routes`, and optionally `namespace`, `owner`, `remove`, `orphans` (services whose data must get no second writer), `expectedVersions` (the `id` and `version` of services) and `dryRun`",
     ),
     responses: {
       200: "The action taken for each object, with warnings",

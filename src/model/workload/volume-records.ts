@@ -1,0 +1,74 @@
+// The rules for a volume's record that nodes, the leader and restores share.
+import { hasBackupLabels } from "./backups.ts";
+import type { NodeRow, TaskRow, VolumeRow } from "./rows.ts";
+import { ONE_OFF_LABEL } from "./run-state.ts";
+import { getVolumeLocalName, isEngineManagedVolume } from "./volumes.ts";
+
+/** The log version from which a volume's record lists its slots, and survives every restore. */
+export const VOLUME_RECORD_LOG_VERSION = 9;
+
+/** Maximum slots in a record. It exceeds what one node runs, so only past users are dropped. */
+export const MAX_VOLUME_SLOTS = 1_000;
+
+/** A node's request to create a task's volume, or to start a container on it. */
+export interface VolumeRequest {
+  readonly action: "create" | "use";
+  readonly taskId: string;
+  readonly localName: string;
+  /** The mount point, if the task's image declares the volume. */
+  readonly imagePath?: string | undefined;
+}
+
+export type VolumeVerdict =
+  | { readonly kind: "granted" }
+  /** The volume has had data, so the node must not create it. */
+  | { readonly kind: "missing"; readonly name: string; readonly reference: string }
+  | { readonly kind: "elsewhere"; readonly name: string; readonly hostname: string };
+
+/** Returns a task's entry in `VolumeRow.slots`. Global and one-off tasks have none. */
+export function getVolumeSlot(
+  task: Pick<TaskRow, "serviceName" | "serviceLabels" | "slot">,
+): string | undefined {
+  if (task.slot === 0 || task.serviceLabels[ONE_OFF_LABEL] !== undefined) return undefined;
+  return formatVolumeSlot(task.serviceName, task.slot);
+}
+
+export function formatVolumeSlot(serviceName: string, slot: number): string {
+  return `${serviceName}.${slot}`;
+}
+
+/** Returns the numbers of a service's slots that a record lists. */
+export function listVolumeSlots({ slots = [] }: VolumeRow, serviceName: string): readonly number[] {
+  return slots
+    .filter((entry) => entry.slice(0, entry.lastIndexOf(".")) === serviceName)
+    .map((entry) => Number(entry.slice(serviceName.length + 1)));
+}
+
+export function addVolumeSlot(row: VolumeRow, slot: string | undefined): VolumeRow {
+  const { slots = [] } = row;
+  if (slot === undefined || slots.includes(slot)) return row;
+  return { ...row, slots: [...slots, slot].slice(-MAX_VOLUME_SLOTS) };
+}
+
+/** Reports whether a volume keeps its slots on `node`, its own. A deleted volume does not. */
+export function pinsSlots(row: VolumeRow, node: NodeRow | undefined): boolean {
+  if (!row.binding?.nodeId || row.removing === true) return false;
+  return row.data !== "removable" || (node !== undefined && !isAbsentFromNode(row, node));
+}
+
+/**
+ * Reports whether a task's start makes a volume's data required. A global service starts empty on
+ * each new node, so its own volume is required only if it is backed up.
+ */
+export function isRequiredAfterUse(row: VolumeRow, { slot }: Pick<TaskRow, "slot">): boolean {
+  const isPerNode = row.service !== undefined && slot === 0;
+  return !isPerNode || hasBackupLabels(row) || row.backup?.savedAt !== undefined;
+}
+
+/** Reports whether a node has listed all of its volumes, and this one is not among them. */
+export function isAbsentFromNode(row: VolumeRow, { inventory }: NodeRow): boolean {
+  if (inventory === undefined || inventory.isPartial === true || !isEngineManagedVolume(row))
+    return false;
+  const localName = getVolumeLocalName(row);
+  return !inventory.volumes.some((volume) => volume.localName === localName);
+}

@@ -1,0 +1,153 @@
+// Keeps slots with their volumes when a service is removed and created again.
+import {
+  formatVolumeSlot,
+  getVolumeLocalName,
+  isOneOff,
+  listSlotStorage,
+  listSlotStorageTemplates,
+  listVolumeSlots,
+  type NodeRow,
+  type RetainedVolumeBindings,
+  type ServiceRow,
+  type ServiceSpec,
+  VOLUME_RECORD_LOG_VERSION,
+  type VolumeBinding,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { compileConstraints, isStateful, omitStoreMetadata } from "../../plan/index.ts";
+import type { Transaction } from "../transaction.ts";
+
+/**
+ * Maximum number of slot-to-node bindings retained for removed services. Each takes about 150 bytes
+ * in the cluster row.
+ */
+const MAX_RETAINED_VOLUME_BINDINGS = 1_000;
+
+/** Removes a service's slots from the records that list them, so that they may start elsewhere. */
+export function releaseRecordedSlots(
+  tx: Transaction,
+  service: ServiceRow,
+  isReleased: (slot: number, row: VolumeRow) => boolean,
+): void {
+  const { Name } = service.spec;
+  const nodeIds = new Set(Object.values(service.volumeBindings ?? {}).map(({ nodeId }) => nodeId));
+  const onNodes = [...nodeIds].flatMap((nodeId) => tx.view.volumesOfNode(nodeId));
+  for (const row of new Set([...onNodes, ...listCandidateRecords(tx.view, service.spec)])) {
+    const released = listVolumeSlots(row, Name)
+      .filter((slot) => isReleased(slot, row))
+      .map((slot) => formatVolumeSlot(Name, slot));
+    if (released.length === 0) continue;
+    const slots = row.slots?.filter((slot) => !released.includes(slot)) ?? [];
+    tx.put("volumes", { ...omitStoreMetadata(row), slots });
+  }
+}
+
+function listCandidateRecords(view: WorkloadStateView, spec: ServiceSpec): readonly VolumeRow[] {
+  const named = listNamedVolumes(spec).flatMap((name) => view.volumesOfLocalName(name));
+  return [...view.volumesOfService(spec.Name), ...named];
+}
+
+/** Returns the nodes on which the slots of a removed service have left the named volumes of `spec`. */
+function findEarlierBindings(
+  view: WorkloadStateView,
+  spec: ServiceSpec,
+): Record<string, VolumeBinding> {
+  const retained = view.cluster?.retainedBindings?.find(
+    ({ serviceName }) => serviceName === spec.Name,
+  );
+  const sharesVolume = listNamedVolumes(spec).some((name) => retained?.volumes.includes(name));
+  const bindings = { ...(sharesVolume && retained?.bindings) };
+  for (const row of listCandidateRecords(view, spec)) {
+    if (row.binding === undefined || row.removing === true) continue;
+    const node = view.nodes.get(row.binding.nodeId);
+    for (const slot of listVolumeSlots(row, spec.Name)) {
+      const isMounted = listSlotStorage({ spec }, { slot, spec: spec.TaskTemplate }, node).some(
+        ({ kind, localName }) => kind === "named" && localName === getVolumeLocalName(row),
+      );
+      if (isMounted) bindings[slot] = row.binding;
+    }
+  }
+  return bindings;
+}
+
+/**
+ * Lets a recreated service find the data of this one, which is being removed, except on removed
+ * nodes. Until all servers let records list their slots, the cluster's row saves the bindings.
+ */
+export function retainVolumeBindings(tx: Transaction, service: ServiceRow): void {
+  const { cluster, nodes } = tx.view;
+  if (cluster === undefined || service.volumeBindings === undefined) return;
+  if (tx.context.logVersion() >= VOLUME_RECORD_LOG_VERSION) {
+    releaseRecordedSlots(tx, service, (_, { binding }) => !nodes.get(binding?.nodeId ?? ""));
+    const { retainedBindings: saved = [] } = cluster;
+    const retainedBindings = saved.filter(({ serviceName }) => serviceName !== service.spec.Name);
+    if (retainedBindings.length < saved.length)
+      tx.put("clusters", { ...omitStoreMetadata(cluster), retainedBindings });
+    return;
+  }
+  if (listNamedVolumes(service.spec).length === 0 || isOneOff(service.spec)) return;
+  const { Name } = service.spec;
+  const newest = {
+    serviceName: Name,
+    volumes: listNamedVolumes(service.spec),
+    bindings: service.volumeBindings,
+  };
+  const retainedBindings: RetainedVolumeBindings[] = [];
+  let capacity = MAX_RETAINED_VOLUME_BINDINGS;
+  for (const entry of [
+    newest,
+    ...(cluster.retainedBindings ?? []).filter(({ serviceName }) => serviceName !== Name),
+  ]) {
+    const size = Object.keys(entry.bindings).length;
+    if (size > capacity) continue;
+    capacity -= size;
+    retainedBindings.push(entry);
+  }
+  tx.put("clusters", { ...omitStoreMetadata(cluster), retainedBindings });
+}
+
+/**
+ * Returns the volume bindings that a new service inherits from a removed service. The two services
+ * must have the same name and at least one volume in common. If a slot's former node is not
+ * eligible, the slot starts unbound and the result includes a warning.
+ */
+export function inheritVolumeBindings(
+  view: WorkloadStateView,
+  spec: ServiceSpec,
+): { readonly row: Pick<ServiceRow, "volumeBindings">; readonly warnings: readonly string[] } {
+  if (!isStateful({ spec })) return { row: {}, warnings: [] };
+  const meetsConstraints = compileConstraints(spec.TaskTemplate.Placement?.Constraints);
+  const volumeBindings: Record<string, VolumeBinding> = {};
+  const skipped = new Set<string>();
+  for (const [slot, binding] of Object.entries(findEarlierBindings(view, spec))) {
+    const node = view.nodes.get(binding.nodeId);
+    // If the data has since left the node, the planner looks for it.
+    if (node !== undefined && !mayHoldSlotData(node, spec, Number(slot))) continue;
+    const isEligible =
+      node?.status.state === "ready" &&
+      node.spec.Availability === "active" &&
+      meetsConstraints(node);
+    if (isEligible) volumeBindings[slot] = binding;
+    else if (binding.nodeId !== "") skipped.add(binding.hostname);
+  }
+  const warning = `An earlier service ${spec.Name} left volume data on nodes that cannot run this one: ${[...skipped].join(", ")}. The affected replicas wait for that data, unless its node was removed`;
+  return {
+    row: Object.keys(volumeBindings).length === 0 ? {} : { volumeBindings },
+    warnings: skipped.size === 0 ? [] : [warning],
+  };
+}
+
+function listNamedVolumes(spec: ServiceSpec): readonly string[] {
+  return listSlotStorageTemplates({ spec }, { slot: 1, spec: spec.TaskTemplate }).flatMap(
+    ({ kind, localName }) => (kind === "named" ? [localName] : []),
+  );
+}
+
+function mayHoldSlotData(node: NodeRow, spec: ServiceSpec, slot: number): boolean {
+  const { inventory } = node;
+  if (inventory === undefined || inventory.isPartial === true) return true;
+  return listSlotStorage({ spec }, { slot, spec: spec.TaskTemplate }, node).some(({ localName }) =>
+    inventory.volumes.some((volume) => volume.localName === localName),
+  );
+}

@@ -49,7 +49,6 @@ export * from "./run-state.ts";
 export { applyRequestSchema } from "./schemas/objects.ts";
 export { serviceSpecSchema } from "./schemas/service.ts";
 export * from "./service-options.ts";
-export * from "./shared-data.ts";
 export * from "./slot-storage.ts";
 export type * from "./spec.ts";
 export * from "./stale-nodes.ts";

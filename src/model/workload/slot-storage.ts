@@ -4,7 +4,7 @@ import { expandContainerSpec } from "./expand.ts";
 import type { EngineVolume, NodeRow, ServiceRow, TaskRow, VolumeRow } from "./rows.ts";
 import { isOneOff } from "./run-state.ts";
 import { getServiceOptions } from "./service-options.ts";
-import type { Mount, TaskSpec, VolumeSpec } from "./spec.ts";
+import type { Mount, ServiceSpec, TaskSpec, VolumeSpec } from "./spec.ts";
 import { getServiceView } from "./view/service.ts";
 import { getTaskView } from "./view/task.ts";
 import { ENGINE_VOLUME_LABELS, getVolumeLocalName } from "./volumes.ts";
@@ -42,10 +42,6 @@ const SYSTEM_PATH =
   /^\/((dev|proc|sys|run|boot|var\/run|var\/lib\/docker|(usr\/)?lib\/modules)(\/.*)?|tmp|tmp\/\.X11-unix|var\/log|etc|etc\/(localtime|timezone|hosts|hostname|passwd|group|resolv\.conf|machine-id)|usr\/bin\/docker)?$/;
 
 const NO_STORAGE: readonly SlotStorage[] = [];
-
-export function isSystemPath(normalizedPath: string): boolean {
-  return SYSTEM_PATH.test(normalizedPath);
-}
 
 /** Reports whether a task belongs to a Compose project. The tasks of a stack do not. */
 export function isComposeTask({ serviceLabels }: Pick<TaskRow, "serviceLabels">): boolean {
@@ -113,7 +109,7 @@ export function listSlotStorageTemplates(
     if (one.kind === "anonymous") return [{ ...toAnonymous(mount.Target ?? ""), mount }];
     if (one.kind !== "writable-bind") return [];
     const localName = normalizeMountPath(one.hostPath);
-    return isSystemPath(localName) ? [] : [{ kind: "bind", localName, mount }];
+    return SYSTEM_PATH.test(localName) ? [] : [{ kind: "bind", localName, mount }];
   });
   const declared = listUncoveredTargets(task.spec, isCompose ? (service.imageVolumes ?? []) : [])
     .filter((Target) => !isMountExempt(Labels, { Target }))
@@ -228,6 +224,32 @@ export function mayReplaceVolume(
     return false;
   const isOwn = listTakeoverNames(spec).includes(service);
   return isOwn && formatAnonymousVolumeName(spec.Name, slot, target) === name;
+}
+
+/**
+ * Returns a volume or directory that would get a second writer beside `orphan` if `spec` replaced
+ * `stored`. Services that already share data continue to.
+ */
+export function findNewlySharedData(
+  spec: ServiceSpec,
+  stored: ServiceRow | undefined,
+  orphan: ServiceRow,
+): string | undefined {
+  if (isOneOff(spec) || isOneOff(orphan.spec)) return undefined;
+  if (stored !== undefined && orphan.yieldsTo?.includes(stored.id)) return undefined;
+  const known = stored && !stored.yieldsTo?.includes(orphan.id) ? listWrittenData(stored.spec) : [];
+  const taken = listWrittenData(orphan.spec);
+  return listWrittenData(spec).find((name) => taken.includes(name) && !known.includes(name));
+}
+
+/** Lists the named volumes and the directories that a service mounts for writing. */
+function listWrittenData(spec: ServiceSpec): readonly string[] {
+  return getServiceView(spec).task.storage.flatMap((one) => {
+    if (one.kind === "local" || one.kind === "non-local") return one.mount.ReadOnly ? [] : one.name;
+    if (one.kind !== "writable-bind") return [];
+    const path = normalizeMountPath(one.hostPath);
+    return SYSTEM_PATH.test(path) ? [] : path;
+  });
 }
 
 /** Removes repeated and trailing slashes and `.` segments from an absolute path. */

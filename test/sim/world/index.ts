@@ -9,6 +9,8 @@ export { ChangeLog } from "../../../src/server/state/change-log.ts";
 /** @public */
 export { StateStore, WatchSet } from "../../../src/server/state/index.ts";
 /** @public */
+export { getEngine } from "../docker/feature.ts";
+/** @public */
 export { RaftWorld } from "../raft/raft-world.ts";
 /** @public */
 export { listInvariants, readCases } from "./cases.ts";
@@ -16,5 +18,9 @@ export { listInvariants, readCases } from "./cases.ts";
 export { FEATURES } from "./features.ts";
 /** @public */
 export { chooseFeatures, createPlan, listChoices } from "./plan.ts";
+/** @public */
+export { VolumeUser } from "./volumes/user.ts";
+/** @public */
+export { listWorkloads } from "./volumes/workloads.ts";
 /** @public */
 export { AgentWorld } from "./world.ts";

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { translateUploadedProject } from "../../../src/api/compose/index.ts";
 import { planComposeUp } from "../../../src/api/compose/plan.ts";
-import type { NamespaceContents } from "../../../src/model/workload/index.ts";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
 import { VolumeSwarm } from "./support/volume-swarm.ts";
 
@@ -19,7 +18,11 @@ async function up(swarm: VolumeSwarm, mounts: Record<string, string>, removesOrp
     services: listRows(services),
     volumes: listRows(volumes),
     tasks: listRows(tasks),
-  } as NamespaceContents;
+    configs: [],
+    networks: [],
+    routes: [],
+    secrets: [],
+  };
   const { request } = planComposeUp(project, { current, removesOrphans });
   await swarm.control("Workload.Apply", { apply: request });
   await swarm.run(300);

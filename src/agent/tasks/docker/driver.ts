@@ -479,7 +479,7 @@ export class DockerTaskDriver implements TaskDriver {
         logConfig,
         networkContainer,
       });
-      const isNew = await createContainerOnData(this.#engine, work, {
+      const isNew = await createContainerOnData(this.#engine, work.assigned.volumes, {
         name,
         body: image === undefined ? config : { ...config, Image: image },
         platform: spec.Platform,

@@ -8,10 +8,9 @@ import {
   isEngineManagedVolume,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
-import type { TaskAssignment } from "../interfaces.ts";
 import { getObjectField } from "./container-state.ts";
 import { wrapDockerErrors } from "./errors.ts";
-import { createContainer, removeContainer } from "./operations.ts";
+import { type ContainerCreateRequest, createContainer, removeContainer } from "./operations.ts";
 import { createMissingDataError } from "./volume-grants.ts";
 
 /** Names the container for which the engine has created a volume. An existing one gets no label. */
@@ -23,12 +22,12 @@ const LABEL_CREATED_FOR = "io.kvorum.volume.created-for";
  */
 export async function createContainerOnData(
   engine: DockerClient,
-  { assigned }: Pick<TaskAssignment, "assigned">,
-  options: Parameters<typeof createContainer>[1],
+  volumes: readonly VolumeRow[] | undefined,
+  options: ContainerCreateRequest,
 ): Promise<boolean> {
   const { name, body } = options;
   const findRequired = (localName: unknown): VolumeRow | undefined =>
-    assigned.volumes?.find(
+    volumes?.find(
       (row) =>
         row.data === "required" &&
         isEngineManagedVolume(row) &&

@@ -173,7 +173,7 @@ export class DockerSandboxDriver implements SandboxDriver {
       attachments,
     });
     const { endpoints } = attachments;
-    await createContainerOnData(engine, work, {
+    await createContainerOnData(engine, work.assigned.volumes, {
       name: getSandboxName(task),
       body,
       endpoints,

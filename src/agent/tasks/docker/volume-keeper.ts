@@ -15,6 +15,7 @@ import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID, LABEL_TASK_ID, LABEL_VOLUME_KEEPER } from "../labels.ts";
 import { VOLUME_KEEPER_DELAY_MS, VOLUME_KEEPER_RETRY_MS } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
+import { createContainerOnData } from "./implicit-volumes.ts";
 import { removeContainer } from "./operations.ts";
 import { buildBaseSandboxConfig, ensureSandboxImage, removeSandboxImage } from "./sandboxes.ts";
 import { listContainerMounts } from "./volume-users.ts";
@@ -48,6 +49,7 @@ export class VolumeKeeper {
     this.#reconcile().catch((error: unknown) => this.#handleFailure(error)),
   );
   #timer: Disposable | undefined;
+  #volumes: readonly VolumeRow[] = [];
 
   constructor(scope: Scope, options: VolumeKeeperOptions) {
     this.#options = options;
@@ -57,6 +59,7 @@ export class VolumeKeeper {
 
   /** Records the node's volumes. Those that are no longer needed are released at once. */
   follow(volumes: readonly VolumeRow[]): void {
+    this.#volumes = volumes;
     const previous = this.#needed;
     const { nodeId, isEnabled } = this.#options;
     const needed = isEnabled ? volumes.filter((row) => isNeededOnNode(row, nodeId)) : [];
@@ -158,7 +161,12 @@ export class VolumeKeeper {
     this.#hasUsedImage = true;
     const name = `kvorum-volume-keeper-${generateSwarmId(random)}`;
     const body = buildKeeperConfig(nodeId, names);
-    await engine.request({ method: "POST", path: `/containers/create?name=${name}`, body });
+    await createContainerOnData(engine, this.#volumes, {
+      name,
+      body,
+      endpoints: [],
+      signal: this.#signal,
+    });
     await engine.request({ method: "POST", path: `/containers/${name}/start` });
   }
 

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { SimEngine } from "../docker/engine.ts";
+import { SimRandom } from "../engine/random.ts";
+import { expectWithin, runScenario } from "./scenario.ts";
+
+const DEADLINE_MS = 120_000;
+
+/** Kills and removes all containers, and deletes all volumes. */
+function wipe(engine: SimEngine): void {
+  for (const container of engine.listRunning()) container.exit(1);
+  for (const one of engine.containers.values()) engine.removeContainer(one, { withVolumes: false });
+  for (const volume of engine.volumes.values()) engine.removeVolume(volume);
+}
+
+/** Each function is called as the first program starts. */
+const MOMENTS: Readonly<Record<string, (engine: SimEngine) => void>> = {
+  "as its first program starts": wipe,
+  "after the node has checked it for the next container": (engine) => {
+    const create = engine.createContainer.bind(engine);
+    engine.createContainer = (...args) => {
+      engine.createContainer = create;
+      wipe(engine);
+      return create(...args);
+    };
+    for (const container of engine.listRunning()) container.exit(1);
+  },
+};
+
+for (const [moment, prune] of Object.entries(MOMENTS))
+  describe(`a volume that is deleted ${moment} [slow]`, () => {
+    for (const name of ["volsingle", "volnamed", "volstatefulset"])
+      it(`keeps the next task of ${name} waiting`, () =>
+        runScenario(
+          { seed: 1, servers: 1, clients: 1, featureNames: ["workloads", "engine"] },
+          async (world, _api, modules) => {
+            const random = new SimRandom(1);
+            const user = new modules.VolumeUser(world, random);
+            const workload =
+              modules.listWorkloads(random, ["s1"]).find((one) => one.name === name) ??
+              assert.fail();
+            let starts = 0;
+            for (const engine of world.agents.map(modules.getEngine))
+              engine.onEvent((event) => {
+                if (event.type !== "container" || event.action !== "start") return;
+                if (event.container.env.includes(`WORKLOAD=${name}`) && ++starts === 1)
+                  void world.scheduler.sleep(0).then(() => prune(engine));
+              });
+            const deployment = { revision: 1, replicas: 1 };
+            assert.equal(
+              await user.run("deploy", (connection) => workload.deploy(connection, deployment)),
+              "ok",
+            );
+            await expectWithin(world, DEADLINE_MS, () => starts > 0);
+            await world.until(() => starts > 1, DEADLINE_MS);
+            const states = (await user.listVolumes()).map(({ state }) => state);
+            assert.deepEqual([starts, states.join()], [1, "missing"]);
+          },
+        ));
+  });

@@ -84,7 +84,12 @@ function changes<R>(
   return found;
 }
 
-function serviceChange(old: ServiceRow, now: ServiceRow): Attributes {
+/** Returns the attributes of a service update event, or `undefined` for a new health record. */
+function serviceChange(old: ServiceRow, now: ServiceRow): Attributes | undefined {
+  const { health, versions, modifyIndex, updatedAt } = now;
+  const isRecorded = !deepEqual([old.health, old.versions], [health, versions]);
+  if (isRecorded && deepEqual({ ...old, health, versions, modifyIndex, updatedAt }, now))
+    return undefined;
   const replicas = ({ spec }: ServiceRow): string => String(spec.Mode.Replicated?.Replicas ?? "");
   return {
     ...changed(

@@ -26,6 +26,7 @@ import {
 } from "./plan/index.ts";
 import {
   deferReplacements,
+  listMissedStops,
   omitServicesWithBindings,
   type PlanBatch,
   separateNewTasks,
@@ -41,6 +42,8 @@ const MAX_PLAN_CHANGES = 500;
  */
 const MAX_RANDOM_TASK_IDS_PER_BATCH = 20;
 const TASK_ID_BATCH_PREFIX_LENGTH = 3;
+/** A leader of an earlier log version would copy the records of rollouts without updating them. */
+const ROLLOUT_RECORDS_LOG_VERSION = 9;
 /** How often the planner checks whether the last server of an older version has been upgraded. */
 const LOG_VERSION_POLL_INTERVAL_MS = 2_000;
 
@@ -190,6 +193,7 @@ export class ControllerManager {
         now,
         quotaWaits: this.quotaWaits,
         hasRoom: this.#context.hasRoom,
+        recordsRollouts: this.#context.logVersion() >= ROLLOUT_RECORDS_LOG_VERSION,
       });
       if (planned === undefined) break;
       for (const change of planned) changes.push(change);
@@ -224,8 +228,7 @@ export class ControllerManager {
         written += 1;
       }
     } catch (error) {
-      if (isQuotaError(error))
-        await this.#writeAfterRefusal(planner, batches.slice(written), signal);
+      if (isQuotaError(error)) await this.#writeAfterRefusal(planner, batches, written, signal);
       throw error;
     } finally {
       for (const { changes } of batches.slice(written)) planner.requeue(changes);
@@ -233,19 +236,30 @@ export class ControllerManager {
   }
 
   /**
-   * Writes what it can of a plan whose first batch exceeded the quota, so that a growing service
+   * Writes what it can of a plan whose batch at `refusedAt` exceeded the quota, so that a growing service
    * does not prevent the others from being maintained.
    */
   async #writeAfterRefusal(
     { label }: Planner,
     batches: readonly PlanBatch[],
+    refusedAt: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const remaining = batches[0]?.isAtomic
-      ? splitPlan(omitServicesWithBindings(batches.flatMap(({ changes }) => changes)))
-      : batches.slice(1);
-    for (const { changes } of remaining) {
+    const listChanges = (from: number, to?: number): WorkloadChange[] =>
+      batches.slice(from, to).flatMap(({ changes }) => changes);
+    const isAtomic = batches[refusedAt]?.isAtomic === true;
+    const remaining = isAtomic
+      ? splitPlan(omitServicesWithBindings(listChanges(refusedAt))).flatMap((batch) =>
+          deferReplacements(batch, this.#context.view()),
+        )
+      : batches.slice(refusedAt + 1);
+    let unconfirmed = listChanges(0, isAtomic ? refusedAt : refusedAt + 1);
+    for (const batch of remaining) {
       if (signal.aborted) return;
+      // A refused write applies the changes that fit, but does not report their conflicts.
+      const missed = listMissedStops(unconfirmed, this.#context.view());
+      const { others: changes } = separateNewTasks(batch.changes, missed);
+      unconfirmed = [...missed, ...changes];
       await this.#context.write(changes, { atomic: false, label }).catch((error: unknown) => {
         if (!isQuotaError(error)) throw error;
       });

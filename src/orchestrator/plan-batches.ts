@@ -2,7 +2,7 @@ import { estimateSize } from "../lib/util/estimate-size.ts";
 import type { WorkloadChange } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { MAX_ENTRY_CHANGES, MAX_ENTRY_SPEC_BYTES } from "./limits.ts";
-import { isTaskTerminal } from "./plan/index.ts";
+import { isTaskTerminal, shouldTaskRun } from "./plan/index.ts";
 
 /** The changes for one log entry. */
 export interface PlanBatch {
@@ -51,6 +51,18 @@ export function separateNewTasks(
   const isAdded = (change: WorkloadChange): boolean =>
     slots.size > 0 && change.seen === 0 && slots.has(getSlotId(change) ?? "");
   return { added: changes.filter(isAdded), others: changes.filter((change) => !isAdded(change)) };
+}
+
+/** Returns the changes that stop a task which is still wanted in `view`. */
+export function listMissedStops(
+  changes: readonly WorkloadChange[],
+  view: WorkloadStateView,
+): readonly WorkloadChange[] {
+  return changes.filter((change) => {
+    if (change.table !== "tasks" || !("put" in change) || shouldTaskRun(change.put)) return false;
+    const stored = view.tasks.get(change.put.id);
+    return stored !== undefined && shouldTaskRun(stored);
+  });
 }
 
 function addsStartingTask(change: WorkloadChange): boolean {

@@ -4,6 +4,7 @@ import {
   type AppliedObject,
   type ApplyRequest,
   ControlError,
+  getRevisionHealth,
   type NamespaceContents,
 } from "../../model/workload/index.ts";
 import { createComposeError, type Diagnostic } from "./diagnostics.ts";
@@ -129,8 +130,7 @@ function listUnusedObjects(
     // After an update, the service can be rolled back to its current spec. Retain the secrets,
     // configs and networks that this spec references. If it is healthy, no older one is needed.
     const isHealthy =
-      row.updateStatus?.state === "completed" &&
-      row.spec.UpdateConfig?.FailureAction !== "continue";
+      getRevisionHealth(row)?.state === "healthy" && row.updateStatus?.state === "completed";
     return [{ ...row, previousSpec: row.spec, versions: isHealthy ? [] : row.versions }];
   });
   const { remove = [] } = planCleanup(name, { ...current, services });

@@ -486,8 +486,10 @@ export function planCleanup(name: string, current: NamespaceContents): ApplyRequ
  */
 function listRollbackSpecs({ spec, previousSpec, versions }: ServiceRow): ServiceSpec[] {
   const oldest = spec.UpdateConfig?.FailureAction === "rollback" ? versions.at(-1) : undefined;
-  const version = versions.find(({ unhealthy }) => unhealthy !== true) ?? oldest;
-  return [previousSpec, version?.spec].filter((each) => each !== undefined);
+  const healthy = versions.filter(({ unhealthy }) => unhealthy !== true);
+  // A version that was replaced in its monitor period can still fail.
+  const fallback = healthy.find(({ monitoredUntil }) => monitoredUntil === undefined) ?? oldest;
+  return [previousSpec, healthy[0]?.spec, fallback?.spec].filter((each) => each !== undefined);
 }
 
 export interface ComposeDownOptions {

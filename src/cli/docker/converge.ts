@@ -21,6 +21,8 @@ const LOG_LINES = 5;
 const MAX_REPORTED_ERRORS = 10;
 
 interface AwaitOptions {
+  /** The revision that the command deployed. The wait fails if another one supersedes it. */
+  readonly revision?: number | undefined;
   /** Whether a rollback was requested, in which case a completed rollback is a success. */
   readonly isRollback?: boolean;
   /**
@@ -39,7 +41,7 @@ export async function waitForServiceConvergence(
   api: EngineApiClient,
   id: string,
   terminal: Terminal,
-  { isRollback = false, previousRun }: AwaitOptions = {},
+  { isRollback = false, previousRun, revision }: AwaitOptions = {},
 ): Promise<number> {
   const lastReported = new Map<string, string>();
   const report = (label: string, text: string): void => {
@@ -52,7 +54,11 @@ export async function waitForServiceConvergence(
   const errors = new TaskErrorReporter(api, terminal);
   let since: number | undefined;
   for (;;) {
-    const service = await api.inspect("/services", id);
+    const service = await api.inspect("/services", id, { query: { revision: 1 } });
+    if (isSuperseded(service, revision, isRollback)) {
+      terminal.error(`service update superseded: another command has changed ${service.Spec.Name}`);
+      return 1;
+    }
     const tasks = await listCurrentTasks(api, id, service);
     // Report blocked tasks separately, because the per-slot progress below includes only tasks
     // whose desired state is running.
@@ -106,6 +112,17 @@ export async function waitForServiceConvergence(
       );
     await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
+}
+
+/** Reports whether another revision has replaced the awaited one. Older agents report none. */
+function isSuperseded(
+  { Revision, UpdateStatus, JobStatus }: EngineService,
+  awaited: number | undefined,
+  isRollback: boolean,
+): boolean {
+  if (Revision === undefined || awaited === undefined || Revision === awaited) return false;
+  // As in Docker, the command follows the rollback of its update to the end, and fails then.
+  return isRollback || JobStatus !== undefined || !UpdateStatus?.State?.startsWith("rollback");
 }
 
 /**

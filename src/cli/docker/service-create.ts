@@ -1,3 +1,4 @@
+import { FIRST_REVISION } from "../../model/workload/index.ts";
 import type { DockerCommand } from "./command.ts";
 import { waitUnlessDetached } from "./converge.ts";
 import { buildRegistryAuthHeaders } from "./registry-auth.ts";
@@ -18,6 +19,6 @@ export const serviceCreateCommand: DockerCommand = {
     for (const warning of created.Warnings ?? []) terminal.error(warning);
     const id = created.ID ?? "";
     terminal.print(id);
-    return waitUnlessDetached({ api, flags, terminal }, id);
+    return waitUnlessDetached({ api, flags, terminal }, id, { revision: FIRST_REVISION });
   },
 };

@@ -70,6 +70,7 @@ async function changeService(
   const updated = await api.request("POST", `/services/${id}/update`, {
     query: {
       version: service.Version.Index,
+      revision: 1,
       ...(isRollback ? { rollback } : { registryAuthFrom: "spec" }),
     },
     body: spec,
@@ -78,5 +79,9 @@ async function changeService(
   for (const warning of updated.Warnings ?? []) terminal.error(warning);
   terminal.print(name);
   const previousRun = service.JobStatus?.JobIteration?.Index ?? 0;
-  return waitUnlessDetached({ api, flags, terminal }, id, { isRollback, previousRun });
+  return waitUnlessDetached({ api, flags, terminal }, id, {
+    isRollback,
+    previousRun,
+    revision: updated.Revision,
+  });
 }

@@ -35,9 +35,10 @@ export const servicePromoteCommand: DockerCommand = {
     const { args, api, terminal, flags } = call;
     const [name = ""] = args;
     const { ID: id } = await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name);
+    const { Revision: revision } = await api.inspect("/services", id, { query: { revision: 1 } });
     await api.request("POST", `/services/${id}/promote`);
     terminal.print(name);
-    return waitUnlessDetached({ api, flags, terminal }, id);
+    return waitUnlessDetached({ api, flags, terminal }, id, { revision });
   },
 };
 

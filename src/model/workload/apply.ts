@@ -70,6 +70,8 @@ export interface AppliedObject extends ObjectReference {
   readonly id: string;
   /** `replace` removes and recreates a service whose mode changes. */
   readonly action: "create" | "update" | "replace" | "remove" | "unchanged";
+  /** A service's `specIndex` after the request. Older leaders omit it. */
+  readonly revision?: number;
   /** True for a new volume whose data a node already has. */
   readonly adoptsData?: boolean;
   readonly warnings: readonly string[];

@@ -82,7 +82,7 @@ export const CONTROL_METHODS = {
       credentialsFrom: oneOf("spec", "previous-spec"),
       rollback: optional(rollbackTarget),
     },
-    yields<{ readonly warnings: readonly string[] }>(),
+    yields<{ readonly warnings: readonly string[]; readonly revision?: number }>(),
   ),
   "Service.Remove": defineMethod(CONTROL, { target: stringSchema }, yields<void>()),
   "Service.SetRunState": defineMethod(CONTROL, { change: runStateChangeSchema }, yields<void>()),

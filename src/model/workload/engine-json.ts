@@ -40,6 +40,8 @@ export interface EngineService extends EngineObjectMeta {
   readonly ServiceStatus?: ServiceTaskCounts;
   /** Set in a list that was requested with `condition=1`, which is not part of Docker's API. */
   readonly Condition?: ServiceCondition;
+  /** Identifies the spec of the tasks. Set with `revision=1`, which is not part of Docker's API. */
+  readonly Revision?: number;
 }
 
 export interface ServiceTaskCounts {
@@ -145,6 +147,8 @@ export interface EngineInfo {
 export interface EngineWriteResponse {
   readonly ID?: string;
   readonly Warnings?: readonly string[] | null;
+  /** The `EngineService.Revision` that an update with `revision=1` has stored. */
+  readonly Revision?: number;
   readonly Id?: string;
   readonly Warning?: string;
 }

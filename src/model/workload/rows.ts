@@ -217,11 +217,14 @@ export interface NodeDescription {
   readonly KubeletPort?: number;
 }
 
+/** The `specIndex` of a new service. */
+export const FIRST_REVISION = 0;
+
 export interface ServiceRow extends Row {
   readonly spec: ServiceSpec;
   /**
-   * Version number of `spec`, starting at 1 and increasing with each change. Each task records the
-   * version that it was created from.
+   * Identifies the revision, and changes with each edit that affects tasks. Each task records the
+   * revision that it was created from.
    */
   readonly specIndex: number;
   /**
@@ -240,6 +243,8 @@ export interface ServiceRow extends Row {
    * create a version.
    */
   readonly versions: readonly ServiceVersion[];
+  /** The health of the revision with this `specIndex`. Read it with `getRevisionHealth`. */
+  readonly health?: RevisionHealth & { readonly specIndex: number };
   /** When a user requested a rebalance. Absent if none is pending. */
   readonly rebalanceAt?: number | undefined;
   /** The names of the services that take over its routes. The leader removes it once they work. */
@@ -268,8 +273,22 @@ export interface ServiceVersion {
   readonly spec: ServiceSpec;
   /** When this version was replaced by a newer one. */
   readonly at: number;
-  /** True if this version was replaced before it had rolled out successfully. */
+  /** True if this version has not become healthy. */
   readonly unhealthy?: boolean;
+  /** Set if the version was replaced in its monitor period. See `RevisionHealth`. */
+  readonly monitoredUntil?: number | undefined;
+}
+
+export interface RevisionHealth {
+  /** A `failing` revision had a task fail in its monitor period, and can still become healthy. */
+  readonly state: "healthy" | "failing";
+  /** Until this time in Unix milliseconds, a failed task revokes `healthy`. It is then final. */
+  readonly monitoredUntil?: number | undefined;
+}
+
+/** Returns the recorded health of a service's current revision, or `undefined` if it has none. */
+export function getRevisionHealth({ health, specIndex }: ServiceRow): RevisionHealth | undefined {
+  return health?.specIndex === specIndex ? health : undefined;
 }
 
 /** The node that holds the local volumes of a slot. */
@@ -398,6 +417,11 @@ export interface TaskRow extends Row {
   readonly edits?: number;
   /** The `ServiceRow.specIndex` that the task was created from. */
   readonly specIndex: number;
+  /**
+   * True until the task is replaced or a rollout moves its slot, even if it has stopped. The slot's
+   * next task inherits its revision. Absent for jobs, and for tasks from before log version 9.
+   */
+  readonly holdsSlot?: boolean;
   readonly desiredState: TaskState;
   readonly status: TaskStatus;
   readonly networks: readonly TaskNetwork[];

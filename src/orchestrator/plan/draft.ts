@@ -9,6 +9,7 @@ import {
   type WorkloadChange,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { isEvicted } from "./eviction.ts";
 import { assertMayAdd, assertMayChange, assertMayDelete } from "./invariants.ts";
 import { TaskPlacementChecker, type TaskPlacementStatus } from "./placement/placement-checker.ts";
 import type { PlanState } from "./plan-state.ts";
@@ -34,6 +35,8 @@ export interface PlanContext {
     WorkloadStateView,
     "nodes" | "tasksOfNode" | "services" | "tasks" | "resources" | "idOf" | "tasksOfService"
   >;
+  /** Whether every server maintains `TaskRow.holdsSlot` and `ServiceRow.health` when it leads. */
+  readonly recordsRollouts?: boolean | undefined;
   readonly quotaWaits?: QuotaWaits | undefined;
   /** Reports whether the quota has room for `count` changes like this one. */
   readonly hasRoom?:
@@ -72,6 +75,8 @@ export interface StopReason {
   readonly message: Explanation;
   /** Deletes the task once it has stopped, instead of keeping it as history. */
   readonly remove?: boolean;
+  /** Set if the slot passes to another task, so that this one needs no replacement. */
+  readonly yieldsSlot?: boolean;
 }
 
 /**
@@ -253,15 +258,26 @@ export class ServiceDraft {
   }
 
   /** Sets a task's desired state to `shutdown` or `remove`. */
-  stop(task: TaskRow, { by, message, remove = false }: StopReason): void {
+  stop(task: TaskRow, { by, message, remove = false, yieldsSlot }: StopReason): void {
     const desiredState = remove ? "remove" : "shutdown";
     const { now, index } = this.context;
-    if (task.desiredState !== desiredState)
-      this.put({
-        ...task,
-        desiredState,
-        reason: { kind: "stopped", at: now, index, by, ...encodeMessage(message) },
-      });
+    if (task.desiredState === desiredState) return;
+    // The task has replaced the stopped tasks of its revision, which must not be replaced again.
+    for (const other of this.slot(getSlotKey(task))) {
+      const isVacancy = other.desiredState === "shutdown" && (other.holdsSlot ?? isEvicted(other));
+      if (isVacancy && other.specIndex === task.specIndex) this.releaseSlot(other);
+    }
+    this.put({
+      ...task,
+      desiredState,
+      ...(yieldsSlot && { holdsSlot: false }),
+      reason: { kind: "stopped", at: now, index, by, ...encodeMessage(message) },
+    });
+  }
+
+  /** Records that a stopped task no longer decides the revision of its slot. */
+  releaseSlot(task: TaskRow): void {
+    this.put({ ...task, holdsSlot: false });
   }
 
   delete(task: TaskRow): void {

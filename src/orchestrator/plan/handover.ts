@@ -10,29 +10,27 @@ import type { SchedulerNodeInfo } from "./placement/node-loads.ts";
 import { isWithinCapacity } from "./placement/overcommit.ts";
 import { isPendingTaskBlocked, placeBesidePredecessor } from "./placement/place.ts";
 import { getTaskRequirements } from "./placement/task-requirements.ts";
-import { outlastsDrain, splitByJobRun } from "./restart.ts";
+import { listWanted, outlastsDrain, splitByJobRun } from "./restart.ts";
 import { getRestartDelayEnd } from "./restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
+import { chooseRoles, compareRevisions } from "./slots.ts";
 import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
-import { hasRevisionSizes, isBetweenRevisions, splitByRevision } from "./updates/revision-sizes.ts";
+import { hasRevisionSizes } from "./updates/revision-sizes.ts";
 
 const PREPARED = getTaskStateRank("ready");
 
 /**
- * Replaces each slot's older tasks with its newest task. With start-first order, the old task stops
+ * Replaces each slot's other tasks with its successor. With start-first order, the old task stops
  * once the new task is available. With stop-first order, the old task stops once the new task is
  * prepared, and the new task starts afterwards.
  */
 export function planTaskHandover(draft: ServiceDraft): void {
-  for (const [key, slot] of draft.openSlots()) {
-    if (!isBetweenRevisions(draft, slot)) {
-      for (const chain of splitByJobRun(slot)) handOver(draft, chain);
-      continue;
+  for (const [, slot] of draft.openSlots()) {
+    for (const run of splitByJobRun(slot)) {
+      const [later = [], earlier = []] = run.length > 1 ? chooseRoles(draft, run).replicas : [run];
+      handOver(draft, draft.view.update.isPaused ? later : [...later, ...earlier]);
+      if (earlier.length > 0) handOver(draft, listWanted(draft, earlier));
     }
-    const [current, outdated] = splitByRevision(draft, slot);
-    handOver(draft, draft.view.update.isPaused ? current : [...current, ...outdated]);
-    const [, remaining] = splitByRevision(draft, draft.slot(key));
-    handOver(draft, remaining);
   }
 }
 
@@ -49,7 +47,7 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
   const healthy = older.find(
     (task) =>
       isRunning(task) &&
-      (draft.isCurrent(task) || (isSurplus && !isBetweenRevisions(draft, chain))) &&
+      (draft.isCurrent(task) || (isSurplus && chooseRoles(draft, chain).replicas.length === 1)) &&
       draft.getFitness(task).kind === "good",
   );
   if (
@@ -61,6 +59,7 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
       by: "restart",
       message: explain("still-works", { task: healthy.id }),
       remove: !isRunning(newest),
+      yieldsSlot: true,
     });
   }
   for (const task of older) {
@@ -68,6 +67,7 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
       draft.stop(task, {
         by: newest.reason?.by ?? "restart",
         message: explain("replaced-by", { task: newest.id }),
+        yieldsSlot: true,
       });
     // The newest task may have been placed beside this one.
     newest = draft.task(newest) ?? newest;
@@ -196,7 +196,7 @@ function blockedUntil(draft: ServiceDraft, task: TaskRow): number {
   for (const other of draft.slot(getSlotKey(task))) {
     if (other.id === task.id || isTaskTerminal(other)) continue;
     if (draft.view.update.kind === "budget" && shouldTaskRun(other)) continue;
-    const isSuccessor = hasRevisionSizes(draft) && draft.isCurrent(other) && !draft.isCurrent(task);
+    const isSuccessor = hasRevisionSizes(draft) && compareRevisions(draft, other, task) > 0;
     if (isSuccessor && !isStopFirst(draft, task) && !isStopFirst(draft, other)) continue;
     const mayOverlap = !isStopFirst(draft, task) && !sharesPlace(draft, task, other);
     // Two active runs of a job do not block each other, because the overlap policy allowed both.

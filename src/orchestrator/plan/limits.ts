@@ -43,3 +43,6 @@ export const QUOTA_RETRY_DELAY_MS = 5_000;
  * space by deleting the service's old tasks.
  */
 export const QUOTA_WAIT_REPORT_DELAY_MS = 3_000;
+
+/** How long the planner collects task starts before it records the health of their revision. */
+export const HEALTH_RECORD_DELAY_MS = 1_000;

@@ -1,4 +1,4 @@
-import { type Explanation, encodeMessage, listResources } from "../../model/index.ts";
+import { type Explanation, encodeMessage, explain, listResources } from "../../model/index.ts";
 import {
   listTaskPorts,
   type TaskDecisionSource,
@@ -8,6 +8,8 @@ import {
   type TaskState,
 } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
+import { getSlotKey } from "./service-tasks.ts";
+import { chooseRoles } from "./slots.ts";
 import { chooseRevision } from "./updates/revision-sizes.ts";
 
 interface NewTask {
@@ -17,7 +19,7 @@ interface NewTask {
   readonly desiredState: TaskState;
   readonly notBefore?: number | undefined;
   readonly restarts?: TaskRestartHistory | undefined;
-  /** The task to replace. Defaults to the last task of the slot, which must then be empty. */
+  /** The task to replace. Defaults to the stopped task that holds the slot, if any. */
   readonly replaces?: TaskRow;
   /** Gives the task the current revision, as a step of a rollout. */
   readonly isUpdated?: boolean;
@@ -26,26 +28,42 @@ interface NewTask {
   readonly message: Explanation;
 }
 
-/** Adds a task to a slot, in the revision that its replica belongs to. */
-export function addTask(
+/**
+ * Adds a task to a slot, in the revision that its replica belongs to. At most one other task stays
+ * in the slot, besides those that are leaving their nodes.
+ */
+export function addTask(draft: ServiceDraft, request: NewTask): TaskRow {
+  const { slot, nodeId = "", replaces, isUpdated, by } = request;
+  const roles = chooseRoles(
+    draft,
+    draft.view.isJob ? [] : draft.slot(getSlotKey({ slot, nodeId })),
+  );
+  const replaced = replaces ?? roles.vacancies[0];
+  const retained = isUpdated ? undefined : chooseRevision(draft, request, replaced);
+  const task = buildTask(draft, request, retained);
+  for (const vacancy of roles.vacancies) {
+    // The new task may not be written. An earlier revision holds the slot until the next plan.
+    if (vacancy.id === replaced?.id && draft.isCurrent(vacancy)) draft.releaseSlot(vacancy);
+    else draft.scheduleReplan(draft.context.now);
+  }
+  const staying = roles.replicas.flat().filter((other) => draft.getFitness(other).kind === "good");
+  const kept = staying.find((other) => other === roles.incumbent) ?? staying[0];
+  for (const other of staying.filter((each) => each !== kept))
+    draft.stop(other, { by, message: explain("replaced-by", { task: task.id }), yieldsSlot: true });
+  draft.put(task);
+  return task;
+}
+
+/** Builds a task of the same revision as `retained`, or else of the current revision. */
+function buildTask(
   draft: ServiceDraft,
-  {
-    slot,
-    nodeId = "",
-    desiredState,
-    notBefore,
-    restarts,
-    replaces,
-    isUpdated,
-    by,
-    message,
-  }: NewTask,
+  { slot, nodeId = "", desiredState, notBefore, restarts, by, message }: NewTask,
+  retained: TaskRow | undefined,
 ): TaskRow {
   const { context, service } = draft;
   const { now, index } = context;
-  const retained = isUpdated ? undefined : chooseRevision(draft, { slot, nodeId }, replaces);
   const spec = retained?.spec ?? draft.view.taskSpec;
-  const task: TaskRow = {
+  return {
     id: context.newId(),
     createIndex: 0,
     modifyIndex: 0,
@@ -76,12 +94,11 @@ export function addTask(
     jobIteration: service.job?.iteration,
     notBefore,
     reason: { kind: "pending", at: now, index, by, ...encodeMessage(message) },
+    ...(context.recordsRollouts && service.job === undefined && { holdsSlot: true }),
     ...(restarts === undefined ? {} : { restarts }),
     ...(needsAdmission(draft, spec) && { needsAdmission: true }),
     ...(isRestrictedBy("ResourceQuota", draft) && { gates: ["quota"] }),
   };
-  draft.put(task);
-  return task;
 }
 
 /** Reports whether admission may refuse a workload's new pod, or give it another spec than this. */

@@ -20,7 +20,7 @@ import { findUnmetDependency } from "./dependencies.ts";
 import { type PlanContext, ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
 import { countContainerRestarts, getFailureLimit } from "./job-failures.ts";
-import { MAX_LOST_TASK_SHUTDOWN_DELAY_MS } from "./limits.ts";
+import { HEALTH_RECORD_DELAY_MS, MAX_LOST_TASK_SHUTDOWN_DELAY_MS } from "./limits.ts";
 import { allocateNetwork } from "./network/allocate-network.ts";
 import type { NetworkAllocator } from "./network/networks.ts";
 import { listAwaitedLabels, listChangedLabels } from "./placement/awaited-labels.ts";
@@ -35,6 +35,7 @@ import { planService } from "./service.ts";
 import { getSlotKey, ServiceTaskIndex } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
+import { awaitsHealth } from "./updates/revision-health.ts";
 import { isUpdating } from "./updates/update-status.ts";
 import { mayReplaceDeletedVolume, planVolumeUpkeep } from "./volumes/volume-upkeep.ts";
 import { usesVolumes } from "./volumes/volumes.ts";
@@ -90,6 +91,10 @@ export class Planner {
   readonly #awaitingFailover = new Set<string>();
   /** The services in `#awaitingFailover` that have at least one running replacement task. */
   readonly #failedOver = new Set<string>();
+  /** Services whose current revision has no final health record. */
+  readonly #awaitingHealth = new Set<string>();
+  /** The services in `#awaitingHealth` of which a task has started or become ready. */
+  readonly #mayBeHealthy = new Set<string>();
   /**
    * The tasks of each service in the last view of the store. They are cached because looking them
    * up usually takes longer than planning the service.
@@ -266,6 +271,8 @@ export class Planner {
     if (before.gates?.join() !== after.gates?.join()) return true;
     if (before.notBefore !== after.notBefore) return true;
     if (!hasProgressed(before, after)) return false;
+    if (isRunning(after) && this.#awaitingHealth.has(after.serviceId))
+      this.#mayBeHealthy.add(after.serviceId);
     if (before.status.state === after.status.state) return this.#awaitingStart.has(after.serviceId);
     if (isTaskTerminal(after) || (after.desiredState === "ready" && after.status.state === "ready"))
       return true;
@@ -356,7 +363,8 @@ export class Planner {
     now,
     quotaWaits,
     hasRoom,
-  }: Pick<PlanContext, "now" | "quotaWaits" | "hasRoom">): Generator<
+    recordsRollouts,
+  }: Pick<PlanContext, "now" | "quotaWaits" | "hasRoom" | "recordsRollouts">): Generator<
     void,
     readonly WorkloadChange[] | undefined
   > {
@@ -365,6 +373,9 @@ export class Planner {
       : LOST_TASK_SHUTDOWN_DELAY_MS;
     for (const serviceId of this.#failedOver) this.#queue.addBy(serviceId, now + pauseMs);
     this.#failedOver.clear();
+    for (const serviceId of this.#mayBeHealthy)
+      this.#queue.addBy(serviceId, now + HEALTH_RECORD_DELAY_MS);
+    this.#mayBeHealthy.clear();
     const id = this.#queue.take(now);
     const view = this.#view;
     if (id === undefined || view === undefined) return undefined;
@@ -379,6 +390,7 @@ export class Planner {
       this.#awaitingVolume.delete(id);
       this.#dependents.delete(id);
       this.#awaitingStart.delete(id);
+      this.#awaitingHealth.delete(id);
       this.#awaitingFailover.delete(id);
       quotaWaits?.delete(id);
       return planServiceRemoval(tasks.takeDirty(), this.#planState, { now, index: view.index });
@@ -390,6 +402,7 @@ export class Planner {
         now,
         quotaWaits,
         hasRoom,
+        recordsRollouts,
         index: view.index,
         view,
         taskHistory,
@@ -445,6 +458,7 @@ export class Planner {
     );
     const awaited = draft.unmetDependency ?? draft.view.taskSpec.NetworkOwner;
     setMembership(this.#dependents, service.id, awaited !== undefined);
+    setMembership(this.#awaitingHealth, service.id, awaitsHealth(draft));
     setMembership(this.#awaitingStart, service.id, isChanging || handovers.length > 0);
     setMembership(
       this.#awaitingFailover,

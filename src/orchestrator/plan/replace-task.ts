@@ -4,13 +4,18 @@ import type { ServiceDraft } from "./draft.ts";
 import { addTask } from "./new-task.ts";
 import { isTaskScheduled } from "./placement/node-loads.ts";
 import { needsScheduling } from "./placement/place.ts";
+import { getSlotKey } from "./service-tasks.ts";
+import { shouldTaskRun } from "./states.ts";
 import { isExemptFromUpdate } from "./updates/update-config.ts";
 
 /** Stops a task whose spec version is no longer the service's current version. */
 export function stopOutdatedTask(draft: ServiceDraft, task: TaskRow): void {
+  const isAlone = draft.slot(getSlotKey(task)).filter(shouldTaskRun).length < 2;
   draft.stop(task, {
     by: getUpdateCause(draft),
     message: explain("wants-version", { version: draft.service.specIndex }),
+    // If the store has no room for a successor, the slot returns to its last revision.
+    yieldsSlot: !isAlone || !isTaskScheduled(task),
   });
 }
 

@@ -20,15 +20,10 @@ import {
   getRestartDelayMs,
   isRestartAllowed,
 } from "./restart-policy.ts";
-import type { SlotTaskList } from "./service-tasks.ts";
+import type { SlotKey, SlotTaskList } from "./service-tasks.ts";
+import { chooseRoles, compareRevisions } from "./slots.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
-import {
-  hasRevisionSizes,
-  isBetweenRevisions,
-  isRollingOut,
-  splitByRevision,
-  staysInRevision,
-} from "./updates/revision-sizes.ts";
+import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
 import { hasLocalData } from "./volumes/volumes.ts";
 
 /**
@@ -36,13 +31,14 @@ import { hasLocalData } from "./volumes/volumes.ts";
  * Without `replacesEnded`, the tasks that have ended wait for a later plan.
  */
 export function planRestarts(draft: ServiceDraft, replacesEnded = true): void {
-  for (const [, slot] of draft.openSlots()) {
-    replaceEvictedInRollout(draft, slot);
-    for (const chain of splitByReplica(draft, slot)) {
-      const [newest, ...older] = chain.filter(shouldTaskRun);
+  for (const [key, slot] of draft.openSlots()) {
+    if (slot.length > 1) resolveVacancies(draft, key);
+    for (const chain of splitByReplica(draft, draft.slot(key))) {
+      const [newest, ...older] = listWanted(draft, chain);
       if (newest === undefined || chain.some(isCompletedJobTask)) continue;
       for (const task of older)
-        if (isTaskTerminal(task)) draft.stop(task, { by: "restart", message: explain("followed") });
+        if (isTaskTerminal(task))
+          draft.stop(task, { by: "restart", message: explain("followed"), yieldsSlot: true });
       if (isTaskTerminal(newest)) {
         if (replacesEnded) replaceEndedTask(draft, newest);
       }
@@ -54,39 +50,50 @@ export function planRestarts(draft: ServiceDraft, replacesEnded = true): void {
 }
 
 /** Splits a slot's tasks into the sequences that each need a task of their own. */
-function splitByReplica(draft: ServiceDraft, slot: SlotTaskList): readonly SlotTaskList[] {
-  if (!isBetweenRevisions(draft, slot)) return splitByJobRun(slot);
-  const revisions = splitByRevision(draft, slot);
-  return canTakeOver(draft, revisions[0]) ? [revisions.flat()] : revisions;
+export function splitByReplica(draft: ServiceDraft, slot: SlotTaskList): readonly SlotTaskList[] {
+  if (draft.view.isJob || slot.length < 2) return splitByJobRun(slot);
+  const { replicas } = chooseRoles(draft, slot);
+  return canTakeOver(draft, replicas[0] ?? []) ? [replicas.flat()] : replicas;
 }
 
-function canTakeOver(draft: ServiceDraft, current: SlotTaskList): boolean {
-  return !draft.view.update.isPaused && current.some((task) => checkAvailable(draft, task));
+/** Returns the draft's rows of those tasks that no step of this plan has stopped. */
+export function listWanted(draft: ServiceDraft, tasks: SlotTaskList): SlotTaskList {
+  return tasks.map((task) => draft.task(task) ?? task).filter(shouldTaskRun);
 }
 
-/** Replaces an evicted task whose slot is not refilled, because another revision shares it. */
-function replaceEvictedInRollout(draft: ServiceDraft, slot: SlotTaskList): void {
-  if (!hasRevisionSizes(draft) || !isRollingOut(draft)) return;
-  const [current, outdated] = splitByRevision(draft, slot);
-  const [successor, predecessor] = [current, outdated].map(
-    (tasks) => tasks.find(shouldTaskRun) ?? tasks.slice(0, 1).find(isEvicted),
-  );
-  if (successor === undefined || predecessor === undefined || canTakeOver(draft, current)) return;
-  const sharedSince = Math.max(successor.createIndex, predecessor.createIndex);
-  // A rollout that is not paused adds the successor again by itself.
-  for (const task of draft.view.update.isPaused ? [predecessor, successor] : [predecessor]) {
-    if (!isEvicted(task) || task.reason === undefined || task.modifyIndex < sharedSince) continue;
-    // The eviction must not count again after the rollout has removed the replacement.
-    draft.put({ ...task, reason: { ...task.reason, by: "restart" } });
-    addTask(draft, {
-      slot: task.slot,
-      nodeId: task.slot === 0 ? task.nodeId : "",
-      desiredState: "running",
-      replaces: task,
-      by: "restart",
-      message: explain("follows", { task: task.id }),
-    });
+function canTakeOver(draft: ServiceDraft, tasks: SlotTaskList): boolean {
+  return !draft.view.update.isPaused && tasks.some((task) => checkAvailable(draft, task));
+}
+
+/** Replaces the stopped tasks that share their slot with another task, or leaves the slot to it. */
+function resolveVacancies(draft: ServiceDraft, key: SlotKey): void {
+  for (const task of chooseRoles(draft, draft.slot(key)).vacancies) {
+    const { replicas, vacancies } = chooseRoles(draft, draft.slot(key));
+    const wanted = replicas.flat();
+    const others = [...wanted, ...vacancies.filter(({ id }) => id !== task.id)];
+    if (replicas.length < 2 && isMissingReplica(draft, task, others))
+      addTask(draft, {
+        slot: task.slot,
+        nodeId: task.slot === 0 ? task.nodeId : "",
+        desiredState: "running",
+        replaces: task,
+        by: "restart",
+        message: explain("follows", { task: task.id }),
+      });
+    else if (
+      wanted.some((other) => other.createIndex > 0 && draft.getFitness(other).kind === "good")
+    )
+      draft.releaseSlot(task);
   }
+}
+
+/** Reports whether an evicted task's revision still needs a replica beside the slot's other one. */
+function isMissingReplica(draft: ServiceDraft, task: TaskRow, others: SlotTaskList): boolean {
+  if (!isEvicted(task) || !hasRevisionSizes(draft) || !staysInRevision(draft, task)) return false;
+  if (others.length === 0 || canTakeOver(draft, others)) return false;
+  const orders = others.map((other) => compareRevisions(draft, task, other));
+  // A rollout that is not paused adds the successor again by itself.
+  return orders.every((order) => order < 0 || (order > 0 && draft.view.update.isPaused));
 }
 
 /**

@@ -1,6 +1,7 @@
 import { explain } from "../../model/index.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
+import { isEvicted } from "./eviction.ts";
 import { planGlobalService, stopDisplacedTasks } from "./global.ts";
 import { planTaskHandover } from "./handover.ts";
 import { holdsSlotIdentity, stopTasksInSlots } from "./identity.ts";
@@ -17,6 +18,7 @@ import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
 import { findResumedTask } from "./resume.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
+import { chooseRoles } from "./slots.ts";
 import {
   getTaskStateRank,
   hasSlotExhaustedRestarts,
@@ -24,7 +26,8 @@ import {
   isTaskTerminal,
   shouldTaskRun,
 } from "./states.ts";
-import { hasRevisionSizes } from "./updates/revision-sizes.ts";
+import { planRevisionHealth } from "./updates/revision-health.ts";
+import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
 import { planSurgeRollingUpdate, stopTasksForRecreate } from "./updates/surge-update.ts";
 import { holdUpdateWithoutRoom, planUpdate } from "./updates/update.ts";
 import { getCurrentStrategy } from "./updates/update-config.ts";
@@ -69,6 +72,7 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
     yield* placeTasks(draft);
     planTaskHandover(draft);
   }
+  planRevisionHealth(draft);
   recordSearchedPaths(draft);
   // Do not delete old tasks until new volume bindings are stored. If the write conflicts, the
   // bindings must be derived from those tasks again.
@@ -136,7 +140,7 @@ function reapTasks(draft: ServiceDraft): void {
         continue;
       if (shouldTaskRun(task) && !(isTaskTerminal(task) && task.jobIteration !== iteration))
         continue;
-      if (!isFinal(draft, task, now)) continue;
+      if (!isFinal(draft, task, now) || holdsEarlierRevision(draft, task, slot)) continue;
       retained += 1;
       if (
         (needsRoom && !isOfRun && task !== predecessor) ||
@@ -148,6 +152,14 @@ function reapTasks(draft: ServiceDraft): void {
         draft.delete(task);
     }
   }
+}
+
+/** Reports whether a stopped or drained slot will return to the earlier revision of this task. */
+function holdsEarlierRevision(draft: ServiceDraft, task: TaskRow, slot: SlotTaskList): boolean {
+  if (task.holdsSlot === false || draft.isCurrent(task) || isEvicted(task)) return false;
+  if (!hasRevisionSizes(draft) || !staysInRevision(draft, task)) return false;
+  if (task.slot === 0 && draft.findNode(task.nodeId) === undefined) return false;
+  return chooseRoles(draft, slot).vacancies[0] === task;
 }
 
 /**

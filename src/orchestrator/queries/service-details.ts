@@ -2,6 +2,7 @@ import { SetMap } from "../../lib/util/collections/set-map.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   ENDPOINT_DOMAIN,
+  getRevisionHealth,
   listContainers,
   type Mount,
   omitCredentials,
@@ -227,10 +228,12 @@ function resolveMount(
 }
 
 /** Lists the current and previous versions, newest first. The current one has no `ReplacedAt`. */
-function listVersions({ spec, versions }: ServiceRow): readonly ServiceVersionSummary[] {
+function listVersions(row: ServiceRow): readonly ServiceVersionSummary[] {
+  const { spec, versions } = row;
+  const unhealthy = getRevisionHealth(row)?.state === "failing";
   // The current version keeps this number when it is replaced.
   const number = (versions[0]?.number ?? 0) + 1;
-  const all = [{ number, spec, at: null, unhealthy: false }, ...versions];
+  const all = [{ number, spec, at: null, unhealthy }, ...versions];
   return all.map((version, position) => {
     const earlier = all[position + 1];
     return {

@@ -57,6 +57,7 @@ function listNeededDeliveries(
     const revision = {
       at: context.platform.clock.wall(),
       listTasks: () => view.tasksOfService(row.id),
+      findNode: (id: string) => view.nodes.get(id),
     };
     const restored = rollBackService(row, revision, rollback === "previous" ? undefined : rollback);
     return restored === undefined ? [] : listDeliveries(restored.spec.TaskTemplate);

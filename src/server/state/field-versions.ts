@@ -147,6 +147,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "services/job.completions": [2, "keep"],
   "services/updateStatus.awaitsPromotion": [2, "keep"],
   "services/versions.unhealthy": [2, "keep"],
+  ...declareKept(9, ["services/"], ["health", "versions.monitoredUntil"]),
   "services/volumeBindings": [2, "keep"],
 
   ...declareRequired(3, SERVICE_SPECS, [
@@ -182,6 +183,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "tasks/volumes.options": [4, "keep"],
   ...declareRequired(4, TASK_SPECS, ["Volumes.Nfs"]),
   ...declareKept(4, TASK_SPECS, ["VolumeGroupChange"]),
+  "tasks/holdsSlot": [9, "keep"],
   "tasks/labels": [3, "reject"],
   "tasks/annotations": [5, "keep"],
   ...declareKept(7, ["tasks/"], ["deadlineAt", "deletionCost", "needsAdmission"]),

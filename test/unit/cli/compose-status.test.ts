@@ -57,7 +57,13 @@ function createTask(serviceId: string, fields: object = {}): object {
  * Runs a command against an agent whose project changes only to `restarted`, on a restart. The
  * agent responds with status 404 to the paths that match `missing`, as an earlier version does.
  */
-async function compose(args: string, project: object, missing = /^$/, restarted: object = {}) {
+async function compose(
+  args: string,
+  project: object,
+  missing = /^$/,
+  restarted: object = {},
+  objects: readonly object[] = [],
+) {
   const applied: string[] = [];
   const actions: string[] = [];
   const answers: Readonly<Record<string, object>> = {
@@ -73,7 +79,7 @@ async function compose(args: string, project: object, missing = /^$/, restarted:
       networks: [],
       localNodeId: "n",
     },
-    "/v1/workload/apply": { objects: [] },
+    "/v1/workload/apply": { objects },
     "/v1/engine/nodes": [],
     "/v1/engine/networks": [],
     "/v1/engine/info": { Swarm: { NodeID: "n" } },
@@ -180,6 +186,33 @@ describe("a service with an edited project file", () => {
     assert.equal(code, 1);
     assert.match(err, /has an earlier copy of/);
   });
+});
+
+describe("up --wait", () => {
+  const app = createService("app");
+  const own = { kind: "service", name: "shop_app", id: "app", action: "update", warnings: [] };
+  const failing = { ...app, health: { specIndex: 2, state: "failing" } };
+  for (const [condition, services, deployed, error] of [
+    ["runs", [app], { revision: 2 }, undefined],
+    ["runs under a leader that names no revision", [app], {}, undefined],
+    ["is superseded", [app], { revision: 1 }, /shop_app was superseded/],
+    ["is recreated", [app], { revision: 2, id: "earlier" }, /shop_app was superseded/],
+    ["is removed", [], { revision: 2 }, /shop_app was removed/],
+    ["runs, but is recorded as failing", [failing], { revision: 2 }, /monitor period/],
+  ] as const)
+    it(`${error ? "fails" : "succeeds"} if its revision ${condition}`, async () => {
+      const project = { services, tasks: services.map(() => createTask("app")) };
+      const objects = [{ ...own, ...deployed }];
+      const { code, err } = await compose(
+        "up --wait --wait-timeout 1 app",
+        project,
+        /^$/,
+        {},
+        objects,
+      );
+      assert.equal(code, error ? 1 : 0, err);
+      if (error) assert.match(err, error);
+    });
 });
 
 describe("a service whose update has failed, while its old replica runs", () => {

@@ -134,7 +134,7 @@ describe("Docker-style commands", () => {
         answer: JSON.stringify(SERVICE),
       },
       {
-        request: `POST /v1/engine/services/${ID}/update?registryAuthFrom=spec&version=12`,
+        request: `POST /v1/engine/services/${ID}/update?registryAuthFrom=spec&revision=1&version=12`,
         answer: "{}",
       },
     ]);

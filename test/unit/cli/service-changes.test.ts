@@ -26,7 +26,7 @@ function withUpdate(change: string, state: string, message: string) {
     },
     { request: `POST /v1/engine/services/${ID}/update?${change}`, answer: "{}" },
     {
-      request: `GET /v1/engine/services/${ID}`,
+      request: `GET /v1/engine/services/${ID}?revision=1`,
       answer: JSON.stringify({ ...service, UpdateStatus: { State: state, Message: message } }),
     },
     { request: TASKS_REQUEST, answer: JSON.stringify([FAILED]) },
@@ -36,7 +36,7 @@ function withUpdate(change: string, state: string, message: string) {
 describe("service update and rollback", () => {
   it("fail and print the reason when an update stops", async () => {
     await using agent = await withUpdate(
-      "registryAuthFrom=spec&version=12",
+      "registryAuthFrom=spec&revision=1&version=12",
       "paused",
       "update paused due to failure",
     );
@@ -51,7 +51,7 @@ describe("service update and rollback", () => {
 
   it("succeed and print the promote command when an update pauses after its canaries", async () => {
     await using agent = await withUpdate(
-      "registryAuthFrom=spec&version=12",
+      "registryAuthFrom=spec&revision=1&version=12",
       "paused",
       "1 of 3 tasks are updated as canaries: promote the service to update the others",
     );
@@ -67,7 +67,7 @@ describe("service update and rollback", () => {
 
   it("roll back to a numbered version", async () => {
     await using agent = await withUpdate(
-      "rollback=3&version=12",
+      "revision=1&rollback=3&version=12",
       "rollback_paused",
       "rollback paused",
     );

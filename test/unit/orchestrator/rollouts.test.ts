@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { isTaskTerminal } from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 import {
@@ -218,6 +219,28 @@ describe("an evicted task", () => {
 });
 
 describe("a stop that conflicts with a task's report", () => {
+  it("leaves two tasks in the slot of a superseded update, even if the quota refuses a part of the write", async () => {
+    await using swarm = createSwarm(1);
+    const UpdateConfig = updateConfig({ Order: "start-first" });
+    swarm.addService("app", { TaskTemplate: template(), UpdateConfig });
+    await swarm.run(1_000);
+    swarm.setImage("app", "broken");
+    await swarm.run(500);
+    const sizes: number[] = [];
+    const write: typeof swarm.context.write = async (changes) => {
+      const isFirst = sizes.length === 0;
+      const result = swarm.write(changes.filter(({ table }) => !isFirst || table !== "tasks"));
+      sizes.push(listActive(swarm, "app").length);
+      if (isFirst) throw new KvorumError("quota", "Store quota exceeded");
+      return result;
+    };
+    Object.assign(swarm.context, { write });
+    swarm.setImage("app", "app:3");
+    await swarm.run(3_000);
+    assert.equal(Math.max(...sizes), 2);
+    assert.deepEqual(swarm.images("app"), ["app:3"]);
+  });
+
   it("does not let the replacement exceed the surge limit", async () => {
     let hasConflicted = false;
     await using swarm = new FakeSwarm({

@@ -83,9 +83,9 @@ export async function deployStack(
   if (flags.bool("detach", true)) return 0;
   const progress = flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal;
   let code = 0;
-  for (const { kind, action, id } of objects)
+  for (const { kind, action, id, revision } of objects)
     if (kind === "service" && action !== "remove" && code === 0)
-      code = await waitForServiceConvergence(api, id, progress);
+      code = await waitForServiceConvergence(api, id, progress, { revision });
   return code;
 }
 

@@ -150,7 +150,8 @@ export const composeUpCommand: DockerCommand = {
     const project = await loadProjectFromFlags(call);
     const { request, workload, before } = await planDeployment({ ...call, terminal }, project);
     const dryRun = flags.bool("dry-run");
-    printChanges(terminal, await sendApplyRequest(api, { ...request, dryRun }, workload), dryRun);
+    const applied = await sendApplyRequest(api, { ...request, dryRun }, workload);
+    printChanges(terminal, applied, dryRun);
     if (dryRun || flags.bool("no-start")) return 0;
     const deployed = await pollNamespace(api, terminal, project.name);
     await startExitedReplicas({ ...call, terminal }, request, before, deployed);
@@ -170,6 +171,7 @@ export const composeUpCommand: DockerCommand = {
       project: project.name,
       before,
       services,
+      applied: applied.objects,
       goal,
       timeoutMs,
     });

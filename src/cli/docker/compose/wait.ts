@@ -11,6 +11,8 @@ import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { getTraits, readMessage } from "../../../model/index.ts";
 import {
+  type AppliedObject,
+  getRevisionHealth,
   getServiceOptions,
   getVolumeLocalName,
   listSlotStorage,
@@ -38,6 +40,8 @@ interface WaitOptions {
   readonly before: NamespaceContents;
   /** The services to wait for, by the names that they have in the cluster. */
   readonly services: readonly string[];
+  /** The result of the deployment. The wait fails if one of its revisions is superseded. */
+  readonly applied?: readonly AppliedObject[];
   readonly goal: "started" | "ready";
   /** Maximum time to wait, or 0 to wait indefinitely. */
   readonly timeoutMs: number;
@@ -123,26 +127,27 @@ export async function waitForServices(
   const start = realClock.now();
   let lastActive = start;
   const excusedUntil = new Map<string, number>();
+  let first: NamespaceContents | undefined;
   for (;;) {
     const leftMs = timeoutMs > 0 ? start + timeoutMs - realClock.now() : undefined;
     const contents = await pollNamespace(api, terminal, project, leftMs);
+    first ??= contents;
+    const interruption = describeInterruption(contents, first, options);
+    if (interruption !== undefined) {
+      terminal.error(interruption);
+      return 1;
+    }
     const counted = options.keepsVersions ? countAsCurrent(contents, options.before) : contents;
     const states = excuseDependents(
       listServiceStates(counted, options.services, options.before),
       excusedUntil,
-    );
+    ).map((state) => (options.applied && goal === "ready" ? requireHealthyRevision(state) : state));
     printDeliveryProgress(terminal, contents, printedProgress);
     for (const { row } of states) printAnonymousVolumes(terminal, row, contents, knownVolumes);
     for (const { row, state } of states) {
       if (reported.get(row.id) !== state && ["started", "ready", "completed"].includes(state))
         terminal.print(`Service ${row.spec.Name} ${describeState(row, state, contents)}`);
       reported.set(row.id, state);
-    }
-    const reverted = states.find(({ row }) => isRolledBack(row, options.before));
-    if (reverted !== undefined) {
-      const { spec, updateStatus } = reverted.row;
-      terminal.error(`Service ${spec.Name} was rolled back: ${updateStatus?.message}`);
-      return 1;
     }
     // A failed update leaves the old version running, and can hold its dependents indefinitely.
     const failed = states.find(
@@ -172,6 +177,40 @@ export async function waitForServices(
     if (now - lastActive >= BLOCKED_GRACE_MS) printObstacles(terminal, waiting, printedProgress);
     await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
+}
+
+/**
+ * Describes why a service will not reach the awaited revision, if there is such a service. `first`
+ * is the state at the start of the wait, which names the revisions if an older leader did not.
+ */
+function describeInterruption(
+  contents: NamespaceContents,
+  first: NamespaceContents,
+  { services, applied, before }: WaitOptions,
+): string | undefined {
+  const deployed = applied?.filter(
+    ({ kind, name }) => kind === "service" && services.includes(name),
+  );
+  for (const name of deployed?.map((object) => object.name) ?? services) {
+    const row = contents.services.find(({ spec }) => spec.Name === name);
+    if (row === undefined) return `Service ${name} was removed by another command`;
+    if (isRolledBack(row, before))
+      return `Service ${name} was rolled back: ${row.updateStatus?.message}`;
+    const own = deployed?.find((object) => object.name === name);
+    if (own === undefined) continue;
+    const revision = own.revision ?? first.services.find(({ id }) => id === own.id)?.specIndex;
+    if (row.id !== own.id || row.specIndex !== revision)
+      return `Service ${name} was superseded by another deployment; see kvorum service versions ${name}`;
+  }
+  return undefined;
+}
+
+/** Does not count a service as ready while a rollback would skip its revision. */
+function requireHealthyRevision(service: ServiceState): ServiceState {
+  if (service.state !== "ready" || getRevisionHealth(service.row)?.state !== "failing")
+    return service;
+  const detail = "a task has failed, and its replacement has not run for the monitor period";
+  return { row: service.row, state: "started", detail, lastExit: undefined };
 }
 
 /** Prints why services are blocked, except for the lines in `printed`, and adds them to it. */

@@ -33,7 +33,7 @@ import type { Transaction } from "../transaction.ts";
 import { isDataDeleted } from "../volumes/remove.ts";
 
 export type ObjectApplyOutcome = Pick<AppliedObject, "id" | "action"> &
-  Partial<Pick<AppliedObject, "warnings" | "changes" | "adoptsData">>;
+  Partial<Pick<AppliedObject, "warnings" | "changes" | "adoptsData" | "revision">>;
 
 const NAME = /^[a-zA-Z0-9][\w.-]{0,252}$/;
 const NETWORK_SETTINGS = ["Driver", "Options", "Internal", "Attachable", "EnableIPv6"] as const;

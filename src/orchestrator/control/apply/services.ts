@@ -1,6 +1,7 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type AppliedObject,
+  FIRST_REVISION,
   type FieldChange,
   getServiceView,
   getTaskView,
@@ -71,17 +72,25 @@ export function applyService(
       warnings.push(...warnAboutAnonymousVolumes(tx, stored));
     // Deploying a renamed service under its old name cancels its removal.
     const { successors, ...kept } = stored;
-    if (!isUnchanged)
-      applyServiceUpdate(tx, stored, (revision) => applyServiceSpecUpdate(kept, spec, revision));
-    else if (successors !== undefined) applyServiceUpdate(tx, stored, () => kept);
+    const { specIndex } = isUnchanged
+      ? stored
+      : applyServiceUpdate(tx, stored, (revision) => applyServiceSpecUpdate(kept, spec, revision));
+    if (isUnchanged && successors !== undefined) applyServiceUpdate(tx, stored, () => kept);
     if (spec.Owner?.FrontEnd === "compose") endRestartBackoff(tx, stored);
-    return { id: stored.id, action: isUnchanged ? "unchanged" : "update", warnings, ...details };
+    return {
+      id: stored.id,
+      action: isUnchanged ? "unchanged" : "update",
+      revision: specIndex,
+      warnings,
+      ...details,
+    };
   }
   if (stored !== undefined) deleteService(tx, stored);
   const created = insertService(tx, spec);
   return {
     id: created.id,
     action: stored === undefined ? "create" : "replace",
+    revision: FIRST_REVISION,
     warnings: [...warnings, ...created.warnings],
     ...details,
   };

@@ -3,6 +3,7 @@ import {
   ControlError,
   type ControlRequest,
   type CreatedObject,
+  FIRST_REVISION,
   omitCredentials,
   type ServiceRow,
   type ServiceSpec,
@@ -54,7 +55,7 @@ export function createService(
 export function updateService(
   tx: Transaction,
   { target, version, credentialsFrom, rollback, ...request }: ControlRequest<"Service.Update">,
-): { readonly warnings: readonly string[] } {
+): { readonly warnings: readonly string[]; readonly revision: number } {
   const { view } = tx;
   const resolved = resolveSpec(tx, request.spec);
   const row = findService(view, target);
@@ -68,7 +69,7 @@ export function updateService(
   checkServiceReferences(view, spec, { id: row.id, previous: row.spec });
   checkImmutableFields(row, spec);
   if (!isCurrentVersion(row, version)) throw createOutOfSequenceError();
-  applyServiceUpdate(tx, row, (revision) => {
+  const { specIndex } = applyServiceUpdate(tx, row, (revision) => {
     if (rollback === undefined) return applyServiceSpecUpdate(row, spec, revision);
     const number = rollback === "previous" ? undefined : rollback;
     const restored = rollBackService(row, revision, number);
@@ -80,7 +81,11 @@ export function updateService(
     if (row.spec.Owner?.FrontEnd === "compose") checkReferencedObjectsExist(view, restored.spec);
     return { ...restored, spec: retainAutoscaledReplicas(restored.spec, row.spec).spec };
   });
-  return { warnings };
+  if (rollback === "previous" && specIndex !== (row.previousSpecIndex ?? FIRST_REVISION))
+    warnings.push(
+      `the previous version never became healthy, so ${row.spec.Name} returns to the last one that did; see kvorum service versions ${row.spec.Name}`,
+    );
+  return { warnings, revision: specIndex };
 }
 
 export function promoteUpdate(

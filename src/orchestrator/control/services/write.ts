@@ -105,9 +105,14 @@ export function applyServiceUpdate(
   tx: Transaction,
   row: ServiceRow,
   revise: (revision: RevisionContext) => ServiceRow,
-): void {
-  const next = revise({ at: tx.now, listTasks: () => tx.base.tasksOfService(row.id) });
+): ServiceRow {
+  const next = revise({
+    at: tx.now,
+    listTasks: () => tx.base.tasksOfService(row.id),
+    findNode: (id) => tx.base.nodes.get(id),
+  });
   tx.put("services", { ...omitStoreMetadata(next), changedOn: row.modifyIndex });
+  return next;
 }
 
 export function deleteService(tx: Transaction, row: ServiceRow): void {

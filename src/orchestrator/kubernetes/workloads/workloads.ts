@@ -86,7 +86,11 @@ export function* syncService(
   if (isTranslated) reportQuotaRefusal(pass, workload.object);
   if (row === undefined) createService(pass, spec);
   else {
-    const updated = applyServiceSpecUpdate(row, spec, { at: pass.now, listTasks: () => tasks });
+    const updated = applyServiceSpecUpdate(row, spec, {
+      at: pass.now,
+      listTasks: () => tasks,
+      findNode: (id) => pass.view.nodes.get(id),
+    });
     pass.write({ table: "services", seen: row.modifyIndex, put: omitStoreMetadata(updated) });
   }
   return tasks;

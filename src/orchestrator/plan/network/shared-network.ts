@@ -10,9 +10,9 @@ import {
 import type { ServiceDraft } from "../draft.ts";
 import { addTask } from "../new-task.ts";
 import { getTaskRequirements, type TaskRequirements } from "../placement/task-requirements.ts";
-import { splitByJobRun } from "../restart.ts";
+import { listWanted, splitByReplica } from "../restart.ts";
 import { hasRunningContainer, isTaskTerminal, shouldTaskRun } from "../states.ts";
-import { orderBySuccession, staysInRevision } from "../updates/revision-sizes.ts";
+import { staysInRevision } from "../updates/revision-sizes.ts";
 import { type DataLocation, locateTaskData } from "../volumes/volume-placement.ts";
 import { countReplicas } from "../volumes/volume-search.ts";
 
@@ -79,8 +79,8 @@ export function replaceOrphanedSidecars(draft: ServiceDraft): void {
     const paired = findOwnerTask(draft, task, NetworkOwner.Service);
     return !("error" in paired) && paired.slot === task.slot;
   };
-  for (const chain of draft.slots().flatMap(([, slot]) => splitByJobRun(slot))) {
-    const wanted = orderBySuccession(draft, chain).filter(shouldTaskRun);
+  for (const chain of draft.slots().flatMap(([, slot]) => splitByReplica(draft, slot))) {
+    const wanted = listWanted(draft, chain);
     for (const task of wanted.filter((one) => isOrphaned(one) || isMispaired(one))) {
       const message = isOrphaned(task)
         ? explain("network-owner-ended")

@@ -1,10 +1,8 @@
-// Each revision has its own size: only a rollout moves a replica to another revision. Sizes are
-// derived from the tasks, and a revision is represented by any one of its tasks.
+// Each revision has its own size: only a rollout moves a replica to another revision. A revision is
+// represented by any one of its tasks.
 import type { TaskRow } from "../../../model/workload/index.ts";
 import type { RevisionSize, ServiceDraft } from "../draft.ts";
 import { isEvicted } from "../eviction.ts";
-import { isTaskScheduled } from "../placement/node-loads.ts";
-import { getSlotKey, type SlotTaskList } from "../service-tasks.ts";
 import { shouldTaskRun } from "../states.ts";
 import { haveSameWorkload } from "./spec-changes.ts";
 import { isBelowPartition } from "./update-config.ts";
@@ -30,18 +28,20 @@ export function staysInRevision(draft: ServiceDraft, task: TaskRow): boolean {
   if (stoppedBy === "scale") return hasRevisionSizes(draft) && isUpdatePaused(draft.service);
   if (draft.isUpdateBlocked) return true;
   if (!hasRevisionSizes(draft) || stoppedBy === "update" || stoppedBy === "rollback") return false;
+  // A rollout can end while a node is drained, and the node must not return to an earlier revision.
+  if (stoppedBy !== undefined && !isEvicted(task)) return isRollingOut(draft);
   // A task that a finished rollout has left alone differs only in its placement or credentials.
   return isRollingOut(draft) || !haveSameWorkload(task.spec, draft.view.taskSpec);
 }
 
 /**
  * Returns a task of the earlier revision that a slot's next task belongs to, or `undefined` for the
- * current revision. `replaced` defaults to the slot's last task.
+ * current revision. A new replica has no `replaced` task.
  */
 export function chooseRevision(
   draft: ServiceDraft,
-  position: Pick<TaskRow, "slot" | "nodeId">,
-  replaced = findLastReplica(draft, draft.slot(getSlotKey(position))),
+  position: Pick<TaskRow, "slot">,
+  replaced: TaskRow | undefined,
 ): TaskRow | undefined {
   if (replaced !== undefined && !staysInRevision(draft, replaced)) return undefined;
   const isPartitioned = position.slot !== 0 && isBelowPartition(draft.service, position);
@@ -49,42 +49,7 @@ export function chooseRevision(
   return sample === undefined || draft.isCurrent(sample) ? undefined : sample;
 }
 
-/**
- * Splits the tasks of a slot into those of the current revision and the others. A slot has a
- * replica of each while a rollout moves it.
- */
-export function splitByRevision(
-  draft: ServiceDraft,
-  slot: SlotTaskList,
-): readonly [current: SlotTaskList, outdated: SlotTaskList] {
-  return [
-    slot.filter((task) => draft.isCurrent(task)),
-    slot.filter((task) => !draft.isCurrent(task)),
-  ];
-}
-
-/** Reports whether a rollout is moving a slot, which then counts toward both revisions. */
-export function isBetweenRevisions(draft: ServiceDraft, slot: SlotTaskList): boolean {
-  if (slot.length < 2 || !hasRevisionSizes(draft) || !isRollingOut(draft)) return false;
-  return splitByRevision(draft, slot).every((tasks) => tasks.some(shouldTaskRun));
-}
-
-/** Orders a slot's tasks so that each one takes over from those after it. */
-export function orderBySuccession(draft: ServiceDraft, slot: SlotTaskList): SlotTaskList {
-  return isBetweenRevisions(draft, slot) ? splitByRevision(draft, slot).flat() : slot;
-}
-
-/** Returns the task that an empty slot lost last. Of two lost together, the outdated one served. */
-function findLastReplica(draft: ServiceDraft, slot: SlotTaskList): TaskRow | undefined {
-  const getStopIndex = (task: TaskRow): number => task.reason?.index ?? task.modifyIndex;
-  const [current, outdated] = splitByRevision(draft, slot);
-  return [...outdated, ...current]
-    .filter((task) => task.desiredState === "shutdown")
-    .filter((task) => isTaskScheduled(task) || isEvicted(task))
-    .sort((a, b) => getStopIndex(b) - getStopIndex(a))[0];
-}
-
-export function isRollingOut({ service }: ServiceDraft): boolean {
+function isRollingOut({ service }: ServiceDraft): boolean {
   return isUpdating(service) || isUpdatePaused(service);
 }
 
@@ -104,9 +69,11 @@ function growRevision(draft: ServiceDraft): TaskRow | undefined {
 function measureRevisions(draft: ServiceDraft): readonly RevisionSize[] {
   const sizes = new Map<number, RevisionSize>();
   for (const [, slot] of draft.slots()) {
-    for (const tasks of splitByRevision(draft, slot)) {
-      const sample = tasks.find(shouldTaskRun);
-      if (sample === undefined || (draft.isUpdateHeld && draft.isCurrent(sample))) continue;
+    for (const isCurrent of [true, false]) {
+      const sample = slot.find(
+        (task) => shouldTaskRun(task) && draft.isCurrent(task) === isCurrent,
+      );
+      if (sample === undefined || (draft.isUpdateHeld && isCurrent)) continue;
       const replicas = (sizes.get(sample.specIndex)?.replicas ?? 0) + 1;
       sizes.set(sample.specIndex, { sample, replicas, added: 0 });
     }

@@ -1,8 +1,9 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { type Explanation, encodeMessage, explain } from "../../../model/index.ts";
 import {
+  FIRST_REVISION,
+  getRevisionHealth,
   getServiceView,
-  getTaskReadyTime,
   type JobRun,
   type ServiceRow,
   type ServiceSpec,
@@ -10,19 +11,20 @@ import {
   type TaskRow,
   type UpdateStatus,
 } from "../../../model/workload/index.ts";
+import type { NodeLookup } from "../placement/node-loads.ts";
 import { getJobSchedule } from "../placement/schedule.ts";
-import { isRunning, isTaskLive } from "../states.ts";
+import { isTaskLive } from "../states.ts";
 import type { StoreMetadata } from "../store-metadata.ts";
+import { recordHealth, toVersionHealth } from "./revision-health.ts";
 import {
   classifySpecChange,
   haveSameJobWorkload,
-  haveSamePlacement,
-  haveSameWorkload,
   isUpdateForced,
   type SpecChangeKind,
   withModeOf,
   withRunStateOf,
 } from "./spec-changes.ts";
+import { TaskSpecMatcher } from "./spec-matcher.ts";
 
 /**
  * Number of previous specs retained per service. Matches Kubernetes. Each spec can be as large as 1
@@ -33,8 +35,16 @@ const MAX_SERVICE_VERSIONS = 10;
 export interface RevisionContext {
   /** Time of the change, in Unix milliseconds. */
   readonly at: number;
-  /** Returns the service's tasks, which show whether its current version is healthy. */
+  /** Returns the service's tasks, which may prove more than the planner has recorded so far. */
   listTasks(): readonly TaskRow[];
+  readonly findNode: NodeLookup;
+}
+
+/** A service's versions at the time of an edit. */
+interface VersionHistory {
+  /** The entry that the current spec gets if it is replaced. */
+  readonly current: ServiceVersion;
+  readonly earlier: readonly ServiceVersion[];
 }
 
 /** Returns the row of a new service. The first run of a job starts at `now`. */
@@ -46,7 +56,7 @@ export function buildNewService(
   return {
     id,
     spec,
-    specIndex: 0,
+    specIndex: FIRST_REVISION,
     previousSpec: undefined,
     previousSpecIndex: undefined,
     endpoint: { spec: {}, ports: [], virtualIps: [] },
@@ -78,9 +88,7 @@ export function applyServiceSpecUpdate(
     spec,
     specIndex,
     ...(isStillPromoted ? { promotedIndex: specIndex } : {}),
-    versions: isScaledOnly
-      ? service.versions
-      : addVersion(service, context.at, isHealthy(service, context)),
+    versions: isScaledOnly ? service.versions : addVersion(readHistory(service, context)),
     updateStatus: statusAfterEdit(service, spec, change),
     job: jobAfterEdit(service, spec, context.at, isUpdateForced(service.spec, spec)),
   };
@@ -98,13 +106,13 @@ export function rollBackService(
   number?: number,
 ): ServiceRow | undefined {
   const { previousSpec, previousSpecIndex = 0 } = service;
+  const history = readHistory(service, context);
   const version =
     number === undefined
-      ? replaceUnhealthyPrevious(service, context)
+      ? replaceUnhealthyPrevious(service, history)
       : service.versions.find((one) => one.number === number);
   let target: ServiceRow;
-  if (version !== undefined)
-    target = withVersion(service, version, context.at, isHealthy(service, context));
+  if (version !== undefined) target = withVersion(service, version, history);
   else if (number === undefined && previousSpec !== undefined)
     target = {
       ...service,
@@ -132,11 +140,12 @@ export function rollBackFailedUpdate(
   context: RevisionContext,
   message: Explanation,
 ): ServiceRow | undefined {
-  const version = findLastHealthyVersion(service, context) ?? service.versions.at(-1);
+  const { current, earlier } = readHistory(service, context);
+  const version = earlier.find(isHealthy) ?? earlier.at(-1);
   if (version === undefined) return undefined;
   const updateStatus = createUpdateStatus("rollback_started", message, context.at);
   return {
-    ...withVersion(service, version, context.at, false),
+    ...withVersion(service, version, { current: { ...current, unhealthy: true }, earlier }),
     previousSpec: undefined,
     previousSpecIndex: undefined,
     updateStatus,
@@ -236,40 +245,24 @@ function getCompletions(spec: ServiceSpec): number {
   return mode.kind === "replicated-job" ? mode.completions : 1;
 }
 
-/** Returns whether the current spec was fully rolled out and its tasks ran successfully. */
-function isHealthy(
-  { spec, specIndex, updateStatus }: ServiceRow,
-  { at, listTasks }: RevisionContext,
-): boolean {
-  const { update, isJob, taskSpec } = getServiceView(spec);
-  if (updateStatus?.state === "completed" && update.onFailure !== "continue") return true;
-  if (!isJob && updateStatus !== undefined && updateStatus.completedAt === undefined) return false;
-  const tasks = listTasks();
-  const samples = new Map(tasks.map((task) => [task.specIndex, task.spec]));
-  const currentIndexes = new Set(
-    [...samples].flatMap(([index, sample]) =>
-      index === specIndex || haveSameWorkload(sample, taskSpec) ? [index] : [],
-    ),
-  );
-  const current = tasks.filter((task) => currentIndexes.has(task.specIndex));
-  // If the current version has no tasks, treat it as healthy unless tasks of an older version are
-  // still waiting to be replaced.
-  if (current.length === 0) return !tasks.some(isTaskLive);
-  const { monitorMs } = update;
-  return current.some((task) => {
-    const { state, startedAt, at: changedAt } = task.status;
-    if (task.jobIteration !== undefined && state === "complete") return true;
-    if (task.status.ready === false && task.status.readyChangedAt === undefined) return false;
-    return startedAt !== undefined && (isRunning(task) ? at : changedAt) - startedAt >= monitorMs;
-  });
+/** Returns the versions with their health records, which it first brings up to date. */
+function readHistory(service: ServiceRow, context: RevisionContext): VersionHistory {
+  const { at, findNode } = context;
+  const tasks = context.listTasks();
+  const matcher = new TaskSpecMatcher(service, findNode);
+  const recorded = recordHealth(service, tasks, (task) => matcher.has(task), at);
+  const health = getRevisionHealth(recorded);
+  // A version that had nothing to run, such as one without replicas, remains a rollback target.
+  const isUntried = !health && !tasks.some((task) => isTaskLive(task) || matcher.has(task));
+  const number = (service.versions[0]?.number ?? 0) + 1;
+  return {
+    current: { number, spec: service.spec, at, ...(!isUntried && toVersionHealth(health, at)) },
+    earlier: recorded.versions,
+  };
 }
 
-/** Returns the newest version that was healthy when it was replaced, or has served since. */
-function findLastHealthyVersion(
-  row: ServiceRow,
-  context: RevisionContext,
-): ServiceVersion | undefined {
-  return row.versions.find(({ spec, unhealthy }) => !unhealthy || isServing(spec, row, context));
+function isHealthy({ unhealthy }: ServiceVersion): boolean {
+  return unhealthy !== true;
 }
 
 /**
@@ -277,50 +270,28 @@ function findLastHealthyVersion(
  * healthy. Otherwise returns `undefined`.
  */
 function replaceUnhealthyPrevious(
-  service: ServiceRow,
-  context: RevisionContext,
+  { previousSpec, spec }: ServiceRow,
+  { current, earlier }: VersionHistory,
 ): ServiceVersion | undefined {
-  const { previousSpec, spec, versions } = service;
-  const healthy = findLastHealthyVersion(service, context);
+  const healthy = earlier.find(isHealthy);
   if (previousSpec === undefined || healthy === undefined) return undefined;
   const isSame = (a: ServiceSpec, b: ServiceSpec): boolean => classifySpecChange(a, b) === "none";
   // As in Docker, a second rollback undoes the first one.
   if (isSame(healthy.spec, previousSpec) || isSame(healthy.spec, spec)) return undefined;
-  const isUnhealthy = isSame(previousSpec, spec)
-    ? !isHealthy(service, context)
-    : versions.find((version) => isSame(version.spec, previousSpec))?.unhealthy;
-  return isUnhealthy === true ? healthy : undefined;
-}
-
-/** Reports whether all outdated replicas run a spec, and one has outlived its monitor period. */
-function isServing(spec: ServiceSpec, row: ServiceRow, context: RevisionContext): boolean {
-  const { taskSpec, update } = getServiceView(spec);
-  const outdated = context.listTasks().filter((task) => task.specIndex !== row.specIndex);
-  const replicas = outdated.filter(isTaskLive);
-  const isProven = (task: TaskRow): boolean =>
-    (getTaskReadyTime(task) ?? Number.POSITIVE_INFINITY) + update.monitorMs <= context.at;
-  const listDistinctSpecs = (tasks: readonly TaskRow[]): TaskRow["spec"][] => [
-    ...new Map(tasks.map((task) => [task.specIndex, task.spec])).values(),
-  ];
-  // `haveSameWorkload` ignores placement, but the spec's constraints might match no node.
-  return (
-    listDistinctSpecs(replicas.filter(isProven)).some((each) =>
-      haveSamePlacement(each, taskSpec),
-    ) && listDistinctSpecs(replicas).every((each) => haveSameWorkload(each, taskSpec))
-  );
+  const previous = [current, ...earlier].find((version) => isSame(version.spec, previousSpec));
+  return previous?.unhealthy === true ? healthy : undefined;
 }
 
 function withVersion(
   service: ServiceRow,
   version: ServiceVersion,
-  at: number,
-  wasHealthy: boolean,
+  history: VersionHistory,
 ): ServiceRow {
   return {
     ...service,
     spec: withRunStateOf(withModeOf(version.spec, service.spec), service.spec),
     specIndex: nextSpecIndex(service),
-    versions: addVersion(service, at, wasHealthy),
+    versions: addVersion(history),
   };
 }
 
@@ -328,21 +299,9 @@ function withVersion(
  * Adds the current spec to the version history. When the history is full, the last healthy version
  * is never evicted.
  */
-function addVersion(
-  { spec, versions }: ServiceRow,
-  at: number,
-  wasHealthy: boolean,
-): readonly ServiceVersion[] {
-  const all = [
-    {
-      number: (versions[0]?.number ?? 0) + 1,
-      spec,
-      at,
-      ...(wasHealthy ? {} : { unhealthy: true }),
-    },
-    ...versions,
-  ];
-  const healthyAt = all.findIndex(({ unhealthy }) => unhealthy !== true);
+function addVersion({ current, earlier }: VersionHistory): readonly ServiceVersion[] {
+  const all = [current, ...earlier];
+  const healthyAt = all.findIndex(isHealthy);
   return healthyAt < MAX_SERVICE_VERSIONS
     ? all.slice(0, MAX_SERVICE_VERSIONS)
     : [...all.slice(0, MAX_SERVICE_VERSIONS - 1), ...all.slice(healthyAt, healthyAt + 1)];

@@ -1,11 +1,12 @@
 import type { BudgetStrategy, TaskRow } from "../../../model/workload/index.ts";
-import { checkAvailable, hasBeenReady } from "../availability.ts";
+import { checkAvailable } from "../availability.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { isBlockedByLowerOrdinal, isSlotOccupied } from "../identity.ts";
 import { getPresumedRunningDeadline } from "../liveness.ts";
 import { isNodeSchedulable } from "../placement/filters.ts";
 import { addUpdatedTask, stopOutdatedTask } from "../replace-task.ts";
 import { getSlotKey, type SlotKey, type SlotTaskList } from "../service-tasks.ts";
+import { chooseRoles } from "../slots.ts";
 import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { getCurrentStrategy, isExemptFromUpdate } from "./update-config.ts";
 import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
@@ -88,25 +89,18 @@ function startReplacement(
   slot: SlotProgress,
   budget: RemainingBudget,
 ): boolean {
-  const serving =
-    slot.outdated.find((task) => checkAvailable(draft, task)) ??
-    slot.outdated.find((task) => hasBeenReady(task) || wasCreatedInUpdate(draft, task));
-  const surges = serving !== undefined && budget.surge > 0;
-  if (serving === undefined) budget.unavailable -= 1;
+  const { incumbent } = chooseRoles(draft, slot.outdated);
+  const surges = incumbent !== undefined && budget.surge > 0;
+  if (incumbent === undefined) budget.unavailable -= 1;
   else if (!surges && !spend(budget, slot)) return false;
-  for (const task of slot.outdated) if (!surges || task !== serving) stopOutdatedTask(draft, task);
+  for (const task of slot.outdated)
+    if (!surges || task !== incumbent) stopOutdatedTask(draft, task);
   // If a slot with a stable identity cannot start a task now, `planStatefulReplicas` creates the
   // task later.
   const isOccupied = isSlotOccupied(draft, draft.slot(getSlotKey(slot.newest)));
   if (!isOccupied && !isBlockedByLowerOrdinal(draft, slot.newest.slot))
     addUpdatedTask(draft, slot.newest, "running");
   return surges;
-}
-
-/** Reports whether an outdated task may be unready only because it has just been created. */
-function wasCreatedInUpdate({ service, view }: ServiceDraft, task: TaskRow): boolean {
-  const startedAt = service.updateStatus?.startedAt;
-  return view.identity === "none" && startedAt !== undefined && task.createdAt >= startedAt;
 }
 
 function stopRemaining(draft: ServiceDraft, { outdated }: SlotProgress): void {

@@ -9,12 +9,13 @@ import {
   type ServiceRow,
   type TaskRow,
 } from "../../../model/workload/index.ts";
-import { checkAvailable, getAvailableTime, hasBeenReady } from "../availability.ts";
+import { getAvailableTime, hasBeenReady } from "../availability.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS, QUOTA_RETRY_DELAY_MS } from "../limits.ts";
 import { addUpdatedTask, stopOutdatedTask } from "../replace-task.ts";
 import { endedWithinMonitorPeriod } from "../restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "../service-tasks.ts";
+import { chooseRoles } from "../slots.ts";
 import {
   hasSlotExhaustedRestarts,
   isRunning,
@@ -23,7 +24,7 @@ import {
   shouldTaskRun,
 } from "../states.ts";
 import { fitsInPlace, labelNewTask } from "../write-labels.ts";
-import { hasRevisionSizes, isBetweenRevisions, orderBySuccession } from "./revision-sizes.ts";
+import { hasRevisionSizes } from "./revision-sizes.ts";
 import { rollBackFailedUpdate } from "./revisions.ts";
 import { getCurrentStrategy, isBelowPartition, isExemptFromUpdate } from "./update-config.ts";
 import { beginUpdate, completeUpdate, isUpdatePaused, isUpdating } from "./update-status.ts";
@@ -60,20 +61,31 @@ export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
     Math.max(0, Math.min(strategy.parallelism - progress.busy, canaries - progress.renewed)),
   );
   for (const slot of next) replace(draft, slot, strategy);
-  if (next.length > 0 || progress.busy > 0) return;
+  if (next.length > 0 || progress.busy > 0 || awaitsDrainedNodes(draft)) return;
   if (progress.watchUntil > context.now) draft.scheduleReplan(progress.watchUntil);
   else if (progress.outdated.length === 0) completeUpdate(draft);
   else if (progress.renewed >= canaries)
     pause(draft, explain("canaries", { updated: progress.renewed, n: total }), true);
 }
 
+/** Reports whether all replicas of a global service are drained, so that none has tried the update. */
+function awaitsDrainedNodes(draft: ServiceDraft): boolean {
+  if (!draft.view.isGlobal || !hasRevisionSizes(draft)) return false;
+  const roles = draft.slots().map(([, slot]) => chooseRoles(draft, slot));
+  const isDrained = ({ nodeId }: TaskRow): boolean =>
+    draft.findNode(nodeId)?.spec.Availability === "drain";
+  return (
+    roles.every(({ successor }) => successor === undefined) &&
+    roles.some(({ vacancies }) => vacancies.some(isDrained))
+  );
+}
+
 function replace(draft: ServiceDraft, slot: SlotTaskList, { order }: BatchStrategy): void {
   const last = slot.find(shouldTaskRun) ?? slot[0];
   if (last === undefined) return;
   // An earlier handover may be unfinished. Only one task serves until the new one takes over.
-  const wanted = slot.filter(shouldTaskRun);
-  const serving = wanted.find((task) => checkAvailable(draft, task)) ?? wanted.find(hasBeenReady);
-  for (const task of wanted) if (task !== serving) stopOutdatedTask(draft, task);
+  const { incumbent, replicas } = chooseRoles(draft, slot);
+  for (const task of replicas.flat()) if (task !== incumbent) stopOutdatedTask(draft, task);
   addUpdatedTask(draft, last, order === "start-first" ? "running" : "ready");
 }
 
@@ -83,7 +95,8 @@ function replace(draft: ServiceDraft, slot: SlotTaskList, { order }: BatchStrate
  */
 function dropUnfinished(draft: ServiceDraft): void {
   for (const [, slot] of draft.slots()) {
-    const [newest, ...older] = orderBySuccession(draft, slot).filter(shouldTaskRun);
+    const { replicas } = chooseRoles(draft, slot);
+    const [newest, ...older] = replicas.flat();
     if (
       newest === undefined ||
       hasBeenReady(newest) ||
@@ -92,9 +105,9 @@ function dropUnfinished(draft: ServiceDraft): void {
         newest.reason?.by !== "restart")
     )
       continue;
-    const canServe = isBetweenRevisions(draft, slot) ? isTaskLive : isRunning;
+    const canServe = replicas.length > 1 ? isTaskLive : isRunning;
     if (older.some((task) => canServe(task) && draft.getFitness(task).kind === "good"))
-      draft.stop(newest, { by: "update", message: explain("update-is-paused") });
+      draft.stop(newest, { by: "update", message: explain("update-is-paused"), yieldsSlot: true });
   }
 }
 
@@ -105,7 +118,11 @@ function handleUpdateFailure(
 ): void {
   const { service, context } = draft;
   const rollingBack = service.updateStatus?.state === "rollback_started";
-  const revision = { at: context.now, listTasks: () => context.view.tasksOfService(service.id) };
+  const revision = {
+    at: context.now,
+    listTasks: () => context.view.tasksOfService(service.id),
+    findNode: draft.findNode,
+  };
   const reverted =
     onFailure === "rollback" && !rollingBack
       ? rollBackFailedUpdate(service, revision, explain("update-rolled-back", { task: taskId }))
@@ -222,7 +239,7 @@ function computeUpdateProgress(
   let watchUntil = 0;
   for (const [, slot] of slots) {
     const newest =
-      orderBySuccession(draft, slot).find(shouldTaskRun) ??
+      chooseRoles(draft, slot).successor ??
       (hasSlotExhaustedRestarts(slot)
         ? slot.find(({ desiredState }) => desiredState !== "remove")
         : undefined);

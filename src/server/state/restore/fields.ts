@@ -89,6 +89,7 @@ export const SERVICE_FIELDS: BackupFieldSources<ServiceRow> = {
   job: "backup",
   versions: "backup",
   successors: "backup",
+  health: "backup",
   rebalanceAt: "backup",
   promotedIndex: "backup",
   searchedPaths: "backup",

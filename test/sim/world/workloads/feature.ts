@@ -22,6 +22,7 @@ import { Operator } from "./operator.ts";
 import { WorkloadOwner } from "./owner.ts";
 import { PlanRules } from "./plan-rules.ts";
 import { checkReserve, endFlood, startFlood } from "./quota.ts";
+import { RollbackRule } from "./rollback-rule.ts";
 import { compare, getFirst, listRows, type Violations } from "./rows.ts";
 import { checkPreparedStops, TrafficRule } from "./serving-rules.ts";
 import { StoreHistory, type StoreStep } from "./store-history.ts";
@@ -67,6 +68,7 @@ class FrontEndsRun implements FeatureRun {
   readonly #history = new StoreHistory((step) => this.#checkStep(step));
   readonly #planRules = new PlanRules(this.#history);
   readonly #slotRule = new SlotRule();
+  readonly #rollbackRule = new RollbackRule(this.#history);
   readonly #trafficRule = new TrafficRule();
   readonly #eventRule = new EventRule();
   readonly #cluster: Cluster;
@@ -147,6 +149,7 @@ class FrontEndsRun implements FeatureRun {
     const { quotaBytes } = cluster.world.plan;
     this.#slotRule.observe(step);
     cluster.require("planning", getFirst(this.#planRules.check(step)));
+    cluster.require("rollback targets", getFirst(this.#rollbackRule.check(step)));
     cluster.require("prepare, then stop", getFirst(checkPreparedStops(step, this.#history)));
     cluster.require("traffic follows the container", getFirst(this.#trafficRule.check(step.after)));
     cluster.require("events", getFirst(this.#eventRule.check(step)));

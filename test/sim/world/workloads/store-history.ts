@@ -50,6 +50,11 @@ export class StoreHistory {
     return this.#views.findLast((view) => view.index === index);
   }
 
+  /** Lists the retained states between two indexes, inclusive. */
+  listViews(from: number, to: number): readonly WorkloadStateView[] {
+    return this.#views.filter(({ index }) => index >= from && index <= to);
+  }
+
   /** Intercepts a server's log entries. A watch would merge those that are applied together. */
   observe(state: StateStore): void {
     if (this.#observed.has(state)) return;

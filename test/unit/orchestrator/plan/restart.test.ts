@@ -162,7 +162,8 @@ function plan(
     context: { now: NOW, newId: () => "new" },
     planState: { canRecover },
     openSlots: () => [[1, slot]],
-    slot: () => [],
+    slot: () => slot,
+    task: (each: TaskRow) => each,
     getFitness: () => fitness,
     findNode: () => (situation.isNodeRemoved ? undefined : {}),
     isCurrent: () => !situation.isOutdated,
@@ -202,7 +203,7 @@ describe("planning after a task has ended", () => {
     [
       "treats each job run separately",
       [task("failed", { jobIteration: 2 }), task("complete", { jobIteration: 1 })],
-      {},
+      { spec: { Mode: { ReplicatedJob: {} } } },
       REPLACED,
     ],
     [

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isTaskReady, type ServiceSpec } from "../../../../src/model/workload/index.ts";
-import type { FakeSwarm } from "../support/fake-swarm.ts";
+import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { FakeSwarm } from "../support/fake-swarm.ts";
 import { summarize } from "../support/views.ts";
 import {
   budget,
@@ -11,6 +12,7 @@ import {
   listActive,
   listImagesBySlot,
   replicas,
+  SECOND,
   template,
   updateConfig,
 } from "../support/workloads.ts";
@@ -54,12 +56,13 @@ describe("a budgeted update to a broken version", () => {
 const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
 
 /** Starts three replicas, and then an update to `image`. The image `exits` fails at once. */
-async function startUpdate(spec: Partial<ServiceSpec>, image: string) {
+async function startUpdate(spec: Partial<ServiceSpec>, image: string, logVersion = 9) {
   const crashed = new Set<string>();
   const swarm = createSwarm(1, {
     ends: (task) =>
       crashed.has(task.id) || task.spec.ContainerSpec?.Image === "exits" ? "failed" : undefined,
   });
+  swarm.logVersion = logVersion;
   swarm.addService("web", { ...replicas(3), TaskTemplate: template(), ...spec });
   await swarm.run(6_000);
   swarm.addNode("n2");
@@ -139,6 +142,82 @@ for (const version of [undefined, 1])
     await swarm.run(4_000);
     assert.deepEqual(listImagesBySlot(swarm, "web"), Array(3).fill("app:1"));
   });
+
+for (const [taskHistory, logVersion] of [
+  [5, 9],
+  [0, 9],
+  [5, 8],
+] as const)
+  it(`a node that is drained during a rollout returns with the revision that served (history ${taskHistory}, log version ${logVersion})`, async () => {
+    await using swarm = new FakeSwarm({
+      behaviour: { ready: ({ spec }) => spec.ContainerSpec?.Image !== "broken" },
+    });
+    swarm.logVersion = logVersion;
+    swarm.addCluster({ TaskHistoryRetentionLimit: taskHistory });
+    for (const node of ["n1", "n2"]) swarm.addNode(node);
+    const UpdateConfig = updateConfig({ Order: "start-first", Parallelism: 2 });
+    swarm.addService("web", {
+      Mode: { Global: {} },
+      TaskTemplate: template(),
+      Owner,
+      UpdateConfig,
+    });
+    await swarm.run(1_000);
+    swarm.setImage("web", "broken");
+    await swarm.run(500);
+    await drainAndReactivate(swarm);
+    assert.deepEqual(swarm.images("web"), ["app:1", "app:1", "broken", "broken"]);
+  });
+
+async function drainAndReactivate(swarm: FakeSwarm, drainedMs = 1_000): Promise<void> {
+  swarm.setNode("n1", { Availability: "drain" });
+  await swarm.run(drainedMs);
+  swarm.setNode("n1", { Availability: "active" });
+  await swarm.run(1_500);
+}
+
+for (const [image, nodes, expected] of [
+  ["app:2", 2, ["app:2", "app:2"]],
+  ["broken", 1, ["app:1", "broken"]],
+] as const)
+  it(`a long drain of one of ${nodes} nodes during a rollout to ${image} ends with ${expected}`, async () => {
+    await using swarm = createSwarm(nodes);
+    const UpdateConfig = updateConfig({ Order: "start-first", Monitor: SECOND });
+    swarm.addService("web", {
+      Mode: { Global: {} },
+      TaskTemplate: template(),
+      Owner,
+      UpdateConfig,
+    });
+    await swarm.run(1_000);
+    swarm.setImage("web", image);
+    await swarm.run(300);
+    await drainAndReactivate(swarm, 3_000);
+    assert.deepEqual(swarm.images("web"), expected);
+    const oldTasks = swarm.tasks("web").filter(({ spec }) => spec.ContainerSpec?.Image === "app:1");
+    assert.equal(oldTasks.length, 2);
+  });
+
+it("a paused rollout from before log version 9 keeps its tasks and their revisions", async () => {
+  await using swarm = await startUpdate(
+    { Owner, UpdateConfig: updateConfig({ Order: "start-first" }) },
+    "exits",
+    8,
+  );
+  assert.equal(swarm.service("web").updateStatus?.state, "paused");
+  for (const { holdsSlot: _holdsSlot, ...task } of swarm.tasks("web"))
+    swarm.write([{ table: "tasks", seen: undefined, put: omitStoreMetadata(task) }]);
+  const before = swarm.tasks("web");
+  swarm.logVersion = 9;
+  swarm.electLeader();
+  await swarm.run(1_000);
+  assert.deepEqual(swarm.tasks("web"), before);
+  for (const Suspended of [true, false]) {
+    swarm.setService("web", { Suspended });
+    await swarm.run(1_000);
+  }
+  assert.deepEqual(swarm.images("web"), Array(3).fill("app:1"));
+});
 
 it("a slot that loses both revisions of a paused update returns to the one that served", async () => {
   let failingId: string | undefined;

@@ -1,43 +1,91 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ServiceRow, TaskRow } from "../../../../src/model/workload/index.ts";
-import {
-  applyServiceSpecUpdate,
-  rollBackService,
-} from "../../../../src/orchestrator/plan/updates/revisions.ts";
-import { createSwarm, listActive, replicas, template } from "../support/workloads.ts";
+import { getRevisionHealth } from "../../../../src/model/workload/index.ts";
+import { diffClusterEvents } from "../../../../src/orchestrator/cluster-events.ts";
+import type { FakeSwarm } from "../support/fake-swarm.ts";
+import { createSwarm, listActive, SECOND, template, updateConfig } from "../support/workloads.ts";
 
-/** Returns a service, and its task, which started at time 0. */
-async function createService() {
-  await using swarm = createSwarm(1);
-  swarm.addService("web", { ...replicas(1), TaskTemplate: template() });
+/** Deploys each image for a second, which is long enough for its task to become ready. */
+async function deploy(images: readonly string[], logVersion = 9) {
+  const crashed = new Set<string>();
+  const swarm = createSwarm(1, { ends: ({ id }) => (crashed.has(id) ? "failed" : undefined) });
+  swarm.logVersion = logVersion;
+  const UpdateConfig = updateConfig({ Order: "start-first", Monitor: 5 * SECOND });
+  swarm.addService("web", { TaskTemplate: template(), UpdateConfig });
   await swarm.run(1_000);
-  const task = listActive(swarm, "web")[0] ?? assert.fail();
-  const service = swarm.view.services.get(task.serviceId) ?? assert.fail();
-  return { service, task: { ...task, status: { ...task.status, startedAt: 0 } } };
+  for (const image of images) {
+    swarm.setImage("web", image);
+    await swarm.run(1_000);
+  }
+  const crash = (): void => {
+    for (const { id } of listActive(swarm, "web")) crashed.add(id);
+  };
+  return Object.assign(swarm, { crash });
 }
 
-function setImage(service: ServiceRow, Image: string, task: TaskRow, at = 60_000): ServiceRow {
-  const spec = { ...service.spec, TaskTemplate: { ...template(), ContainerSpec: { Image } } };
-  return applyServiceSpecUpdate(service, spec, { at, listTasks: () => [task] });
+function rollBack(swarm: FakeSwarm): string | undefined {
+  swarm.rollBack("web");
+  return swarm.service("web").spec.TaskTemplate.ContainerSpec?.Image;
 }
 
-describe("the versions of a service", () => {
-  it("are healthy only once a task has run for the monitoring period", async () => {
-    const { service, task } = await createService();
-    const isUnhealthy = (at: number) => setImage(service, "next", task, at).versions[0]?.unhealthy;
-    assert.deepEqual([isUnhealthy(1), isUnhealthy(60_000)], [true, undefined]);
+function getHealth(swarm: FakeSwarm): string | undefined {
+  return getRevisionHealth(swarm.service("web"))?.state;
+}
+
+describe("a rollback", () => {
+  for (const version of [8, 9]) {
+    it(`returns to a version that was ready for less than its monitor period (log version ${version})`, async () => {
+      await using swarm = await deploy([], version);
+      await swarm.run(5_000);
+      for (const image of ["app:2", "app:3"]) {
+        swarm.setImage("web", image);
+        await swarm.run(1_000);
+      }
+      assert.equal(rollBack(swarm), "app:2");
+    });
+
+    it(`skips a version that never became ready (log version ${version})`, async () => {
+      await using swarm = await deploy(["broken", "app:3"], version);
+      assert.equal(rollBack(swarm), "app:1");
+    });
+  }
+
+  it("skips a version that failed in its monitor period after it was superseded", async () => {
+    await using swarm = await deploy(["app:2", "broken"]);
+    swarm.crash();
+    await swarm.run(500);
+    assert.equal(rollBack(swarm), "app:1");
   });
 
-  it("give a rollback the last healthy one, if the previous one never ran", async () => {
-    const { service, task } = await createService();
-    const updated = setImage(setImage(service, "never-ran", task), "next", task);
-    const rolledBack = rollBackService(updated, { at: 60_000, listTasks: () => [task] });
-    assert.deepEqual(rolledBack?.spec.TaskTemplate, service.spec.TaskTemplate);
+  it("is refused before the first update", async () => {
+    await using swarm = await deploy([]);
+    assert.throws(() => rollBack(swarm), /no such version/);
+  });
+});
+
+describe("the health of a revision", () => {
+  it("is recorded without a Docker event", async () => {
+    await using swarm = await deploy([]);
+    const before = swarm.view;
+    assert.equal(getHealth(swarm), undefined);
+    await swarm.run(1_000);
+    assert.equal(getHealth(swarm), "healthy");
+    assert.deepEqual(diffClusterEvents(before, swarm.view), []);
   });
 
-  it("allow no rollback before the first update", async () => {
-    const { service } = await createService();
-    assert.equal(rollBackService(service, { at: 0, listTasks: () => [] }), undefined);
+  it("is revoked by an early failure, and is final once a task outlasts the monitor period", async () => {
+    await using swarm = await deploy(["app:2"]);
+    const states = [getHealth(swarm)];
+    for (const crashes of [true, false, true]) {
+      if (crashes) swarm.crash();
+      await swarm.run(3_500);
+      states.push(getHealth(swarm));
+    }
+    assert.deepEqual(states, ["healthy", "failing", "healthy", "healthy"]);
+  });
+
+  it("is not recorded while a leader could leave the record outdated", async () => {
+    await using swarm = await deploy(["app:2"], 8);
+    assert.equal(swarm.service("web").health, undefined);
   });
 });

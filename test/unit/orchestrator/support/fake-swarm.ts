@@ -62,6 +62,8 @@ export class FakeSwarm implements AsyncDisposable {
   readonly #random: { int(below: number): number };
   /** The context passed to the leader's components. */
   readonly context: OrchestratorContext;
+  /** The log version that the controllers see. */
+  logVersion: number = LOG_VERSION;
   /** The current leader's controllers. */
   controllers!: ControllerManager;
   readonly #reports: StatusReportBatcher;
@@ -227,7 +229,11 @@ export class FakeSwarm implements AsyncDisposable {
   }
 
   #revision(name: string): RevisionContext {
-    return { at: this.clock.wall(), listTasks: () => this.tasks(name) };
+    return {
+      at: this.clock.wall(),
+      listTasks: () => this.tasks(name),
+      findNode: (id) => this.view.nodes.get(id),
+    };
   }
 
   /** Changes a service's image, for example to `web:2`. */
@@ -373,7 +379,7 @@ export class FakeSwarm implements AsyncDisposable {
         this.#listeners.add(listener);
         return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
       },
-      logVersion: () => LOG_VERSION,
+      logVersion: () => this.logVersion,
       fireEvent: () => undefined,
       unresponsiveServers: () => this.silent,
       removeServer: async () => undefined,

@@ -79,10 +79,11 @@ function serializeBriefly({ id, spec, job }: ServiceRow): object {
 export const inspectService: SwarmReadHandler = (call) => {
   const defaults = parseStrictBoolParam(call, "insertDefaults");
   const service = findService(call.view, call.id);
-  return buildResponse(
-    200,
-    serializeService(defaults ? { ...service, spec: applyServiceDefaults(service.spec) } : service),
-  );
+  const spec = defaults ? applyServiceDefaults(service.spec) : service.spec;
+  return buildResponse(200, {
+    ...serializeService({ ...service, spec }),
+    ...(parseStrictBoolParam(call, "revision") && { Revision: service.specIndex }),
+  });
 };
 
 /** Handles `GET /services/{id}/versions`: lists the versions available to `rollback=NUMBER`. */

@@ -10,7 +10,7 @@ import { createBadRequestError } from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import { createInternalServerError } from "../errors.ts";
 import { omitTaskVolumeMounts, serializeServiceSpec } from "../json/service.ts";
-import { parseVersionParam } from "../query.ts";
+import { parseStrictBoolParam, parseVersionParam } from "../query.ts";
 import {
   buildResponse,
   decodeBodyWithWarnings,
@@ -41,6 +41,7 @@ export const updateService: SwarmWriteHandler = async (call) => {
   const { request, control, id: target } = call;
   const body = decodeBodyWithWarnings(call, serviceSpecGoSchema);
   const version = parseVersionParam(call, "service");
+  const wantsRevision = parseStrictBoolParam(call, "revision");
   const edited = normalizeServiceSpec(restrictToApiVersion(request.version, body.value));
   // If the service changes after this read, the version check rejects the update.
   const stored = await control("Service.GetSpec", { target });
@@ -55,7 +56,10 @@ export const updateService: SwarmWriteHandler = async (call) => {
     rollback: parseRollbackTarget(call),
   });
   const warnings = [...body.warnings, ...listIgnoredFields(body.value), ...updated.warnings];
-  return buildResponse(200, { Warnings: warnings.length === 0 ? null : warnings });
+  return buildResponse(200, {
+    Warnings: warnings.length === 0 ? null : warnings,
+    ...(wantsRevision && updated.revision !== undefined && { Revision: updated.revision }),
+  });
 };
 
 /** `DELETE /services/{id}` */

@@ -1,0 +1,81 @@
+// Assigns roles to the tasks of a slot. Every step that starts or replaces a task reads them here.
+import { getServiceView, type TaskRow } from "../../model/workload/index.ts";
+import { checkAvailable, hasBeenReady } from "./availability.ts";
+import type { ServiceDraft } from "./draft.ts";
+import { isEvicted } from "./eviction.ts";
+import { isTaskScheduled } from "./placement/node-loads.ts";
+import type { SlotTaskList } from "./service-tasks.ts";
+import { isTaskTerminal, shouldTaskRun } from "./states.ts";
+import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
+import { haveSameWorkload } from "./updates/spec-changes.ts";
+
+interface SlotRoles {
+  /** The task that keeps running if another one is added, unless none is worth keeping. */
+  readonly incumbent: TaskRow | undefined;
+  /** The task that remains once the handovers have ended. It can be the incumbent. */
+  readonly successor: TaskRow | undefined;
+  /**
+   * The wanted tasks of each replica, newest first. While a rollout moves a slot between revisions
+   * that have sizes, it has two replicas, and that of the successor comes first.
+   */
+  readonly replicas: readonly SlotTaskList[];
+  /** The stopped tasks that still hold the slot, earliest revision first. */
+  readonly vacancies: SlotTaskList;
+}
+
+/** Chooses the incumbent and the successor among the tasks of a slot, or of one job run in it. */
+export function chooseRoles(draft: ServiceDraft, slot: SlotTaskList): SlotRoles {
+  const wanted = slot.filter(shouldTaskRun);
+  const replicas = splitByRevision(draft, wanted);
+  const incumbent =
+    wanted.find((task) => checkAvailable(draft, task)) ??
+    wanted.find(hasBeenReady) ??
+    wanted.find((task) => isRecovering(draft, task));
+  const vacancies = slot
+    .filter((task) => task.desiredState === "shutdown" && task.jobIteration === undefined)
+    .filter((task) => task.holdsSlot ?? holdsSlotWithoutRecord(task, slot))
+    .sort((a, b) => compareRevisions(draft, a, b));
+  return { incumbent, successor: replicas[0]?.[0], replicas, vacancies };
+}
+
+/** Orders tasks by revision. The current one is the latest, even after a rollback. */
+export function compareRevisions(draft: ServiceDraft, a: TaskRow, b: TaskRow): number {
+  const [isFirstCurrent, isSecondCurrent] = [draft.isCurrent(a), draft.isCurrent(b)];
+  if (isFirstCurrent || isSecondCurrent) return Number(isFirstCurrent) - Number(isSecondCurrent);
+  return a.specIndex - b.specIndex;
+}
+
+function splitByRevision(draft: ServiceDraft, wanted: SlotTaskList): readonly SlotTaskList[] {
+  if (wanted.length === 0) return [];
+  if (wanted.length === 1 || !hasRevisionSizes(draft)) return [wanted];
+  const earlier = wanted.filter((task) =>
+    wanted.some((other) => compareRevisions(draft, task, other) < 0),
+  );
+  if (!earlier.some((task) => staysInRevision(draft, task))) return [wanted];
+  return [wanted.filter((task) => !earlier.includes(task)), earlier];
+}
+
+/**
+ * Reports whether an outdated task that has not been ready can be expected to serve, because it was
+ * created during this rollout or its revision is healthy.
+ */
+function isRecovering(draft: ServiceDraft, task: TaskRow): boolean {
+  if (draft.isCurrent(task) || !hasRevisionSizes(draft) || isTaskTerminal(task)) return false;
+  const { updateStatus, versions } = draft.service;
+  if (updateStatus !== undefined && task.createdAt > updateStatus.startedAt) return true;
+  const version = versions.find(({ spec }) =>
+    haveSameWorkload(getServiceView(spec).taskSpec, task.spec),
+  );
+  return version !== undefined && version.unhealthy !== true;
+}
+
+/**
+ * Supplies `holdsSlot` for a stopped task that was created below log version 9. An evicted task
+ * holds its slot until another is created, and any other task if it was the last to stop.
+ */
+function holdsSlotWithoutRecord(task: TaskRow, slot: SlotTaskList): boolean {
+  const getStopIndex = ({ reason, modifyIndex }: TaskRow): number => reason?.index ?? modifyIndex;
+  if (isEvicted(task)) return slot.every(({ createIndex }) => createIndex <= getStopIndex(task));
+  if (!isTaskScheduled(task)) return false;
+  return slot.every((other) => !shouldTaskRun(other) && getStopIndex(other) <= getStopIndex(task));
+}

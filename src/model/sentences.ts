@@ -462,6 +462,8 @@ export const RECOGNIZED_SENTENCES = {
     "Store quota exceeded: the servers have no room for this revision. Delete objects, or ask an operator for a higher quota or more disk space",
   "history-size":
     "The history of {prefix} reaches back only to {time}, because of its size limit. Run kv retain with a higher -max-size or a lower -max-age",
+  "store-undo":
+    "Undoing the latest change of {prefix} needs {size} MiB. To give up the history of that prefix and free the room, run kv purge-history -recurse for it",
   "history-quota":
     "The history of {prefix} reaches back only to {time}, because the store had no room for it. Delete data or raise the quota, and then run kv retain for the prefix again",
   "store-quota":

@@ -8,11 +8,15 @@ import {
   measureHistoryRow,
 } from "../state/index.ts";
 
-export interface HistoryDemand {
+interface HistoryDemand {
   /** The size that the rule allows, up to the history's actual size. */
   readonly wantedBytes: number;
   /** The part of it that the latest change or the largest deletion needs. */
   readonly essentialBytes: number;
+}
+
+export interface PrefixDemand extends HistoryDemand {
+  readonly latest: { readonly index: number; readonly bytes: number };
 }
 
 interface CommandSize {
@@ -71,18 +75,27 @@ export class HistoryMeter {
 }
 
 /**
- * Divides room among rules. Each first gets its essential part if that fits, and then an equal share
- * of the rest. Smaller demands come first, and leave their remainder to the others.
+ * Divides room among rules. The latest changes come first, oldest first so that none displaces
+ * another, and may exceed the room by `overdraftBytes`. Each rule then gets its essential part if
+ * that fits, and an equal share of the rest. Smaller demands leave their remainder to the others.
  */
-export function shareRoom<Demand extends HistoryDemand>(
+export function shareRoom<Demand extends PrefixDemand>(
   demands: readonly Demand[],
   roomBytes: number,
+  overdraftBytes: number,
 ): readonly (Demand & { readonly keptBytes: number })[] {
   const shares = demands.map((demand) => ({ ...demand, keptBytes: 0 }));
-  let freeBytes = Math.max(0, roomBytes);
-  for (const share of shares.sort((a, b) => a.essentialBytes - b.essentialBytes)) {
-    if (share.essentialBytes <= freeBytes) share.keptBytes = share.essentialBytes;
+  let freeBytes = roomBytes;
+  for (const share of shares.sort((a, b) => a.latest.index - b.latest.index)) {
+    if (share.latest.bytes <= freeBytes + overdraftBytes) share.keptBytes = share.latest.bytes;
     freeBytes -= share.keptBytes;
+  }
+  freeBytes = Math.max(0, freeBytes);
+  for (const share of shares.sort((a, b) => a.essentialBytes - b.essentialBytes)) {
+    const addedBytes = Math.max(0, share.essentialBytes - share.keptBytes);
+    if (addedBytes > freeBytes) continue;
+    share.keptBytes += addedBytes;
+    freeBytes -= addedBytes;
   }
   shares.sort((a, b) => a.wantedBytes - a.keptBytes - (b.wantedBytes - b.keptBytes));
   for (const [at, share] of shares.entries()) {

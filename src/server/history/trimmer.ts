@@ -3,18 +3,17 @@ import type { Scope } from "../../lib/util/scope.ts";
 import { NEUTRAL_WRITE, type RetentionRule } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { getReserveBytes } from "../quota/capacity.ts";
-import { iterateOldestRows } from "../state/index.ts";
-import { type HistoryDemand, HistoryMeter, shareRoom } from "./budget.ts";
+import { HISTORY_RESERVE_RATIO } from "../quota/limits.ts";
+import { iterateOldestRows, measureLatestChange } from "../state/index.ts";
+import { HistoryMeter, type PrefixDemand, shareRoom } from "./budget.ts";
 
 /** History can exceed its limits by what is written in this time. */
 const CHECK_INTERVAL_MS = 200;
 const IDLE_INTERVAL_MS = 3_600_000;
 /** Other writes wait for a trim, so each command deletes only about this many entries. */
 const ENTRIES_PER_TRIM = 2_000;
-/** The part of the quota's reserve that history uses, so that a full store does not erase it. */
-const RESERVE_SHARE = 0.5;
 
-interface RuleDemand extends HistoryDemand {
+interface RuleDemand extends PrefixDemand {
   readonly rule: RetentionRule;
   /** The size of its history when it was measured. */
   readonly bytes: number;
@@ -53,9 +52,12 @@ export class HistoryTrimmer {
   async #trim(meters: Map<string, HistoryMeter>, term: Scope): Promise<void> {
     const { state, quota, logger } = this.#context;
     const { quotaBytes } = quota.memory;
-    const roomBytes = quotaBytes + getReserveBytes(quotaBytes) * RESERVE_SHARE - state.sizeBytes;
+    const reserveBytes = getReserveBytes(quotaBytes);
+    const roomBytes = quotaBytes + reserveBytes * HISTORY_RESERVE_RATIO - state.sizeBytes;
     const demands = await this.#measure(meters, roomBytes);
-    for (const { rule, bytes, wantedBytes, keptBytes } of shareRoom(demands, roomBytes)) {
+    // The quota holds room for the latest changes, but upkeep can still add a whole reserve.
+    const shares = shareRoom(demands, roomBytes, reserveBytes);
+    for (const { rule, bytes, wantedBytes, keptBytes } of shares) {
       const { prefix } = rule;
       const { retention, history } = state.tables;
       if (term.closed || retention.rows.get(prefix) !== rule) continue;
@@ -78,7 +80,8 @@ export class HistoryTrimmer {
       if (retention.rows.get(prefix) === undefined) meters.delete(prefix);
     const demands = retention.rows.valuesUnder("").map((rule) => {
       const bytes = history.rows.bytesUnder(rule.prefix);
-      return { rule, bytes, wantedBytes: bytes, essentialBytes: 0 };
+      const latest = measureLatestChange(history, rule.prefix);
+      return { rule, bytes, latest, wantedBytes: bytes, essentialBytes: 0 };
     });
     const isShort = history.rows.bytes > roomBytes;
     const exceeding = demands.filter(({ rule, bytes }) => isShort || bytes > rule.maxBytes);

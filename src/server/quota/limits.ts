@@ -22,6 +22,10 @@ export const INHERITED_GROWTH_RATIO = 1.5;
  */
 export const RESERVE_RATIO = 0.2;
 export const MIN_RESERVE_BYTES = MIB;
+/** The part of the reserve that history uses, so that a full store does not erase it. */
+export const HISTORY_RESERVE_RATIO = 0.5;
+/** The part of the reserve that the latest changes take before they count toward the quota. */
+export const UNDO_RESERVE_RATIO: number = HISTORY_RESERVE_RATIO / 2;
 /** The reserve while the disk is short, or a restore needs the memory. */
 export const SHORTAGE_RESERVE_BYTES = 4 * MIB;
 /** Size up to which a session, or a key with its value, can belong to a leader election. */

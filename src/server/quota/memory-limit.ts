@@ -29,6 +29,7 @@ import {
   type QuotaRecordName,
   readQuotaRecord,
 } from "./records.ts";
+import { UndoRoom } from "./undo-room.ts";
 
 /**
  * Multiple of the reserve by which a store must exceed the reserve's start to get a new reserve.
@@ -64,6 +65,7 @@ export class MemoryLimit {
   readonly #options: StoreQuotaOptions;
   readonly #logger: Logger;
   readonly #alarm: QuotaAlarm;
+  readonly #undoRoom: UndoRoom;
   readonly #refusals: Counter;
   /** Returns the growth of the commands that were proposed and are not applied yet. */
   readonly #getPendingBytes: () => number;
@@ -94,6 +96,7 @@ export class MemoryLimit {
     this.#getPendingBytes = getPendingBytes;
     this.#logger = options.platform.log.logger.named("server").named("quota");
     this.#alarm = new QuotaAlarm(this.#logger);
+    this.#undoRoom = new UndoRoom(options.state);
   }
 
   get quotaBytes(): number {
@@ -166,12 +169,13 @@ export class MemoryLimit {
   }
 
   /** Returns the limits on the whole store, as if it were larger by `addedBytes`. */
-  listLimits(addedBytes: number): readonly SizeLimit[] {
+  listLimits(addedBytes: number, writtenKey?: string): readonly SizeLimit[] {
     const usedBytes = this.#options.state.sizeBytes + addedBytes;
     const refuse = (): KvorumError => this.#refuse();
     const quota = {
       id: MEMORY_LIMIT_ID,
-      roomBytes: this.quotaBytes - usedBytes,
+      roomBytes:
+        this.quotaBytes - usedBytes - this.#undoRoom.getHeldBytes(this.quotaBytes, writtenKey),
       reserveBytes: getReserveBytes(this.quotaBytes),
       reserveOffsetBytes: this.#reserveStartBytes - this.quotaBytes,
       refuse,
@@ -182,7 +186,8 @@ export class MemoryLimit {
   }
 
   isFarBelowQuota(addedBytes: number): boolean {
-    const bytes = this.#options.state.sizeBytes + this.#getPendingBytes() + addedBytes;
+    const heldBytes = this.#undoRoom.getHeldBytes(this.#quota.bytes);
+    const bytes = this.#options.state.sizeBytes + heldBytes + this.#getPendingBytes() + addedBytes;
     return this.#restoringBytes === 0 && bytes < this.#quota.bytes * NEARLY_FULL_RATIO;
   }
 
@@ -221,7 +226,9 @@ export class MemoryLimit {
 
   #getUsage(): QuotaUsage {
     const { bytes: quotaBytes, server } = this.#quota;
-    return { sizeBytes: this.#options.state.sizeBytes, quotaBytes, server };
+    const heldBytes = this.#undoRoom.getHeldBytes(quotaBytes);
+    const undo = heldBytes > 0 ? this.#undoRoom.explain() : undefined;
+    return { sizeBytes: this.#options.state.sizeBytes + heldBytes, quotaBytes, server, undo };
   }
 
   /** Takes the lowest limits among this server and the others in the Raft configuration. */
@@ -247,8 +254,9 @@ export class MemoryLimit {
   }
 
   #placeReserve(): void {
-    const { sizeBytes, quotaBytes } = this.#getUsage();
+    const { quotaBytes } = this;
     const { state, logVersions } = this.#options;
+    const { sizeBytes } = state;
     // Without a record, a store above the quota has not used a reserve yet, unless the cluster
     // cannot store the record.
     const unrecordedBytes = logVersions.common < QUOTA_RECORD_LOG_VERSION ? 0 : sizeBytes;
@@ -287,7 +295,8 @@ export class MemoryLimit {
     this.#checkedIndex = this.#options.state.lastIndex;
     const usage = this.#getUsage();
     this.#alarm.update(usage);
-    const { sizeBytes, quotaBytes } = usage;
+    const { quotaBytes } = usage;
+    const { sizeBytes } = this.#options.state;
     this.#reserveStartBytes = Math.max(quotaBytes, Math.min(this.#reserveStartBytes, sizeBytes));
     if (this.#inheritedBytes > 0) this.#record("quota-inherited", this.#inheritedBytes);
     if (sizeBytes > quotaBytes) this.#record("quota-reserve", this.#reserveStartBytes);

@@ -1,6 +1,6 @@
 import { formatMebibytes } from "../../lib/util/byte-size.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type Explanation, explain } from "../../model/index.ts";
+import { type Explanation, explain, joinExplanations } from "../../model/index.ts";
 
 const MIB = 1024 * 1024;
 
@@ -10,11 +10,19 @@ export interface QuotaUsage {
   readonly quotaBytes: number;
   /** Name of the server with the lowest quota. */
   readonly server: string;
+  /** Set if the size includes the room for an undo. */
+  readonly undo?: Explanation | undefined;
 }
 
-export function explainQuotaUsage({ sizeBytes, quotaBytes, server }: QuotaUsage): Explanation {
+export function explainQuotaUsage({
+  sizeBytes,
+  quotaBytes,
+  server,
+  undo,
+}: QuotaUsage): Explanation {
   const [size, quota] = [(sizeBytes / MIB).toFixed(1), (quotaBytes / MIB).toFixed(1)];
-  return explain("store-quota", { size, quota, node: `"${server}"` });
+  const usage = explain("store-quota", { size, quota, node: `"${server}"` });
+  return undo === undefined ? usage : joinExplanations([usage, undo]);
 }
 
 /** Describes the usage and how to reduce it, in a sentence that lacks its first word, "the". */

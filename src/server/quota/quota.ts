@@ -239,7 +239,7 @@ export class StoreQuota implements Disposable {
     );
     return [
       this.#disk.find(),
-      ...this.memory.listLimits(this.#plainBytes),
+      ...this.memory.listLimits(this.#plainBytes, row?.table === "kv" ? row.key : undefined),
       ...prefixes.map((prefix) => prefix.getLimit()),
       this.tenants.findLimit(row?.namespace),
     ].filter((limit) => limit !== undefined);

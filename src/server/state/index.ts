@@ -8,11 +8,12 @@ export type { LockDelay, StateEvent } from "./events.ts";
 export { type CommandGrowth, estimateGrowth, type RowGrowth } from "./growth/estimate.ts";
 export { type ConditionalCommandType, isConditionalCommand } from "./growth/preview.ts";
 export { iterateOldestRows } from "./history/commands.ts";
-export { iterateUnder } from "./history/record.ts";
+export { findRule, iterateUnder } from "./history/record.ts";
 export {
   type HistoryRow,
   measureCreationRow,
   measureHistoryRow,
+  measureLatestChange,
   type UndoRecord,
 } from "./history/tables.ts";
 export { openUndoLog } from "./history/undo-log.ts";

@@ -184,7 +184,7 @@ export class StateStore implements TableReadContext {
     return this.#compactionIndex;
   }
 
-  /** Estimated memory that counts toward the quota. History does not: it gets the unused room. */
+  /** Estimated memory of everything but history, which the quota treats separately. */
   get sizeBytes(): number {
     // Every proposal reads the size, which is a sum over all trees.
     if (this.#size?.index !== this.#lastIndex)

@@ -651,6 +651,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "История {prefix} хранится только с {time} из-за ограничения размера. Выполните kv retain, увеличив -max-size или уменьшив -max-age",
     zh: "由于大小限制，{prefix} 的历史记录只能追溯到 {time}。请运行 kv retain 并调高 -max-size 或调低 -max-age",
   },
+  "store-undo": {
+    ru: "Для отмены последнего изменения {prefix} нужно {size} МиБ. Чтобы отказаться от истории этого префикса и освободить место, выполните для него kv purge-history -recurse",
+    zh: "撤销 {prefix} 的最近一次更改需要 {size} MiB。如要放弃该前缀的历史并释放空间，请对其运行 kv purge-history -recurse",
+  },
   "history-quota": {
     ru: "История {prefix} хранится только с {time}: в хранилище не хватило места. Удалите данные или увеличьте квоту, затем снова выполните kv retain для этого префикса",
     zh: "由于存储空间不足，{prefix} 的历史记录只能追溯到 {time}。请删除数据或调高配额，然后对该前缀重新运行 kv retain",

@@ -291,6 +291,29 @@ describe("history and undo [slow]", () => {
     assert.match((await run("kv purge-history audit")).err, /no key named audit/);
   });
 
+  it("holds the room of a large deletion against other prefixes, until an undo or a purge", async () => {
+    const value = Buffer.alloc(400_000);
+    await print("kv retain held/");
+    for (let at = 0; at < 15; at++) await client.kv.put(`held/${at}`, value);
+    const { index } = await client.kv.list("held/");
+    await print("kv delete -recurse held/");
+    const fill = async (): Promise<void> => {
+      for (let at = 0; ; at++) await client.kv.put(`junk/${at}`, value);
+    };
+    await assert.rejects(fill, /latest change of held\/ needs 5.7 MiB/);
+    assert.match((await run("status")).out, /CRITICAL.*held\//s);
+    for (const at of [0, 1, 2, 3]) await client.kv.delete(`junk/${at}`);
+    await waitForTrimmer();
+    assert.ok((await getStartIndex("held/")) <= Number(index));
+    const plan = await client.history.planRestore("held/", index);
+    assert.equal((await client.history.restore(plan)).restored, 15);
+    await print("kv delete -recurse held/");
+    await assert.rejects(fill, { status: 507 });
+    await print("kv purge-history -recurse held/");
+    assert.ok(await client.kv.put("junk/more", value));
+    await print("kv delete -recurse junk/");
+  });
+
   it("refuses a point that is invalid or in the future", async () => {
     for (const at of ["", "-5s", "yesterday", "999999999999", "2999-01-01T00:00:00Z"])
       assert.match((await run(`kv get -at=${at} ready`)).err, /Invalid point|in the future/);

@@ -18,7 +18,7 @@ import {
   type RetentionRule,
 } from "../../../model/index.ts";
 import { measureKvEntry } from "../size.ts";
-import type { TableDefinition } from "../tables/table.ts";
+import type { Table, TableDefinition } from "../tables/table.ts";
 
 /** A change with the entries that it replaced or deleted. It has none if it created its key. */
 export interface UndoRecord extends KeyEvent {
@@ -96,6 +96,20 @@ export function measureCreationRow(id: string, key: string): number {
 
 /** Returns an ID that starts with the rule's prefix, and that sorts newer rows first. */
 export function buildHistoryId(prefix: string, index: number, position: number): string {
-  const command = (Number.MAX_SAFE_INTEGER - index).toString(16).padStart(14, "0");
-  return [prefix, command, (MAX_ROWS_PER_COMMAND - position).toString(16)].join("");
+  return [prefix, encodeIndex(index), (MAX_ROWS_PER_COMMAND - position).toString(16)].join("");
+}
+
+/** Returns the index and size of a rule's newest command, which are 0 if it has none. */
+export function measureLatestChange(
+  { rows }: Table<HistoryRow>,
+  prefix: string,
+): { readonly index: number; readonly bytes: number } {
+  const [first] = rows.entries(prefix);
+  if (!first?.[0].startsWith(prefix)) return { index: 0, bytes: 0 };
+  const { index } = first[1];
+  return { index, bytes: rows.bytesUnder(prefix + encodeIndex(index)) };
+}
+
+function encodeIndex(index: number): string {
+  return (Number.MAX_SAFE_INTEGER - index).toString(16).padStart(14, "0");
 }

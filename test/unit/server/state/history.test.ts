@@ -215,13 +215,23 @@ describe("the history of keys", () => {
 
   it("gives room to a large latest change before another prefix's older changes", () => {
     const demands = [
-      { essentialBytes: 80, wantedBytes: 80 },
-      { essentialBytes: 1, wantedBytes: 500 },
+      { essentialBytes: 80, wantedBytes: 80, latest: { index: 1, bytes: 80 } },
+      { essentialBytes: 1, wantedBytes: 500, latest: { index: 2, bytes: 1 } },
     ];
     assert.deepEqual(
-      shareRoom(demands, 100).map(({ keptBytes }) => keptBytes),
+      shareRoom(demands, 100, 0).map(({ keptBytes }) => keptBytes),
       [80, 20],
     );
+  });
+
+  it("does not let one prefix's latest change displace the earlier one of another", () => {
+    const demands = [80, 50].map((bytes, index) => ({
+      essentialBytes: bytes,
+      wantedBytes: bytes,
+      latest: { index, bytes },
+    }));
+    const kept = shareRoom(demands, 70, 20).filter(({ keptBytes }) => keptBytes > 0);
+    assert.deepEqual(kept, [{ ...demands[0], keptBytes: 80 }]);
   });
 
   it("shows only durable values if recent values are hidden", () => {

@@ -76,7 +76,7 @@ export async function propose<T extends CommandType>(
   caller?: string,
 ): Promise<CommandResults[T]> {
   const { negotiation } = context.logVersions;
-  if (negotiation !== undefined && isVersionDependentCommand(type)) await negotiation;
+  if (negotiation !== undefined && needsVersion(context.state, type)) await negotiation;
   const writer = caller === undefined ? "" : context.access.tokens.findAccessorId(caller);
   const stamp = { timeMs: Math.floor(context.platform.clock.wall()), writer };
   const reserved = context.quota.reserve(type, body, labels);
@@ -96,6 +96,13 @@ export async function propose<T extends CommandType>(
   } finally {
     context.quota.release(reserved);
   }
+}
+
+/** Reports whether a command waits until a new leader knows the servers' log versions. */
+function needsVersion({ clusterVersion, tables }: StateStore, type: CommandType): boolean {
+  // Without a version, the first keys of a new cluster would have no time or writer in history.
+  const isNew = clusterVersion === 0 && tables.kv.rows.size === 0;
+  return isVersionDependentCommand(type) || (isNew && (type === "kv.write" || type === "txn"));
 }
 
 type WriteOutcome<T> =

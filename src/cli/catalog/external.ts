@@ -1,4 +1,6 @@
-import { registerExternalService } from "../../api/client/index.ts";
+import { type Client, registerExternalService } from "../../api/client/index.ts";
+import { ignoreOperationalError } from "../../lib/util/errors.ts";
+import { asJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
@@ -53,9 +55,22 @@ export const catalogDeregisterCommand: Command = {
     const errorPrefix = "Error deregistering";
     return withApiClient({ flags, terminal, errorPrefix }, async (client) => {
       const body = JSON.stringify({ Node, ServiceID });
+      const target = `${ServiceID && `service ${ServiceID} on `}node ${Node}`;
+      const wasAbsent = await isAbsent(client, Node, ServiceID);
+      // The token may be allowed to remove an entry that it cannot read.
       await client.ask("PUT", "/v1/catalog/deregister", { body });
-      terminal.print(`Deregistered ${ServiceID && `service ${ServiceID} on `}node ${Node}`);
+      if (wasAbsent) terminal.error(`Warning: the catalog had no ${target}, or ACLs hide it`);
+      terminal.print(`Deregistered ${target}`);
       return 0;
     });
   },
 };
+
+/** Reports whether a read of the catalog succeeds, and lacks a node or its service. */
+async function isAbsent(client: Client, node: string, serviceId: string): Promise<boolean> {
+  const path = `/v1/catalog/node/${encodeURIComponent(node)}`;
+  const found = await client.json("GET", path).catch(ignoreOperationalError);
+  if (!found || serviceId === "") return found === null;
+  const ids = Object.keys(asJsonObject(asJsonObject(found)["Services"]));
+  return !ids.some((id) => id.toLowerCase() === serviceId.toLowerCase());
+}

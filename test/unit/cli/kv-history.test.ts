@@ -319,6 +319,22 @@ describe("history and undo [slow]", () => {
       assert.match((await run(`kv get -at=${at} ready`)).err, /Invalid point|in the future/);
   });
 
+  it("refuses a point on the route for current values", async () => {
+    await assert.rejects(client.ask("GET", "/v1/kv/ready?at=1"), /400.*kv-history\/entries/);
+  });
+
+  it("warns if catalog deregister finds nothing to remove", async () => {
+    await client.catalog.register({
+      Node: "ext",
+      Address: "192.0.2.1",
+      Service: { Service: "db" },
+    });
+    for (const flags of ["-node=ext -id=DB", "-node=ext"]) {
+      assert.equal((await run(`catalog deregister ${flags}`)).err, "");
+      assert.match((await run(`catalog deregister ${flags}`)).err, /the catalog had no/);
+    }
+  });
+
   it("fails an as-of read on an agent that lacks history", async () => {
     await using old = await ScriptedAgent.start([
       { request: "GET /v1/kv-history/entries/a?at=5&recurse=", status: 404 },

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftNode } from "../../../src/cluster/raft/index.ts";
-import type { ServerContext } from "../../../src/server/context.ts";
+import { propose, type ServerContext } from "../../../src/server/context.ts";
 import { checkSnapshotRestorable } from "../../../src/server/endpoints/snapshot.ts";
 import { LogVersionTracker } from "../../../src/server/log-versions.ts";
 import type { SnapshotArchive } from "../../../src/server/snapshot-archive/index.ts";
 import { LOG_VERSION } from "../../../src/server/state/index.ts";
+import { readStamp } from "../../../src/server/state/write-stamp.ts";
+import { key, StoreHarness } from "./state/harness.ts";
 import { createHarnessAtVersion, snapshotChunks } from "./state/versioned-states.ts";
 
 function createLeader(clusterVersion: number) {
@@ -71,6 +73,24 @@ describe("LogVersionTracker", () => {
     assert.throws(() => versions.checkCanJoin({ address: "a:1", logVersion: 1 }), {
       code: "conflict",
     });
+  });
+});
+
+describe("the first write of a new cluster", () => {
+  it("has a time even if it arrives before the servers have reported their versions", async () => {
+    const { versions, state } = createLeader(0);
+    const context = {
+      logVersions: versions,
+      state: new StoreHarness().store,
+      platform: { clock: { wall: () => 1_234 } },
+      quota: { reserve: () => 0, release() {} },
+      raft: { propose: readStamp },
+    } as unknown as ServerContext;
+    const write = { verb: "set", key: key("a"), value: Buffer.alloc(0), flags: 0n } as const;
+    const stamp = propose(context, "kv.write", write);
+    state.clusterVersion = LOG_VERSION;
+    versions.endNegotiation();
+    assert.deepEqual(await stamp, { timeMs: 1_234, writer: "" });
   });
 });
 

@@ -110,6 +110,10 @@ const kvGetRoute: Route = {
 function kvRead(call: HttpApiRequest, context: RouteContext): MaybeAsync<RouteResponse> {
   const options = parseReadOptions(call, context);
   const { query, rest } = call;
+  if (query.has("at"))
+    throw new BadRequestError(
+      "This route has only current values. Use /v1/kv-history/entries/KEY?at",
+    );
   if (query.has("keys")) {
     rejectNamespaceParam(call);
     const range = parseKeyRange(call);

@@ -36,6 +36,18 @@ export function parseKeyAccess(labels: Labels): ParsedLabel<KeyAccess | undefine
   return { value: Read.length + Write.length === 0 ? undefined : { Read, Write } };
 }
 
+/** Returns a warning for each name that resembles a declaration, but is none. */
+export function warnAboutUnknownKeyLabels(
+  names: readonly string[],
+  noun: "label" | "annotation",
+): readonly string[] {
+  return names
+    .filter(
+      (name) => /^kvorum\.(io\/)?(keys?|kv)\b/i.test(name) && !KEY_ACCESS_LABELS.includes(name),
+    )
+    .map((name) => `Unknown ${noun} ${name} has no effect; use ${KEY_ACCESS_LABELS.join(" or ")}`);
+}
+
 export function haveSameKeyDeclaration(a: Labels, b: Labels): boolean {
   return KEY_ACCESS_LABELS.every((label) => a[label] === b[label]);
 }

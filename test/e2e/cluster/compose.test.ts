@@ -98,6 +98,16 @@ describe("kvorum compose", { timeout: 300_000 }, () => {
     await succeed(compose("down"));
   });
 
+  it("runs a one-off process only in the background, and warns of its misspelled label", async () => {
+    const app = shell("echo ran > once.log", { labels: { "kvorum.keys.reed": "a/" } });
+    const compose = define("once", { services: { app } });
+    assert.match((await compose("run", "app")).err, /cannot attach.*--detach/);
+    const { code, err } = await compose("run", "--detach", "app");
+    assert.equal(code, 0, err);
+    assert.match(err, /Unknown label kvorum.keys.reed/);
+    await until("the command has run", () => readLines("once.log")[0] === "ran");
+  });
+
   it("fails if an update is rolled back", async () => {
     const deploy = { update_config: { failure_action: "rollback" } };
     const release = (script: string) =>

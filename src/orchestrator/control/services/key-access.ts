@@ -8,6 +8,7 @@ import {
   type Labels,
   parseKeyAccess,
   type ServiceSpec,
+  warnAboutUnknownKeyLabels,
 } from "../../../model/workload/index.ts";
 import { generateTaskKey } from "../../../server/index.ts";
 import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
@@ -41,13 +42,17 @@ export function withKeyAccess(
   return { ...spec, TaskTemplate: { ...task, KeyAccess: parsed.value } };
 }
 
-/** Warns of the labels that a leader without this feature has stored. */
+/** Warns of misspelled labels, and of those that a leader without this feature has stored. */
 export function warnAboutUncheckedKeyLabels(spec: ServiceSpec): readonly string[] {
-  if (spec.TaskTemplate.KeyAccess !== undefined) return [];
   const labels = mergeLabels(spec);
-  return KEY_ACCESS_LABELS.filter((label) => labels[label]?.includes("/")).map(
+  // `checkLabels` reports the unknown labels of the service itself.
+  const containerLabels = Object.keys(labels).filter((name) => !(name in spec.Labels));
+  const unknown = warnAboutUnknownKeyLabels(containerLabels, "label");
+  if (spec.TaskTemplate.KeyAccess !== undefined) return unknown;
+  const unchecked = KEY_ACCESS_LABELS.filter((label) => labels[label]?.includes("/")).map(
     (label) => `Label ${label} predates the upgrade and grants nothing; remove it and add it again`,
   );
+  return [...unknown, ...unchecked];
 }
 
 function mergeLabels({ Labels, TaskTemplate }: ServiceSpec): Labels {

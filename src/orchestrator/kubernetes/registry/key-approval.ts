@@ -10,10 +10,12 @@ import {
 } from "../../../model/kubernetes/schema/index.ts";
 import {
   haveSameKeyDeclaration,
+  KEY_ACCESS_LABELS,
   KEY_ACCESS_LOG_VERSION,
   type Labels,
   parseKeyAccess,
   type WorkloadChange,
+  warnAboutUnknownKeyLabels,
 } from "../../../model/workload/index.ts";
 import {
   findApprovedKeyAccess,
@@ -86,6 +88,22 @@ export function approveKeyAccess(
   if (cluster.taskKey !== undefined) return { object: signed, changes: [] };
   const put = { ...omitStoreMetadata(cluster), taskKey };
   return { object: signed, changes: [{ table: "clusters", seen: cluster.modifyIndex, put }] };
+}
+
+/** Warns of a declaration that is misspelled, or that is on a workload instead of its pods. */
+export function listKeyAccessWarnings(object: AnyKubeObject): readonly string[] {
+  const path = POD_PATHS.get(object.kind);
+  if (path === undefined) return [];
+  const names = Object.keys(getAnnotations(object, path)).filter(
+    (name) => name !== KEY_APPROVAL_ANNOTATION,
+  );
+  const misplaced = KEY_ACCESS_LABELS.filter(
+    (name) => name in getAnnotations(object, "") && !names.includes(name),
+  );
+  return [
+    ...warnAboutUnknownKeyLabels(names, "annotation"),
+    ...misplaced.map((name) => `Annotation ${name} has no effect; move it to ${path}metadata`),
+  ];
 }
 
 function getAnnotations(object: AnyKubeObject | undefined, podPath: string): Labels {

@@ -32,6 +32,7 @@ import { CONFIGURATION_KINDS, listMatchingWebhooks } from "../webhooks/matching.
 import { type RegistryContext, reportFailure } from "./context.ts";
 import { writeCustomObject } from "./custom-objects.ts";
 import { commitDeletion, type DeleteRequest } from "./delete.ts";
+import { listKeyAccessWarnings } from "./key-approval.ts";
 import { listPodSecurityWarnings } from "./pod-security.ts";
 import { ObjectCodec } from "./review-codec.ts";
 import {
@@ -123,6 +124,7 @@ export async function writeObject(
       ...listPodSecurityWarnings(view, result.object, row?.object),
       ...(result.object.kind === "Ingress" ? listClassWarnings(view, result.object) : []),
       ...listImageWarnings(result.object, row?.object),
+      ...listKeyAccessWarnings(result.object),
     );
   return warnings.length === 0 ? result : { ...result, warnings };
 }

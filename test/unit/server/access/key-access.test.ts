@@ -20,7 +20,10 @@ import {
   handleControlRequest,
   type PrivilegeCheck,
 } from "../../../../src/orchestrator/control/index.ts";
-import { approveKeyAccess } from "../../../../src/orchestrator/kubernetes/registry/key-approval.ts";
+import {
+  approveKeyAccess,
+  listKeyAccessWarnings,
+} from "../../../../src/orchestrator/kubernetes/registry/key-approval.ts";
 import {
   findApprovedKeyAccess,
   findTokenTask,
@@ -51,6 +54,17 @@ describe("a declaration of keys", () => {
 
   it("is invalid unless it lists prefixes", () => {
     for (const text of ["shop", "*/", "a/;b/", "a/,".repeat(65)]) assert.ok("error" in parse(text));
+  });
+
+  it("causes a warning if it is misspelled, or outside the pod template", () => {
+    const warn = (outer: Labels, annotations: Labels): string => {
+      const spec = { template: { metadata: { annotations } } };
+      const job = { kind: "Job", metadata: { annotations: outer }, spec };
+      return listKeyAccessWarnings(job as AnyKubeObject).join();
+    };
+    assert.equal(warn(LABELS, { ...LABELS, "kvorum.keys.approval": "x" }), "");
+    assert.match(warn({}, { "kvorum.keys.reed": "a/" }), /Unknown annotation kvorum.keys.reed/);
+    assert.match(warn(LABELS, {}), /move it to spec.template.metadata/);
   });
 
   it("needs a deployer with access to every key under them, and to sessions", () => {

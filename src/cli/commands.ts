@@ -119,6 +119,10 @@ const kv: CommandGroup = {
     ),
     retain: fromHistory("kvRetainCommand", "Turns on durable history for a prefix"),
     watch: fromWatchChanges("kvWatchCommand", "Prints each change under a prefix (Kvorum only)"),
+    watchers: createLeafCommand(
+      "Lists the change streams of an agent",
+      async () => (await import("./keys/watchers.ts")).kvWatchersCommand,
+    ),
   },
 };
 

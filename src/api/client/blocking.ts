@@ -12,6 +12,13 @@ export interface BlockingQueryEndpoint {
   readonly mayBeAbsent: boolean;
 }
 
+interface BlockingQueryResult {
+  readonly value: JsonValue;
+  readonly index: string;
+  /** ACLs have removed rows, or deny by default. */
+  readonly mayBeFiltered: boolean;
+}
+
 /**
  * Runs a blocking query that waits for a change after `index`, or returns immediately if there is
  * no index. Returns the value (`null` if not found) and the index for the next query. Rejects with
@@ -24,7 +31,7 @@ export async function runBlockingQuery(
     index,
     ...limits
   }: { readonly index: string | undefined } & Pick<CallOptions, "signal" | "timeoutMs">,
-): Promise<{ readonly value: JsonValue; readonly index: string }> {
+): Promise<BlockingQueryResult> {
   const options: CallOptions = { query: { ...query, [blocking]: index }, ...limits };
   const response = await client.call("GET", path, options);
   if (response.status !== 200 && !(mayBeAbsent && response.status === 404))
@@ -38,6 +45,9 @@ export async function runBlockingQuery(
     isJsonObject(body) && typeof body["ContentHash"] === "string" ? body["ContentHash"] : "";
   return {
     value: body,
+    mayBeFiltered:
+      response.headers["x-consul-default-acl-policy"] === "deny" ||
+      response.headers["x-consul-results-filtered-by-acls"] === "true",
     index: blocking === "hash" ? header || hash : /^\d+$/.test(header) ? header : "0",
   };
 }

@@ -184,15 +184,32 @@ export class ChangeFeed {
       if (signal.aborted) break;
       this.#position = "index" in event ? { index: event.index, epoch: event.epoch } : undefined;
       this.hasStarted ||= event.type === "synced";
-      this.#updateDenial(event, asString(data["MissingPermission"]));
+      if (event.type === "reset" || event.type === "change") this.denial = undefined;
+      if (data["MissingPermission"]) this.#reportDenial(asString(data["MissingPermission"]));
       yield event;
     }
     if (this.#hasEvents) throw new TransportError("The stream has ended", { cause: signal.reason });
   }
 
-  #updateDenial({ type }: JsonEvent, detail: string): void {
-    if (type === "reset" || type === "change") this.denial = undefined;
-    if (detail === "") return;
+  /** Asks whether ACLs are why a result is empty. Consul and older agents cannot tell. */
+  async #checkAccess(signal: AbortSignal): Promise<void> {
+    const { kind, name, query } = this.#request;
+    const subject = kind === "kv" ? { prefix: name.replace(/^\//, "") } : { service: name };
+    const options = {
+      query: { ...subject, dc: query["dc"], stale: query["stale"] },
+      signal,
+      timeoutMs: SILENCE_TIMEOUT_MS,
+    };
+    const response = await this.#client
+      .json("GET", "/v1/changes/access", options)
+      .catch(ignoreOperationalError);
+    if (response === undefined) return;
+    const detail = asString(asJsonObject(response)["MissingPermission"]);
+    if (detail === "") this.denial = undefined;
+    else if (detail !== this.denial?.detail) this.#reportDenial(detail);
+  }
+
+  #reportDenial(detail: string): void {
     const message = `Permission denied: ACLs hide all results. Missing permission: ${detail}`;
     this.denial = new KvorumError("permission-denied", message, { detail });
     this.#request.onError(this.denial);
@@ -228,12 +245,23 @@ export class ChangeFeed {
     let previous: string | undefined;
     while (!end.aborted || !this.#canStream) {
       const options = { index: previous, signal, timeoutMs };
-      const { value, index } = await runBlockingQuery(this.#client, endpoint, options);
+      const { value, index, mayBeFiltered } = await runBlockingQuery(
+        this.#client,
+        endpoint,
+        options,
+      );
       const entries = asList(value);
       this.#position = undefined;
       this.hasStarted = true;
-      if (entries.length > 0) this.denial = undefined;
       if (!isPeriodic || index !== previous) {
+        const wasDenied = this.denial !== undefined;
+        if (entries.length === 0 && mayBeFiltered) await this.#checkAccess(signal);
+        else this.denial = undefined;
+        if (wasDenied && this.denial === undefined) {
+          // The result may predate the new permission.
+          previous = undefined;
+          continue;
+        }
         yield { type: "reset", reason: "no-stream" };
         yield { type: "list", entries };
         yield { type: "synced", index };

@@ -11,7 +11,7 @@ import type { Route, RouteContext } from "./route.ts";
 import { startHttpServer } from "./server.ts";
 
 /** The routes that pass the caller's token to the servers, and use nothing of the agent. */
-const STORE_ROUTES = /^\/v1\/(kv|txn|expiry|session|changes\/kv)(\/|$)/;
+const STORE_ROUTES = /^\/v1\/(kv|txn|expiry|session|changes\/(kv|access))(\/|$)/;
 const NO_SESSION_ID = "00000000-0000-0000-0000-000000000000";
 
 type TaskEndpointOptions = Pick<

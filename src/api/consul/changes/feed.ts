@@ -5,7 +5,7 @@ import type { ChangePage, StreamPosition } from "../../../model/index.ts";
 import { createSharedChunk } from "../responses/event-stream.ts";
 import type { SharedChunk } from "../responses/route-response.ts";
 import { type EventFormat, formatPage, isFromOldServer } from "./events.ts";
-import type { ChangeStreamMetrics } from "./metrics.ts";
+import type { StreamRegistry } from "./registry.ts";
 import type { ChangeSource } from "./source.ts";
 
 /** A feed that fails for longer than a few elections ends, so that clients try another agent. */
@@ -30,7 +30,7 @@ export interface FeedSubscriber {
 
 export interface FeedOptions {
   readonly clock: Clock;
-  readonly metrics: ChangeStreamMetrics;
+  readonly registry: StreamRegistry;
   readonly source: ChangeSource;
   readonly format: EventFormat;
   /** Equal for feeds that send the same bytes. */

@@ -1,4 +1,3 @@
-import type { Metrics } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import type {
@@ -25,14 +24,13 @@ import {
   OLD_SERVERS_STATUS,
 } from "./events.ts";
 import type { ChangeFeed } from "./feed.ts";
-import { ChangeStreamMetrics } from "./metrics.ts";
+import { getStreamRegistry } from "./registry.ts";
 import { ChangeSource } from "./source.ts";
 import { ChangeWatcher } from "./watcher.ts";
 
 const CONTENT_TYPE = "text/event-stream; charset=utf-8";
 const HEADERS = ["Cache-Control", "no-store", "X-Accel-Buffering", "no"];
 
-const getMetrics = memoizeByObject((metrics: Metrics) => new ChangeStreamMetrics(metrics));
 const getFeeds = memoizeByObject((_backend: RpcBackend) => new Map<string, ChangeFeed>());
 
 interface StreamRequest {
@@ -65,13 +63,15 @@ export async function openChangeStream(
     clock: platform.clock,
     source,
     format,
-    metrics: getMetrics(platform.metrics),
+    registry: getStreamRegistry(platform.metrics),
     feeds: getFeeds(backend),
     head,
   };
+  const address = call.source.remoteAddress ?? "";
+  const client = { subject, address, userAgent: call.header("user-agent") };
   const body: EventStreamBody = {
     sharesChunks: true,
-    listen: (sink) => new ChangeWatcher(feed, sink, after),
+    listen: (sink) => new ChangeWatcher(feed, sink, after, client),
   };
   return bytesResponse(CONTENT_TYPE, body, HEADERS);
 }

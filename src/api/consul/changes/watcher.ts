@@ -10,6 +10,7 @@ import {
   formatSyncedEvent,
 } from "./events.ts";
 import { type ChangeBatch, ChangeFeed, type FeedOptions, type FeedSubscriber } from "./feed.ts";
+import type { StreamClient } from "./registry.ts";
 
 /** Bounds the batches that wait for a client. It gets older changes from the servers' log. */
 const MAX_PENDING_BYTES = 2 * 1024 * 1024;
@@ -20,6 +21,7 @@ const MAX_PENDING_BATCHES = 1_024;
  * lists, resumes or reads slowly, it is served at its own pace until it reaches the feed.
  */
 export class ChangeWatcher implements FeedSubscriber, Disposable {
+  readonly client: StreamClient;
   readonly #options: FeedOptions;
   readonly #sink: EventStreamWriter;
   readonly #feed: ChangeFeed;
@@ -34,14 +36,24 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
   #cancelListing: (() => void) | undefined;
 
   /** Starts the stream after a position, or with a listing if its index is 0. */
-  constructor(options: FeedOptions, sink: EventStreamWriter, { index, epoch }: StreamPosition) {
+  constructor(
+    options: FeedOptions,
+    sink: EventStreamWriter,
+    { index, epoch }: StreamPosition,
+    client: StreamClient,
+  ) {
+    this.client = client;
     this.#options = options;
     this.#sink = sink;
     this.#index = index;
     this.#epoch = epoch;
-    options.metrics.recordOpened(this);
+    options.registry.recordOpened(this);
     this.#feed = ChangeFeed.subscribe(options, this);
     runInBackground(this.#start(), (error) => this.fail(error));
+  }
+
+  get progress(): { readonly index: number; readonly isBehind: boolean } {
+    return { index: this.#index, isBehind: this.#state === "behind" };
   }
 
   deliver(batch: ChangeBatch): void {
@@ -70,13 +82,13 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
   }
 
   fail(error: unknown): void {
-    if (this.#state !== "closed") this.#options.metrics.failures.add(1);
+    if (this.#state !== "closed") this.#options.registry.failures.add(1);
     this.#sink.end(formatEndEvent(error));
   }
 
   [Symbol.dispose](): void {
     this.#state = "closed";
-    this.#options.metrics.recordClosed(this);
+    this.#options.registry.recordClosed(this);
     this.#feed.unsubscribe(this);
     this.#cancelListing?.();
   }
@@ -126,7 +138,7 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
   async #sendListing(reason: ResetReason, page: ChangePage): Promise<void> {
     const { source, format } = this.#options;
     this.#reset = undefined;
-    this.#options.metrics.resets.add(1);
+    this.#options.registry.resets.add(1);
     await this.#send(() => formatResetEvent(reason));
     if (this.#isInterrupted) return;
     const listing = await source.list(page.index, (cancel) => {

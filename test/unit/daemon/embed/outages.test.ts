@@ -117,6 +117,20 @@ describe("the library under adverse conditions [slow]", () => {
     await waitFor(() => mirror.error === undefined && /node_prefix/.test(String(resolver.error)));
   });
 
+  it("reports a missing permission without a stream", async () => {
+    const reader = await createToken("poller", 'key_prefix "open/app/" { policy = "read" }');
+    using client = agent.client({ token: reader.secret });
+    await using open = await client.mirror("/open/", { stream: false });
+    assert.equal(open.error, undefined);
+    await using resolver = await agent.client().resolve("web", { near: "_agent" });
+    assert.match(String(resolver.error), /service "web": read/);
+    await using closed = await client.mirror("closed/", { stream: false });
+    assert.match(String(closed.error), /key_prefix "closed\/": read/);
+    await reader.setRules('key_prefix "closed/" { policy = "read" }');
+    await admin.kv.put("closed/a", "");
+    await waitFor(() => closed.size === 1 && closed.error === undefined);
+  });
+
   it("hides the deleted entries that the token may not read", async () => {
     const reader = await createToken("some", 'key "mixed/open" { policy = "read" }');
     await admin.kv.put("mixed/closed", "");

@@ -125,7 +125,7 @@ const words = (text: string): readonly string[] => text.trim().split(/\s+/);
 /** The other GET routes, by the reason that they do not stream pages. */
 export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "returns one object": words(`
-    /v1/session/info/*session /v1/expiry/kv/*key /v1/coordinate/node/*node
+    /v1/session/info/*session /v1/expiry/kv/*key /v1/coordinate/node/*node /v1/changes/access
     /v1/acl/token/self /v1/acl/token/*id /v1/acl/policy/*id /v1/acl/policy/name/*name
     /v1/acl/role/name/*name /v1/acl/role/*id /v1/acl/binding-rule/*id /v1/acl/auth-method/*name
     /v1/acl/templated-policy/name/*name /v1/acl/info/*id /v1/acl/replication
@@ -139,7 +139,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/operator/autopilot/state`),
   "describes this agent, not the store": words(`
     /v1/agent/self /v1/agent/version /v1/agent/members /v1/agent/suspicions /v1/agent/metrics
-    /v1/agent/host /v1/agent/services /v1/agent/service/*id /v1/agent/checks
+    /v1/agent/host /v1/agent/services /v1/agent/service/*id /v1/agent/checks /v1/agent/watchers
     /v1/agent/check/transitions/*id /v1/agent/health/service/id/*id
     /v1/agent/health/service/name/*name /v1/event/list /debug/pprof/*profile`),
   "is paged, as `volumes.test.ts` checks": words(`

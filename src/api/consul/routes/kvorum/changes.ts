@@ -1,8 +1,11 @@
+import { byteStringToUtf8 } from "../../../../lib/util/byte-string.ts";
 import type { ChangeSubject, StreamPosition } from "../../../../model/index.ts";
+import { requirePermission } from "../../agent-acl.ts";
+import { getStreamRegistry } from "../../changes/registry.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { parseReadOptions, READ_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
-import type { RouteResponse } from "../../responses/route-response.ts";
+import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
 import {
   pathParam,
   queryParam,
@@ -16,6 +19,7 @@ import { requirePathParam } from "../catalog.ts";
 /** A client that sends one of these would mistake the stream for a filtered one. */
 const SELECTION_PARAMETERS = ["tag", "passing", "filter", "node-meta", "near"];
 
+const SERVER_PARAMETERS = READ_PARAMETERS.filter(({ name }) => name === "dc" || name === "stale");
 const STREAM_PARAMETERS: readonly RouteParameter[] = [
   queryParam("index", "integer", "Resume after this index, instead of listing the current state"),
   queryParam(
@@ -29,7 +33,7 @@ const STREAM_PARAMETERS: readonly RouteParameter[] = [
     kind: "text",
     description: "Overrides `index` and `epoch`",
   },
-  ...READ_PARAMETERS.filter(({ name }) => name === "dc" || name === "stale"),
+  ...SERVER_PARAMETERS,
 ];
 
 const RESPONSES = {
@@ -67,7 +71,57 @@ export const changeRoutes: readonly Route[] = [
       return streamChanges(call, context, { kind: "service", service });
     },
   },
+  {
+    method: "GET",
+    path: "/v1/changes/access",
+    description: "Check whether ACLs hide all of a prefix or a service from the token",
+    parameters: [
+      queryParam("prefix", "text", "The key prefix"),
+      queryParam("service", "text", "The service's name, instead of a prefix"),
+      ...SERVER_PARAMETERS,
+    ],
+    responses: { 200: "MissingPermission, as in a stream's `synced` event, or an empty object" },
+    async handle(call, context) {
+      const subject: ChangeSubject = call.query.has("service")
+        ? { kind: "service", service: call.query.get("service").toLowerCase() }
+        : { kind: "kv", prefix: call.query.bytes("prefix") };
+      const options = { ...parseReadOptions(call, context), minIndex: 0 };
+      const { value } = await context.backend.call("Changes.Read", { subject, after: 0, options });
+      return jsonResponse(JSON.stringify({ MissingPermission: value.missingPermission }));
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/agent/watchers",
+    description: "List this agent's change streams, and the index that each has been sent",
+    parameters: [],
+    responses: {
+      200: "A list with Kind (`kv` or `service`), Name, Address, UserAgent, Index and Behind",
+    },
+    handle: (_call, context) => listWatchers(context),
+  },
 ];
+
+function listWatchers({ authorizer, config, platform }: RouteContext): RouteResponse {
+  requirePermission(authorizer, authorizer.allows("agent", config.nodeName, "read"));
+  const streams = getStreamRegistry(platform.metrics).list();
+  const rows = streams.flatMap(({ client: { subject, address, userAgent }, progress }) => {
+    const isReadable =
+      subject.kind === "kv"
+        ? authorizer.allows("key", subject.prefix, "read")
+        : authorizer.allows("service", subject.service, "read");
+    if (!isReadable) return [];
+    return {
+      Kind: subject.kind,
+      Name: subject.kind === "kv" ? byteStringToUtf8(subject.prefix) : subject.service,
+      Address: address,
+      UserAgent: userAgent,
+      Index: progress.index,
+      Behind: progress.isBehind,
+    };
+  });
+  return jsonResponse(JSON.stringify(rows));
+}
 
 async function streamChanges(
   call: HttpApiRequest,

@@ -6,6 +6,7 @@ import type {
   ReadMeta,
   ReadResponse,
   RpcBackend,
+  ServiceInstance,
 } from "../../model/index.ts";
 
 /** The read methods used by the DNS server. */
@@ -84,4 +85,11 @@ export interface DnsAgentCache {
 /** The LAN gossip pool. */
 export interface DnsMemberList {
   member(name: string): { readonly status: string } | undefined;
+}
+
+/** The agent's own services and checks, which it knows without the servers. */
+export interface DnsRegistrations {
+  services(): readonly Pick<ServiceInstance, "service" | "tags">[];
+  /** Returns the checks of an instance and of the node. */
+  checksOf(serviceId: string): readonly { readonly status: string }[];
 }

@@ -6,15 +6,21 @@ import {
   type InstanceWithChecks,
   MAX_SMALL_LOOKUP_ROWS,
   SERF_CHECK_ID,
+  type ServiceInstance,
 } from "../../model/index.ts";
-import type { DnsMemberList } from "./interfaces.ts";
+import type { DnsMemberList, DnsRegistrations } from "./interfaces.ts";
 import {
   LAST_ANSWER_DELAY_MS,
   MAX_EMPTY_LAST_ANSWER_BYTES,
   MAX_LAST_ANSWER_AGE_MS,
   MAX_LAST_ANSWER_BYTES,
 } from "./limits.ts";
-import { FAILED_LOOKUP, type FetchedLookup, type LookupResult } from "./lookups.ts";
+import {
+  type CatalogLookup,
+  FAILED_LOOKUP,
+  type FetchedLookup,
+  type LookupResult,
+} from "./lookups.ts";
 import type { ResponseDependencyTracker } from "./response-dependencies.ts";
 import type { DnsSettings } from "./settings.ts";
 
@@ -33,12 +39,16 @@ const OUTAGE_RETRY_INTERVAL_MS = 1_000;
 interface LastAnswersOptions {
   readonly clock: Clock;
   readonly datacenter: string;
+  readonly nodeName: string;
   readonly members: DnsMemberList | undefined;
+  readonly registrations: DnsRegistrations | undefined;
   readonly served: Counter;
 }
 
 interface RemoteLookup {
+  /** The key of a lookup with a tag is that of the whole service, followed by the tag. */
   readonly key: string;
+  readonly selection?: Extract<CatalogLookup, { kind: "instances" }> | undefined;
   readonly datacenter: string;
   readonly settings: DnsSettings;
   readonly sources: ResponseDependencyTracker;
@@ -62,7 +72,7 @@ interface Entry {
   lastContactMs: number;
   /** In an outage, the time before which the servers are not asked again. */
   retryAt: number;
-  /** `found` without dead nodes, kept until the next retry if it is large. */
+  /** The result to serve, kept until the next retry if it is large. */
   filtered: LookupResult | undefined;
 }
 
@@ -117,7 +127,7 @@ export class LastAnswers {
           else {
             this.#waiters.delete(waiter.id);
             this.#failedAt.delete(lookup.datacenter);
-            if (generation === this.#generation) this.#store(lookup.key, fetched, now);
+            if (generation === this.#generation) this.#store(lookup, fetched, now);
           }
           resolve(fetched?.found ?? FAILED_LOOKUP);
         })
@@ -153,8 +163,16 @@ export class LastAnswers {
     return ageMs < getMaxAgeMs(settings) ? entry : undefined;
   }
 
-  #store(key: string, { found, meta }: FetchedLookup, requestedAt: number): void {
-    const previous = this.#entries.peek(key) ?? this.#emptyEntries.peek(key);
+  #peek(key: string): Entry | undefined {
+    return this.#entries.peek(key) ?? this.#emptyEntries.peek(key);
+  }
+
+  #store(
+    { key, selection }: RemoteLookup,
+    { found, meta }: FetchedLookup,
+    requestedAt: number,
+  ): void {
+    const previous = this.#peek(key);
     const index = meta?.dataIndex ?? meta?.index ?? previous?.index ?? 0;
     // Responses to overlapping requests can arrive out of order.
     if (previous !== undefined && previous.receivedAt > requestedAt && previous.index > index)
@@ -172,28 +190,81 @@ export class LastAnswers {
       previous.lastContactMs = lastContactMs;
       return;
     }
+    const entry = { found, index, receivedAt, lastContactMs, retryAt: 0, filtered: undefined };
+    this.#put(key, entry);
+    if (selection?.tag) this.#mergeIntoService(key, selection.tag, entry);
+  }
+
+  /** Replaces the instances with a tag in an older result for the whole service. */
+  #mergeIntoService(key: string, tag: string, tagged: Entry): void {
+    const serviceKey = key.slice(0, -tag.length);
+    const entry = this.#peek(serviceKey);
+    if (entry === undefined || !isNewer(tagged, entry)) return;
+    const identify = ({ node, service }: InstanceWithChecks): string =>
+      `${node.node}/${service.id}`;
+    const current = listInstances(tagged);
+    const ids = new Set(current.map(identify));
+    const known = listInstances(entry);
+    const others = known.filter((one) => !hasTag(one.service, tag) && !ids.has(identify(one)));
+    const instances = [...current, ...others];
+    // An instance may only have lost its tag, so the service is not known to be absent.
+    if (instances.length === 0) return;
+    this.#put(serviceKey, {
+      ...entry,
+      found: { kind: "instances", instances },
+      filtered: undefined,
+    });
+  }
+
+  /** Returns a lookup's result, or derives it from a newer one for the whole service. */
+  #selectNewest({ key, selection }: RemoteLookup, own: Entry): LookupResult {
+    if (!selection?.tag) return own.found;
+    const { tag } = selection;
+    const entry = this.#peek(key.slice(0, -tag.length));
+    if (entry === undefined || !isNewer(entry, own)) return own.found;
+    const instances = listInstances(entry).filter(({ service }) => hasTag(service, tag));
+    return { kind: "instances", instances };
+  }
+
+  #put(key: string, entry: Entry): void {
     this.#entries.delete(key);
     this.#emptyEntries.delete(key);
-    const entry = { found, index, receivedAt, lastContactMs, retryAt: 0, filtered: undefined };
-    const cache = rows === 0 ? this.#emptyEntries : this.#entries;
+    const cache = countRows(entry.found) === 0 ? this.#emptyEntries : this.#entries;
     cache.set(key, entry, estimateSizeBySampling([key, entry]));
   }
 
   #serve(lookup: RemoteLookup): LookupResult | undefined {
     const entry = this.#getUsableEntry(lookup, this.#options.clock.now());
     if (entry === undefined) return undefined;
-    const found = entry.filtered ?? this.#omitDeadNodes(entry.found, lookup.datacenter);
-    const rows = countRows(entry.found);
-    if (rows > MAX_SMALL_LOOKUP_ROWS) entry.filtered = found;
-    // Other instances may have replaced the dead ones, so the name is not known to be absent.
-    if (rows > 0 && countRows(found) === 0) return FAILED_LOOKUP;
+    const found = entry.filtered ?? this.#applyLocalKnowledge(lookup, entry);
+    if (countRows(entry.found) > MAX_SMALL_LOOKUP_ROWS) entry.filtered = found;
+    if (found.kind === "failed") return found;
     this.#options.served.add(1);
     lookup.sources.usesLastAnswer = true;
     return found;
   }
 
-  #omitDeadNodes(result: LookupResult, datacenter: string): LookupResult {
-    const { members, datacenter: ownDatacenter } = this.#options;
+  #applyLocalKnowledge(lookup: RemoteLookup, entry: Entry): LookupResult {
+    const newest = this.#selectNewest(lookup, entry);
+    const found = this.#omitUnavailable(newest, lookup.datacenter);
+    if (countRows(found) > 0) return found;
+    // Other instances may have replaced the dead ones, so the name is not known to be absent. A new
+    // local instance is not served, because only the servers know whether DNS may read it.
+    return countRows(newest) > 0 || this.#isRegisteredHere(lookup) ? FAILED_LOOKUP : found;
+  }
+
+  #isRegisteredHere({ selection }: RemoteLookup): boolean {
+    const { registrations, datacenter } = this.#options;
+    if (selection?.datacenter !== datacenter || selection.connect) return false;
+    const { service, tag } = selection;
+    return (registrations?.services() ?? []).some(
+      (own) => own.service.toLowerCase() === service && (tag === "" || hasTag(own, tag)),
+    );
+  }
+
+  /** Omits dead nodes, and this node's instances that have become critical. */
+  #omitUnavailable(result: LookupResult, datacenter: string): LookupResult {
+    const { members, registrations, nodeName, datacenter: ownDatacenter } = this.#options;
     const origin = result.kind === "query" ? result.found?.datacenter : datacenter;
     if (members === undefined || origin !== ownDatacenter) return result;
     const isLive = ({ node, checks }: Pick<InstanceWithChecks, "node" | "checks">): boolean => {
@@ -202,16 +273,41 @@ export class LastAnswers {
       if (status === undefined) return !checks.some(({ checkId }) => checkId === SERF_CHECK_ID);
       return status !== "failed" && status !== "left";
     };
+    const isAvailable = (instance: InstanceWithChecks): boolean => {
+      const { node, service, checks } = instance;
+      // The response already handles a known critical check, which a prepared query may ignore.
+      const isUndecided = node.node === nodeName && !checks.some(isCritical);
+      return (
+        isLive(instance) && !(isUndecided && registrations?.checksOf(service.id).some(isCritical))
+      );
+    };
     if (result.kind === "instances")
-      return { ...result, instances: result.instances.filter(isLive) };
+      return { ...result, instances: result.instances.filter(isAvailable) };
     if (result.kind === "query" && result.found !== undefined) {
-      const instances = result.found.instances.filter(isLive);
+      const instances = result.found.instances.filter(isAvailable);
       return { ...result, found: { ...result.found, instances } };
     }
     if (result.kind === "node" && result.node !== undefined)
       return isLive({ node: result.node, checks: [] }) ? result : FAILED_LOOKUP;
     return result;
   }
+}
+
+/** Compares the times too, because the indexes of a rebuilt cluster start again. */
+function isNewer(entry: Entry, other: Entry): boolean {
+  return entry.index > other.index && entry.receivedAt >= other.receivedAt;
+}
+
+function listInstances({ found }: Entry): readonly InstanceWithChecks[] {
+  return found.kind === "instances" ? found.instances : [];
+}
+
+function hasTag({ tags }: Pick<ServiceInstance, "tags">, tag: string): boolean {
+  return tags?.some((each) => each.toLowerCase() === tag) ?? false;
+}
+
+function isCritical({ status }: { readonly status: string }): boolean {
+  return status === "critical";
 }
 
 function getMaxAgeMs({ allowStale, maxStaleMs, useCache, cacheMaxAgeMs }: DnsSettings): number {

@@ -17,6 +17,7 @@ import type {
   DnsLocalStateReader,
   DnsMemberList,
   DnsReadMethod,
+  DnsRegistrations,
   DnsRpcBackend,
   LocalPreparedQueryResult,
 } from "./interfaces.ts";
@@ -43,6 +44,7 @@ export interface LookupResolverOptions {
   readonly backend: DnsRpcBackend;
   readonly cache: DnsAgentCache | undefined;
   readonly members?: DnsMemberList | undefined;
+  readonly registrations?: DnsRegistrations | undefined;
   readonly recursors: UpstreamDnsForwarder;
   readonly metrics: DnsMetrics;
   readonly logger: Logger;
@@ -84,12 +86,14 @@ export class LookupResolver {
     this.#options = options;
     this.#sharedInstances = new SharedLookups(options.clock, ({ value }) => value.length);
     this.#sharedIndexes = new SharedLookups(options.clock, ({ rows }) => rows);
-    const { clock, identity, members, metrics } = options;
-    const { datacenter } = identity;
+    const { clock, identity, members, registrations, metrics } = options;
+    const { datacenter, nodeName } = identity;
     this.#lastAnswers = new LastAnswers({
       clock,
       datacenter,
+      nodeName,
       members,
+      registrations,
       served: metrics.lastAnswers,
     });
   }
@@ -310,8 +314,9 @@ export class LookupResolver {
       return fetch().then((fetched) => fetched?.found ?? FAILED_LOOKUP);
     const { datacenter } = lookup.kind === "reverse" ? identity : lookup;
     const name = lookup.kind === "reverse" ? lookup.name : getCacheKey(lookup);
-    const key = `${datacenter}\n${name}\n${lookup.kind === "query" ? lookup.clientIp : ""}`;
-    return this.#lastAnswers.find({ key, datacenter, settings, sources, fetch });
+    const key = `${datacenter}\n${lookup.kind === "query" ? lookup.clientIp : ""}\n${name}`;
+    const selection = lookup.kind === "instances" ? lookup : undefined;
+    return this.#lastAnswers.find({ key, selection, datacenter, settings, sources, fetch });
   }
 
   /** Returns the result that an error stands for, or `undefined` if the lookup has failed. */

@@ -5,6 +5,7 @@ import type {
   DnsAgentCache,
   DnsLocalStateReader,
   DnsMemberList,
+  DnsRegistrations,
   DnsRpcBackend,
 } from "./interfaces.ts";
 import { TIME_SLICE_MS } from "./limits.ts";
@@ -26,6 +27,7 @@ export interface DnsOptions {
   readonly backend: DnsRpcBackend;
   readonly cache: DnsAgentCache | undefined;
   readonly members?: DnsMemberList | undefined;
+  readonly registrations?: DnsRegistrations | undefined;
   readonly platform: Platform;
   /** Network to listen on, if different from the process's own. */
   readonly listenOn?: Network;
@@ -58,6 +60,7 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
     backend,
     cache,
     members: options.members,
+    registrations: options.registrations,
     recursors,
     metrics,
     logger,

@@ -110,6 +110,7 @@ export async function startAgentComponents(
     // The state of a migrating server may be that of the standby store.
     local: relay === undefined ? reads && backends.guardReads(reads) : undefined,
     members: pools?.lan,
+    registrations: local,
     scope,
   });
   let dnsToken = tokens.forDns;

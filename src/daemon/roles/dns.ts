@@ -17,6 +17,7 @@ interface DnsDeps {
   readonly cache: Pick<ReadCache, "get">;
   readonly local: DnsLocalStateReader | undefined;
   readonly members: DnsOptions["members"];
+  readonly registrations: DnsOptions["registrations"];
   readonly scope: Scope;
 }
 
@@ -27,6 +28,7 @@ export async function startDnsIfConfigured({
   cache,
   local,
   members,
+  registrations,
   scope,
 }: DnsDeps): Promise<DnsServer | undefined> {
   const { config, platform } = options;
@@ -48,6 +50,7 @@ export async function startDnsIfConfigured({
       backend,
       cache,
       members,
+      registrations,
       platform,
     }),
   );

@@ -64,6 +64,7 @@ export async function startContainerDns(
     local: undefined,
     cache: undefined,
     members: agent.pools?.lan,
+    registrations: agent.local,
     backend,
     platform,
   };

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe, it, type TestContext } from "node:test";
 import type { DnsSettings } from "../../../../src/api/dns/index.ts";
 import { LastAnswers } from "../../../../src/api/dns/last-answers.ts";
 import {
@@ -10,6 +10,7 @@ import {
 import type { FetchedLookup } from "../../../../src/api/dns/lookups.ts";
 import { ResponseDependencyTracker } from "../../../../src/api/dns/response-dependencies.ts";
 import { type ErrorCode, KvorumError } from "../../../../src/lib/util/errors.ts";
+import type { InstanceWithChecks } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { queryDns } from "./client.ts";
 import { buildInstances, SETTINGS, TestDns } from "./support.ts";
@@ -24,7 +25,14 @@ function setUp(changes: Partial<DnsSettings> = {}, datacenter = "dc1") {
   const clock = new ManualClock();
   const dead = new Set<string>();
   const members = { member: (name: string) => ({ status: dead.has(name) ? "failed" : "alive" }) };
-  const answers = new LastAnswers({ clock, datacenter: "dc1", members, served: { add() {} } });
+  const answers = new LastAnswers({
+    clock,
+    datacenter: "dc1",
+    nodeName: "self",
+    registrations: undefined,
+    members,
+    served: { add() {} },
+  });
   const settings = { ...SETTINGS, ...changes };
   /** Counts the instances in the answer. Without a response, the servers fail. */
   const count = async (response?: FetchedLookup | Promise<FetchedLookup>, key = "web") => {
@@ -123,5 +131,69 @@ describe("last DNS answers", () => {
       assert.equal((await queryDns(query))?.answer.length, expected);
       assert.equal(await dns.getCounter("last_answers"), expected);
     }
+  });
+});
+
+describe("last DNS answers that the agent knows to be outdated", () => {
+  const place = (node: string, address: string): readonly InstanceWithChecks[] =>
+    buildInstances("pg", 1).map((one) => ({
+      ...one,
+      node: { ...one.node, node, address },
+      service: { ...one.service, address: "", tags: ["Main"] },
+    }));
+
+  async function start(t: TestContext) {
+    const own = { status: "passing", instances: [] as readonly InstanceWithChecks[] };
+    let stored: readonly InstanceWithChecks[] | undefined;
+    const catalog = {
+      get pg() {
+        if (stored === undefined) throw new KvorumError("no-leader", "failed");
+        return stored;
+      },
+    };
+    const registrations = {
+      services: () => own.instances.map(({ service }) => service),
+      checksOf: () => [own],
+    };
+    const members = { member: () => ({ status: "alive" }) };
+    const dns = await TestDns.start(catalog, {}, { members, registrations });
+    t.after(() => dns[Symbol.asyncDispose]());
+    /** Returns the response as text. Without `instances`, the servers fail. */
+    const ask = async (name: string, instances?: typeof stored): Promise<string> => {
+      stored = instances;
+      const text = `A ${name}.service.consul`;
+      return JSON.stringify(await queryDns({ server: "127.0.0.1", port: dns.port, text }));
+    };
+    return { own, ask };
+  }
+
+  for (const [older, newer] of [
+    ["main.pg", "pg"],
+    ["pg", "main.pg"],
+  ] as const)
+    it(`give ${older} the address that ${newer} has returned since`, async (t) => {
+      for (const before of [place("a", "10.0.0.1"), []]) {
+        const { ask } = await start(t);
+        await ask(older, before);
+        await ask(newer, place("b", "10.0.0.2"));
+        assert.deepEqual((await ask(older)).match(/10\.0\.0\.\d/g), ["10.0.0.2"]);
+      }
+    });
+
+  it("omit a local instance while it is critical", async (t) => {
+    const { own, ask } = await start(t);
+    await ask("pg", [...place("self", "10.0.0.1"), ...place("b", "10.0.0.2")]);
+    own.status = "critical";
+    assert.deepEqual((await ask("pg")).match(/10\.0\.0\.\d/g), ["10.0.0.2"]);
+    own.status = "passing";
+    assert.match(await ask("pg"), /10\.0\.0\.1/);
+  });
+
+  it("do not deny a service that was registered locally", async (t) => {
+    const { own, ask } = await start(t);
+    await ask("pg", []);
+    assert.match(await ask("pg"), /NXDOMAIN/);
+    own.instances = place("self", "10.0.0.1");
+    assert.match(await ask("pg"), /SERVFAIL/);
   });
 });

@@ -66,10 +66,15 @@ export class TestDns implements AsyncDisposable {
   static async start(
     services: Readonly<Record<string, readonly InstanceWithChecks[]>>,
     settings: Partial<DnsSettings> = {},
-    deps: Partial<Pick<DnsOptions, "local" | "cache" | "clientNames" | "clientZone">> = {},
+    deps: Partial<
+      Pick<
+        DnsOptions,
+        "local" | "members" | "registrations" | "cache" | "clientNames" | "clientZone"
+      >
+    > = {},
   ): Promise<TestDns> {
     const test = new TestDns();
-    const meta = { index: 1, lastContactMs: 0, knownLeader: true };
+    let index = 0;
     test.#server = await startDnsServer({
       identity: {
         domain: "consul",
@@ -86,11 +91,14 @@ export class TestDns implements AsyncDisposable {
           if (method !== "Health.ServiceNodes")
             throw new KvorumError("no-leader", "No cluster leader");
           const { service } = request as { readonly service: string };
+          const meta = { index: ++index, lastContactMs: 0, knownLeader: true };
           // Only this method is implemented.
           return { value: services[service] ?? [], meta } as never;
         },
       },
       cache: deps.cache,
+      members: deps.members,
+      registrations: deps.registrations,
       ...(deps.clientZone === undefined ? {} : { clientZone: deps.clientZone }),
       ...(deps.clientNames === undefined ? {} : { clientNames: deps.clientNames }),
       platform: test.platform,

@@ -137,6 +137,8 @@ describe("one of three servers", OPTIONS, () => {
     await site.form(3);
     const [mistaken, ...others] = site.machines;
     await site.write(mistaken, 5);
+    // The other two servers can commit a write before this one has received it.
+    await site.checkHealthy(mistaken, 3);
     await mistaken.stop();
     await site.write(others[0], 5);
     assert.equal((await recover(mistaken, "-yes")).code, 0);

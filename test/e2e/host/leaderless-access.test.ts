@@ -65,6 +65,8 @@ describe("recovery without a leader", { timeout: 600_000 }, () => {
     await worker.join(lost, "worker");
     await waitForTwoVoters();
     await survivor.run(["kv", "put", "order", "teapot"]);
+    // The next write tells the follower that this one is committed, which a read does not prove.
+    await survivor.run(["kv", "put", "next", ""]);
     await until("the key is applied", () => survivor.run(["kv", "get", "-stale", "order"]));
   });
 

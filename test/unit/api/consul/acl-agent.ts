@@ -47,6 +47,8 @@ export function useAclAgent(aclSettings: object = {}): void {
   before(async () => {
     const settings = {
       acl: { enabled: true, default_policy: "deny", tokens: { agent: ROOT }, ...aclSettings },
+      // The agent's own coordinate would appear between two reads that a test compares.
+      sync_coordinate_interval_min: "1h",
     };
     agent = await startAgent({ config: await loadConfig({ dev: true, settings }) });
     await until("a leader is elected", async () => (await json("GET status/leader")) !== "");

@@ -95,8 +95,12 @@ describe("the read paths of a restricted token [slow]", () => {
   before(async () => {
     for (const team of TEAMS) tokens[team] = (await createReader(team)).secret;
     await site.create();
-    for (const path of ["coordinate/nodes", "health/checks/cobalt-local"])
-      await until(`${path} is stored`, async () => mentions(await read(path, ROOT), "cobalt"));
+    for (const team of TEAMS) {
+      await until("the coordinate is stored", () => read(`coordinate/node/${team}`, ROOT));
+      await until("the check's update is stored", async () =>
+        mentions(await read(`health/checks/${team}-local`, ROOT), "warning"),
+      );
+    }
   });
 
   it("show each team its own objects, and none of the other's", async () => {

@@ -258,7 +258,9 @@ export class VersionedRoutingTable {
     const mayBeSelected = this.#hasTaskIndex && task.spec.Namespace !== undefined;
     const isListed =
       this.#entries.has(task.serviceId) || mayBeSelected || this.#listEndpoints(task).length > 0;
-    const version = isListed ? this.version : 0;
+    // The routes of a removed service may have passed to another one.
+    const isRemoved = this.#view?.services.get(task.serviceId) === undefined;
+    const version = isListed || isRemoved ? this.version : 0;
     this.#leaving.set(taskId, version);
     return version;
   }

@@ -16,7 +16,8 @@ import {
 } from "./postgres-cluster.ts";
 
 const db = {
-  image: POSTGRES_IMAGE,
+  // The manager lacks this tag, so it cannot deliver the image to a node that loses it.
+  image: "postgres:workers",
   pull_policy: "never",
   volumes: [`pg:${POSTGRES_DATA}`],
   ports: ["5432:5432"],
@@ -72,6 +73,7 @@ describe("a project under pgbench", { timeout: 900_000 }, () => {
     if (MISSING) return;
     cluster = new PostgresCluster();
     await cluster.startHosts();
+    for (const host of cluster.hosts.slice(1)) await host.engine("tag", POSTGRES_IMAGE, db.image);
     await cluster.formSwarm();
     await cluster.shell("kvorum swarm update --dispatcher-heartbeat 10s --restart-grace 1s");
     await up({ db, web });
@@ -93,13 +95,12 @@ describe("a project under pgbench", { timeout: 900_000 }, () => {
 
   step("stops nothing for a restart or a rename without the image", async () => {
     const containers = await listContainers();
-    await home.engine("tag", POSTGRES_IMAGE, "postgres:kept");
-    await home.engine("rmi", POSTGRES_IMAGE);
+    await home.engine("rmi", "--force", db.image);
     try {
       await assert.rejects(cluster.shell("kvorum compose restart db"), /nothing was stopped/);
-      await assert.rejects(up({ postgres: db, web }));
+      await assert.rejects(up({ postgres: db, web }), { stdout: /nothing was stopped/ });
     } finally {
-      await home.engine("tag", "postgres:kept", POSTGRES_IMAGE);
+      await home.engine("tag", POSTGRES_IMAGE, db.image);
     }
     assert.deepEqual(await listContainers(), containers);
   });

@@ -71,6 +71,17 @@ describe("the last backend", () => {
     assert.deepEqual(listBackends(swarm, table), ["n2"]);
   });
 
+  it("stops only after the nodes know that its service was removed", async () => {
+    await using swarm = await startWeb();
+    const table = new VersionedRoutingTable();
+    table.applyView(swarm.view);
+    const { version } = table;
+    const { id, serviceId } = swarm.tasks("web")[0] ?? assert.fail();
+    swarm.write([{ table: "services", seen: undefined, delete: serviceId }]);
+    table.applyView(swarm.view);
+    assert(table.retire(id) > version);
+  });
+
   it("loses its traffic when a user gives it up", async () => {
     await using swarm = await startWeb();
     await loseAgent(swarm);

@@ -4,10 +4,10 @@ import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import {
+  type ApplyRequest,
   ONE_OFF_LABEL,
   type ServiceRow,
   type TaskRow,
-  type ApplyRequest,
 } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import { isTaskScheduled, isTaskTerminal, shouldTaskRun } from "./plan/index.ts";

@@ -243,7 +243,7 @@ export function findNewlySharedData(
 }
 
 /** Lists the named volumes and the directories that a service mounts for writing. */
-function listWrittenData(spec: ServiceSpec): readonly string[] {
+export function listWrittenData(spec: ServiceSpec): readonly string[] {
   return getServiceView(spec).task.storage.flatMap((one) => {
     if (one.kind === "local" || one.kind === "non-local") return one.mount.ReadOnly ? [] : one.name;
     if (one.kind !== "writable-bind") return [];

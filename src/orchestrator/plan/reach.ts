@@ -1,7 +1,6 @@
 // A node whose agent is stopped keeps its containers, but learns of no new overlay addresses. A
 // running task can therefore reach backends there that its successor could not.
 import { type Explanation, encodeMessage, explain, readMessage } from "../../model/index.ts";
-import { isExemptFromUpdate } from "./updates/update-config.ts";
 import {
   getServiceView,
   isTaskNodeUnreachable,
@@ -14,6 +13,7 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { getNodeStatusCode } from "./node-status.ts";
 import { shouldTaskRun } from "./states.ts";
+import { isExemptFromUpdate } from "./updates/update-config.ts";
 import { beginUpdate, isUpdatePaused } from "./updates/update-status.ts";
 import { hasLocalData } from "./volumes/volumes.ts";
 

@@ -3,6 +3,7 @@
 import {
   getRouteLabels,
   getServiceView,
+  listWrittenData,
   type ServiceRow,
   type ServiceSpec,
   toRouteSpec,
@@ -68,10 +69,6 @@ function listRoutes(spec: ServiceSpec): string[] {
 
 /** Lists the published ports and writable mounts, which a service must release to its successor. */
 function listClaims(spec: ServiceSpec): string[] {
-  const { Mounts = [] } = getServiceView(spec).task.main;
   const ports = (spec.EndpointSpec?.Ports ?? []).filter(({ PublishedPort }) => PublishedPort);
-  return [
-    ...ports.map(({ PublishedPort }) => `port ${PublishedPort}`),
-    ...Mounts.flatMap(({ Source, ReadOnly }) => (Source && !ReadOnly ? `mount ${Source}` : [])),
-  ];
+  return [...ports.map(({ PublishedPort }) => `port ${PublishedPort}`), ...listWrittenData(spec)];
 }

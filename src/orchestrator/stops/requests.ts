@@ -1,12 +1,12 @@
 // Checks the requests that stop working tasks before their successors exist: restarts and renames.
 import { waitForAbort } from "../../lib/util/async/abort.ts";
-import { type CheckedRequest, checkDeliveries } from "./deliveries.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { RPC_TIMEOUT_MS } from "../../model/index.ts";
 import {
   type ApplyRequest,
   ControlError,
   type ControlFailure,
+  type DeliverySearch,
   getServiceView,
   PREFETCH_FEATURE_LEVEL,
   parseDeliveredImage,
@@ -16,7 +16,6 @@ import {
   type StreamRequest,
   type TaskRow,
   type TaskStream,
-  type DeliverySearch,
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -29,6 +28,7 @@ import {
   isWorking,
   RelocationChecker,
 } from "../plan/index.ts";
+import { type CheckedRequest, checkDeliveries } from "./deliveries.ts";
 import { listAwaitedSuccessors, listSuccessors } from "./renames.ts";
 import { findLostReach, toArrivingTask } from "./successors.ts";
 

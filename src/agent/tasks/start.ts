@@ -262,8 +262,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     engine,
     processes: processOptions && { ...processOptions, sandboxes: processDriver.sandboxes },
   };
-  const prefetch: TaskRunner["prefetch"] = (arriving, signal) =>
-    prefetchTask(arriving, { driver: getDriver(arriving.task), deliveries }, signal);
+  const prefetch = prefetchTask.bind(undefined, { getDriver, deliveries });
   return {
     get idle() {
       return tasks.idle;
@@ -324,10 +323,14 @@ function followNetworkExits(
 }
 
 async function prefetchTask(
+  {
+    getDriver,
+    deliveries,
+  }: Pick<TaskManagerOptions, "getDriver"> & Pick<TaskRunnerOptions, "deliveries">,
   { task, pullSecrets }: ArrivingTask,
-  { driver, deliveries }: { readonly driver: TaskDriver } & Pick<TaskRunnerOptions, "deliveries">,
   signal: AbortSignal,
 ): Promise<void> {
+  const driver = getDriver(task);
   await driver.validate(task);
   for (const name of listDeliveries(task.spec)) {
     const reason = await deliveries?.fetch(name, signal, () => undefined);

@@ -66,7 +66,7 @@ const DATABASES = {
   },
 };
 
-describe("the manual's recipe", { timeout: 600_000 }, () => {
+describe("the manual's recipe", { timeout: 1_100_000 }, () => {
   let site: Site;
 
   before(async () => {

@@ -33,7 +33,7 @@ const DATABASES = {
     // As in the official image, the server replaces its entrypoint.
     command: `sed -i 's/postgres -c \\(.*\\) &/exec postgres -c \\1/' /bin/start-postgres; exec start-postgres`,
     copy: "$PGDATA/pgsql_tmp.backup",
-    breakHook: "install -m 600 /dev/null $PGDATA/postgresql.conf.bak",
+    breakHook: "umask 077; touch $PGDATA/postgresql.conf.bak",
     repairHook: "rm $PGDATA/postgresql.conf.bak",
     create: "pgbench -iq",
     update: "pgbench -n -R 20 -T 600",

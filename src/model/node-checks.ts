@@ -17,6 +17,10 @@ export const CALL_FAILURE_TAG = "rpc_err";
 
 /** The gossip tag of an agent whose certificate is about to expire, with the Unix time in seconds. */
 export const CERTIFICATE_EXPIRY_TAG = "cert_exp";
+/** Says which certificate that is, unless it is the one for RPC: `https` or `ca`. */
+export const CERTIFICATE_KIND_TAG = "cert_kind";
+/** The gossip tag of an agent whose key file is unusable or whose key rotation has failed. */
+export const KEY_FAILURE_TAG = "key_err";
 
 /** Returns the key by which a check is assigned to an agent. */
 export function getCheckKey({ node, checkId }: Check): string {

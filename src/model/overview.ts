@@ -99,6 +99,7 @@ export type ProblemCode =
   | "overlay-failing"
   | "proxy-failing"
   | "dns-failing"
+  | "encryption-failing"
   | "port-closed"
   | "route-broken"
   | "route-closed"

@@ -43,6 +43,7 @@ const TITLES: Readonly<Record<ProblemCode, string>> = {
   "overlay-failing": "Overlay network failing",
   "proxy-failing": "Proxy does not answer",
   "dns-failing": "DNS does not answer",
+  "encryption-failing": "Encryption key unusable",
   "port-closed": "Port closed",
   "route-broken": "Route broken",
   "route-closed": "Route closed",

@@ -27,6 +27,10 @@ export const COMPOSED_SENTENCES = {
   "overlay-untested": "The node cannot test its overlay networks: {text}",
   "traffic-unreported":
     "The node does not report on its traffic, and its routes may be out of date",
+  "fix-add-server": "Join another server, as shown by: {command}",
+  "fix-data-key": "Keep the agent on {node} running. Repair its key file or its disk, then run there: {command}",
+  "https-certificate-ends": "Its HTTPS certificate is not valid after {time}",
+  "ca-certificate-ends": "The certificate of its CA is not valid after {time}",
   "calls-failing":
     "Its agent runs, but no server accepts its calls, so its services and checks are out of date: {text}",
   "agent-certificate-ends": "Its agent's certificate is not valid after {time}",

@@ -21,6 +21,10 @@ export interface Member {
   readonly callFailure?: string | undefined;
   /** When the member's certificate expires, in Unix milliseconds, if that is soon or past. */
   readonly certificateExpiresAt?: number;
+  /** Absent for the certificate that the member presents to other agents. */
+  readonly certificateKind?: "https" | "ca";
+  /** Why the member cannot use or rotate the key of its data directory. */
+  readonly keyFailure?: string | undefined;
   /** Set while the member runs its share of the external checks. */
   readonly runsExternalChecks?: true;
   /** The token with which the member follows the external checks, if it does. */

@@ -1,3 +1,4 @@
+import { recordServerLoss } from "./leader/server-losses.ts";
 import { isQuotaError } from "../lib/util/errors.ts";
 import {
   DESCRIPTION_REQUEST_EVENT,
@@ -82,7 +83,9 @@ export function createOrchestratorContext(
     hasRoom: (change, label, count) => context.quota.hasRoom(change, label, count),
     removeServer: async (agentId) => {
       const server = raft.status().configuration.servers.find(({ id }) => id === agentId);
-      if (server !== undefined && server.id !== settings.id)
+      if (server === undefined || server.id === settings.id) return;
+      const member = context.members.servers().find(({ id }) => id === server.id);
+      if (member?.status === "failed") await recordServerLoss(context, server);
         await raft.changeMembership({ kind: "remove", id: server.id });
     },
     leader: () => leadership.view.leader?.id,

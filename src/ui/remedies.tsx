@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
 import type { Remedy } from "../model/index.ts";
-import { explain, t } from "./text.ts";
+import { explain, formatTime, t } from "./text.ts";
 
-/** Shows the first remedy if it is safe, and the others on request. */
+/** Shows the next step and any advice that directly follows it, and the others on request. */
 export function RemedyList({ remedies }: { readonly remedies: readonly Remedy[] }) {
   const items = remedies.map((remedy) => <RemedyItem key={remedy.Text} remedy={remedy} />);
-  const shown = remedies[0]?.LosesData ? 0 : 1;
+  const shown = remedies.slice(0, 2).filter(({ LosesData, Params }, at) => !LosesData && (at === 0 || !Params?.["command"])).length;
   return (
     <>
       {items.slice(0, shown)}
@@ -20,7 +20,9 @@ export function RemedyList({ remedies }: { readonly remedies: readonly Remedy[] 
 }
 
 function RemedyItem({ remedy }: { readonly remedy: Remedy }) {
-  const text = explain(remedy);
+  const time = remedy.Code === "fix-restore-since" ? String(remedy.Params?.["text"]) : "";
+  const at = Date.parse(time);
+  const text = Number.isNaN(at) ? explain(remedy) : explain(remedy).replace(time, formatTime(at));
   const param = remedy.Params?.["command"];
   const command = typeof param === "string" && text.endsWith(param) ? param : "";
   return (

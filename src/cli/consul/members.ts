@@ -1,3 +1,4 @@
+import { explainMissingLeader } from "../missing-leader.ts";
 import { asJsonObject, asJsonObjects, asString, type JsonObject } from "../../lib/util/json.ts";
 import { mapValues } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
@@ -61,6 +62,7 @@ export const membersCommand: Command = {
           terminal.print(
             flags.bool("detailed") ? formatDetailedTable(found) : formatStandardTable(found),
           );
+        await explainMissingLeader(client, terminal);
         return found.length === 0 ? NO_MATCH : 0;
       },
     );

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { HclError, parseHcl } from "../../lib/hcl/index.ts";
 import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
 import { decodeText } from "../../lib/util/encoding/text-file.ts";
@@ -72,7 +73,8 @@ export async function loadConfig({
     fromFlags,
     ...hcl.map((source) => source.settings),
   ]);
-  const config = explainSkippedFiles(skipped, () =>
+  const warnings = skipped.filter((path) => !namesFile(settings, path)).map(describeSkippedFile);
+  const config = explainSkippedFiles(warnings, () =>
     buildConfig({
       settings: applyOverride(settings, override),
       devMode: flags.get("dev") === true,
@@ -81,9 +83,9 @@ export async function loadConfig({
   );
   if (config.dataDir !== "" && (await files.kind(config.dataDir)) === "file")
     throw new ConfigError(`data_dir ${JSON.stringify(config.dataDir)} is not a directory`);
-  return skipped.length === 0
+  return warnings.length === 0
     ? config
-    : Object.freeze({ ...config, warnings: Object.freeze([...skipped, ...config.warnings]) });
+    : Object.freeze({ ...config, warnings: Object.freeze([...warnings, ...config.warnings]) });
 }
 
 /**
@@ -101,7 +103,7 @@ export async function loadServiceAndCheckDefinitions(
     read.push(...(await readPath(path, { files, format: undefined, skipped, bodies: true })));
   const each = read.map(({ settings }) => new ConfigReader(settings));
   return {
-    warnings: skipped,
+    warnings: skipped.map(describeSkippedFile),
     services: each.flatMap((reader) => [...reader.trees("services"), ...reader.trees("service")]),
     checks: each.flatMap((reader) => [...reader.trees("checks"), ...reader.trees("check")]),
   };
@@ -121,6 +123,16 @@ function explainSkippedFiles(
     if (!(error instanceof ConfigError) || skipped.length === 0) throw error;
     throw new ConfigError([error.message, ...skipped].join("\n"), { cause: error });
   }
+}
+
+function describeSkippedFile(path: string): string {
+  return `skipping file ${path}, extension must be .hcl or .json, or config format must be set`;
+}
+
+/** Reports whether a setting at any depth is the path of a file, such as a password or a key. */
+function namesFile(value: unknown, path: string): boolean {
+  if (typeof value === "string") return resolve(value) === resolve(path);
+  return typeof value === "object" && Object.values(value ?? {}).some((one) => namesFile(one, path));
 }
 
 function applyOverride(
@@ -188,9 +200,7 @@ async function readFile(
 ): Promise<readonly ConfigSource[]> {
   const chosen = format ?? formatFromExtension(isNamed ? path.toLowerCase() : path);
   if (chosen === undefined && !(isNamed && bodies)) {
-    skipped.push(
-      `skipping file ${path}, extension must be .hcl or .json, or config format must be set`,
-    );
+    skipped.push(path);
     return [];
   }
   const content = await files.read(path);

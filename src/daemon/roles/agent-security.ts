@@ -45,6 +45,8 @@ interface ResolvedTls extends Omit<RpcTlsConfig, "context"> {
  * swarm node without TLS settings, the certificate issued by the swarm.
  */
 export class AgentTlsManager {
+  /** The PEM certificate of the HTTPS listener, if it comes from a file. */
+  httpsCertificate: string | undefined;
   readonly #files: FileSystem;
   #config: TlsConfig;
   #identity: AgentIdentity | undefined;

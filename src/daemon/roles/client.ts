@@ -104,7 +104,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       security,
       rpc,
     });
-    client.opened(await startAgentComponents(client, options, scope, { relay }));
+    client.opened(await startAgentComponents(client, options, scope, { relay, security }));
     stopping.checkpoint();
     if (config.tls.autoEncrypt)
       scope.spawn("certificate", (signal) =>

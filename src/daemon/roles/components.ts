@@ -1,3 +1,5 @@
+import type { AgentTlsManager } from "./agent-security.ts";
+import { reportKeyFailures } from "./self-reports.ts";
 import {
   CoordinateReporter,
   type LocalAgent,
@@ -19,7 +21,7 @@ import { runAutoReload } from "./auto-reload.ts";
 import { startDnsIfConfigured } from "./dns.ts";
 import { startHostMetrics } from "./host-metrics.ts";
 import { buildHttpConfig } from "./http-config.ts";
-import { loadHttpsOptions } from "./https.ts";
+import { getConfiguredCertificate, loadHttpsOptions } from "./https.ts";
 import { startLocalAgent } from "./local-agent.ts";
 import { CatalogRemovalNotifier } from "./membership/removal-notifier.ts";
 import type {
@@ -52,7 +54,7 @@ export async function startAgentComponents(
   agent: RunningServer | RunningClient,
   options: NodeOptions,
   scope: Scope,
-  { reads, relay }: { readonly reads?: DnsLocalStateReader; readonly relay: Relay | undefined },
+  { reads, relay, security }: { readonly security: AgentTlsManager; readonly reads?: DnsLocalStateReader; readonly relay: Relay | undefined },
 ): Promise<AgentComponents> {
   const { config, platform } = options;
   const { pools, tokens } = agent;
@@ -121,6 +123,7 @@ export async function startAgentComponents(
     }),
   );
   const secure = await loadHttpsOptions(config, platform.files, agent.identity);
+  security.httpsCertificate = getConfiguredCertificate(config, secure?.credentials);
   if (config.http.secureListen.length > 0 && secure === undefined)
     platform.log.logger
       .named("agent")
@@ -158,9 +161,11 @@ export async function startAgentComponents(
 
 function startOptionalTasks(
   agent: RunningServer | RunningClient,
-  { config, platform, readConfig }: NodeOptions,
+  { config, platform, readConfig, encryption }: NodeOptions,
   scope: Scope,
 ): void {
+  if (agent.pools !== undefined && encryption !== undefined)
+ scope.use(reportKeyFailures(agent.pools.lan, encryption, platform, () => agent.config));
   const logStall = createStallLogger(platform.log.logger.named("runtime"), platform.clock);
   if (platform.loopLag !== undefined) scope.use(platform.loopLag.onStall(logStall));
   if (config.hostMetrics && platform.machine !== undefined)

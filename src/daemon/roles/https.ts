@@ -32,6 +32,11 @@ export function isHttpsEnabled({ http, tls }: Pick<RuntimeConfig, "http" | "tls"
   return http.secureListen.length > 0 && (hasCertificateFiles(tls.https) || tls.autoEncrypt);
 }
 
+/** Returns the listener's certificate, unless the cluster issues and renews it. */
+export function getConfiguredCertificate({ tls }: RuntimeConfig, credentials: HttpsCredentials | undefined): string | undefined {
+  return hasCertificateFiles(tls.https) ? credentials?.cert.toString() : undefined;
+}
+
 function hasCertificateFiles({ certFile, keyFile }: ProtocolTlsSettings): boolean {
   return certFile !== "" || keyFile !== "";
 }

@@ -5,7 +5,7 @@ import type { AgentTlsManager } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
 import { getDnsSettings } from "./dns.ts";
 import { getHttpClientLimits } from "./http-config.ts";
-import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
+import { getConfiguredCertificate, isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
 import { getCatalogNodeMeta, getServiceAndCheckDefinitions } from "./local-agent.ts";
 import type { NodeOptions } from "./options.ts";
 import type { ReloadableSettings } from "./reloadable-settings.ts";
@@ -60,6 +60,7 @@ async function applyConfig(
   const encrypt = await encryption?.prepare(fresh.dataKeyFile);
   const applySecurity = await security.prepare(fresh);
   if (credentials !== undefined) components?.http?.changeCredentials(credentials);
+  security.httpsCertificate = getConfiguredCertificate(fresh, credentials);
   live.change(fresh);
   requestLimiter?.configure(fresh.requestLimits);
   setStoreQuota?.(fresh.limits);

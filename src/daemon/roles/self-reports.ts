@@ -1,19 +1,21 @@
 // An agent reports its own faults in gossip tags, which reach the servers when its calls do not.
 // A healthy agent has none of these tags.
+import { DataEncryption } from "../../cluster/storage/index.ts";
+import type { RuntimeConfig } from "../config/index.ts";
 import type { GossipService } from "../../cluster/gossip/index.ts";
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
 import {
   type Clock,
   getCertificateValidity,
   getDelayUntilNextPeriodMs,
-  RecurringTask,
+  type Platform, RecurringTask,
   sleepUnlessAborted,
   waitAtMost,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
-import { CALL_FAILURE_TAG, CERTIFICATE_EXPIRY_TAG } from "../../model/index.ts";
+import { CALL_FAILURE_TAG, CERTIFICATE_EXPIRY_TAG, CERTIFICATE_KIND_TAG, KEY_FAILURE_TAG } from "../../model/index.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
 import type { ServerList } from "./server-list.ts";
 
@@ -24,9 +26,11 @@ const FAILED_PROBES_BEFORE_REPORT = 3;
 /** All tags of an agent share 512 bytes. */
 const MAX_TAG_LENGTH = 160;
 const CERTIFICATE_CHECK_INTERVAL_MS = 10_000;
+const KEY_CHECK_INTERVAL_MS = 20_000;
 /** The same as for the certificates of routes. */
 const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
 
+type Validity = ReturnType<typeof getCertificateValidity>;
 type TagOwner = Pick<GossipService, "stopped" | "localMember" | "setTags">;
 
 interface CallFailureReporterOptions {
@@ -83,29 +87,76 @@ export class CallFailureReporter {
 }
 
 /**
- * Reports that the agent's certificate expires soon. One that is known to be renewed may be
- * short-lived, so it must also be in the last quarter of its lifetime.
+ * Reports the first of the agent's certificates to expire soon. One that is known to be renewed may
+ * be short-lived, so it must also be in the last quarter of its lifetime.
  */
 export function reportCertificateExpiry(
   lan: TagOwner,
-  security: Pick<AgentTlsManager, "certificate" | "identity">,
+  security: Pick<AgentTlsManager, "certificate" | "identity" | "httpsCertificate" | "configuredCas">,
   { clock, autoReload }: { readonly clock: Clock; readonly autoReload: boolean },
 ): Disposable {
-  const initial = security.certificate;
-  const check = async (): Promise<void> => {
-    const { certificate, identity } = security;
-    if (!certificate) return setTag(lan, CERTIFICATE_EXPIRY_TAG, undefined);
-    const { expiresAt, lifetimeMs } = getCertificateValidity(certificate);
+  const known = new Map<string, { pem: string; wasReplaced: boolean } & Validity>();
+  const findDue = (kind: "agent" | "https" | "ca", pem: string | undefined) => {
+    if (!pem) return [];
+    let entry = known.get(kind);
+    if (entry?.pem !== pem) {
+      const validity = kind === "ca" ? getLatestValidity(pem) : getCertificateValidity(pem);
+      entry = { pem, wasReplaced: entry !== undefined, ...validity };
+      known.set(kind, entry);
+    }
+    const { expiresAt, lifetimeMs, wasReplaced } = entry;
     const leftMs = expiresAt - clock.wall();
-    const isRenewed = identity !== undefined || autoReload || certificate !== initial;
+    const isIssued = kind === "agent" && security.identity !== undefined;
+    const isRenewed = isIssued || autoReload || wasReplaced;
     const isDue = leftMs < CERTIFICATE_WARNING_MS && (!isRenewed || leftMs < lifetimeMs / 4);
-    setTag(lan, CERTIFICATE_EXPIRY_TAG, isDue ? `${expiresAt / 1_000}` : undefined);
+    return isDue ? [{ kind, expiresAt }] : [];
+  };
+  const check = async (): Promise<void> => {
+    const [first] = [
+      ...findDue("agent", security.certificate),
+      ...findDue("https", security.httpsCertificate),
+      ...findDue("ca", security.configuredCas.join("\n")),
+    ].sort((a, b) => a.expiresAt - b.expiresAt);
+    setTag(lan, CERTIFICATE_KIND_TAG, first?.kind === "agent" ? undefined : first?.kind);
+    setTag(lan, CERTIFICATE_EXPIRY_TAG, first && `${first.expiresAt / 1_000}`);
   };
   const pauseMs = (): number =>
     getDelayUntilNextPeriodMs(clock.now(), CERTIFICATE_CHECK_INTERVAL_MS);
   const task = new RecurringTask({ clock, run: check, pauseMs, failed: crashOnBug });
   // The cluster gets time to renew a certificate that ran out while the agent was stopped.
   task.next(security.identity === undefined ? 0 : CERTIFICATE_CHECK_INTERVAL_MS);
+  return task;
+}
+
+/** Returns the validity that ends last, because a bundle may still have a CA that was replaced. */
+function getLatestValidity(bundle: string): Validity {
+  const all = bundle.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  const [latest] = all.map(getCertificateValidity).sort((a, b) => b.expiresAt - a.expiresAt);
+  return latest ?? { expiresAt: Number.POSITIVE_INFINITY, lifetimeMs: 0 };
+}
+
+/** Reports a failed key rotation, or a key file with which the agent could not start again. */
+export function reportKeyFailures(
+  lan: TagOwner,
+  encryption: Pick<DataEncryption, "rotationError">,
+  platform: Pick<Platform, "clock" | "files" | "log">,
+  getConfig: () => Pick<RuntimeConfig, "dataDir" | "dataKeyFile">,
+): Disposable {
+  const { clock } = platform;
+  const check = async (): Promise<void> => {
+    const { dataDir: directory, dataKeyFile: keyFile } = getConfig();
+    let failure = encryption.rotationError;
+    try {
+      if (keyFile !== "" && directory !== "") await DataEncryption.open({ platform, directory, keyFile });
+    } catch (error) {
+      crashOnBug(error);
+      failure = getErrorMessage(error);
+    }
+    setTag(lan, KEY_FAILURE_TAG, failure);
+  };
+  const pauseMs = (): number => getDelayUntilNextPeriodMs(clock.now(), KEY_CHECK_INTERVAL_MS);
+  const task = new RecurringTask({ clock, run: check, pauseMs, failed: crashOnBug });
+  task.next(pauseMs());
   return task;
 }
 

@@ -46,6 +46,8 @@ export interface ServiceDetails extends ServiceTaskCounts {
   readonly Limits: Resources;
   readonly Update: { readonly State: UpdateStatus["state"]; readonly Message: string } | null;
   readonly Routes: readonly ServiceRoute[];
+  /** The requests that the proxies have counted in the last five minutes, if there were any. */
+  readonly Requests?: { readonly Total: number; readonly Failed: number };
   readonly Volumes: readonly ServiceVolume[];
   /** Ordered from newest to oldest. */
   readonly Versions: readonly ServiceVersionSummary[];

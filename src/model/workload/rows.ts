@@ -701,6 +701,8 @@ interface VolumeBackupState {
   readonly outcome?: BackupOutcome;
   /** When the last successful backup ended. */
   readonly savedAt?: number;
+  /** When that backup began, before its hook. It may lack any later write. */
+  readonly capturedAt?: number;
   /** The number of backups that have failed in a row. */
   readonly failures?: number;
   /**
@@ -731,6 +733,7 @@ export interface BackupJob {
   /** The end of the lease, which the node renews. */
   readonly expiresAt: number;
   readonly hasBegun?: boolean;
+  readonly begunAt?: number;
   /** Set once the job has held the volume. */
   readonly holds?: boolean;
   /** The ID or ID prefix of the backup to restore. Defaults to the volume's newest backup. */

@@ -43,7 +43,7 @@ export function getServiceModeName({ Mode }: ServiceSpec): ServiceDetails["Mode"
 }
 
 export function* describeService(
-  { view, taskCounts, now, objectProblems }: QueryContext,
+  { view, taskCounts, now, objectProblems, signals }: QueryContext,
   { target, includesSpec }: WorkloadQuery<"Service.Describe">,
 ): Generator<void, ServiceDetails> {
   const service = findService(view, target);
@@ -51,6 +51,7 @@ export function* describeService(
   const { spec, updateStatus } = service;
   const { ContainerSpec: main, Resources: resources } = spec.TaskTemplate;
   const { Sidecars = [], InitContainers = [] } = spec.TaskTemplate;
+  const { total = 0, failed = 0 } = signals?.countRequests(yield* listUpstreamIds(view, service)) ?? {};
   return {
     ID: service.id,
     Name: spec.Name,
@@ -70,11 +71,22 @@ export function* describeService(
     Limits: main?.Limits ?? resources?.Limits ?? {},
     Update: updateStatus ? { State: updateStatus.state, Message: updateStatus.message } : null,
     Routes: yield* listRoutes(view, service),
+    ...(total > 0 && { Requests: { Total: total, Failed: failed } }),
     Volumes: listVolumes(view, service, yield* findVolumeHosts(view, service)),
     Versions: listVersions(service),
     ...(spec.Suspended === true && { Suspended: true }),
     ...(includesSpec === true && { Stored: toVersionedSpec(service) }),
   };
+}
+
+/** Returns the IDs of a service and of the endpoints that select it. */
+function* listUpstreamIds(view: WorkloadStateView, service: ServiceRow): Generator<void, ReadonlySet<string>> {
+  const ids = new Set([service.id]);
+  for (const [id, { spec }] of view.endpoints.entries()) {
+    if (selectsService(spec, service.spec)) ids.add(id);
+    yield;
+  }
+  return ids;
 }
 
 function toVersionedSpec({ id, modifyIndex, spec }: ServiceRow): VersionedSpec {

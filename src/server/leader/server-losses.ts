@@ -1,4 +1,4 @@
-// Remembers the failed voters that autopilot has removed, which leave no other trace.
+// Remembers the failed voters that were removed, which leave no other trace.
 import type { ServerLossRow } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 
@@ -31,12 +31,10 @@ export function findServerLoss(context: ServerContext): ServerLoss {
   return isRedundant || servers.length === 0 ? NO_LOSS : { voters, servers };
 }
 
-/** Reports whether an operator has removed or demoted a server's node. */
+/** Reports whether a server is back as a worker. Cleaning up after a dead one accepts nothing. */
 function isRetired({ state }: ServerContext, id: string): boolean {
-  const { cluster, nodes } = state.workloads.view();
-  if (cluster?.removedAgents?.[id] !== undefined) return true;
-  return [...nodes.entries()].some(
-    ([, node]) => node.agentId === id && node.spec.Role === "worker",
+  return [...state.workloads.view().nodes.entries()].some(
+    ([, { agentId, spec, status }]) => agentId === id && spec.Role === "worker" && status.state === "ready",
   );
 }
 

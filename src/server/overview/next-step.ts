@@ -7,13 +7,15 @@ import {
   orderRemedies,
 } from "../../model/index.ts";
 
-/** Orders a problem's remedies. If none is safe, a command that shows more comes first. */
+/** Orders a problem's remedies. Unless the first is a safe command, an inspection precedes it. */
 export function addNextStep(problem: ClusterProblem, leader: string): ClusterProblem {
   const Remedies = orderRemedies(problem.Remedies ?? []);
-  if (Remedies.some(({ LosesData }) => !LosesData)) return { ...problem, Remedies };
+  const [first] = Remedies;
+  const hasCommand = first?.Params?.["command"] !== undefined;
   // The cause of an effect has the next step for both.
-  if (Remedies.length === 0 && (problem.CausedBy !== undefined || problem.Recovered))
-    return problem;
+  const needsNoStep = problem.CausedBy !== undefined || problem.Recovered === true;
+  if (first === undefined && needsNoStep) return problem;
+  if (!first?.LosesData && (hasCommand || needsNoStep)) return { ...problem, Remedies };
   return { ...problem, Remedies: [suggestInspection(problem, leader), ...Remedies] };
 }
 

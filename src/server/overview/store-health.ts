@@ -180,13 +180,15 @@ function listServerProblems(context: ServerContext, evidence: StoreEvidence): Cl
 function listLostServers(context: ServerContext): ClusterProblem[] {
   const { voters: wanted, servers } = findServerLoss(context);
   const reason = explain("server-lost", { n: listVoterIds(context).length, wanted });
+  const removed = context.state.workloads.view().cluster?.removedAgents;
+  const replace = explain("fix-add-server", { command: "kvorum swarm join-token manager" });
   return servers.map(({ id, name }) => {
     const command = `kvorum operator raft remove-peer -id=${id}`;
     return buildWarning(
       "redundancy-lost",
       name,
       reason,
-      suggestAgentStart(name),
+      removed?.[id] === undefined ? suggestAgentStart(name) : replace,
       explain("fix-accept-size", { command }),
     );
   });
@@ -195,11 +197,17 @@ function listLostServers(context: ServerContext): ClusterProblem[] {
 /** Lists the faults that live agents report through gossip. */
 function listAgentProblems({ members, settings, platform }: ServerContext): ClusterProblem[] {
   const problems: ClusterProblem[] = [];
-  for (const { name: node, status, callFailure, certificateExpiresAt } of members.members()) {
+  for (const member of members.members()) {
+    const { name: node, status, callFailure, certificateExpiresAt, keyFailure } = member;
     if (status !== "alive") continue;
+    if (keyFailure !== undefined) {
+      const remedy = explain("fix-data-key", { node, command: "kvorum reload" });
+      problems.push(buildWarning("encryption-failing", node, quote(keyFailure), remedy));
+    }
+    const { certificateKind = "agent" } = member;
     const isExpired =
       certificateExpiresAt !== undefined && certificateExpiresAt <= platform.clock.wall();
-    const isIssued = settings.usesSwarmCertificates === true;
+    const isIssued = settings.usesSwarmCertificates === true && certificateKind === "agent";
     if (callFailure !== undefined) {
       const rejoin = explain("fix-rejoin", { command: "kvorum swarm join-token worker" });
       problems.push({
@@ -209,7 +217,7 @@ function listAgentProblems({ members, settings, platform }: ServerContext): Clus
       });
     }
     if (certificateExpiresAt === undefined) continue;
-    const reason = explain("agent-certificate-ends", {
+    const reason = explain(`${certificateKind}-certificate-ends`, {
       time: formatGoJsonTime(certificateExpiresAt),
     });
     const remedy = isIssued

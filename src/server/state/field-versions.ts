@@ -311,6 +311,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "services/yieldsTo": [9, "keep"],
   "volumes/backup": [4, "reject"],
   "volumes/backup.recovery": [7, "reject"],
+  ...declareKept(9, ["volumes/backup."], ["capturedAt", "job.begunAt"]),
   "volumes/backup.job.bytes": [7, "keep"],
 
   // Kubernetes objects

@@ -37,9 +37,17 @@ export class Lab implements AsyncDisposable {
     return this.machines.find(({ host }) => host.name === name) ?? assert.fail(`No ${name}`);
   }
 
-  /** Sets the token for the final verification, if no page exports one. */
-  useToken(token: string): void {
-    this.#token = token;
+  /** Makes servers of all running agents, as the manual does. Returns the management token. */
+  async formCluster(): Promise<string> {
+    const first = this.machine("node-1");
+    const output = await first.run("sudo kvorum init");
+    this.#token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(output)?.[1] ?? assert.fail(output);
+    const flags = `--token ${/SWMTKN-1-\S+/.exec(output)?.[0]} ${first.host.address}:2377`;
+    for (const machine of this.machines) {
+      if (machine !== first) await machine.run(`sudo kvorum swarm join ${flags}`);
+      await machine.run(`export KVORUM_HTTP_TOKEN=${this.#token}`);
+    }
+    return this.#token;
   }
 
   async boot(): Promise<void> {

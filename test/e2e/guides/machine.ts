@@ -95,6 +95,10 @@ export class Machine {
     assert.ok(agent.running, agent.log());
   }
 
+  get isAgentRunning(): boolean {
+    return this.#agent?.running === true;
+  }
+
   async stopAgent(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     if (!this.#agent?.running) return;
     const pid = getChildPid(this.#agent.pid);

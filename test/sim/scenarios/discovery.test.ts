@@ -111,7 +111,7 @@ describe("external checks", () => {
         await world.scheduler.sleep(8_000);
         await api.expect(OVERVIEW, "Problems.*.Service", ["db"]);
         await api.expect(OVERVIEW, "Nodes.0.UncheckedServices", IDS);
-        assert.match(`${await api.get(OVERVIEW, "Problems.0.Remedies.0.Text")}`, /token/);
+        assert.match(`${await api.get(OVERVIEW, "Problems.0.Remedies.1.Text")}`, /token/);
       }
       await api.put(policy, { Name: "checks", Rules: WITH_DB });
       await api.expect(OVERVIEW, "Problems", [], 8_000);
@@ -128,7 +128,7 @@ describe("external checks", () => {
         Definition: { GRPC: "db:1" },
       };
       await api.put("catalog/register", { Node: "a-host", SkipNodeUpdate: true, Check });
-      await api.expect(OVERVIEW, "Problems.*.Remedies.0.Code", ["fix-check-type"], 2_000);
+      await api.expect(OVERVIEW, "Problems.*.Remedies.1.Code", ["fix-check-type"], 2_000);
       await api.expect(OVERVIEW, "Nodes.0.UncheckedServices", [IDS[0]]);
     }));
 

@@ -1,3 +1,4 @@
+import { findKeyFile } from "../disk/key-file.ts";
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ClusterOverview } from "../../../src/model/index.ts";
@@ -123,6 +124,41 @@ describe("the store's health [slow]", () => {
       await expectStatus(world, second, 1);
       first.stop(true);
       await expectStatus(world, second, 0);
+    }));
+
+  for (const cleansUp of [true, false])
+  it(`warns after a dead manager is demoted and removed, ${cleansUp ? "with" : "without"} autopilot`, () => {
+    const featureNames = ["workloads", "swarm"];
+    const settings = () => ({ autopilot: { cleanup_dead_servers: cleansUp } });
+    return runScenario({ seed: 1, clients: 0, featureNames, settings }, async (world) => {
+      const { leader, first } = listServers(world);
+      await expectStatus(world, leader, 1);
+      first.crash(true);
+      await world.scheduler.sleep(WITHIN_MS);
+      const path = `/v1/engine/nodes/${first.name}`;
+      const { Version } = (await leader.http("GET", path)).json<{ Version: { Index: number } }>();
+      const body = { Role: "worker", Availability: "active" };
+      await leader.http("POST", `${path}/update?version=${Version.Index}`, { body });
+      await world.until(async () => (await leader.http("DELETE", path)).status === 200, WITHIN_MS);
+      const { Problems } = await expectStatus(world, leader, 0, `redundancy-lost ${first.name}`);
+      assert.equal(Problems[0]?.Remedies?.[0]?.Code, "fix-add-server");
+      await leader.http("DELETE", `/v1/operator/raft/peer?id=${first.id}`);
+      await expectStatus(world, leader, 0);
+    });
+  });
+
+  it("warns while an agent could not start again with its key file", () =>
+    runScenario({ seed: 1, servers: 1, clients: 0, featureNames: ["encryption"] }, async (world) => {
+      const agent = world.getAgent(0);
+      const file = agent.disk.tree.getFile(findKeyFile(agent.disk));
+      const original = Buffer.from(file.content);
+      for (const [text, expected] of [["????", /not a valid key/], ["AAAA", /no key in .* can decrypt/]] as const) {
+        file.write(Buffer.from(text), 0);
+        const { Problems } = await expectStatus(world, agent, 0, `encryption-failing ${agent.name}`);
+        assert.match(Problems[0]?.Message ?? "", expected);
+        file.write(original, 0);
+        await expectStatus(world, agent, 0);
+      }
     }));
 
   it("warns of each lost server until the operator accepts the size", () =>

@@ -42,6 +42,43 @@ async function moveAfterSnapshot(swarm: VolumeSwarm, options: DeployOptions) {
   return { snapshot, from, to, name: swarm.ls()[0]?.split(" ")[0] };
 }
 
+describe("a stale copy after the restore of a snapshot", () => {
+  for (const age of ["untracked", "before", "after"] as const)
+    it(`keeps the date of its move (snapshot: ${age})`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      await swarm.deploy("db", SWARM_SERVICE);
+      await swarm.run(500);
+      const getRow = () => listRows(swarm.view.volumes)[0] ?? assert.fail();
+      const listDates = () => getRow().staleCopies?.map(({ hostname, since }) => [hostname, since]);
+      const earlier = age === "untracked" ? swarm.saveUntracked() : swarm.save();
+      await swarm.run(200);
+      assert(await swarm.move(getRow().id, swarm.hosts("db") === "h1" ? "h2" : "h1"));
+      await swarm.run(500);
+      const dates = listDates();
+      assert.equal(dates?.length, 1);
+      swarm.write([{ table: "volumes", seen: undefined, put: omitStoreMetadata(getRow()) }]);
+      swarm.restore(age === "after" ? swarm.save() : earlier);
+      swarm.restartControllers();
+      await swarm.run(500);
+      assert.deepEqual(listDates(), dates);
+    });
+
+  it("is dated no later than its move if the cluster had forgotten it", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await swarm.deploy("db", SWARM_SERVICE);
+    await swarm.run(500);
+    const getRow = () => listRows(swarm.view.volumes)[0] ?? assert.fail();
+    const snapshot = swarm.save();
+    assert(await swarm.move(getRow().id, swarm.hosts("db") === "h1" ? "h2" : "h1"));
+    await swarm.run(500);
+    const { staleCopies: [before] = [], ...put } = omitStoreMetadata(getRow());
+    swarm.write([{ table: "volumes", seen: undefined, put }]);
+    swarm.restore(snapshot);
+    const [after] = getRow().staleCopies ?? [];
+    assert.ok(before && after && after.since <= before.since, `${after?.since} > ${before?.since}`);
+  });
+});
+
 describe("the restore of a snapshot that predates a volume's row", () => {
   for (const [kind, options] of Object.entries(KINDS))
     for (const removesCopy of [false, true])

@@ -11,7 +11,7 @@ import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import type { JournalPayload } from "../../../model/index.ts";
 import {
   CALL_FAILURE_TAG,
-  CERTIFICATE_EXPIRY_TAG,
+  CERTIFICATE_EXPIRY_TAG, CERTIFICATE_KIND_TAG, KEY_FAILURE_TAG,
   EXTERNAL_ACCESSOR_TAG,
   EXTERNAL_CHECKER_TAG,
 } from "../../../model/index.ts";
@@ -164,6 +164,7 @@ export function toLanPoolMember(
   const advertised = parseServerTags(member);
   if (advertised === undefined && tags.get("role") !== "node") return undefined;
   const server = hasRelay && !tags.has(KVORUM_ROLE_TAG) ? undefined : advertised;
+  const kind = tags.get(CERTIFICATE_KIND_TAG);
   const expiry = tags.get(CERTIFICATE_EXPIRY_TAG) ?? "";
   return {
     id: asNodeId(tags.get("id") ?? ""),
@@ -178,6 +179,8 @@ export function toLanPoolMember(
     bootstrap: server?.bootstrap ?? false,
     ...(tags.has(CALL_FAILURE_TAG) && { callFailure: tags.get(CALL_FAILURE_TAG) }),
     ...(/^\d{1,12}$/.test(expiry) && { certificateExpiresAt: Number(expiry) * 1_000 }),
+    ...((kind === "https" || kind === "ca") && { certificateKind: kind }),
+    ...(tags.has(KEY_FAILURE_TAG) && { keyFailure: tags.get(KEY_FAILURE_TAG) }),
     ...(tags.has(EXTERNAL_CHECKER_TAG) && { runsExternalChecks: true }),
     ...(tags.has(EXTERNAL_ACCESSOR_TAG) && { checkAccessorId: tags.get(EXTERNAL_ACCESSOR_TAG) }),
   };

@@ -88,6 +88,7 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
   const job: BackupJob = {
     ...(requested ?? { id: jobId, kind: "backup", nodeId }),
     hasBegun: true,
+    begunAt: requested?.begunAt ?? now,
     expiresAt: now + BACKUP_LEASE_MS,
   };
   // A volume whose data is not required starts empty on a machine that replaces its own.
@@ -239,6 +240,7 @@ function recordOutcome(
   const { hold, ...released } = omitStoreMetadata(row);
   const hasFailed = error !== undefined;
   const isBackup = job.kind === "backup";
+  const saved = { savedAt: tx.now, capturedAt: job.begunAt ?? tx.now };
   tx.put("volumes", {
     ...released,
     ...(hold !== undefined && hold.id !== job.id && { hold }),
@@ -247,7 +249,7 @@ function recordOutcome(
     backup: {
       ...state,
       outcome,
-      ...(isBackup && (hasFailed ? { failures: failures + 1 } : { savedAt: tx.now })),
+      ...(isBackup && (hasFailed ? { failures: failures + 1 } : saved)),
     },
   });
   if (isBackup) return;

@@ -164,7 +164,7 @@ function suggestRelease({ spec }: ServiceRow, { slot }: TaskRow, hostname: strin
 
 function suggestRestore(rows: readonly VolumeRow[], ...flags: string[]): Explanation {
   const args = [...flags, ...rows.map(formatVolumeReference)].join(" ");
-  const savedAt = Math.min(...rows.map(({ backup }) => backup?.savedAt ?? 0));
+  const savedAt = Math.min(...rows.map(({ backup }) => backup?.capturedAt ?? backup?.savedAt ?? 0));
   return explain("fix-restore-since", {
     // biome-ignore lint/style/noRestrictedGlobals: converts a time without reading the clock
     text: new Date(savedAt).toISOString(),

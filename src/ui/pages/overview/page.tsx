@@ -94,11 +94,13 @@ function Summary({
       )}
     </Tile>
   );
+  // As in `kvorum status`, a count that stands beside the tasks is that of their services.
+  const serviceCount = Orchestrated && Totals.Services > 0 ? Totals.Services : services?.Total;
   const servicesTile = (
     <Tile
       label={t("services")}
       href={buildHref("services")}
-      value={services === undefined ? "–" : formatNumber(services.Total)}
+      value={serviceCount === undefined ? "–" : formatNumber(serviceCount)}
     >
       {Orchestrated ? t("runningTasks", { n: Totals.RunningTasks }) : t("inCatalog")}
     </Tile>

@@ -33,7 +33,18 @@ const ROUTE_NAMES = {
   dns: "routeDns",
 } as const satisfies Record<ServiceRoute["Kind"], MessageKey>;
 
-/** Shows a service's mode, image and resources. */
+const MAX_SUMMARY_ADDRESSES = 3;
+
+/** Returns the rows that say where visitors reach a service, and how their requests end. */
+function listTrafficRows({ Routes, Requests }: ServiceDetails) {
+  const outside = Routes.filter(({ Kind }) => Kind !== "dns").map(({ Address }) => Address);
+  if (outside.length === 0) return [];
+  const addresses = <code>{[...new Set(outside)].slice(0, MAX_SUMMARY_ADDRESSES).join(", ")}</code>;
+  const failures = Requests ? t("failedOfRequests", { failed: Requests.Failed, total: Requests.Total }) : t("noRequestsCounted");
+  return [[t("address"), addresses], [t("failedRequests"), failures]] as const;
+}
+
+/** Shows a service's address, failed requests, mode, image and resources. */
 export function ServiceSummary({ details }: { readonly details: ServiceDetails }) {
   const { Mode, Image, Command, Reservations, Limits, Update } = details;
   const update = UPDATE_NAMES[Update?.State ?? ""];
@@ -53,6 +64,7 @@ export function ServiceSummary({ details }: { readonly details: ServiceDetails }
   return (
     <PropertyList
       of={[
+        ...listTrafficRows(details),
         [t("mode"), t(MODE_NAMES[Mode])],
         [t("image"), <code key="image">{details.ImageName ?? Image}</code>],
         ...optional.filter(([, value]) => value),

@@ -1,14 +1,15 @@
+import { defineCases } from "../cases.ts";
 import assert from "node:assert/strict";
 import type { ClusterOverview, ProblemCode } from "../../../../src/model/index.ts";
 import { type Api, defineScenario } from "../api.ts";
 import type { Feature, World, WorldAgent } from "../interfaces.ts";
 
 const OUTAGE_MS = 60_000;
-const WRITE_INTERVAL_MS = 5_000;
+const REQUEST_INTERVAL_MS = 5_000;
 /** Gossip can need several of its reconnection intervals to find all members again. */
 const RECOVERY_MS = 180_000;
 /** Other features leave problems of their own, which must not make an outage look reported. */
-const STORE_CODES: readonly ProblemCode[] = [
+const OUTCOME_CODES: readonly ProblemCode[] = [
   "no-leader",
   "commits-stalled",
   "server-unhealthy",
@@ -16,11 +17,29 @@ const STORE_CODES: readonly ProblemCode[] = [
   "calls-failing",
   "health-unknown",
   "node-down",
+  "encryption-failing",
+  "requests-failing",
+  "overlay-failing",
+  "proxy-failing",
+  "dns-failing",
 ];
 
+const countOutage = defineCases("health/outage", ["health"]);
+
+/** The requests of the world's users. Each resolves with whether it has succeeded. */
+const REQUESTS: Readonly<Record<string, (agent: WorldAgent) => Promise<boolean>>> = {
+  writes: (agent) => isAccepted(agent, "PUT", `/v1/kv/health/${agent.name}`),
+  "consistent reads": (agent) => isAccepted(agent, "GET", "/v1/catalog/nodes?consistent"),
+  "stale reads": (agent) => isAccepted(agent, "GET", "/v1/health/service/consul?stale"),
+  "DNS lookups": async (agent) => {
+    const reply = await agent.dns("consul.service.consul", "A");
+    return reply !== undefined && Reflect.get(reply, "rcode") !== "SERVFAIL";
+  },
+};
+
 /**
- * If the writes through any agent have failed for a minute, the status is OK on no agent. Once
- * everything works, it is OK on all of them.
+ * If one kind of request through any agent has failed for a minute, the status is OK on no agent.
+ * Once everything works, it is OK on all of them.
  */
 export const healthFeature: Feature = defineScenario(
   { name: "health", share: 0.15 },
@@ -35,23 +54,30 @@ async function describeStatus(agent: WorldAgent): Promise<string> {
   if (result.status !== 200) return `${agent.name}: status ${result.status}`;
   const problems = result
     .json<ClusterOverview>()
-    .Problems.filter(({ Code }) => STORE_CODES.includes(Code));
+    .Problems.filter(({ Code }) => OUTCOME_CODES.includes(Code));
   return problems.map(({ Code, Node }) => `${agent.name}: ${Code} ${Node}`).join(", ");
 }
 
-async function canWrite(agent: WorldAgent): Promise<boolean> {
-  const options = { timeoutMs: WRITE_INTERVAL_MS };
-  return (await agent.http("PUT", `/v1/kv/health/${agent.name}`, options)).status === 200;
+async function isAccepted(agent: WorldAgent, method: string, path: string): Promise<boolean> {
+  return (await agent.http(method, path, { timeoutMs: REQUEST_INTERVAL_MS })).status === 200;
+}
+
+/** Sends each kind of request through each agent, and names those that fail. */
+async function listFailures(agents: readonly WorldAgent[]): Promise<readonly string[]> {
+  const results = agents.flatMap((agent) =>
+    Object.entries(REQUESTS).map(async ([kind, send]) => ((await send(agent)) ? [] : [`${kind} through ${agent.name}`])),
+  );
+  return (await Promise.all(results)).flat();
 }
 
 async function expectOk({ world: { agents, scheduler } }: Api): Promise<void> {
-  for (const deadline = scheduler.now + RECOVERY_MS; ; await scheduler.sleep(WRITE_INTERVAL_MS)) {
-    const isWorking = !(await Promise.all(agents.map(canWrite))).includes(false);
+  for (const deadline = scheduler.now + RECOVERY_MS; ; await scheduler.sleep(REQUEST_INTERVAL_MS)) {
+    const failing = await listFailures(agents);
     const problems = (await Promise.all(agents.map(describeStatus))).filter((text) => text !== "");
-    if (isWorking && problems.length === 0) return;
+    if (failing.length === 0 && problems.length === 0) return;
     assert.ok(
       scheduler.now < deadline,
-      `writes ${isWorking ? "work" : "fail"} without faults, and the problems are [${problems}]`,
+      `[${failing}] fail without faults, and the problems are [${problems}]`,
     );
   }
 }
@@ -60,13 +86,13 @@ async function checkOutage(api: Api): Promise<void> {
   const { world } = api;
   const faults = injectFaults(api);
   const running = world.agents.filter((agent) => agent.running !== undefined);
-  const failures = await Promise.all(running.map((agent) => failsThroughout(world, agent)));
-  const failing = running.flatMap(({ name }, at) => (failures[at] ? name : []));
+  const failing = await listLastingFailures(world, running);
+  countOutage(failing.length);
   const statuses = await Promise.all(running.map(describeStatus));
   const unaware = running.flatMap(({ name }, at) => (statuses[at] === "" ? name : []));
   assert.ok(
     failing.length === 0 || unaware.length === 0,
-    `writes through ${failing} have failed for a minute, but the status is OK on ${unaware}`,
+    `${failing} have failed for a minute, but the status is OK on ${unaware}`,
   );
   for (const fault of faults) fault[Symbol.dispose]();
 }
@@ -93,11 +119,11 @@ function injectFaults({ world, random }: Api): readonly Disposable[] {
     .map((agent) => random.pick(chosen)(agent));
 }
 
-async function failsThroughout({ scheduler }: World, agent: WorldAgent): Promise<boolean> {
-  let hasSucceeded = false;
-  for (let elapsedMs = 0; elapsedMs < OUTAGE_MS; elapsedMs += WRITE_INTERVAL_MS) {
-    const [isWritten] = await Promise.all([canWrite(agent), scheduler.sleep(WRITE_INTERVAL_MS)]);
-    hasSucceeded ||= isWritten;
+async function listLastingFailures({ scheduler }: World, agents: readonly WorldAgent[]): Promise<readonly string[]> {
+  let lasting: readonly string[] | undefined;
+  for (let elapsedMs = 0; elapsedMs < OUTAGE_MS; elapsedMs += REQUEST_INTERVAL_MS) {
+    const [failing] = await Promise.all([listFailures(agents), scheduler.sleep(REQUEST_INTERVAL_MS)]);
+    lasting = failing.filter((request) => lasting?.includes(request) ?? true);
   }
-  return !hasSucceeded;
+  return lasting ?? [];
 }

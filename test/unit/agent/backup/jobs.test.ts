@@ -299,6 +299,15 @@ describe("a volume's backup", () => {
     assert.equal(fixture.problems, "");
   });
 
+  it("records when it began, because it may lack the writes during its upload", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { clock } = fixture.swarm;
+    fixture.onTransfer = async () => clock.advanceTo(clock.now() + 5_000);
+    await fixture.request("backup");
+    const { savedAt = 0, capturedAt = savedAt } = fixture.row.backup ?? {};
+    assert.ok(savedAt - capturedAt >= 5_000, `${capturedAt} to ${savedAt}`);
+  });
+
   it("is discarded if its hold has lapsed", async () => {
     await using fixture = await Fixture.create(STOP);
     const { clock } = fixture.swarm;

@@ -98,6 +98,13 @@ describe("the configuration keys of current Consul", () => {
     });
   });
 
+  it("does not warn of a skipped file that a setting names", async () => {
+    const settings = { data_dir: "/d", backup: { repository: "/b", password_file: "./d/password" } };
+    const files = { "d/a.json": JSON.stringify(settings), "d/password": "", "d/other": "" };
+    const { warnings } = await load({ flags: { "config-file": ["d"] }, files });
+    assert.deepEqual(warnings.join().match(/skipping file [^,]+/g), ["skipping file d/other"]);
+  });
+
   it("refuses a backup repository that it cannot use, without showing its address", async () => {
     const load = (repository: string, password_file = "/p") =>
       loadServerConfig({ backup: { repository, password_file } });

@@ -4,12 +4,14 @@ import { setImmediate } from "node:timers/promises";
 import type { PoolMember } from "../../../../src/cluster/gossip/index.ts";
 import { reportCertificateExpiry } from "../../../../src/daemon/roles/self-reports.ts";
 import { getCertificateValidity } from "../../../../src/lib/platform/index.ts";
-import { CERTIFICATE_EXPIRY_TAG } from "../../../../src/model/index.ts";
+import { CERTIFICATE_EXPIRY_TAG, CERTIFICATE_KIND_TAG } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { SERVER_CERT } from "../../../support/tls.ts";
 
 describe("an agent's certificate", () => {
-  it("is reported once, from 14 days before it expires", async () => {
+  const none = { certificate: undefined, identity: undefined, httpsCertificate: undefined, configuredCas: [] };
+  for (const [kind, own] of [[undefined, { certificate: SERVER_CERT }], ["https", { httpsCertificate: SERVER_CERT }], ["ca", { configuredCas: [SERVER_CERT] }]] as const)
+  it(`is reported once, from 14 days before it expires (${kind ?? "rpc"})`, async () => {
     const { expiresAt } = getCertificateValidity(SERVER_CERT);
     let daysLeft = 0;
     const clock = Object.assign(new ManualClock(), {
@@ -21,19 +23,20 @@ describe("an agent's certificate", () => {
       stopped: false,
       localMember: () => ({ tags }) as PoolMember,
       setTags(next: typeof tags) {
-        tags = next;
-        changes.push([daysLeft, tags.get(CERTIFICATE_EXPIRY_TAG)]);
+        const expiry = next.get(CERTIFICATE_EXPIRY_TAG);
+ if (expiry !== tags.get(CERTIFICATE_EXPIRY_TAG)) changes.push([daysLeft, expiry, next.get(CERTIFICATE_KIND_TAG)]);
+ tags = next;
       },
     };
-    const security = { certificate: SERVER_CERT, identity: undefined };
+    const security = { ...none, ...own };
     using _report = reportCertificateExpiry(lan, security, { clock, autoReload: false });
     for (daysLeft of [15, 13, -1, 90]) {
       clock.advanceTo(clock.now() + 10_000);
       await setImmediate();
     }
     assert.deepEqual(changes, [
-      [13, `${expiresAt / 1_000}`],
-      [90, undefined],
+      [13, `${expiresAt / 1_000}`, kind],
+      [90, undefined, undefined],
     ]);
   });
 });

@@ -1,0 +1,29 @@
+import { type Client, StatusError } from "../api/client/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import { asJsonObject, asJsonObjects, asString } from "../lib/util/json.ts";
+import type { Terminal } from "./command.ts";
+import { escapeToSingleLine } from "./escape.ts";
+
+const OPTIONS = { timeoutMs: 1_000 };
+
+/**
+ * Says on standard error why the agent is cut off from the servers, if it knows. Gossip alone lists
+ * an agent as alive even after its removal from the cluster.
+ */
+export async function explainMissingLeader(client: Client, terminal: Terminal): Promise<void> {
+  const cause = await findCause(client);
+  if (cause !== "") terminal.error(escapeToSingleLine(`This agent reaches no leader: ${cause}`));
+}
+
+async function findCause(client: Client): Promise<string> {
+  try {
+    if ((await client.json("GET", "/v1/status/leader", OPTIONS)) !== "") return "";
+    const overview = asJsonObject(await client.json("GET", "/v1/internal/ui/overview", OPTIONS));
+    const problem = asJsonObjects(overview["Problems"]).find(({ Code }) => Code === "no-leader");
+    return asString(problem?.["Message"]);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    // The hint is optional, and Consul's agents have no overview.
+    return error instanceof StatusError && error.status === 403 ? error.message : "";
+  }
+}

@@ -191,6 +191,7 @@ const nodeReport = record<NodeReport>({
   images: optional(list(stringSchema)),
   unhealthyTask: optional(stringSchema),
   removedVolumes: optional(list(stringSchema)),
+  fullVolumes: optional(list(stringSchema)),
   removalFailures: optional(
     record({ count: finiteNumberSchema, name: stringSchema, text: stringSchema }),
   ),

@@ -171,7 +171,7 @@ export interface ClusterProblem {
   readonly Resource?: string;
   /** The Compose project, stack or Kubernetes namespace of the service. */
   readonly Namespace?: string;
-  /** The volume, for `backup-missed`. */
+  /** The volume, for `backup-missed` and `disk-low`. */
   readonly Volume?: string;
   /** The receiver of notifications, for `receiver-failing`. */
   readonly Receiver?: string;

@@ -21,16 +21,23 @@ export const COMPOSED_SENTENCES = {
   "request-timeout": "clients give up before a task responds",
   "request-server-error": "the tasks respond with server errors (5xx)",
   "overlay-drops":
-    "Network {name} loses packets between {node} and {names}. Check that UDP port {port} is open between the nodes",
+    "Network {name} loses packets between {node} and {names}. Check the link, and that UDP port {port} is open between the nodes",
   "overlay-drops-large":
     "Network {name} loses full-size packets between {node} and {names}, while small ones arrive. Check the MTU of the path",
   "overlay-untested": "The node cannot test its overlay networks: {text}",
   "traffic-unreported":
     "The node does not report on its traffic, and its routes may be out of date",
   "fix-add-server": "Join another server, as shown by: {command}",
-  "fix-data-key": "Keep the agent on {node} running. Repair its key file or its disk, then run there: {command}",
+  "fix-data-key":
+    "Keep the agent on {node} running. Repair its key file or its disk, then run there: {command}",
   "https-certificate-ends": "Its HTTPS certificate is not valid after {time}",
   "ca-certificate-ends": "The certificate of its CA is not valid after {time}",
+  "port-silent":
+    "Port {port} no longer accepts connections from {names}, and no visitor reaches the node",
+  "forwarding-off":
+    "IP forwarding is off, so its containers cannot reach addresses outside their networks",
+  "fix-forwarding": "To turn it on, run on {node}: {command}",
+  "volume-nearly-full": "The file system of this volume on {node} is nearly full",
   "calls-failing":
     "Its agent runs, but no server accepts its calls, so its services and checks are out of date: {text}",
   "agent-certificate-ends": "Its agent's certificate is not valid after {time}",

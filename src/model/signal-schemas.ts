@@ -22,6 +22,7 @@ const requestSchema = record<RequestSignal>({
   total: nonNegativeIntSchema,
   failed: nonNegativeIntSchema,
   verdict,
+  isActive: optional(booleanSchema),
   cause: optional(oneOf("no-task", "unreachable", "timeout", "server-error")),
 });
 
@@ -36,6 +37,7 @@ const lossSchema = record<OverlayLoss>({
 const overlaySchema = record<OverlaySignal>({
   isSending: booleanSchema,
   error: optional(stringSchema),
+  isForwardingOff: optional(booleanSchema),
   losses: list(lossSchema),
 });
 
@@ -43,5 +45,6 @@ export const trafficSignalsSchema: Schema<TrafficSignals> = record<TrafficSignal
   requests: list(requestSchema),
   proxyError: optional(stringSchema),
   dnsError: optional(stringSchema),
+  silentPorts: optional(list(record({ nodeId: stringSchema, port: nonNegativeIntSchema }))),
   overlay: optional(overlaySchema),
 });

@@ -1,4 +1,3 @@
-import { recordServerLoss } from "./leader/server-losses.ts";
 import { isQuotaError } from "../lib/util/errors.ts";
 import {
   DESCRIPTION_REQUEST_EVENT,
@@ -15,6 +14,7 @@ import {
 import { propose, type ServerContext, unwrapWriteOutcome } from "./context.ts";
 import { EarlyFailureDetector } from "./early-failure-detector.ts";
 import type { MemberSource } from "./interfaces.ts";
+import { recordServerLoss } from "./leader/server-losses.ts";
 import { SERVER_UNRESPONSIVE_THRESHOLD_MS } from "./limits.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
 import { WatchSet, type WorkloadStateView } from "./state/index.ts";
@@ -86,7 +86,7 @@ export function createOrchestratorContext(
       if (server === undefined || server.id === settings.id) return;
       const member = context.members.servers().find(({ id }) => id === server.id);
       if (member?.status === "failed") await recordServerLoss(context, server);
-        await raft.changeMembership({ kind: "remove", id: server.id });
+      await raft.changeMembership({ kind: "remove", id: server.id });
     },
     leader: () => leadership.view.leader?.id,
   };

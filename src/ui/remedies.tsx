@@ -5,7 +5,9 @@ import { explain, formatTime, t } from "./text.ts";
 /** Shows the next step and any advice that directly follows it, and the others on request. */
 export function RemedyList({ remedies }: { readonly remedies: readonly Remedy[] }) {
   const items = remedies.map((remedy) => <RemedyItem key={remedy.Text} remedy={remedy} />);
-  const shown = remedies.slice(0, 2).filter(({ LosesData, Params }, at) => !LosesData && (at === 0 || !Params?.["command"])).length;
+  const shown = remedies
+    .slice(0, 2)
+    .filter(({ LosesData, Params }, at) => !LosesData && (at === 0 || !Params?.["command"])).length;
   return (
     <>
       {items.slice(0, shown)}

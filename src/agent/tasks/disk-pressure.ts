@@ -101,6 +101,6 @@ export class DiskPressureMonitor {
   }
 }
 
-function getReserveBytes({ capacityBytes }: DiskSpace): number {
+export function getReserveBytes({ capacityBytes }: DiskSpace): number {
   return Math.min(capacityBytes * DISK_RESERVE_RATIO, DISK_RESERVE_MAX_BYTES);
 }

@@ -1,4 +1,3 @@
-import { explainMissingLeader } from "../missing-leader.ts";
 import { asJsonObject, asJsonObjects, asString, type JsonObject } from "../../lib/util/json.ts";
 import { mapValues } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
@@ -7,6 +6,7 @@ import type { Command } from "../command.ts";
 import { failCommand, printJson, withApiClient } from "../command-helpers.ts";
 import { explainEmptyList } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
+import { explainMissingLeader } from "../missing-leader.ts";
 import { formatColumns } from "../table.ts";
 
 interface Member {

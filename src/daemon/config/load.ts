@@ -132,7 +132,9 @@ function describeSkippedFile(path: string): string {
 /** Reports whether a setting at any depth is the path of a file, such as a password or a key. */
 function namesFile(value: unknown, path: string): boolean {
   if (typeof value === "string") return resolve(value) === resolve(path);
-  return typeof value === "object" && Object.values(value ?? {}).some((one) => namesFile(one, path));
+  return (
+    typeof value === "object" && Object.values(value ?? {}).some((one) => namesFile(one, path))
+  );
 }
 
 function applyOverride(

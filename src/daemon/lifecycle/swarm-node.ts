@@ -441,6 +441,7 @@ export class SwarmNode implements AsyncDisposable {
               this.#traffic.follow({
                 ...createRoutingTableClient(agent, admitted.nodeId),
                 getSignals,
+                listNeighbors: () => overlay?.listNeighbors() ?? [],
               }),
             );
           tasks.runAs(admitted.nodeId, work);

@@ -1,5 +1,3 @@
-import type { AgentTlsManager } from "./agent-security.ts";
-import { reportKeyFailures } from "./self-reports.ts";
 import {
   CoordinateReporter,
   type LocalAgent,
@@ -16,6 +14,7 @@ import type { Relay } from "../migration/index.ts";
 import { applyDefaultToken } from "./access/default-token.ts";
 import { createAclBackends } from "./access/open.ts";
 import { createAgentApi } from "./agent-api.ts";
+import type { AgentTlsManager } from "./agent-security.ts";
 import { ApiMetricsBackend } from "./api-metrics.ts";
 import { runAutoReload } from "./auto-reload.ts";
 import { startDnsIfConfigured } from "./dns.ts";
@@ -31,6 +30,7 @@ import type {
   RunningClient,
   RunningServer,
 } from "./options.ts";
+import { reportKeyFailures } from "./self-reports.ts";
 import { startWatches } from "./watches.ts";
 
 /**
@@ -54,7 +54,15 @@ export async function startAgentComponents(
   agent: RunningServer | RunningClient,
   options: NodeOptions,
   scope: Scope,
-  { reads, relay, security }: { readonly security: AgentTlsManager; readonly reads?: DnsLocalStateReader; readonly relay: Relay | undefined },
+  {
+    reads,
+    relay,
+    security,
+  }: {
+    readonly security: AgentTlsManager;
+    readonly reads?: DnsLocalStateReader;
+    readonly relay: Relay | undefined;
+  },
 ): Promise<AgentComponents> {
   const { config, platform } = options;
   const { pools, tokens } = agent;
@@ -165,7 +173,7 @@ function startOptionalTasks(
   scope: Scope,
 ): void {
   if (agent.pools !== undefined && encryption !== undefined)
- scope.use(reportKeyFailures(agent.pools.lan, encryption, platform, () => agent.config));
+    scope.use(reportKeyFailures(agent.pools.lan, encryption, platform, () => agent.config));
   const logStall = createStallLogger(platform.log.logger.named("runtime"), platform.clock);
   if (platform.loopLag !== undefined) scope.use(platform.loopLag.onStall(logStall));
   if (config.hostMetrics && platform.machine !== undefined)

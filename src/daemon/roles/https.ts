@@ -33,7 +33,10 @@ export function isHttpsEnabled({ http, tls }: Pick<RuntimeConfig, "http" | "tls"
 }
 
 /** Returns the listener's certificate, unless the cluster issues and renews it. */
-export function getConfiguredCertificate({ tls }: RuntimeConfig, credentials: HttpsCredentials | undefined): string | undefined {
+export function getConfiguredCertificate(
+  { tls }: RuntimeConfig,
+  credentials: HttpsCredentials | undefined,
+): string | undefined {
   return hasCertificateFiles(tls.https) ? credentials?.cert.toString() : undefined;
 }
 

@@ -1,21 +1,28 @@
 // An agent reports its own faults in gossip tags, which reach the servers when its calls do not.
 // A healthy agent has none of these tags.
-import { DataEncryption } from "../../cluster/storage/index.ts";
-import type { RuntimeConfig } from "../config/index.ts";
+
 import type { GossipService } from "../../cluster/gossip/index.ts";
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
+import { DataEncryption } from "../../cluster/storage/index.ts";
 import {
   type Clock,
   getCertificateValidity,
   getDelayUntilNextPeriodMs,
-  type Platform, RecurringTask,
+  type Platform,
+  RecurringTask,
   sleepUnlessAborted,
   waitAtMost,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
-import { CALL_FAILURE_TAG, CERTIFICATE_EXPIRY_TAG, CERTIFICATE_KIND_TAG, KEY_FAILURE_TAG } from "../../model/index.ts";
+import {
+  CALL_FAILURE_TAG,
+  CERTIFICATE_EXPIRY_TAG,
+  CERTIFICATE_KIND_TAG,
+  KEY_FAILURE_TAG,
+} from "../../model/index.ts";
+import type { RuntimeConfig } from "../config/index.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
 import type { ServerList } from "./server-list.ts";
 
@@ -92,7 +99,10 @@ export class CallFailureReporter {
  */
 export function reportCertificateExpiry(
   lan: TagOwner,
-  security: Pick<AgentTlsManager, "certificate" | "identity" | "httpsCertificate" | "configuredCas">,
+  security: Pick<
+    AgentTlsManager,
+    "certificate" | "identity" | "httpsCertificate" | "configuredCas"
+  >,
   { clock, autoReload }: { readonly clock: Clock; readonly autoReload: boolean },
 ): Disposable {
   const known = new Map<string, { pem: string; wasReplaced: boolean } & Validity>();
@@ -147,7 +157,8 @@ export function reportKeyFailures(
     const { dataDir: directory, dataKeyFile: keyFile } = getConfig();
     let failure = encryption.rotationError;
     try {
-      if (keyFile !== "" && directory !== "") await DataEncryption.open({ platform, directory, keyFile });
+      if (keyFile !== "" && directory !== "")
+        await DataEncryption.open({ platform, directory, keyFile });
     } catch (error) {
       crashOnBug(error);
       failure = getErrorMessage(error);

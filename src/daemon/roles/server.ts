@@ -150,7 +150,9 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     own.tokens = node.tokens;
     await startBackups(options, { server, raft, hub, scope });
     autoConfigServer?.begin(node.backend, pools?.lan);
-    node.opened(await startAgentComponents(node, options, scope, { reads: server.local, relay, security }));
+    node.opened(
+      await startAgentComponents(node, options, scope, { reads: server.local, relay, security }),
+    );
     stopping.checkpoint();
     if (pools !== undefined)
       await startConfiguredJoins({

@@ -135,6 +135,8 @@ export interface KernelNetworkState {
 /** An agent's report on its node and tasks. Omitted fields are unchanged. */
 export interface NodeReport {
   readonly nodeId: string;
+  /** The local names of the volumes that are short of space. Repeated for as long as they are. */
+  readonly fullVolumes?: readonly string[] | undefined;
   readonly description?: NodeDescription | undefined;
   readonly tunnelKey?: string | undefined;
   readonly issuer?: string | undefined;

@@ -43,7 +43,11 @@ function hasLostEngine({ description }: NodeRow): boolean {
   return description?.EngineOutage === "lost" && description.Engine.EngineVersion !== "";
 }
 
-export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
+/** A stopped node that is down is only a warning if `mayBeRestarting`. */
+export function listNodeProblems(
+  node: NodeRow,
+  mayBeRestarting = false,
+): readonly ClusterProblem[] {
   const { status, description, updatedAt } = node;
   const Node = getNodeName(node);
   const subject = { Service: "", Node, Message: "", Count: 1, Severity: "critical" } as const;
@@ -53,7 +57,8 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
     const command = formatNodeRemoval(node);
     const Remedies = [suggestAgentStart(Node), explain("fix-node-down", { node: Node, command })];
     const text = toProblemText(status.wasStopped ? explain("agent-stopped") : readMessage(status));
-    return [{ ...subject, Code: "node-down", ...text, Since: updatedAt, Remedies }];
+    const Severity = status.wasStopped && mayBeRestarting ? "warning" : "critical";
+    return [{ ...subject, Code: "node-down", Severity, ...text, Since: updatedAt, Remedies }];
   }
   const problems: ClusterProblem[] = [];
   if (description?.DiskPressure !== undefined) {

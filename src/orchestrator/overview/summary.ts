@@ -17,7 +17,13 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadSummary } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { hasLeftCluster, isTaskScheduled, isTaskTerminal, suggestRemedies } from "../plan/index.ts";
+import {
+  getRestartGraceMs,
+  hasLeftCluster,
+  isTaskScheduled,
+  isTaskTerminal,
+  suggestRemedies,
+} from "../plan/index.ts";
 import { summarizeBackups } from "./backups.ts";
 import { listCertificateExpiries, listCertificateProblems } from "./certificates.ts";
 import { listDeletedJobFailures } from "./deleted-jobs.ts";
@@ -81,7 +87,13 @@ export function* summarizeWorkloads(
     if (hasLeftCluster(row)) continue;
     const tasks = tasksByNode.get(id) ?? [];
     nodes.push(summarizeNode(row, tasks));
-    problems.push(...listDrainProblems(row, tasks.length), ...listNodeProblems(row));
+    // A node without tasks is marked down at once, so its grace period applies here.
+    const mayBeRestarting =
+      tasks.length === 0 && now - row.updatedAt < getRestartGraceMs(view.cluster?.spec);
+    problems.push(
+      ...listDrainProblems(row, tasks.length),
+      ...listNodeProblems(row, mayBeRestarting),
+    );
     yield;
   }
   const { backups, problems: missed } = yield* summarizeBackups(view, now);

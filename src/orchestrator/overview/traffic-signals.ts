@@ -15,6 +15,7 @@ import type { OrchestratorContext } from "../../server/index.ts";
 import { getNodeCondition, getNodeName } from "./node.ts";
 import { listOverlayProblems } from "./overlay-losses.ts";
 import { listRequestProblems } from "./request-failures.ts";
+import { listSilentPortProblems } from "./silent-ports.ts";
 
 /** A node reports every 10 s. After this long without a report, its traffic is unknown. */
 const REPORT_LIFETIME_MS = 30_000;
@@ -81,8 +82,13 @@ export class TrafficSignalStore {
     const view = this.#context.view();
     const current = this.#listCurrent(REPORT_LIFETIME_MS);
     const problems = listOverlayProblems(view, current, this.#listCurrent(SENDER_LIFETIME_MS));
+    problems.push(...listSilentPortProblems(view, current));
     for (const [id, row] of view.nodes.entries()) {
-      const add = (Code: ClusterProblem["Code"], reason: Explanation): void => {
+      const add = (
+        Code: ClusterProblem["Code"],
+        reason: Explanation,
+        ...Remedies: Explanation[]
+      ): void => {
         const Severity = Code === "health-unknown" ? "warning" : "critical";
         problems.push({
           Code,
@@ -91,11 +97,16 @@ export class TrafficSignalStore {
           Node: getNodeName(row),
           Count: 1,
           ...toProblemText(reason),
+          Remedies,
         });
       };
       const { proxyError, dnsError, overlay } = current.get(id) ?? {};
       if (proxyError !== undefined) add("proxy-failing", quote(proxyError));
       if (dnsError !== undefined) add("dns-failing", quote(dnsError));
+      if (overlay?.isForwardingOff === true) {
+        const params = { node: getNodeName(row), command: "sudo sysctl -w net.ipv4.ip_forward=1" };
+        add("overlay-failing", explain("forwarding-off"), explain("fix-forwarding", params));
+      }
       if (overlay?.error !== undefined)
         add("health-unknown", explain("overlay-untested", { text: overlay.error }));
       if (!current.has(id) && this.#isReportDue(row))

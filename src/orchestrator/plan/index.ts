@@ -11,7 +11,7 @@ export { allocateNetwork } from "./network/allocate-network.ts";
 export type { NetworkAllocator } from "./network/networks.ts";
 export { listHostPortClaims, listHostPortConflicts } from "./network/published-ports.ts";
 export * from "./node-status.ts";
-export { type AgentGossipState, NodePlanner } from "./nodes.ts";
+export { type AgentGossipState, getRestartGraceMs, NodePlanner } from "./nodes.ts";
 export { findMissingCapability, POLICY_REQUIREMENTS } from "./placement/capabilities.ts";
 export { compileConstraints, compilePlacement, parseConstraint } from "./placement/constraint.ts";
 export { isTaskScheduled } from "./placement/node-loads.ts";

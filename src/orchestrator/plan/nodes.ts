@@ -134,13 +134,13 @@ export class NodePlanner {
 
 function getAbsenceTimeoutMs(
   node: NodeRow,
-  { isPlanned }: Absence,
+  { isPlanned, isConfirmed }: Absence,
   view: WorkloadStateView,
 ): number {
   const spec = view.cluster?.spec;
   if (!isPlanned) return heartbeatToleranceMs(spec);
-  if (view.tasksOfNode(node.id).every(isTaskTerminal)) return 0;
-  return Math.max(restartGraceMs(spec), heartbeatToleranceMs(spec));
+  if (isConfirmed && view.tasksOfNode(node.id).every(isTaskTerminal)) return 0;
+  return Math.max(getRestartGraceMs(spec), heartbeatToleranceMs(spec));
 }
 
 /**
@@ -152,7 +152,7 @@ function heartbeatToleranceMs(spec: SwarmSpec | undefined): number {
   return MAX_MISSED_HEARTBEATS * Math.max(0, periodMs - DEFAULT_HEARTBEAT_MS);
 }
 
-function restartGraceMs(spec: SwarmSpec | undefined): number {
+export function getRestartGraceMs(spec: SwarmSpec | undefined): number {
   const parsed = parseDurationLabel(spec?.Labels[RESTART_GRACE_LABEL] ?? "");
   // Earlier versions stored the label without validating it.
   return "value" in parsed ? parsed.value : DEFAULT_RESTART_GRACE_MS;

@@ -51,7 +51,8 @@ export function* describeService(
   const { spec, updateStatus } = service;
   const { ContainerSpec: main, Resources: resources } = spec.TaskTemplate;
   const { Sidecars = [], InitContainers = [] } = spec.TaskTemplate;
-  const { total = 0, failed = 0 } = signals?.countRequests(yield* listUpstreamIds(view, service)) ?? {};
+  const { total = 0, failed = 0 } =
+    signals?.countRequests(yield* listUpstreamIds(view, service)) ?? {};
   return {
     ID: service.id,
     Name: spec.Name,
@@ -80,7 +81,10 @@ export function* describeService(
 }
 
 /** Returns the IDs of a service and of the endpoints that select it. */
-function* listUpstreamIds(view: WorkloadStateView, service: ServiceRow): Generator<void, ReadonlySet<string>> {
+function* listUpstreamIds(
+  view: WorkloadStateView,
+  service: ServiceRow,
+): Generator<void, ReadonlySet<string>> {
   const ids = new Set([service.id]);
   for (const [id, { spec }] of view.endpoints.entries()) {
     if (selectsService(spec, service.spec)) ids.add(id);

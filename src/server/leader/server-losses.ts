@@ -34,7 +34,8 @@ export function findServerLoss(context: ServerContext): ServerLoss {
 /** Reports whether a server is back as a worker. Cleaning up after a dead one accepts nothing. */
 function isRetired({ state }: ServerContext, id: string): boolean {
   return [...state.workloads.view().nodes.entries()].some(
-    ([, { agentId, spec, status }]) => agentId === id && spec.Role === "worker" && status.state === "ready",
+    ([, { agentId, spec, status }]) =>
+      agentId === id && spec.Role === "worker" && status.state === "ready",
   );
 }
 

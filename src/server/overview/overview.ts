@@ -254,7 +254,7 @@ async function inspectCluster(
           ...listHistoryProblems(context),
         ]
       : []),
-    ...agents.filter(isDown).map(buildAgentDownProblem),
+    ...listAgentDownProblems(context, agents),
     ...scheduled.problems,
     ...otherProblems.filter((problem) => !isQuotaProblem(problem)),
     ...checkProblems,
@@ -366,10 +366,18 @@ function isAbsent({ Condition }: OverviewNode): boolean {
   return Condition === "down" || Condition === "restarting";
 }
 
-function buildAgentDownProblem({ Name: node }: OverviewNode): ClusterProblem {
-  const command = `kvorum force-leave ${quoteShellWord(node)}`;
-  const Remedies = [suggestAgentStart(node), explain("fix-node-down", { node, command })];
-  return { ...buildNodeProblem("node-down", node), Remedies };
+function listAgentDownProblems(
+  { members }: ServerContext,
+  agents: readonly OverviewNode[],
+): readonly ClusterProblem[] {
+  // A server that autopilot has removed stays in the catalog a little longer.
+  const left = members.servers().filter(({ status }) => status === "left");
+  return agents.filter(isDown).map(({ Name: node }) => {
+    const command = `kvorum force-leave ${quoteShellWord(node)}`;
+    const Remedies = [suggestAgentStart(node), explain("fix-node-down", { node, command })];
+    const Severity = left.some(({ name }) => name === node) ? "warning" : "critical";
+    return { ...buildNodeProblem("node-down", node), Severity, Remedies };
+  });
 }
 
 /** Visits each row of a list, and yields after each page. */
@@ -516,7 +524,9 @@ function* groupFailingChecks(
 
 function buildCheckProblem(check: Check): ClusterProblem {
   // An operator has requested maintenance mode, so it is a warning, as a drain is.
-  const isCritical = check.status === "critical" && !isMaintenanceCheck(check.checkId);
+  // A node's own check fails until it has synced after a restart, and `node-down` covers an outage.
+  const isExpected = isMaintenanceCheck(check.checkId) || check.checkId === SERF_CHECK_ID;
+  const isCritical = check.status === "critical" && !isExpected;
   return {
     Code: "check-failing",
     Severity: isCritical ? "critical" : "warning",

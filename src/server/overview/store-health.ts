@@ -101,8 +101,11 @@ export function listStoreProblems(
   evidence: StoreEvidence,
   absent: ReadonlySet<string> = new Set(),
 ): readonly ClusterProblem[] {
-  const ofCluster =
-    findWriteOutage(context, evidence) ?? findMissingEvidence(context, evidence, absent);
+  const outage = findWriteOutage(context, evidence);
+  const ofCluster: ClusterProblem | undefined =
+    outage && isElecting(context, evidence)
+      ? { ...outage, Severity: "warning" }
+      : (outage ?? findMissingEvidence(context, evidence, absent));
   const ofPresentNodes = [
     ...listServerProblems(context, evidence),
     ...listAgentProblems(context),
@@ -112,6 +115,15 @@ export function listStoreProblems(
     ...(ofCluster ? [ofCluster] : []),
     ...ofNodes.filter(({ Node }) => evidence.canReadNode(Node)),
   ];
+}
+
+/** Reports whether a majority is alive, and has lacked a leader for no longer than a write may take. */
+function isElecting(context: ServerContext, evidence: StoreEvidence): boolean {
+  const since = context.leadership.leaderlessSince;
+  if (since === undefined || Math.abs(context.platform.clock.wall() - since) >= WRITE_OVERDUE_MS)
+    return false;
+  const voters = listServers(context, evidence).filter(({ isVoter }) => isVoter);
+  return countSpareVoters(voters.length, voters.filter(({ isAlive }) => isAlive).length) >= 0;
 }
 
 /** Returns the problem that keeps all writes from committing, if there is one. */
@@ -167,9 +179,11 @@ function findMissingEvidence(
 }
 
 function listServerProblems(context: ServerContext, evidence: StoreEvidence): ClusterProblem[] {
-  return listServers(context, evidence).flatMap(({ name, isAlive, state }) => {
+  return listServers(context, evidence).flatMap(({ id, name, isAlive, state }) => {
     const problem = { ...buildNodeProblem("server-unhealthy", name), Remedies: [suggestLog(name)] };
-    if (!isAlive) return { ...problem, Remedies: [suggestAgentStart(name)] };
+    // After a restart, a server can respond to the leader before gossip has found it again.
+    const Severity = evidence.replication?.followers[id] === "current" ? "warning" : "critical";
+    if (!isAlive) return { ...problem, Severity, Remedies: [suggestAgentStart(name)] };
     if (state === "silent") return { ...problem, ...toProblemText(explain("server-silent")) };
     if (state !== "behind") return [];
     const reason = explain("server-behind", { n: OVERDUE_SECONDS });

@@ -80,7 +80,11 @@ export const PROBLEM_MESSAGES = {
   },
   "proxy-failing": { en: "Proxy does not answer", ru: "Прокси не отвечает", zh: "代理无应答" },
   "dns-failing": { en: "DNS does not answer", ru: "DNS не отвечает", zh: "DNS 无应答" },
-  "encryption-failing": { en: "Encryption key unusable", ru: "Ключ шифрования непригоден", zh: "加密密钥不可用" },
+  "encryption-failing": {
+    en: "Encryption key unusable",
+    ru: "Ключ шифрования непригоден",
+    zh: "加密密钥不可用",
+  },
   "port-closed": { en: "Port closed", ru: "Порт закрыт", zh: "端口未开放" },
   "route-broken": { en: "Route broken", ru: "Маршрут не работает", zh: "路由不可用" },
   "route-closed": { en: "Route closed", ru: "Маршрут закрыт", zh: "路由已关闭" },

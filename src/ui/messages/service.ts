@@ -8,8 +8,16 @@ export const SERVICE_MESSAGES = {
     zh: "Compose 项目 {name}",
   },
   failedRequests: { en: "Failed requests", ru: "Неудачные запросы", zh: "失败的请求" },
-  failedOfRequests: { en: "{failed} of {total} in 5 minutes", ru: "{failed} из {total} за 5 минут", zh: "5 分钟内 {total} 个中有 {failed} 个" },
-  noRequestsCounted: { en: "No requests counted in 5 minutes", ru: "За 5 минут запросов не учтено", zh: "5 分钟内未统计到请求" },
+  failedOfRequests: {
+    en: "{failed} of {total} in 5 minutes",
+    ru: "{failed} из {total} за 5 минут",
+    zh: "5 分钟内 {total} 个中有 {failed} 个",
+  },
+  noRequestsCounted: {
+    en: "No requests counted in 5 minutes",
+    ru: "За 5 минут запросов не учтено",
+    zh: "5 分钟内未统计到请求",
+  },
   stackOwner: { en: "Stack {name}", ru: "Стек {name}", zh: "堆栈 {name}" },
   useKubectl: {
     en: "This service is managed by {owner}. Use kubectl to scale, update, roll back or remove it.",

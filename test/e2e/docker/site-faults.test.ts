@@ -23,9 +23,14 @@ async function expectReport(site: WatchedSite, fault: Fault, since: number): Pro
     assert.ok(alert, `The receiver got: ${alerts.map(({ Headline }) => Headline)}`);
     const status = await observer.run("! kvorum status");
     const headlines: readonly string[] = status.match(/(?<=^(critical|warning) +)\S.*/gm) ?? [];
-    assert.ok(headlines.some((line) => subject.test(line)), status);
+    assert.ok(
+      headlines.some((line) => subject.test(line)),
+      status,
+    );
     const [problems = ""] = status.split("\nServers:");
-    if (peer) for (const text of [problems, alert.Details.join()]) assert.ok(text.includes(peer.host.name), text);
+    if (peer)
+      for (const text of [problems, alert.Details.join()])
+        assert.ok(text.includes(peer.host.name), text);
     for (const line of [...headlines, ...alerts.map(({ Headline }) => Headline)])
       assert.ok(!others.some(({ host }) => line.startsWith(`${host.name}:`)), `blamed ${line}`);
     return alert.Headline;
@@ -36,7 +41,9 @@ async function expectReport(site: WatchedSite, fault: Fault, since: number): Pro
   });
 }
 
-describe("status and a receiver report within a minute, and then clear", { timeout: 1_150_000 }, () => {
+describe("status and a receiver report within a minute, and then clear", {
+  timeout: 1_150_000,
+}, () => {
   let site: WatchedSite;
 
   before(async () => {

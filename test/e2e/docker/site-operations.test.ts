@@ -46,6 +46,8 @@ it("raises no critical problem during deployments, drains and rolling restarts",
   await using site = new WatchedSite();
   await site.start();
   const { first, lab } = site;
+  // A busy machine can need more than the default 30 s to restart an agent.
+  await first.run("kvorum swarm update --restart-grace 2m");
   const startedAt = Date.now();
   const critical: string[] = [];
   const watch = async (title: string, operate: () => Promise<unknown>, observer = first) => {

@@ -57,13 +57,21 @@ describe("the tabs of a service", { timeout: 600_000 }, () => {
   });
 
   it("open with the service's address and its failed requests", async (t) => {
-    await createScriptService(server, "deaf", IDLE, { Labels: { "kvorum.route": `${server.address}:81` } });
+    await createScriptService(server, "deaf", IDLE, {
+      Labels: { "kvorum.route": `${server.address}:81` },
+    });
     const page = await open(t, getUiUrl(server, "dc1/services/deaf/instances"));
     if (page === undefined) return;
     await page.getByText("No requests counted in 5 minutes").waitFor();
-    await until("a visit fails", async () => (await fetch(`http://${server.address}/`)).status >= 500);
+    await until(
+      "a visit fails",
+      async () => (await fetch(`http://${server.address}/`)).status >= 500,
+    );
     await page.getByText("1 of 1 in 5 minutes").waitFor();
-    assert.match(await page.locator(".card.summary").innerText(), /^Address\s+127\.\S+\s+Failed requests/i);
+    assert.match(
+      await page.locator(".card.summary").innerText(),
+      /^Address\s+127\.\S+\s+Failed requests/i,
+    );
   });
 
   it("show the last failure in place of a task that has not started or is gone", async (t) => {

@@ -1,7 +1,7 @@
-import { findKeyFile } from "../disk/key-file.ts";
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ClusterOverview } from "../../../src/model/index.ts";
+import { findKeyFile } from "../disk/key-file.ts";
 import type { Api } from "../world/api.ts";
 import type { FeatureRun, WorldAgent } from "../world/interfaces.ts";
 import type { AgentWorld } from "../world/world.ts";
@@ -127,39 +127,53 @@ describe("the store's health [slow]", () => {
     }));
 
   for (const cleansUp of [true, false])
-  it(`warns after a dead manager is demoted and removed, ${cleansUp ? "with" : "without"} autopilot`, () => {
-    const featureNames = ["workloads", "swarm"];
-    const settings = () => ({ autopilot: { cleanup_dead_servers: cleansUp } });
-    return runScenario({ seed: 1, clients: 0, featureNames, settings }, async (world) => {
-      const { leader, first } = listServers(world);
-      await expectStatus(world, leader, 1);
-      first.crash(true);
-      await world.scheduler.sleep(WITHIN_MS);
-      const path = `/v1/engine/nodes/${first.name}`;
-      const { Version } = (await leader.http("GET", path)).json<{ Version: { Index: number } }>();
-      const body = { Role: "worker", Availability: "active" };
-      await leader.http("POST", `${path}/update?version=${Version.Index}`, { body });
-      await world.until(async () => (await leader.http("DELETE", path)).status === 200, WITHIN_MS);
-      const { Problems } = await expectStatus(world, leader, 0, `redundancy-lost ${first.name}`);
-      assert.equal(Problems[0]?.Remedies?.[0]?.Code, "fix-add-server");
-      await leader.http("DELETE", `/v1/operator/raft/peer?id=${first.id}`);
-      await expectStatus(world, leader, 0);
+    it(`warns after a dead manager is demoted and removed, ${cleansUp ? "with" : "without"} autopilot`, () => {
+      const featureNames = ["swarm", "engine"];
+      const settings = () => ({ autopilot: { cleanup_dead_servers: cleansUp } });
+      return runScenario({ seed: 1, clients: 0, featureNames, settings }, async (world) => {
+        const { leader, first } = listServers(world);
+        await expectStatus(world, leader, 1);
+        first.crash(true);
+        await world.scheduler.sleep(WITHIN_MS);
+        const path = `/v1/engine/nodes/${first.name}`;
+        const { Version } = (await leader.http("GET", path)).json<{ Version: { Index: number } }>();
+        const body = { Role: "worker", Availability: "active" };
+        await leader.http("POST", `${path}/update?version=${Version.Index}`, { body });
+        await world.until(
+          async () => (await leader.http("DELETE", path)).status === 200,
+          WITHIN_MS,
+        );
+        const { Problems } = await expectStatus(world, leader, 0, `redundancy-lost ${first.name}`);
+        assert.equal(Problems[0]?.Remedies?.[0]?.Code, "fix-add-server");
+        await leader.http("DELETE", `/v1/operator/raft/peer?id=${first.id}`);
+        await expectStatus(world, leader, 0);
+      });
     });
-  });
 
   it("warns while an agent could not start again with its key file", () =>
-    runScenario({ seed: 1, servers: 1, clients: 0, featureNames: ["encryption"] }, async (world) => {
-      const agent = world.getAgent(0);
-      const file = agent.disk.tree.getFile(findKeyFile(agent.disk));
-      const original = Buffer.from(file.content);
-      for (const [text, expected] of [["????", /not a valid key/], ["AAAA", /no key in .* can decrypt/]] as const) {
-        file.write(Buffer.from(text), 0);
-        const { Problems } = await expectStatus(world, agent, 0, `encryption-failing ${agent.name}`);
-        assert.match(Problems[0]?.Message ?? "", expected);
-        file.write(original, 0);
-        await expectStatus(world, agent, 0);
-      }
-    }));
+    runScenario(
+      { seed: 1, servers: 1, clients: 0, featureNames: ["encryption"] },
+      async (world) => {
+        const agent = world.getAgent(0);
+        const file = agent.disk.tree.getFile(findKeyFile(agent.disk));
+        const original = Buffer.from(file.content);
+        for (const [text, expected] of [
+          ["????", /not a valid key/],
+          ["AAAA", /no key in .* can decrypt/],
+        ] as const) {
+          file.write(Buffer.from(text), 0);
+          const { Problems } = await expectStatus(
+            world,
+            agent,
+            0,
+            `encryption-failing ${agent.name}`,
+          );
+          assert.match(Problems[0]?.Message ?? "", expected);
+          file.write(original, 0);
+          await expectStatus(world, agent, 0);
+        }
+      },
+    ));
 
   it("warns of each lost server until the operator accepts the size", () =>
     run(async (world) => {
@@ -208,6 +222,30 @@ describe("the store's health [slow]", () => {
           );
         }
       }
+    }));
+
+  it("is not critical while nodes without tasks restart slowly, but is if one stays away", () =>
+    runScenario({ seed: 1, clients: 0, featureNames: ["swarm", "engine"] }, async (world) => {
+      const listCritical = async (stopped: WorldAgent, seconds: number) => {
+        const observer = world.agents.find((other) => other !== stopped) ?? assert.fail();
+        const codes = new Set<string>();
+        for (let sample = 0; sample < 4 * seconds; sample++) {
+          for (const { Code, Severity } of (await readOverview(observer)).Problems)
+            if (Severity === "critical") codes.add(Code);
+          await world.scheduler.sleep(250);
+        }
+        return [...codes];
+      };
+      for (const agent of world.agents) {
+        await expectStatus(world, agent, 1);
+        agent.stop(false);
+        assert.deepEqual(await listCritical(agent, 25), []);
+        agent.start();
+        assert.deepEqual(await listCritical(agent, 10), []);
+      }
+      await expectStatus(world, world.getAgent(0), 1);
+      world.getAgent(0).stop(false);
+      assert.deepEqual(await listCritical(world.getAgent(0), 60), ["node-down"]);
     }));
 
   it("writes nothing in an idle cluster", () =>

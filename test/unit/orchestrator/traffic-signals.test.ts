@@ -43,6 +43,20 @@ describe("the nodes' traffic signals", () => {
     assert.deepEqual(list(), ["node/h1/overlay-failing"]);
   });
 
+  it("believe a node's visitors more than its neighbors' probes", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const { getId, report, list } = open(swarm);
+    const overlay = { isSending: true, losses: [] };
+    report("h2", { silentPorts: [{ nodeId: getId("h1"), port: 80 }] });
+    report("h1", { overlay });
+    assert.deepEqual(list(), ["node/h1/proxy-failing"]);
+    report("h1", {
+      overlay,
+      requests: [{ upstream: "web:80", total: 1, failed: 0, verdict: "ok", isActive: true }],
+    });
+    assert.deepEqual(list(), []);
+  });
+
   it("name a service with failing requests, under its outage if it has one", async () => {
     await using swarm = await VolumeSwarm.create();
     await swarm.deploy("web", {});

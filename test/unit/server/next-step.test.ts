@@ -34,7 +34,10 @@ describe("a problem's remedies", () => {
 
   it("begin with an inspection if the first advice has no command", () => {
     const advice = explain("fix-add-node");
-    assert.deepEqual(listLines({ Remedies: [advice] }).slice(1), ["    kvorum why db", `→ ${advice.Text}`]);
+    assert.deepEqual(listLines({ Remedies: [advice] }).slice(1), [
+      "    kvorum why db",
+      `→ ${advice.Text}`,
+    ]);
   });
 
   it("quote a name that a shell would interpret", () => {

@@ -31,6 +31,7 @@ import {
 } from "../../../model/workload/index.ts";
 import { Reconciler } from "../host/index.ts";
 import { NetworkPolicyEnforcer, type PolicySource } from "../policy/index.ts";
+import { SelfCheck } from "../signals/index.ts";
 import { OverlayDeviceManager } from "./devices.ts";
 import { DisplacedContainerFinder } from "./displaced-containers.ts";
 import {
@@ -69,6 +70,8 @@ const VXLAN_OVERHEAD_BYTES = { 4: 50, 6: 70 };
 const DEFAULT_MTU = 1500;
 /** WireGuard encapsulation overhead in bytes, over IPv4 and IPv6. */
 const TUNNEL_OVERHEAD_BYTES = { 4: 60, 6: 80 };
+
+const FORWARDING_OFF = "forwarding is off";
 
 const SOCKET_DIRECTORY = "/run/docker/plugins";
 /**
@@ -137,6 +140,7 @@ export class OverlayNetworkManager {
   #kernelTables: ReadonlyMap<string, ForwardingTable> = new Map();
   #source: OverlayClusterClient | undefined;
   #latest: NodeNetworks | undefined;
+  #forwardingCheck: SelfCheck | undefined;
   #prober: OverlayProber | undefined;
   #policies: NetworkPolicyEnforcer | undefined;
   readonly #addresses: ContainerAddressTracker;
@@ -272,10 +276,26 @@ export class OverlayNetworkManager {
     this.#prober = prober;
     const sockets = new ProbeSockets(this.#version, (probe) => prober.receive(probe));
     scope.spawn("overlay probes", (signal) => prober.run(sockets, signal));
+    const check = new SelfCheck(this.#options.platform.clock);
+    this.#forwardingCheck = check;
+    scope.spawn("forwarding check", (signal) => check.run(() => this.#checkForwarding(), signal));
   }
 
   getSignal(): OverlaySignal | undefined {
-    return this.#prober?.getSignal();
+    const signal = this.#prober?.getSignal();
+    if (this.#forwardingCheck?.error !== FORWARDING_OFF) return signal;
+    return { isSending: false, losses: [], ...signal, isForwardingOff: true };
+  }
+
+  listNeighbors(): ReturnType<OverlayProber["listNearestNodes"]> {
+    return this.#prober?.listNearestNodes() ?? [];
+  }
+
+  /** Asks the kernel, because a probe of this path would have to be sent from a user's container. */
+  async #checkForwarding(): Promise<string | undefined> {
+    if (this.#devices.networks.every(({ internal }) => internal)) return undefined;
+    const setting = await this.#options.platform.files.read("/proc/sys/net/ipv4/ip_forward");
+    return setting?.toString().trim() === "0" ? FORWARDING_OFF : undefined;
   }
 
   /** Enforces the cluster's network policies until the scope closes. */

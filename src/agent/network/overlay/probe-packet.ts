@@ -10,7 +10,7 @@ const SOURCE_MAC = "024b57000000";
 const VXLAN_HEADER_BYTES = 8;
 const IP_HEADER_BYTES = 20;
 const UDP_HEADER_BYTES = 8;
-const PAYLOAD_PATTERN = /^kvorum (\S+) (\d+) (\d+) (\d+) (full|small) /;
+const PAYLOAD_PATTERN = /^kvorum (\S+) (\d+) (\d+) (\d+) (\d) (full|small) /;
 
 export interface OverlayProbe {
   readonly nodeId: string;
@@ -19,6 +19,8 @@ export interface OverlayProbe {
   readonly round: number;
   /** The network's MTU on the sender, or 0 if the sender has no devices for it yet. */
   readonly mtu: number;
+  /** The number of small probes in this round. */
+  readonly copies: number;
   readonly size: "full" | "small";
 }
 
@@ -27,8 +29,8 @@ export interface OverlayProbe {
  * `ipBytes`.
  */
 export function encodeProbePacket(probe: OverlayProbe, ipBytes: number): Buffer {
-  const { nodeId, vxlanId, round, mtu, size } = probe;
-  const text = `kvorum ${nodeId} ${vxlanId} ${round} ${mtu} ${size} `;
+  const { nodeId, vxlanId, round, mtu, copies, size } = probe;
+  const text = `kvorum ${nodeId} ${vxlanId} ${round} ${mtu} ${copies} ${size} `;
   const payload = Buffer.from(text.padEnd(ipBytes - IP_HEADER_BYTES - UDP_HEADER_BYTES));
   const vxlan = Buffer.alloc(VXLAN_HEADER_BYTES);
   vxlan.writeUInt8(0x08, 0); // the ID is valid
@@ -44,13 +46,15 @@ export function encodeProbePacket(probe: OverlayProbe, ipBytes: number): Buffer 
 
 /** Decodes the UDP payload that the kernel has unwrapped. Returns `undefined` for other data. */
 export function decodeProbe(payload: Buffer): OverlayProbe | undefined {
-  const [, nodeId, vxlanId, round, mtu, size] = PAYLOAD_PATTERN.exec(payload.toString()) ?? [];
+  const [, nodeId, vxlanId, round, mtu, copies, size] =
+    PAYLOAD_PATTERN.exec(payload.toString()) ?? [];
   if (nodeId === undefined) return undefined;
   return {
     nodeId,
     vxlanId: Number(vxlanId),
     round: Number(round),
     mtu: Number(mtu),
+    copies: Number(copies),
     size: size === "full" ? "full" : "small",
   };
 }

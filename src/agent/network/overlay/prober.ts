@@ -21,6 +21,11 @@ const SILENT_ROUNDS = 2;
 const SIZE_DEPENDENT_ROUNDS = 5;
 /** A longer gap between two rounds makes the neighbors miss probes through no fault of the path. */
 const MAX_ROUND_GAP_MS = 3 * ROUND_MS;
+/** Enough to notice the loss of a fifth of the packets, but not of one in a hundred. */
+const SMALL_PROBES = 7;
+/** The probes of many networks at once would overflow a neighbor's socket. */
+const NEIGHBORS_PER_BURST = 32;
+const BURST_PAUSE_MS = 20;
 const MAX_REPORTED_LOSSES = 32;
 /** The largest IP packet that fits into a UDP datagram with its VXLAN headers, rounded down. */
 const MAX_PROBE_BYTES = 65_000;
@@ -53,7 +58,9 @@ interface Arrivals {
   readonly outcomes: OutcomeWindow<"lost" | "too-large">;
   /** The round of this node in which a probe of each size last arrived. */
   readonly heardIn: Record<OverlayProbe["size"], number>;
-  lastFullRound?: number;
+  /** The sender's latest round, and how many of its probes have not arrived. */
+  round?: number;
+  missing: number;
   mtu?: number;
 }
 
@@ -84,7 +91,7 @@ export class OverlayProber {
         await transport.prepare(new Set(this.#neighbors.map(({ path }) => path)));
         this.#socketOutcomes.record(undefined);
         this.#startRound();
-        for (const neighbor of this.#neighbors) this.#send(transport, neighbor);
+        await this.#sendAll(transport, signal);
       } catch (error) {
         crashOnBug(error);
         this.#socketOutcomes.record(getErrorMessage(error));
@@ -100,10 +107,21 @@ export class OverlayProber {
     if (arrivals === undefined) return;
     arrivals.heardIn[probe.size] = this.#round;
     arrivals.mtu = probe.mtu;
-    if (probe.size === "small") return;
-    if (probe.round > (arrivals.lastFullRound ?? probe.round) + 1) arrivals.outcomes.record("lost");
-    arrivals.lastFullRound = probe.round;
-    arrivals.outcomes.record(undefined);
+    if (probe.round !== arrivals.round) {
+      for (let lost = 0; lost < arrivals.missing; lost++)
+        arrivals.outcomes.record(getCause(arrivals));
+      arrivals.round = probe.round;
+      arrivals.missing = probe.copies + 1;
+    }
+    arrivals.missing -= 1;
+    // Small packets are no success on a path that cannot carry data.
+    if (this.#round - arrivals.heardIn.full <= SILENT_ROUNDS) arrivals.outcomes.record(undefined);
+  }
+
+  /** Returns the neighbors on the first networks, up to the number that one network has. */
+  listNearestNodes(): readonly { readonly nodeId: string; readonly host: string }[] {
+    const hosts = new Map(this.#neighbors.map(({ nodeId, address }) => [nodeId, address.host]));
+    return [...hosts].slice(0, RING_OFFSETS.length).map(([nodeId, host]) => ({ nodeId, host }));
   }
 
   getSignal(): OverlaySignal | undefined {
@@ -141,25 +159,41 @@ export class OverlayProber {
       const arrivals: Arrivals = previous.get(getKey(neighbor)) ?? {
         outcomes: new OutcomeWindow(clock),
         heardIn: { full: round, small: round },
+        missing: 0,
       };
       this.#arrivals.set(getKey(neighbor), arrivals);
-      const { full, small } = arrivals.heardIn;
-      if (round - full > SILENT_ROUNDS)
-        arrivals.outcomes.record(small - full >= SIZE_DEPENDENT_ROUNDS ? "too-large" : "lost");
+      if (round - arrivals.heardIn.full > SILENT_ROUNDS)
+        arrivals.outcomes.record(getCause(arrivals));
     }
   }
 
-  #send(transport: ProbeTransport, neighbor: Neighbor): void {
+  async #sendAll(transport: ProbeTransport, signal: AbortSignal): Promise<void> {
+    // Random loss affects all networks between two nodes, so one of them is enough to measure it.
+    const measured = new Set<string>();
+    for (const [at, neighbor] of this.#neighbors.entries()) {
+      this.#send(transport, neighbor, measured.has(neighbor.nodeId) ? 1 : SMALL_PROBES);
+      measured.add(neighbor.nodeId);
+      if ((at + 1) % NEIGHBORS_PER_BURST === 0)
+        await sleepUnlessAborted(this.#options.clock, BURST_PAUSE_MS, signal);
+    }
+  }
+
+  #send(transport: ProbeTransport, neighbor: Neighbor, copies: number): void {
     const { nodeId, getMtu } = this.#options;
     const { vxlanId, path, address } = neighbor;
     const mtu = getMtu(vxlanId) ?? 0;
     // As in TCP, the smaller MTU of the two ends limits the packets.
     const theirMtu = this.#arrivals.get(getKey(neighbor))?.mtu ?? 0;
     const fullBytes = Math.min(mtu, theirMtu, MAX_PROBE_BYTES);
-    const probe = { nodeId, vxlanId, mtu, round: this.#round };
-    transport.send(path, encodeProbePacket({ ...probe, size: "small" }, 0), address);
+    const probe = { nodeId, vxlanId, mtu, copies, round: this.#round };
+    const small = encodeProbePacket({ ...probe, size: "small" }, 0);
+    for (let sent = 0; sent < copies; sent++) transport.send(path, small, address);
     transport.send(path, encodeProbePacket({ ...probe, size: "full" }, fullBytes), address);
   }
+}
+
+function getCause({ heardIn: { small, full } }: Arrivals): "lost" | "too-large" {
+  return small - full >= SIZE_DEPENDENT_ROUNDS ? "too-large" : "lost";
 }
 
 function getKey({ vxlanId, nodeId }: Neighbor | OverlayProbe): string {

@@ -21,6 +21,8 @@ export interface RoutingTableClient {
    * Rejects if no server is reachable.
    */
   changes(request: Omit<RoutingUpdateRequest, "nodeId">): Promise<RoutingTableUpdate>;
+  /** Returns a few other nodes, whose web ports this node checks. */
+  listNeighbors?(): readonly { readonly nodeId: string; readonly host: string }[];
   /** Returns the signals that other parts of the node measure. */
   getSignals?(): Pick<TrafficSignals, "dnsError" | "overlay">;
 }

@@ -10,7 +10,12 @@ import { runInBackground } from "../../../lib/util/async/background.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { NetworkRow, RoutingTableUpdate, TaskRow } from "../../../model/workload/index.ts";
-import { SelfCheck } from "../signals/index.ts";
+import {
+  NeighborPortCheck,
+  probeConnection,
+  repeatEachInterval,
+  SelfCheck,
+} from "../signals/index.ts";
 import { ApiRelay } from "./api-relay.ts";
 import type { EndpointDnsResolver } from "./endpoint-dns.ts";
 import { IngressController } from "./ingress-controller.ts";
@@ -89,6 +94,7 @@ export class TrafficRouter implements AsyncDisposable {
   readonly #table: RoutingTable;
   readonly #proxy: TrafficProxy;
   readonly #proxyCheck: SelfCheck;
+  readonly #neighborCheck: NeighborPortCheck;
   readonly #ports: PublishedPortPlanner;
   readonly #ingress: IngressController;
   readonly #saved: RoutingTableStore;
@@ -126,6 +132,9 @@ export class TrafficRouter implements AsyncDisposable {
     this.#table = new RoutingTable(options.virtualAddresses);
     this.#proxy = options.proxy ?? createLocalProxy(options);
     this.#proxyCheck = new SelfCheck(options.clock);
+    this.#neighborCheck = new NeighborPortCheck(options.clock, (to) =>
+      probeConnection(options, to),
+    );
     this.#ports = new PublishedPortPlanner(options);
     this.#ingress = new IngressController(options.ingress?.ports ?? NO_INGRESS_PORTS, this.#table);
     const { overlayNetwork: network } = options;
@@ -236,8 +245,7 @@ export class TrafficRouter implements AsyncDisposable {
   follow(port: RoutingTableClient): Disposable {
     const end = new AbortController();
     runInBackground(this.#follow(port, end.signal), this.#logError);
-    const check = this.#proxy.check?.bind(this.#proxy);
-    if (check) runInBackground(this.#proxyCheck.run(check, end.signal), this.#logError);
+    runInBackground(this.#checkProxies(port, end.signal), this.#logError);
     return { [Symbol.dispose]: () => end.abort() };
   }
 
@@ -285,6 +293,23 @@ export class TrafficRouter implements AsyncDisposable {
     await this.#saved.flush();
   }
 
+  /** Checks the proxies of this node and its neighbors, unless the proxy runs in this process. */
+  async #checkProxies(client: RoutingTableClient, signal: AbortSignal): Promise<void> {
+    const check = this.#proxy.check?.bind(this.#proxy);
+    if (check === undefined) return;
+    const probeNeighbors = (): Promise<void> => {
+      const ports = this.#ingress.ports.filter((port) => !this.#ports.findPublisher(port));
+      const nodes = client.listNeighbors?.() ?? [];
+      return this.#neighborCheck.probe(
+        nodes.flatMap((node) => ports.map((port) => ({ ...node, port }))),
+      );
+    };
+    await Promise.all([
+      this.#proxyCheck.run(check, signal),
+      repeatEachInterval(this.#options.clock, signal, probeNeighbors),
+    ]);
+  }
+
   async #follow(port: RoutingTableClient, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#options;
     let seen = "";
@@ -314,7 +339,12 @@ export class TrafficRouter implements AsyncDisposable {
           seen,
           busy,
           closed: { ...closed, ...this.#ports.listIngressErrors(this.#ingress.ports) },
-          signals: { requests, proxyError: this.#proxyCheck.error, ...port.getSignals?.() },
+          signals: {
+            requests,
+            proxyError: this.#proxyCheck.error,
+            silentPorts: this.#neighborCheck.silent,
+            ...port.getSignals?.(),
+          },
           refusingUpstreams: requests
             .filter(({ verdict, cause }) => verdict === "failing" && cause === "unreachable")
             .map(({ upstream }) => upstream),

@@ -1,4 +1,5 @@
 export { probeConnection } from "./connection-probe.ts";
+export { NeighborPortCheck } from "./neighbor-ports.ts";
 export { OutcomeWindow, VERDICT_SPAN_MS } from "./outcome-window.ts";
 export { CLIENT_PATIENCE_MS, RequestMonitor } from "./request-monitor.ts";
-export { SelfCheck } from "./self-check.ts";
+export { repeatEachInterval, SelfCheck } from "./self-check.ts";

@@ -56,6 +56,11 @@ export class OutcomeWindow<Cause> {
     return sum(this.#listSince(RETENTION_MS));
   }
 
+  /** Reports whether the current or the previous interval has an attempt. */
+  get isActive(): boolean {
+    return this.#listSince(2 * OUTCOME_INTERVAL_MS).length > 0;
+  }
+
   judge(): OutcomeVerdict {
     const isCurrent = this.#listSince(EVIDENCE_LIFETIME_MS).slice(-RECOVERY_INTERVALS).some(isBad);
     const bad = this.#intervals.slice(-JUDGED_INTERVALS).filter(isBad);

@@ -69,6 +69,7 @@ export class RequestMonitor implements Disposable {
         signals.push({
           upstream,
           ...requests.count(),
+          ...(requests.isActive && { isActive: true }),
           verdict: attempts.judge(),
           cause: attempts.cause,
         });

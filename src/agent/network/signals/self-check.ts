@@ -19,17 +19,27 @@ export class SelfCheck {
   }
 
   /** Runs until `signal` aborts. `check` fails by returning a message or by rejecting. */
-  async run(check: () => Promise<string | undefined>, signal: AbortSignal): Promise<void> {
-    for (;;) {
-      const pauseMs = OUTCOME_INTERVAL_MS - (this.#clock.now() % OUTCOME_INTERVAL_MS);
-      await sleepUnlessAborted(this.#clock, Math.ceil(pauseMs), signal);
-      if (signal.aborted) return;
+  run(check: () => Promise<string | undefined>, signal: AbortSignal): Promise<void> {
+    return repeatEachInterval(this.#clock, signal, async () => {
       try {
         this.#outcomes.record(await check());
       } catch (error) {
         crashOnBug(error);
         this.#outcomes.record(getErrorMessage(error));
       }
-    }
+    });
+  }
+}
+
+/** Calls `run` at the start of each interval of the outcome windows, until `signal` aborts. */
+export async function repeatEachInterval(
+  clock: Clock,
+  signal: AbortSignal,
+  run: () => Promise<void>,
+): Promise<void> {
+  while (!signal.aborted) {
+    const pauseMs = OUTCOME_INTERVAL_MS - (clock.now() % OUTCOME_INTERVAL_MS);
+    await sleepUnlessAborted(clock, Math.ceil(pauseMs), signal);
+    if (!signal.aborted) await run();
   }
 }

@@ -35,13 +35,14 @@ import {
 import { getObjectField } from "./container-state.ts";
 import { wrapDockerErrors } from "./errors.ts";
 import type { VolumeKeeper } from "./volume-keeper.ts";
+import { watchVolumeSpace } from "./volume-space.ts";
 import { AnonymousVolumeTracker, listForeignWriters, mountsDockerVolumes } from "./volume-users.ts";
 
 export interface VolumeInventoryOptions {
   readonly engine: DockerClient;
   readonly nodeId: string;
   readonly port: Pick<TaskDispatcherClient, "report">;
-  readonly files: Pick<FileSystem, "size" | "list">;
+  readonly files: Pick<FileSystem, "space" | "size" | "list">;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Receives the node's volume assignments and the engine's events. */
@@ -66,6 +67,7 @@ export class VolumeInventoryReporter {
   readonly #anonymous = new AnonymousVolumeTracker();
   /** The volumes in which files have been seen. They are not listed again. */
   #withFiles = new Set<string>();
+  #listed: readonly JsonObject[] = [];
   #scanned: ScanResult | undefined;
   /** The inventory that the leader has confirmed. */
   #stored: VolumeInventory | undefined;
@@ -85,6 +87,14 @@ export class VolumeInventoryReporter {
     this.#options = options;
     this.#signal = scope.signal;
     scope.defer(() => this.#timer?.[Symbol.dispose]());
+    const space = {
+      ...options,
+      listVolumes: () => this.#listed.filter((volume) => this.#assignedNames.has(getName(volume))),
+      report: (fullVolumes: readonly string[]) =>
+        options.port.report({ nodeId: options.nodeId, statuses: [], fullVolumes }),
+    };
+    // A disk that hangs must not keep the agent from stopping.
+    watchVolumeSpace(space, scope.signal).catch(crashOnBug);
     scope.spawn("volume events", (signal) =>
       followDockerEvents(engine, {
         clock,
@@ -197,6 +207,7 @@ export class VolumeInventoryReporter {
       .filter((volume) => holdsLastingData(volume) && !this.#options.isHidden?.(getName(volume)))
       .sort((a, b) => Number(isAssigned(b)) - Number(isAssigned(a)) || compareNames(a, b));
     const kept = all.slice(0, MAX_REPORTED_VOLUMES).sort(compareNames);
+    this.#listed = kept;
     const empty = await this.#listEmpty(kept);
     const names = new Set([...kept.map(getName), ...searchedPaths]);
     const writers = listForeignWriters(containers, names, this.#options.nodeId);

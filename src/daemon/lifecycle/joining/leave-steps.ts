@@ -52,7 +52,9 @@ export async function notifyLeaderOfShutdown(
     try {
       // An agent that has just restarted has tasks from its previous run before it is admitted.
       const { nodeId } = await admission.wait(timeoutMs);
-      if ((await tasks?.isIdle()) === false)
+      // Without tasks, the notice only tells the overview that the absence is planned.
+      const isWatched = !isPermanent && !isAloneOrLeaderless(agent);
+      if (isWatched || (await tasks?.isIdle()) === false)
         await sendNodeReport(agent.ownBackend, {
           nodeId,
           leaving: isPermanent,

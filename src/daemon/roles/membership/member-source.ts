@@ -11,9 +11,11 @@ import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import type { JournalPayload } from "../../../model/index.ts";
 import {
   CALL_FAILURE_TAG,
-  CERTIFICATE_EXPIRY_TAG, CERTIFICATE_KIND_TAG, KEY_FAILURE_TAG,
+  CERTIFICATE_EXPIRY_TAG,
+  CERTIFICATE_KIND_TAG,
   EXTERNAL_ACCESSOR_TAG,
   EXTERNAL_CHECKER_TAG,
+  KEY_FAILURE_TAG,
 } from "../../../model/index.ts";
 import type { LanPoolMember, MemberSource, SuspectedMember } from "../../../server/index.ts";
 import { broadcastSyncRequest } from "../announcements.ts";

@@ -5,8 +5,15 @@ export interface TrafficSignals {
   readonly proxyError?: string | undefined;
   /** Why one of the node's DNS servers does not answer. */
   readonly dnsError?: string | undefined;
-  /** Absent unless the node is on an overlay network with other nodes. */
+  readonly silentPorts?: readonly SilentPort[] | undefined;
+  /** Absent unless the node is on an overlay network. */
   readonly overlay?: OverlaySignal | undefined;
+}
+
+/** A web port of another node that has stopped accepting this node's connections. */
+export interface SilentPort {
+  readonly nodeId: string;
+  readonly port: number;
 }
 
 /** `degraded`: attempts keep failing. `failing`: at least half of them do. */
@@ -24,6 +31,8 @@ export interface RequestSignal extends RequestCounts {
   /** The service or endpoint, as `ID:PORT`. */
   readonly upstream: string;
   readonly verdict: OutcomeVerdict;
+  /** True if a request has arrived in the last few seconds. */
+  readonly isActive?: boolean | undefined;
   /** The cause of the latest failure. */
   readonly cause?: RequestFailure | undefined;
 }
@@ -33,6 +42,8 @@ export interface OverlaySignal {
   readonly isSending: boolean;
   /** Why the node cannot send or receive probes. */
   readonly error?: string | undefined;
+  /** True if the host does not forward the packets that leave its containers. */
+  readonly isForwardingOff?: boolean | undefined;
   readonly losses: readonly OverlayLoss[];
 }
 

@@ -40,8 +40,13 @@ function listTrafficRows({ Routes, Requests }: ServiceDetails) {
   const outside = Routes.filter(({ Kind }) => Kind !== "dns").map(({ Address }) => Address);
   if (outside.length === 0) return [];
   const addresses = <code>{[...new Set(outside)].slice(0, MAX_SUMMARY_ADDRESSES).join(", ")}</code>;
-  const failures = Requests ? t("failedOfRequests", { failed: Requests.Failed, total: Requests.Total }) : t("noRequestsCounted");
-  return [[t("address"), addresses], [t("failedRequests"), failures]] as const;
+  const failures = Requests
+    ? t("failedOfRequests", { failed: Requests.Failed, total: Requests.Total })
+    : t("noRequestsCounted");
+  return [
+    [t("address"), addresses],
+    [t("failedRequests"), failures],
+  ] as const;
 }
 
 /** Shows a service's address, failed requests, mode, image and resources. */

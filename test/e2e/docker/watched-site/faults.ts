@@ -27,12 +27,20 @@ export const VOLUME_DIRECTORY = "$(docker info -f '{{.DockerRootDir}}')/volumes/
 
 function drop(machine: Machine, table: "raw" | "filter", match: string): Fault {
   const rule = `${table === "raw" ? "PREROUTING" : "INPUT"} ${match} -j DROP`;
-  return { machine, inject: `iptables -w -t ${table} -I ${rule}`, undo: `iptables -w -t ${table} -D ${rule}` };
+  return {
+    machine,
+    inject: `iptables -w -t ${table} -I ${rule}`,
+    undo: `iptables -w -t ${table} -D ${rule}`,
+  };
 }
 
 /** Each machine has its own PID namespace, so `pgrep` finds only its processes. */
 function freeze(machine: Machine, selector: string): Fault {
-  return { machine, inject: `FROZEN=$(pgrep ${selector}) && kill -STOP $FROZEN`, undo: "kill -CONT $FROZEN || true" };
+  return {
+    machine,
+    inject: `FROZEN=$(pgrep ${selector}) && kill -STOP $FROZEN`,
+    undo: "kill -CONT $FROZEN || true",
+  };
 }
 
 function fill(machine: Machine, directory: string): Fault {
@@ -46,8 +54,10 @@ export const FAULTS: Readonly<Record<string, (roles: Roles) => Fault>> = {
     peer: web,
   }),
   "an MTU black hole": ({ web }) => drop(web, "raw", "-i eth0 -m length --length 1200:65535"),
-  "a lossy link": ({ web }) => drop(web, "raw", "-i eth0 -m statistic --mode random --probability 0.2"),
-  "web ports that are closed to visitors": ({ web }) => drop(web, "filter", "-i eth0 -p tcp -m multiport --dports 80,443"),
+  "a lossy link": ({ web }) =>
+    drop(web, "raw", "-i eth0 -m statistic --mode random --probability 0.2"),
+  "web ports that are closed to visitors": ({ web }) =>
+    drop(web, "filter", "-i eth0 -p tcp -m multiport --dports 80,443"),
   // The package serves DNS only to local clients.
   "DNS that is blocked over UDP": ({ follower }) => drop(follower, "filter", "-p udp --dport 8600"),
   "a frozen proxy": ({ web }) => ({
@@ -56,7 +66,10 @@ export const FAULTS: Readonly<Record<string, (roles: Roles) => Fault>> = {
   }),
   "a hung engine": ({ database }) => freeze(database, "-x dockerd"),
   "a full disk on a manager": ({ follower }) => fill(follower, DATA_DIRECTORY),
-  "a full database volume": ({ database }) => ({ ...fill(database, VOLUME_DIRECTORY), subject: /^shop_(db|data):/ }),
+  "a full database volume": ({ database }) => ({
+    ...fill(database, VOLUME_DIRECTORY),
+    subject: /^shop_(db|data):/,
+  }),
   "IP forwarding that is turned off": ({ web }) => ({
     machine: web,
     inject: "sysctl -w net.ipv4.ip_forward=0",

@@ -1,4 +1,3 @@
-import { DATA_DIRECTORY, type Roles, VOLUME_DIRECTORY } from "./faults.ts";
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,6 +7,7 @@ import { until } from "../../../support/until.ts";
 import { Lab } from "../../guides/lab.ts";
 import type { Machine } from "../../guides/machine.ts";
 import { buildBusyboxArchive, engineProgram } from "../daemon.ts";
+import { DATA_DIRECTORY, type Roles, VOLUME_DIRECTORY } from "./faults.ts";
 
 const RECOVERY_TIMEOUT_MS = 240_000;
 const RECENT_VISITS = 9;
@@ -37,7 +37,8 @@ export class WatchedSite implements AsyncDisposable {
     const image = join(lab.directory, "image.tar");
     await Promise.all([lab.boot(), lab.outside.boot(), buildBusyboxArchive(image)]);
     await Promise.all(lab.machines.map(({ host }) => host.engine("import", image, "shop:1")));
-    const addDisk = (machine: Machine, path: string) => machine.run(`mkdir -p ${path} && mount -t tmpfs -o size=256m,mode=700 tmpfs ${path}`);
+    const addDisk = (machine: Machine, path: string) =>
+      machine.run(`mkdir -p ${path} && mount -t tmpfs -o size=256m,mode=700 tmpfs ${path}`);
     await addDisk(lab.machine("node-3"), VOLUME_DIRECTORY);
     await Promise.all(lab.machines.map((machine) => addDisk(machine, DATA_DIRECTORY)));
     await Promise.all(lab.machines.map((machine) => machine.startAgent()));
@@ -48,7 +49,7 @@ export class WatchedSite implements AsyncDisposable {
     const program = join(import.meta.dirname, "outside.mjs");
     this.#outside = lab.outside.host.spawn("outside", [process.execPath, program, ...addresses]);
     const url = `http://${lab.outside.host.address}:9000/`;
-    await first.run(`kvorum notify set ops --type webhook --url ${url} --delay 10s`);
+    await first.run(`kvorum notify set ops --type webhook --url ${url} --delay 5s`);
     await this.waitUntilHealthy();
   }
 
@@ -62,7 +63,9 @@ export class WatchedSite implements AsyncDisposable {
 
   async findRoles(): Promise<Roles> {
     const { Nodes, Quorum } = await this.readOverview();
-    const web = Nodes.find(({ Tasks }) => Tasks.map(({ Service }) => Service).join() === "shop_web");
+    const web = Nodes.find(
+      ({ Tasks }) => Tasks.map(({ Service }) => Service).join() === "shop_web",
+    );
     return {
       database: this.lab.machine("node-3"),
       web: this.lab.machine(web?.Name ?? "node with only web"),

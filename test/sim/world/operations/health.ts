@@ -1,7 +1,7 @@
-import { defineCases } from "../cases.ts";
 import assert from "node:assert/strict";
 import type { ClusterOverview, ProblemCode } from "../../../../src/model/index.ts";
 import { type Api, defineScenario } from "../api.ts";
+import { defineCases } from "../cases.ts";
 import type { Feature, World, WorldAgent } from "../interfaces.ts";
 
 const OUTAGE_MS = 60_000;
@@ -65,7 +65,9 @@ async function isAccepted(agent: WorldAgent, method: string, path: string): Prom
 /** Sends each kind of request through each agent, and names those that fail. */
 async function listFailures(agents: readonly WorldAgent[]): Promise<readonly string[]> {
   const results = agents.flatMap((agent) =>
-    Object.entries(REQUESTS).map(async ([kind, send]) => ((await send(agent)) ? [] : [`${kind} through ${agent.name}`])),
+    Object.entries(REQUESTS).map(async ([kind, send]) =>
+      (await send(agent)) ? [] : [`${kind} through ${agent.name}`],
+    ),
   );
   return (await Promise.all(results)).flat();
 }
@@ -119,10 +121,16 @@ function injectFaults({ world, random }: Api): readonly Disposable[] {
     .map((agent) => random.pick(chosen)(agent));
 }
 
-async function listLastingFailures({ scheduler }: World, agents: readonly WorldAgent[]): Promise<readonly string[]> {
+async function listLastingFailures(
+  { scheduler }: World,
+  agents: readonly WorldAgent[],
+): Promise<readonly string[]> {
   let lasting: readonly string[] | undefined;
   for (let elapsedMs = 0; elapsedMs < OUTAGE_MS; elapsedMs += REQUEST_INTERVAL_MS) {
-    const [failing] = await Promise.all([listFailures(agents), scheduler.sleep(REQUEST_INTERVAL_MS)]);
+    const [failing] = await Promise.all([
+      listFailures(agents),
+      scheduler.sleep(REQUEST_INTERVAL_MS),
+    ]);
     lasting = failing.filter((request) => lasting?.includes(request) ?? true);
   }
   return lasting ?? [];

@@ -3,7 +3,11 @@ import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { decodeProbe } from "../../../../src/agent/network/overlay/probe-packet.ts";
 import { OverlayProber } from "../../../../src/agent/network/overlay/prober.ts";
-import { OutcomeWindow, RequestMonitor } from "../../../../src/agent/network/signals/index.ts";
+import {
+  NeighborPortCheck,
+  OutcomeWindow,
+  RequestMonitor,
+} from "../../../../src/agent/network/signals/index.ts";
 import type { HostPort } from "../../../../src/lib/platform/index.ts";
 import {
   type NetworkRow,
@@ -65,6 +69,18 @@ describe("a route after one unanswered request", () => {
     });
 });
 
+describe("a neighbor's web port", () => {
+  it("is reported only if it has answered before", async () => {
+    const clock = new ManualClock();
+    const check = new NeighborPortCheck(clock, async ({ port }) =>
+      port === 80 && clock.now() === 0 ? undefined : "timeout",
+    );
+    for (; clock.now() < 30_000; clock.advanceTo(clock.now() + 5_000))
+      await check.probe([80, 443].map((port) => ({ nodeId: "n1", host: "", port })));
+    assert.deepEqual(check.silent, [{ nodeId: "n1", port: 80 }]);
+  });
+});
+
 describe("overlay probes", () => {
   const HEADER_BYTES = 50;
 
@@ -115,10 +131,10 @@ describe("overlay probes", () => {
     };
   }
 
-  it("are eight packets per round on a network of 2,384 nodes", async () => {
+  it("are 32 packets per round on a network of 2,384 nodes", async () => {
     let packets = 0;
     await start(2_384, [1450], () => ++packets > 0)(9 * 2_500);
-    assert.equal(packets, 8 * 10);
+    assert.equal(packets, 32 * 10);
   });
 
   it("tell a closed port from a path that is one byte too narrow", async () => {
@@ -130,6 +146,16 @@ describe("overlay probes", () => {
     limit = 0;
     assert.deepEqual(await run(30_000), ["n0>n2 all", "n1>n2 all"]);
   });
+
+  for (const [period, expected] of [
+    [5, ["n0>n1 all"]],
+    [50, []],
+  ] as const)
+    it(`${expected.length > 0 ? "report" : "ignore"} the loss of one packet in ${period}`, async () => {
+      let packets = 0;
+      const run = start(2, [1450, 1450], (to) => to === "n1" && ++packets % period === 0);
+      assert.deepEqual(await run(30_000), expected);
+    });
 
   it("report no loss for a node with a larger MTU, or one without devices", async () => {
     const run = start(

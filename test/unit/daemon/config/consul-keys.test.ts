@@ -99,7 +99,10 @@ describe("the configuration keys of current Consul", () => {
   });
 
   it("does not warn of a skipped file that a setting names", async () => {
-    const settings = { data_dir: "/d", backup: { repository: "/b", password_file: "./d/password" } };
+    const settings = {
+      data_dir: "/d",
+      backup: { repository: "/b", password_file: "./d/password" },
+    };
     const files = { "d/a.json": JSON.stringify(settings), "d/password": "", "d/other": "" };
     const { warnings } = await load({ flags: { "config-file": ["d"] }, files });
     assert.deepEqual(warnings.join().match(/skipping file [^,]+/g), ["skipping file d/other"]);

@@ -9,34 +9,44 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 import { SERVER_CERT } from "../../../support/tls.ts";
 
 describe("an agent's certificate", () => {
-  const none = { certificate: undefined, identity: undefined, httpsCertificate: undefined, configuredCas: [] };
-  for (const [kind, own] of [[undefined, { certificate: SERVER_CERT }], ["https", { httpsCertificate: SERVER_CERT }], ["ca", { configuredCas: [SERVER_CERT] }]] as const)
-  it(`is reported once, from 14 days before it expires (${kind ?? "rpc"})`, async () => {
-    const { expiresAt } = getCertificateValidity(SERVER_CERT);
-    let daysLeft = 0;
-    const clock = Object.assign(new ManualClock(), {
-      wall: () => expiresAt - daysLeft * 86_400_000,
+  const none = {
+    certificate: undefined,
+    identity: undefined,
+    httpsCertificate: undefined,
+    configuredCas: [],
+  };
+  for (const [kind, own] of [
+    [undefined, { certificate: SERVER_CERT }],
+    ["https", { httpsCertificate: SERVER_CERT }],
+    ["ca", { configuredCas: [SERVER_CERT] }],
+  ] as const)
+    it(`is reported once, from 14 days before it expires (${kind ?? "rpc"})`, async () => {
+      const { expiresAt } = getCertificateValidity(SERVER_CERT);
+      let daysLeft = 0;
+      const clock = Object.assign(new ManualClock(), {
+        wall: () => expiresAt - daysLeft * 86_400_000,
+      });
+      let tags: ReadonlyMap<string, string> = new Map();
+      const changes: unknown[] = [];
+      const lan = {
+        stopped: false,
+        localMember: () => ({ tags }) as PoolMember,
+        setTags(next: typeof tags) {
+          const expiry = next.get(CERTIFICATE_EXPIRY_TAG);
+          if (expiry !== tags.get(CERTIFICATE_EXPIRY_TAG))
+            changes.push([daysLeft, expiry, next.get(CERTIFICATE_KIND_TAG)]);
+          tags = next;
+        },
+      };
+      const security = { ...none, ...own };
+      using _report = reportCertificateExpiry(lan, security, { clock, autoReload: false });
+      for (daysLeft of [15, 13, -1, 90]) {
+        clock.advanceTo(clock.now() + 10_000);
+        await setImmediate();
+      }
+      assert.deepEqual(changes, [
+        [13, `${expiresAt / 1_000}`, kind],
+        [90, undefined, undefined],
+      ]);
     });
-    let tags: ReadonlyMap<string, string> = new Map();
-    const changes: unknown[] = [];
-    const lan = {
-      stopped: false,
-      localMember: () => ({ tags }) as PoolMember,
-      setTags(next: typeof tags) {
-        const expiry = next.get(CERTIFICATE_EXPIRY_TAG);
- if (expiry !== tags.get(CERTIFICATE_EXPIRY_TAG)) changes.push([daysLeft, expiry, next.get(CERTIFICATE_KIND_TAG)]);
- tags = next;
-      },
-    };
-    const security = { ...none, ...own };
-    using _report = reportCertificateExpiry(lan, security, { clock, autoReload: false });
-    for (daysLeft of [15, 13, -1, 90]) {
-      clock.advanceTo(clock.now() + 10_000);
-      await setImmediate();
-    }
-    assert.deepEqual(changes, [
-      [13, `${expiresAt / 1_000}`, kind],
-      [90, undefined, undefined],
-    ]);
-  });
 });

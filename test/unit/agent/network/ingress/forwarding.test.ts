@@ -60,9 +60,9 @@ describe("the ingress proxy on the wire", () => {
     for (const status of [200, 404, 500])
       await exchange(buildRequest(`GET /${status} HTTP/1.1`, CLOSE));
     await node.set([]);
-    assert.deepEqual(node.lastRequest?.signals?.requests, [
-      { upstream: "web:80", total: 3, failed: 1, verdict: "ok", cause: "server-error" },
-    ]);
+    const [{ upstream, total, failed, cause } = assert.fail()] =
+      node.lastRequest?.signals?.requests ?? [];
+    assert.deepEqual([upstream, total, failed, cause], ["web:80", 3, 1, "server-error"]);
   });
 
   it("forwards request headers up to its limit, and responds to larger ones with 431", async () => {

@@ -194,9 +194,9 @@ function listServerProblems(context: ServerContext, evidence: StoreEvidence): Cl
 function listLostServers(context: ServerContext): ClusterProblem[] {
   const { voters: wanted, servers } = findServerLoss(context);
   const reason = explain("server-lost", { n: listVoterIds(context).length, wanted });
-  const removed = context.state.workloads.view().cluster?.removedAgents;
   const replace = explain("fix-add-server", { command: "kvorum swarm join-token manager" });
   return servers.map(({ id, name }) => {
+    const removed = context.state.workloads.view().cluster?.removedAgents;
     const command = `kvorum operator raft remove-peer -id=${id}`;
     return buildWarning(
       "redundancy-lost",

@@ -185,10 +185,10 @@ describe("commands that call an agent", () => {
       },
       { Name: "server-1", Addr: "10.0.0.1", Port: 8301, Status: 1, Tags: tags },
     ];
-    const script = Array.from({ length: 3 }, () => ({
-      request: "GET /v1/agent/members?segment=_all",
-      answer: JSON.stringify(members),
-    }));
+    const script = Array.from({ length: 3 }, () => [
+      { request: "GET /v1/agent/members?segment=_all", answer: JSON.stringify(members) },
+      { request: "GET /v1/status/leader", answer: '"10.0.0.1:8300"' },
+    ]).flat();
     await using agent = await ScriptedAgent.start(script);
     const { out } = await kvorum(["members"], agent);
     assert.equal(

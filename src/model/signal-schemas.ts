@@ -13,7 +13,7 @@ import type {
   OverlaySignal,
   RequestSignal,
   TrafficSignals,
-} from "./workload/index.ts";
+} from "./workload/network/signals.ts";
 
 const verdict = oneOf("ok", "degraded", "failing");
 

@@ -64,6 +64,8 @@ describe("status and a receiver report within a minute, and then clear", {
         t.diagnostic(`After ${Math.round((Date.now() - since) / 1_000)} s: ${report}`);
       } finally {
         await fault.machine.run(fault.undo);
+        // The process that started the engine stops when the engine does.
+        fault.machine.host.signalEngine("SIGCONT");
         if (!fault.machine.isAgentRunning) await fault.machine.startAgent();
         await site.waitUntilHealthy();
       }

@@ -132,14 +132,15 @@ function isSameVolume(restore: Restore, backup: VolumeRow, record: VolumeRow): b
 
 /** Stores the backup's definition of a volume with the current record of its data. */
 function mergeRecord(restore: Restore, backup: VolumeRow, record: VolumeRow): void {
-  const { binding, generation = 0, slots, updatedAt: since } = record;
+  const { binding, generation = 0, slots } = record;
   // A restore by an older release may have forgotten a move that this backup knows.
   const isOutdated = record.id === backup.id && generation < (backup.generation ?? 0);
   if (binding === undefined || backup.removing === true || isOutdated) return;
   const staleCopies = [...(record.staleCopies ?? [])];
   // These entries keep the restored tasks from starting on the nodes that the volume has left.
   for (const place of [backup.binding ?? [], backup.staleCopies ?? []].flat()) {
-    const { nodeId, agentId, hostname } = place;
+    // A copy must not look newer than it is, or an operator may prefer it to a backup.
+    const { nodeId, agentId, hostname, since } = { since: backup.updatedAt, ...place };
     if (nodeId !== "" && !isOnNode({ ...record, staleCopies }, place))
       staleCopies.push({ nodeId, agentId, hostname, since });
   }

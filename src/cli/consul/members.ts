@@ -1,3 +1,4 @@
+import { StatusError } from "../../api/client/index.ts";
 import { asJsonObject, asJsonObjects, asString, type JsonObject } from "../../lib/util/json.ts";
 import { mapValues } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
@@ -53,7 +54,13 @@ export const membersCommand: Command = {
       { flags, terminal, errorPrefix: "Error retrieving members" },
       async (client) => {
         const query = { segment, ...(flags.bool("wan") ? { wan: 1 } : {}) };
-        const response = await client.json("GET", "/v1/agent/members", { query });
+        const response = await client
+          .json("GET", "/v1/agent/members", { query })
+          .catch(async (error: unknown) => {
+            // Without a leader, the agent may be unable to check the token.
+            if (error instanceof StatusError) await explainMissingLeader(client, terminal);
+            throw error;
+          });
         const all = asJsonObjects(response).map((item) => parseMember(item, segment));
         const found = all.filter((member) => pattern.test(member.status)).sort(bySegmentAndName);
         if (all.length === 0) await explainEmptyList(client, terminal);

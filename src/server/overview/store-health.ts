@@ -147,9 +147,11 @@ export function findWriteOutage(
 
 function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): ClusterProblem {
   const Since = context.leadership.leaderlessSince;
-  const causes = listServers(context, evidence).flatMap(({ id, name }) => {
-    const error = evidence.canReadNode(name) ? context.rpc.getDialError(id) : undefined;
-    return error === undefined ? [] : quote(`${name}: ${error}`);
+  const causes = listServers(context, evidence).flatMap(({ id, name, label }) => {
+    // Without a leader, no token may work. Only the name of a server needs one.
+    const error = context.rpc.getDialError(id);
+    if (label !== name && error?.includes(name)) return [];
+    return error === undefined ? [] : quote(`${label}: ${error}`);
   });
   const command = "kvorum operator raft recover -data-dir=DIRECTORY";
   const recovery =

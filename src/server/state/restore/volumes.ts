@@ -244,7 +244,8 @@ function* keepVolumeLocations(restore: Restore): Steps {
       moved.get(place) ??
       findReported(backup);
     if (current?.binding === undefined || backup.removing === true) continue;
-    const { binding, generation = 0, staleCopies = [], updatedAt: since } = current;
+    const { binding, generation = 0, staleCopies = [] } = current;
+    const { updatedAt: since } = restore.logVersion < VOLUME_RECORD_LOG_VERSION ? current : backup;
     if (generation === 0) continue;
     if (current.id === backup.id && generation < (backup.generation ?? 0)) continue;
     // The backup's slots find the volume through this entry, even if the copy has been deleted.

@@ -1,7 +1,7 @@
 import { Agent } from "node:http";
 import { Duplex } from "node:stream";
 import {
-  buildProxyAuthorization,
+  buildBasicAuthorization,
   createTimeoutSignal,
   dialUrl,
   getProxyForUrl,
@@ -62,7 +62,7 @@ export class HttpConnectionPool extends Agent {
     this.#connectTimeoutMs = connectTimeoutMs;
     const proxy = secure ? undefined : getProxyForUrl(this.#url);
     if (proxy === undefined) return;
-    const credentials = buildProxyAuthorization(proxy);
+    const credentials = buildBasicAuthorization(proxy);
     this.proxy = {
       origin: this.#url.origin,
       headers: credentials === undefined ? {} : { "proxy-authorization": credentials },

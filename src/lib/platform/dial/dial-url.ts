@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { formatAddress } from "./address.ts";
 import { dial, dialTls } from "./dial.ts";
-import { buildProxyAuthorization, getProxyForUrl } from "./proxy.ts";
+import { appendProxyHint, buildBasicAuthorization, getProxyForUrl } from "./proxy.ts";
 import { DialError, type DialTimeoutOptions, type TlsDialTarget } from "./target.ts";
 
 /** Maximum size of the headers in a proxy's CONNECT response. Only the status line is used. */
@@ -36,9 +36,23 @@ export async function dialUrl(
       socket: await (isSecure ? dialTls(target, limits) : dial(target, limits)),
       proxy: undefined,
     };
+  try {
+    return await dialThroughProxy(proxy, target, isSecure, limits);
+  } catch (error) {
+    if (!(error instanceof DialError)) throw error;
+    throw new DialError(error.phase, appendProxyHint(error.message, url, proxy), error);
+  }
+}
+
+async function dialThroughProxy(
+  proxy: URL,
+  target: TlsDialTarget,
+  isSecure: boolean,
+  limits: DialTimeoutOptions,
+): Promise<UrlConnection> {
   const tls = isSecure ? await import("./secure.ts") : undefined;
   const proxySocket = await dialProxy(proxy, limits);
-  const credentials = buildProxyAuthorization(proxy);
+  const credentials = buildBasicAuthorization(proxy);
   const headers = credentials === undefined ? [] : [["Proxy-Authorization", credentials] as const];
   if (tls === undefined) return { socket: proxySocket, proxy: { headers } };
   await tunnel(proxySocket, formatAddress(target.host, target.port), headers, limits.signal);

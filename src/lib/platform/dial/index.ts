@@ -11,7 +11,7 @@ export {
   getRootCause,
 } from "./go-errors.ts";
 export { systemResolver } from "./names/resolver.ts";
-export { buildProxyAuthorization, getProxyForUrl } from "./proxy.ts";
+export { appendProxyHint, buildBasicAuthorization, getProxyForUrl } from "./proxy.ts";
 export { loadSystemCas } from "./system-cas.ts";
 export { DialError, type DialTimeoutOptions, type TlsDialTarget } from "./target.ts";
 export { createTimeoutSignal, Timer } from "./timer.ts";

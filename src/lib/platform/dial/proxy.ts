@@ -1,6 +1,13 @@
 import { isIP } from "node:net";
+import { domainToASCII } from "node:url";
 import { redactUrl } from "../../util/net/redact-url.ts";
-import { containsAddress, matchesAnySubnet, parseCidr, parseCidrs } from "../../util/net/subnet.ts";
+import {
+  containsAddress,
+  matchesAnySubnet,
+  parseCidr,
+  parseCidrs,
+  parseSubnet,
+} from "../../util/net/subnet.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -24,18 +31,30 @@ export function getProxyForUrl(url: URL, env: Environment = process.env): URL | 
     .some((item) => item !== "" && matchesNoProxy(item, host, port));
   if (excepted) return undefined;
   const proxyUrl = /^[a-z][a-z0-9+.-]*:\/\//i.test(proxy) ? proxy : `http://${proxy}`;
-  if (!URL.canParse(proxyUrl))
-    throw new Error(`invalid proxy address ${JSON.stringify(redactUrl(proxyUrl))}`);
+  if (!URL.canParse(proxyUrl)) {
+    // The usual cause is an unescaped `/` or `#` in the password, at which `redactUrl` would stop.
+    const redacted = proxyUrl.replace(/(\/\/[^:]*:).*@/s, "$1***@");
+    throw new Error(`invalid proxy address ${JSON.stringify(redacted)} in ${name}`);
+  }
   const found = new URL(proxyUrl);
   if (found.protocol !== "http:" && found.protocol !== "https:")
     throw new Error(`${name} is ${redactUrl(proxy)}: only proxies by http and https are supported`);
   return found;
 }
 
-/** Returns the Proxy-Authorization value, or `undefined` if the URL has no credentials. */
-export function buildProxyAuthorization({ username, password }: URL): string | undefined {
+/** Appends the proxy, without its credentials, to the message of a failed request for `url`. */
+export function appendProxyHint(message: string, url: URL, proxy: URL): string {
+  return `${message} (through the proxy ${proxy.origin}; to bypass it, add ${url.hostname} to NO_PROXY)`;
+}
+
+/** Returns a URL's credentials as the value of an authorization header, if it has any. */
+export function buildBasicAuthorization({ username, password }: URL): string | undefined {
   if (username === "" && password === "") return undefined;
-  return `Basic ${Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`).toString("base64")}`;
+  // A parsed URL is ASCII, and its escapes stand for bytes that need not be UTF-8.
+  const bytes = `${username}:${password}`.replace(/%([\da-f]{2})/gi, (_, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+  return `Basic ${Buffer.from(bytes, "latin1").toString("base64")}`;
 }
 
 function readVariable(env: Environment, name: string): string {
@@ -59,7 +78,9 @@ function matchesNoProxy(item: string, host: string, port: string): boolean {
   const [, name = item, entryPort] = /^(\[[^\]]+\]|[^:]+):(\d+)$/.exec(item) ?? [];
   if (entryPort !== undefined && entryPort !== port) return false;
   const bare = name.replace(/^\[|\]$/g, "").replace(/^\*(?=\.)/, "");
-  return bare.startsWith(".")
-    ? host.endsWith(bare)
-    : host === bare || (isIP(host) === 0 && host.endsWith(`.${bare}`));
+  if (isIP(bare) !== 0) return containsAddress(parseSubnet(bare), host);
+  const domain = domainToASCII(bare) || bare;
+  return domain.startsWith(".")
+    ? host.endsWith(domain)
+    : isIP(host) === 0 && `.${host}`.endsWith(`.${domain}`);
 }

@@ -1,5 +1,6 @@
 import { readdir, readFile } from "node:fs/promises";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
+import { mapConcurrently } from "../../util/async/concurrency-limiter.ts";
 
 /** Locations of the system CA bundle, in Go's search order. The first one found is used. */
 const FILES = [
@@ -10,7 +11,7 @@ const FILES = [
   "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", // CentOS, RHEL 7
   "/etc/ssl/cert.pem", // Alpine, BSD
 ];
-/** Directories with additional CA certificates. The first one that contains any is used. */
+/** Directories with additional CA certificates. All of them are used. */
 const DIRECTORIES = [
   "/etc/ssl/certs",
   "/system/etc/security/cacerts",
@@ -20,6 +21,9 @@ const DIRECTORIES = [
   "/var/ssl/certs",
 ];
 
+/** A directory has hundreds of certificates, and each read takes a file descriptor. */
+const MAX_CONCURRENT_READS = 16;
+
 const CERTIFICATE =
   /-----BEGIN (?:TRUSTED )?CERTIFICATE-----[^-]+-----END (?:TRUSTED )?CERTIFICATE-----/g;
 
@@ -27,7 +31,7 @@ const CERTIFICATE =
  * Returns the trusted CA certificates in PEM format, without duplicates. `SSL_CERT_FILE` and
  * `SSL_CERT_DIR` override the default locations, and `NODE_EXTRA_CA_CERTS` adds to them.
  */
-async function findSystemCas(
+export async function findSystemCas(
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<readonly string[]> {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories, NODE_EXTRA_CA_CERTS: extra } = env;
@@ -37,8 +41,8 @@ async function findSystemCas(
     return some.length > 0;
   };
   for (const path of file ? [file] : FILES) if (add(await readCertificateFile(path))) break;
-  for (const path of directories ? directories.split(":") : DIRECTORIES)
-    if (add(await readCertificateDirectory(path))) break;
+  for (const path of directories ? directories.split(delimiter) : DIRECTORIES)
+    add(await readCertificateDirectory(path));
   // Without a trust store, callers use Node's defaults, which already include the extra CAs.
   if (extra && found.size > 0) add(await readCertificateFile(extra));
   return [...found];
@@ -53,19 +57,9 @@ async function readCertificateFile(path: string): Promise<readonly string[]> {
 }
 
 async function readCertificateDirectory(path: string): Promise<readonly string[]> {
-  try {
-    const names = await readdir(path);
-    // Skip OpenSSL's hash links, such as 02265526.0, which point to the other files.
-    return (
-      await Promise.all(
-        names
-          .filter((name) => !/^[0-9a-f]{8}\.\d+$/.test(name))
-          .map((name) => readCertificateFile(join(path, name))),
-      )
-    ).flat();
-  } catch {
-    return [];
-  }
+  const names = await readdir(path).catch(() => []);
+  const paths = names.map((name) => join(path, name));
+  return (await mapConcurrently(paths, MAX_CONCURRENT_READS, readCertificateFile)).flat();
 }
 
 let system: Promise<readonly string[]> | undefined;

@@ -1,14 +1,16 @@
 import http from "node:http";
-import { unescape as percentDecode } from "node:querystring";
 import { getErrorMessage, KvorumError } from "../../util/errors.ts";
 import { bracketIpv6Url } from "../../util/net/bracket-ipv6.ts";
 import { redactUrl } from "../../util/net/redact-url.ts";
 import {
+  appendProxyHint,
+  buildBasicAuthorization,
   DialError,
   type DialTimeoutOptions,
   describeDialError,
   describeTlsError,
   dialUrl,
+  getProxyForUrl,
   getRootCause,
   getSystemErrorCode,
   getUrlEndpoint,
@@ -63,11 +65,13 @@ async function sendOnce(request: HttpClientRequest, deadline: number): Promise<O
   } catch (error) {
     const abortReason =
       request.signal?.aborted === true ? CANCELED : timeout.signal.aborted ? TIMED_OUT : undefined;
-    throw createRequestError(
-      request,
-      abortReason ?? describeRequestError(error, request, url),
-      error,
-    );
+    const reason = abortReason ?? describeRequestError(error, request, url);
+    const isDirect = request.direct !== undefined || request.socketPath !== undefined;
+    // The message of a `DialError` names the proxy already.
+    const isComplete =
+      reason === CANCELED || (error instanceof DialError && reason === error.message);
+    const proxy = isDirect || isComplete ? undefined : getProxyForUrl(url);
+    throw createRequestError(request, proxy ? appendProxyHint(reason, url, proxy) : reason, error);
   }
 }
 
@@ -165,15 +169,12 @@ function withHost(headers: HttpClientRequest["headers"], url: URL): HttpClientRe
 /** Sends the credentials in a URL as basic authentication, unless the request has its own. */
 function withBasicAuth(
   headers: HttpClientRequest["headers"],
-  { username, password }: URL,
+  url: URL,
 ): HttpClientRequest["headers"] {
-  if (
-    username + password === "" ||
-    headers.some(([name]) => name.toLowerCase() === "authorization")
-  )
+  const credentials = buildBasicAuthorization(url);
+  if (credentials === undefined || headers.some(([name]) => name.toLowerCase() === "authorization"))
     return headers;
-  const credentials = Buffer.from(percentDecode(`${username}:${password}`)).toString("base64");
-  return [...headers, ["Authorization", `Basic ${credentials}`]];
+  return [...headers, ["Authorization", credentials]];
 }
 
 /** Matches an HTTP token. */

@@ -95,6 +95,24 @@ describe("a proxy configured in the environment", () => {
     }
   });
 
+  for (const [scheme, reply, reason] of [
+    ["https", "HTTP/1.1 403 Forbidden\r\n\r\n", "Forbidden"],
+    ["https", "", "proxyconnect tcp: EOF"],
+    ["http", "", "EOF"],
+  ] as const) {
+    it(`is named when an ${scheme} request fails with ${reason}`, async () => {
+      const proxy = await listenOnFreePort(
+        createServer((socket) => void socket.once("data", () => socket.end(reply))),
+      );
+      for (const name of NAMES) delete process.env[name];
+      process.env[`${scheme}_proxy`] = `user:pass@${proxy}`;
+      const hint = `through the proxy http://${proxy}; to bypass it, add outer.example to NO_PROXY`;
+      await assert.rejects(send(`${scheme}://outer.example/`), {
+        message: `Get "${scheme}://outer.example/": ${reason} (${hint})`,
+      });
+    });
+  }
+
   it("receives the absolute URL for http and a CONNECT request for https", async () => {
     const requests: string[] = [];
     const behind = await listenOnFreePort(
@@ -117,7 +135,7 @@ describe("a proxy configured in the environment", () => {
     });
     for (const name of NAMES) delete process.env[name];
     process.env["HTTP_PROXY"] = process.env["https_proxy"] =
-      `http://user:pass@${await listenOnFreePort(proxy)}`;
+      `http://user:p%E4ss@${await listenOnFreePort(proxy)}`;
 
     const identity = {
       authorities: [Buffer.from(TEST_CA_CERT)],
@@ -133,7 +151,7 @@ describe("a proxy configured in the environment", () => {
       [plain, secret].map(({ body }) => body.retained.toString()),
       ["plain", "secret"],
     );
-    const credentials = `Basic ${Buffer.from("user:pass").toString("base64")}`;
+    const credentials = `Basic ${Buffer.from("user:päss", "latin1").toString("base64")}`;
     assert.deepEqual(requests, [
       `http://outer.example/health?a outer.example ${credentials}`,
       `outer.example:443 ${credentials}`,

@@ -26,11 +26,20 @@ describe("getProxyForUrl", () => {
     ["http://outer.example/", { ...BOTH, NO_PROXY: "outer.example:81" }, "http://proxy:3128/"],
     ["http://10.1.2.3/", { ...BOTH, NO_PROXY: "10.0.0.0/8" }, undefined],
     ["http://11.1.2.3/", { ...BOTH, NO_PROXY: "10.0.0.0/8,11.1.2.4" }, "http://proxy:3128/"],
+    ["http://[fd00::1]/", { ...BOTH, NO_PROXY: "fd00:0:0::01" }, undefined],
+    ["http://10.1.2.3:81/", { ...BOTH, NO_PROXY: "10.1.2.3:81" }, undefined],
+    ["http://a.bücher.example/", { ...BOTH, NO_PROXY: ".bücher.example" }, undefined],
   ];
   for (const [url, env, proxy] of cases) {
     it(`returns ${proxy ?? "none"} for ${url} with ${JSON.stringify(env)}`, () =>
       assert.equal(getProxyForUrl(new URL(url), env)?.href, proxy));
   }
+
+  it("names the variable of an invalid proxy, but not its password", () => {
+    assert.throws(() => getProxyForUrl(new URL("http://a/"), { HTTP_PROXY: "u:p#w@b:1" }), {
+      message: 'invalid proxy address "http://u:***@b:1" in HTTP_PROXY',
+    });
+  });
 
   it("names an unsupported proxy in the error", () => {
     assert.throws(

@@ -28,9 +28,13 @@ export const DOMAIN_LIMITS: SharedLimit = { namespace: 20, namespaces: 40, opera
 
 /** A certificate is renewed after two thirds of its lifetime, or half if that is below this. */
 export const SHORT_LIFETIME_MS = 10 * 24 * HOUR_MS;
-/** How often the CA is asked for its renewal windows, and how soon again after a failure. */
+/** How often the CA is asked for a renewal window by default, and how soon after a failure. */
 export const RENEWAL_INFO_INTERVAL_MS = 6 * HOUR_MS;
 export const RENEWAL_INFO_RETRY_MS = HOUR_MS;
+/** Prevents a loop of orders if every window is in the past, as with a wrong clock. */
+export const MIN_SUGGESTED_RENEWAL_AGE_MS = HOUR_MS;
+/** The shortest `Retry-After` that is honored for a renewal window. */
+export const MIN_RENEWAL_INFO_INTERVAL_MS = MINUTE_MS;
 /** Exceeds a namespace's share of new orders, so that its slow hosts leave room for others. */
 export const MAX_CONCURRENT_ATTEMPTS = NEW_HOST_ORDER_LIMITS.namespace + 4;
 /** How often a request is repeated because the CA has rejected its nonce. */

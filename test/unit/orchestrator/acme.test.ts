@@ -55,6 +55,7 @@ class Site implements AsyncDisposable {
   /** If true, the leader never finishes placing an order. */
   isCaSilent = false;
   sessions = 0;
+  windowRequests = 0;
   outage: Error | undefined;
   lifetimeMs = 90 * DAY_MS;
   window: RenewalWindow | undefined;
@@ -159,7 +160,10 @@ class Site implements AsyncDisposable {
         signal.throwIfAborted();
         return String(this.orders.push({ host, at: now() }) - 1);
       },
-      getRenewalWindow: async () => this.window,
+      getRenewalWindow: async () => {
+        this.windowRequests++;
+        return this.window;
+      },
       getProgress: async (url) => {
         const { host, isValid, certificate } = find(url);
         const override = this.progress(host);
@@ -372,6 +376,19 @@ describe("ACME certificates", () => {
     );
     await suggest(-2, -1);
     assert.equal(site.orders.length, 2);
+  });
+
+  it("have their window read once issued, and again after its Retry-After", async () => {
+    await using site = new Site();
+    site.window = { start: START + DAY_MS, end: START + 2 * DAY_MS, retryAfterMs: HOUR_MS };
+    site.setRoute("a", ["a.example.com"]);
+    site.elect();
+    const counts: number[] = [];
+    for (const minutes of [0, 59, 1]) {
+      await site.run(minutes * MINUTE_MS);
+      counts.push(site.windowRequests);
+    }
+    assert.deepEqual(counts, [1, 1, 2]);
   });
 
   it("are ordered on request, after a refusal and before they are due", async () => {

@@ -109,7 +109,12 @@ export { moveToHelperCgroup } from "./process/cgroups.ts";
 export { requireInPath } from "./process/executable.ts";
 export { getCurrentProcessInfo, type ProcessInfo } from "./process/process-info.ts";
 export { withoutAdminCapabilities } from "./process/process-launch.ts";
-export { BOOT_ID_PATH, sendSignal } from "./process/process-table.ts";
+export {
+  BOOT_ID_PATH,
+  hasProcFileSystem,
+  listProcesses,
+  sendSignal,
+} from "./process/process-table.ts";
 export { signalGroup, startProcess } from "./process/processes.ts";
 export { formatCommandOutput, TailBuffer } from "./process/tail-buffer.ts";
 export { SystemRandom } from "./random.ts";

@@ -1,5 +1,10 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { realClock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { readdirSync, readFileSync } from "node:fs";
+import {
+  hasProcFileSystem,
+  listProcesses,
+  realClock,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
 
 /** Grace period between SIGTERM and SIGKILL. Matches Consul. */
 export const STOP_GRACE_MS = 5_000;
@@ -17,18 +22,18 @@ interface ProcessEntry {
  */
 export async function stopProcessTree(root: number, graceMs: number): Promise<void> {
   const killAt = realClock.now() + graceMs;
-  let members = findMembers(root, []);
+  let members = await findMembers(root, []);
   for (const pid of members) sendSignal(pid, "SIGTERM");
   while (members.length > 0) {
     if (realClock.now() >= killAt) for (const pid of members) sendSignal(pid, "SIGKILL");
     await sleepUnlessAborted(realClock, POLL_INTERVAL_MS);
-    members = findMembers(root, members);
+    members = await findMembers(root, members);
   }
 }
 
 /** Lists the processes whose environment has a variable, given as `NAME=VALUE`. Needs /proc. */
 export function findProcessesWithVariable(variable: string): readonly number[] {
-  if (variable === "" || !existsSync("/proc/self/stat")) return [];
+  if (variable === "" || !hasProcFileSystem()) return [];
   const pids = readdirSync("/proc").map(Number).filter(Number.isInteger);
   return pids.filter((pid) => {
     try {
@@ -40,11 +45,12 @@ export function findProcessesWithVariable(variable: string): readonly number[] {
 }
 
 /** Lists the tree's running processes. Those in `known` still belong to it as orphans. */
-function findMembers(root: number, known: readonly number[]): readonly number[] {
-  // Without /proc, only the process group or the process itself can be found.
-  if (!existsSync("/proc/self/stat"))
-    return [-root, root].filter((pid) => sendSignal(pid, 0)).slice(0, 1);
-  const running = readdirSync("/proc").flatMap((name) => readRunningProcess(name) ?? []);
+async function findMembers(root: number, known: readonly number[]): Promise<readonly number[]> {
+  const running = hasProcFileSystem()
+    ? readdirSync("/proc").flatMap((name) => readRunningProcess(name) ?? [])
+    : await listProcesses().catch(() => undefined);
+  // Without a process table, only the process group or the process itself can be found.
+  if (running === undefined) return [-root, root].filter((pid) => sendSignal(pid, 0)).slice(0, 1);
   const members = new Set([root, ...known]);
   for (const member of members)
     for (const { pid, parent, session } of running)

@@ -6,7 +6,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { KvorumError } from "../../util/errors.ts";
 import { SOCKET_PATH_MAX_BYTES } from "../limits.ts";
 import { probeUnixSocket } from "../net/unix-socket.ts";
-import { getProcessIdentity, isProcessAlive } from "../process/process-table.ts";
+import {
+  formatUnknownIdentity,
+  getProcessIdentity,
+  isProcessAlive,
+} from "../process/process-table.ts";
 import { tryReadText } from "./read-text.ts";
 
 /** How long a starting process waits for the previous holder of the data directory lock to exit. */
@@ -39,7 +43,8 @@ const MAX_CLAIM_ATTEMPTS = 200;
 export async function lockDataDirectory(directory: string): Promise<AsyncDisposable> {
   const path = join(directory, LOCK_NAME);
   const directoryId = await getDirectoryId(directory);
-  const own = await getProcessIdentity(process.pid);
+  // The store needs no process table: without one, the socket shows that the holder is alive.
+  const own = await getProcessIdentity(process.pid).catch(() => formatUnknownIdentity(process.pid));
   const checkUnlocked = async (isAlive: (held: string) => Promise<boolean>): Promise<void> => {
     const held = await tryReadText(path);
     if (!held) return;

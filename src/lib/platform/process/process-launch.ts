@@ -40,6 +40,7 @@ export async function buildLaunchCommand(
     ? [ENV, "-S", unpack]
     : ["/bin/sh", "-c", `exec ${ENV} ${unpack} "$@"`, "sh"];
   const restrict = [...ulimitPrefix(context.restrictions), ...privilegePrefix(context)];
+  await requireUtilLinux(restrict);
   if (context.restrictions !== undefined) await checkPrefix(restrict);
   // env(1) would mistake a program path that contains "=" for a variable assignment, so run such a
   // program through nice(1).
@@ -161,6 +162,23 @@ async function checkPrefix([program, ...args]: readonly string[]): Promise<void>
       { cause: error },
     );
   }
+}
+
+let hasFullSetpriv = false;
+
+/** Rejects if the prefix needs options that BusyBox's setpriv lacks, and that one is installed. */
+async function requireUtilLinux(prefix: readonly string[]): Promise<void> {
+  if (hasFullSetpriv || !prefix.some((word) => /^--(reuid|bounding-set)=/.test(word))) return;
+  const setpriv = findTool("setpriv");
+  const help = await new Promise<string>((resolve) =>
+    execFile(setpriv, ["--help"], { env: {} }, (_, stdout, stderr) => resolve(stdout + stderr)),
+  );
+  hasFullSetpriv = help.includes("--reuid");
+  if (!hasFullSetpriv)
+    throw new KvorumError(
+      "unavailable",
+      `Cannot apply the settings of the process: ${setpriv} cannot set a user or drop capabilities. Install the setpriv of util-linux`,
+    );
 }
 
 function findTool(name: string): string {

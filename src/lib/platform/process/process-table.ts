@@ -1,10 +1,12 @@
 import { execFile } from "node:child_process";
+import { existsSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import { coalesceConcurrentCalls } from "../../util/async/coalesce-runs.ts";
 import { mapConcurrently } from "../../util/async/concurrency-limiter.ts";
+import { KvorumError, wrapError } from "../../util/errors.ts";
 import { getSystemErrorCode } from "../dial/index.ts";
-import { tryReadText } from "../fs/read-text.ts";
+import { readTextOrEmpty } from "../fs/read-text.ts";
 import { PROCESS_SCAN_CONCURRENCY } from "../limits.ts";
 
 export const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
@@ -24,14 +26,19 @@ export interface ProcessEntry {
   readonly taskId: string;
 }
 
+/** Reports whether processes can be read from /proc. Otherwise, ps(1) lists them. */
+export function hasProcFileSystem(): boolean {
+  return existsSync("/proc/self/stat");
+}
+
 /** Lists the machine's processes. No scan that began before the call is used for its result. */
 export const listProcesses: () => Promise<readonly ProcessEntry[]> = coalesceConcurrentCalls(() =>
-  process.platform === "linux" ? scanProc() : scanWithPs(),
+  hasProcFileSystem() ? scanProc() : scanWithPs(),
 );
 
 /** Returns the parent of a process, or `undefined` if the process has exited. */
 export async function getParentPid(pid: number): Promise<number | undefined> {
-  if (process.platform === "linux") return (await readStat(pid))?.parent;
+  if (hasProcFileSystem()) return (await readStat(pid))?.parent;
   return (await listProcesses()).find((entry) => entry.pid === pid)?.parent;
 }
 
@@ -88,11 +95,22 @@ async function readProc(pid: number, name: string): Promise<string> {
   }
 }
 
+/** Returns columns of ps(1) for the selected processes. Rejects with `unavailable` if it fails. */
+async function runPs(selection: readonly string[], columns: readonly string[]): Promise<string> {
+  const args = [...selection, ...columns.flatMap((column) => ["-o", `${column}=`])];
+  const options = { maxBuffer: 1 << 26, env: { LC_ALL: "C", TZ: "UTC" } };
+  try {
+    return (await promisify(execFile)("/bin/ps", args, options)).stdout;
+  } catch (error) {
+    // ps exits with 1 and prints nothing if no process matches.
+    const isSilent = error instanceof Error && "stderr" in error && error.stderr === "";
+    if (isSilent && "code" in error && error.code === 1) return "";
+    throw wrapError("unavailable", "Cannot list processes with /bin/ps", error);
+  }
+}
+
 async function scanWithPs(): Promise<readonly ProcessEntry[]> {
-  const columns = ["pid=", "ppid=", "pgid=", "stat="].flatMap((column) => ["-o", column]);
-  const { stdout } = await promisify(execFile)("/bin/ps", ["-A", ...columns], {
-    maxBuffer: 1 << 26,
-  });
+  const stdout = await runPs(["-A"], ["pid", "ppid", "pgid", "stat"]);
   return [...stdout.matchAll(/^\s*(\d+)\s+(\d+)\s+(\d+)\s+[^Z\s]/gm)].map(
     ([, pid, parent, group]) => ({
       pid: Number(pid),
@@ -105,35 +123,50 @@ async function scanWithPs(): Promise<readonly ProcessEntry[]> {
 }
 
 /**
- * Returns an identity that survives PID reuse: `pid start boot`, where `start` is the start time in
- * clock ticks since boot and `boot` is the boot ID. Both are 0 on systems without /proc.
+ * Returns an identity that survives PID reuse: `pid start boot`. With /proc, these are the start
+ * time in clock ticks since boot, and the boot ID. Elsewhere, they are the Unix time of the start,
+ * and 0. Rejects with `unavailable` if the process table cannot be read.
  */
 export async function getProcessIdentity(pid: number): Promise<string> {
-  const status = await tryReadText(`/proc/${pid}/stat`);
-  const boot = (await tryReadText(BOOT_ID_PATH))?.trim();
-  // The second field is the command name in parentheses and can contain any character. The start
-  // time is the 20th field after it.
-  const start = status?.slice(status.lastIndexOf(")") + 2).split(" ")[19];
-  return `${pid} ${start ?? 0} ${boot || 0}\n`;
+  return (await readIdentity(pid)) ?? formatUnknownIdentity(pid);
 }
 
-/** Reports whether the process with this identity is still running. */
+/** Returns an identity that names a PID, but matches no process. */
+export function formatUnknownIdentity(pid: number): string {
+  return `${pid} 0 0\n`;
+}
+
+/**
+ * Reports whether the process with this identity is still running. Rejects with `unavailable` if
+ * its PID is in use and the process table cannot be read.
+ */
 export async function isProcessAlive(identity: string): Promise<boolean> {
   const pid = Number.parseInt(identity, 10);
-  if (!Number.isSafeInteger(pid) || pid <= 0) return false;
+  if (!Number.isSafeInteger(pid) || pid <= 0 || identity === formatUnknownIdentity(pid))
+    return false;
   try {
     process.kill(pid, 0);
   } catch (error) {
     if (getSystemErrorCode(error) !== "EPERM") return false;
   }
-  return (await getProcessIdentity(pid)) === identity && !(await isZombie(pid));
+  return (await readIdentity(pid)) === identity;
 }
 
-/**
- * Reports whether a process has exited but not yet been reaped. Such a process holds no resources.
- */
-async function isZombie(pid: number): Promise<boolean> {
-  const status = await tryReadText(`/proc/${pid}/stat`);
-  const state = status?.slice(status.lastIndexOf(")") + 2)[0];
-  return state === "Z" || state === "X";
+/** Returns `undefined` if the process has exited, even if it has not been reaped yet. */
+async function readIdentity(pid: number): Promise<string | undefined> {
+  if (!hasProcFileSystem()) {
+    const line = await runPs(["-p", String(pid)], ["stat", "lstart"]);
+    const [, started] = /^[^ZX]\S*\s+(.+)$/.exec(line.trim()) ?? [];
+    if (started === undefined) return undefined;
+    const startedMs = Date.parse(`${started} UTC`);
+    if (Number.isNaN(startedMs))
+      throw new KvorumError("unavailable", `/bin/ps printed an invalid start time: ${started}`);
+    return `${pid} ${startedMs / 1000} 0\n`;
+  }
+  const status = await readTextOrEmpty(`/proc/${pid}/stat`);
+  // The second field is the command name in parentheses and can contain any character. The state
+  // follows it, and the start time is the 20th field after it.
+  const { 0: state, 19: start } = status.slice(status.lastIndexOf(")") + 2).split(" ");
+  if (start === undefined || state === "Z" || state === "X") return undefined;
+  return `${pid} ${start} ${(await readTextOrEmpty(BOOT_ID_PATH)).trim() || 0}\n`;
 }

@@ -15,8 +15,11 @@ import { directImports } from "./direct-imports.mjs";
 import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
 import { getCachePath } from "./load.cjs";
 import { KUBERNETES_NOTICE, noticesOf } from "./notices.mjs";
+import { exitOnWindows } from "./portability.mjs";
 import { putFile } from "./put-file.mjs";
 import { buildUi } from "./ui.mjs";
+
+exitOnWindows();
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const dist = join(root, "dist");

@@ -7,10 +7,12 @@
  *     npm run cluster -- down --wipe   Stop the servers and delete their data.
  *
  * The servers listen on 127.0.0.1, 127.0.0.2 and so on, and store their data in data/cluster.
+ * Where only 127.0.0.1 exists, as on macOS, they share it, with the ports 8500, 8510 and so on.
  * `--net 127.0.7` selects other addresses, and `--state DIR` selects another directory.
  */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -21,13 +23,29 @@ const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const MAX_SERVERS = 9;
 const READY_MS = 30_000;
 const STOP_MS = 15_000;
-const SERVER_PORT = 8300;
+const DEFAULT_NET = "127.0.0";
+const PORTS = {
+  server: 8300,
+  serf_lan: 8301,
+  serf_wan: 8302,
+  http: 8500,
+  dns: 8600,
+  kubernetes: 6443,
+  kubelet: 10250,
+} as const;
+/** The distance between the ports of servers that share an address. */
+const PORT_STEP = 10;
 /** Cluster sizes that have example configurations. Other sizes get a generated equivalent. */
 const CONFIG_DIRECTORIES: Readonly<Record<number, string>> = { 3: "three", 5: "five" };
 
-interface Member {
+interface Server {
   readonly name: string;
   readonly address: string;
+  /** Added to each port. Set only if the servers share an address. */
+  readonly portOffset?: number;
+}
+
+interface Member extends Server {
   readonly pid: number;
 }
 
@@ -54,7 +72,7 @@ function parse(argv: readonly string[]): {
   readonly wipe: boolean;
 } {
   const words: string[] = [];
-  let net = "127.0.0";
+  let net = DEFAULT_NET;
   let state = join(ROOT, "data", "cluster");
   let wipe = false;
   for (let at = 0; at < argv.length; at++) {
@@ -79,16 +97,23 @@ async function up(count: number, options: Options): Promise<number> {
     );
     return 1;
   }
-  const taken = await takenAddress(count, options);
+  const planned = await planServers(count, options);
+  if (planned === undefined) {
+    print(
+      `This machine lacks addresses from ${options.net}.1 to ${options.net}.${count}. Omit --net, or add each of them, on macOS with: sudo ifconfig lo0 alias ${options.net}.1`,
+    );
+    return 1;
+  }
+  const taken = await takenAddress(planned);
   if (taken !== undefined) {
     print(
-      `An agent runs already at http://${taken}:8500. Stop it first, or use other addresses: npm run cluster -- up ${count} --net 127.0.7`,
+      `An agent runs already at http://${taken}. Stop it first, or use other addresses: npm run cluster -- up ${count} --net 127.0.7`,
     );
     return 1;
   }
   const members: Member[] = [];
-  for (let number = 1; number <= count; number++) {
-    members.push(startServer(number, count, options));
+  for (const server of planned) {
+    members.push(startServer(server, planned, options));
     write(members, options);
   }
   try {
@@ -99,58 +124,88 @@ async function up(count: number, options: Options): Promise<number> {
     return 1;
   }
   await status(options);
+  const addresses = members.map((member) => formatAddress(member, "http"));
   print(
-    `\nTry: bin/kvorum kv put -http-addr=${members.at(-1)?.address}:8500 greeting hello\nLogs: ${options.state}/n*.log. Stop: npm run cluster -- down`,
+    `\nTry: bin/kvorum kv put -http-addr=${addresses.at(-1)} greeting hello\nLogs: ${options.state}/n*.log. Stop: npm run cluster -- down`,
   );
   return 0;
+}
+
+/** Assigns addresses and ports. Returns `undefined` if the addresses of `--net` do not exist. */
+async function planServers(
+  count: number,
+  { net }: Options,
+): Promise<readonly Server[] | undefined> {
+  const planned = Array.from({ length: count }, (_, index) => ({
+    name: `n${index + 1}`,
+    address: `${net}.${index + 1}`,
+  }));
+  const exist = await Promise.all(planned.map(({ address }) => canListen(address)));
+  if (!exist.includes(false)) return planned;
+  if (net !== DEFAULT_NET) return undefined;
+  return planned.map(({ name }, index) => ({
+    name,
+    address: `${net}.1`,
+    portOffset: index * PORT_STEP,
+  }));
+}
+
+function canListen(host: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const listener = createServer().once("error", () => resolve(false));
+    listener.listen(0, host, () => listener.close(() => resolve(true)));
+  });
+}
+
+function formatAddress({ address, portOffset = 0 }: Server, port: keyof typeof PORTS): string {
+  return `${address}:${PORTS[port] + portOffset}`;
 }
 
 /**
  * Returns the first planned server address at which another agent is already running, if any. The
  * new servers would join that agent's cluster by mistake.
  */
-async function takenAddress(count: number, { net }: Options): Promise<string | undefined> {
-  for (let number = 1; number <= count; number++) {
-    const address = `${net}.${number}`;
-    if ((await tryGet({ name: `n${number}`, address, pid: -1 }, "/v1/status/leader")) !== undefined)
-      return address;
-  }
+async function takenAddress(planned: readonly Server[]): Promise<string | undefined> {
+  for (const server of planned)
+    if ((await tryGet(server, "/v1/status/leader")) !== undefined)
+      return formatAddress(server, "http");
   return undefined;
 }
 
-function startServer(number: number, count: number, { net, state }: Options): Member {
-  const name = `n${number}`;
-  const address = `${net}.${number}`;
+function startServer(server: Server, planned: readonly Server[], { state }: Options): Member {
+  const { name, address } = server;
   mkdirSync(join(state, name), { recursive: true });
   const log = openSync(join(state, `${name}.log`), "a");
   const args = [
     "agent",
-    `-config-file=${configFile(number, count, state)}`,
+    `-config-file=${configFile(server, planned.length, state)}`,
     `-data-dir=${join(state, name)}`,
     `-bind=${address}`,
     `-client=${address}`,
   ];
-  for (let other = 1; other <= count; other++)
-    if (other !== number && (net !== "127.0.0" || CONFIG_DIRECTORIES[count] === undefined))
-      args.push(`-retry-join=${net}.${other}`);
+  for (const other of planned)
+    if (other !== server) args.push(`-retry-join=${formatAddress(other, "serf_lan")}`);
   const child = spawn(join(ROOT, "bin", "kvorum"), args, {
     cwd: ROOT,
     detached: true,
     stdio: ["ignore", log, log],
   });
   child.unref();
-  return { name, address, pid: child.pid ?? -1 };
+  return { ...server, pid: child.pid ?? -1 };
 }
 
-function configFile(number: number, count: number, state: string): string {
+function configFile({ name, portOffset }: Server, count: number, state: string): string {
   const directory = CONFIG_DIRECTORIES[count];
   if (count === 1) return join(ROOT, "cluster-configs", "one.json");
-  if (directory !== undefined) return join(ROOT, "cluster-configs", directory, `n${number}.json`);
-  const path = join(state, `n${number}.json`);
+  if (directory !== undefined && portOffset === undefined)
+    return join(ROOT, "cluster-configs", directory, `${name}.json`);
+  const path = join(state, `${name}.json`);
+  const ports = Object.entries(PORTS).map(([key, port]) => [key, port + (portOffset ?? 0)]);
   writeFileSync(
     path,
     JSON.stringify({
-      node_name: `n${number}`,
+      node_name: name,
+      ports: Object.fromEntries(ports),
       server: true,
       bootstrap_expect: count,
       performance: { raft_multiplier: 1 },
@@ -205,12 +260,8 @@ async function status(options: Options): Promise<number> {
   }
   const leader = await findLeader(members);
   for (const member of members) {
-    const state = !isOurs(member)
-      ? "stopped"
-      : member.address === leader?.address
-        ? "leader"
-        : "running";
-    print(`${member.name}  http://${member.address}:8500  pid ${member.pid}  ${state}`);
+    const state = !isOurs(member) ? "stopped" : member === leader ? "leader" : "running";
+    print(`${member.name}  http://${formatAddress(member, "http")}  pid ${member.pid}  ${state}`);
   }
   return 0;
 }
@@ -218,7 +269,7 @@ async function status(options: Options): Promise<number> {
 async function findLeader(members: readonly Member[]): Promise<Member | undefined> {
   for (const member of members) {
     const address = await tryGet(member, "/v1/status/leader");
-    const found = members.find((one) => `${one.address}:${SERVER_PORT}` === address);
+    const found = members.find((one) => formatAddress(one, "server") === address);
     if (found !== undefined) return found;
   }
   return undefined;
@@ -237,7 +288,7 @@ async function servers(
 }
 
 /** Returns the JSON response, or `undefined` if the request fails. */
-async function tryGet(member: Member, path: string): Promise<JsonValue | undefined> {
+async function tryGet(member: Server, path: string): Promise<JsonValue | undefined> {
   using client = createClient(member);
   try {
     return await client.json("GET", path, { timeoutMs: 2_000 });
@@ -246,8 +297,8 @@ async function tryGet(member: Member, path: string): Promise<JsonValue | undefin
   }
 }
 
-function createClient({ address }: Member): Client {
-  return new Client({ address: `${address}:8500` });
+function createClient(server: Server): Client {
+  return new Client({ address: formatAddress(server, "http") });
 }
 
 async function until(what: string, holds: () => Promise<unknown>, member?: Member): Promise<void> {
@@ -261,13 +312,12 @@ async function until(what: string, holds: () => Promise<unknown>, member?: Membe
 }
 
 /** Checks that the process is alive and is still our server, because PIDs are reused. */
-function isOurs({ pid, address }: Member): boolean {
+function isOurs({ pid, name, address }: Member): boolean {
   try {
-    process.kill(pid, 0);
-    const path = `/proc/${pid}/cmdline`;
-    return (
-      !existsSync("/proc/self/cmdline") || readFileSync(path, "utf8").includes(`-bind=${address}`)
-    );
+    const commandLine = existsSync("/proc/self/cmdline")
+      ? readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ")
+      : execFileSync("/bin/ps", ["-ww", "-o", "args=", "-p", String(pid)], { encoding: "utf8" });
+    return commandLine.includes(`${name} -bind=${address} `);
   } catch {
     return false; // The process has exited.
   }

@@ -1,6 +1,6 @@
 // Prepares a checkout to run: installs packages that are missing or differ from the lock file, and
 // rebuilds dist if it is stale. Uses only Node built-ins, since nothing may be installed yet.
-// Concurrent runs are serialized by a lock.
+// Concurrent runs are serialized by a lock. `--no-build` only installs the packages.
 import { spawnSync } from "node:child_process";
 import {
   existsSync,
@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { exitOnWindows, getNpmCommand } from "./portability.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 /** Written by each build. The build is current if this file is newer than every source. */
@@ -23,8 +24,11 @@ const stamp = join(root, "dist", ".built");
 const lock = join(root, "dist", ".preparing");
 const POLL_INTERVAL_MS = 200;
 
+const needsBuild = !process.argv.includes("--no-build");
+
+if (needsBuild) exitOnWindows();
 checkNode();
-if (!packagesMatch() || !buildIsFresh()) {
+if (!packagesMatch() || (needsBuild && !buildIsFresh())) {
   takeLock();
   process.on("exit", () => rmSync(lock, { force: true }));
   prepare();
@@ -37,9 +41,9 @@ if (!packagesMatch() || !buildIsFresh()) {
 function prepare() {
   if (!packagesMatch()) {
     say("installing packages (npm ci), once");
-    run("npm", ["ci", "--include=dev"]);
+    run(...getNpmCommand(["ci", "--include=dev"]));
   }
-  if (!buildIsFresh()) {
+  if (needsBuild && !buildIsFresh()) {
     say("building");
     run(process.execPath, [join("scripts", "build.mjs")]);
   }

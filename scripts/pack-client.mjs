@@ -10,6 +10,7 @@ import { build } from "esbuild";
 import { writeDeclarations } from "./declarations.mjs";
 import { directImports } from "./direct-imports.mjs";
 import { noticesOf } from "./notices.mjs";
+import { getNpmCommand } from "./portability.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const readSource = (name) => readFileSync(join(root, name), "utf8");
@@ -70,7 +71,7 @@ try {
   writeFileSync(join(work, "package.json"), JSON.stringify(manifest, undefined, 2));
   mkdirSync(target, { recursive: true });
   const pack = ["pack", "--silent", "--offline", "--pack-destination", target];
-  const name = execFileSync("npm", pack, { cwd: work, encoding: "utf8" }).trim();
+  const name = execFileSync(...getNpmCommand(pack), { cwd: work, encoding: "utf8" }).trim();
   console.log(join(target, name));
 } finally {
   rmSync(work, { recursive: true, force: true });

@@ -6,6 +6,12 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { exitOnWindows } from "./portability.mjs";
+
+// An install in a checkout must succeed, because the client package needs the build tools.
+const isCheckoutInstall =
+  ["ci", "install"].includes(process.env.npm_command) && !process.env._PACOTE_NO_PREPARE_;
+exitOnWindows(isCheckoutInstall ? 0 : 1);
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const { devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));

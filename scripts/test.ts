@@ -109,8 +109,9 @@ function printSummary(): boolean {
   ];
   console.log(`\nFinished in ${((performance.now() - started) / 1000).toFixed(0)} s`);
   for (const reason of new Set(skipped.map(({ detail }) => detail))) {
-    const count = skipped.filter(({ detail }) => detail === reason).length;
-    console.log(`SKIPPED ${count}: ${reason}`);
+    const tests = skipped.filter(({ detail }) => detail === reason);
+    console.log(`SKIPPED ${tests.length}: ${reason}`);
+    for (const { name } of tests) console.log(`  ${name}`);
   }
   for (const result of results) {
     for (const { name } of select([result], "failed")) {

@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import {
   closeSync,
   existsSync,
@@ -13,7 +13,8 @@ import { join } from "node:path";
 
 const children = new Set<ChildProcess>();
 const tempDirectories = new Set<string>();
-const hasSetpriv = existsSync("/usr/bin/setpriv");
+/** BusyBox's setpriv lacks this option. */
+const hasSetpriv = spawnSync("/usr/bin/setpriv", ["--pdeathsig", "KILL", "true"]).status === 0;
 
 process.once("exit", () => {
   for (const child of children) child.kill("SIGKILL");
@@ -40,6 +41,8 @@ export function removeDirectory(directory: string): void {
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
+    if (!existsSync("/proc/self/stat"))
+      return !execFileSync("/bin/ps", ["-o", "stat=", "-p", String(pid)]).includes("Z");
     return !readFileSync(`/proc/${pid}/stat`, "utf8").includes(") Z ");
   } catch {
     return false; // no such process

@@ -11,6 +11,7 @@ import { archiveDirectory } from "../../../src/cli/consul/debug/archive.ts";
 import { DebugCapture, type DebugCaptureTarget } from "../../../src/cli/consul/debug/capture.ts";
 import { realClock } from "../../../src/lib/platform/index.ts";
 import { captureLongTimers, LONG_TIMEOUT_MS } from "../../support/long-timers.ts";
+import { cannotRun, IS_LINUX } from "../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { kvorum } from "./support.ts";
@@ -69,7 +70,8 @@ describe("debug", () => {
     ],
   ];
   for (const [argv, err] of refused) {
-    it(`rejects ${argv.join(" ")}`, async () => {
+    it(`rejects ${argv.join(" ")}`, async (t) => {
+      if (err.includes("/proc") && !IS_LINUX) return cannotRun(t, "Linux, for /proc");
       assert.deepEqual(await kvorum(["debug", ...argv], { env: env() }), { code: 1, out: "", err });
     });
   }

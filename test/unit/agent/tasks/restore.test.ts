@@ -9,7 +9,8 @@ import {
   type TaskRow,
 } from "../../../../src/model/workload/index.ts";
 import { SimRandom } from "../../../sim/engine/random.ts";
-import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
+import { IS_LINUX } from "../../../support/missing.ts";
+import { createTempDirectory, isAlive, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
 import { TestNode } from "./node.ts";
@@ -62,6 +63,7 @@ function listRunningContainers({ id }: TaskRow): readonly string[] {
 /** Checks the process or the mock engine, not the agent. */
 function isRunning(row: TaskRow): boolean {
   if (row.spec.ContainerSpec?.Image !== "process") return listRunningContainers(row).length > 0;
+  if (!IS_LINUX) return row.status.pid > 0 && isAlive(row.status.pid);
   try {
     return readFileSync(`/proc/${row.status.pid}/environ`, "utf8").includes(row.id);
   } catch {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import { describe, it } from "node:test";
+import { it } from "node:test";
 import {
   type WorkerEvent,
   type WorkerJob,
@@ -14,7 +14,13 @@ import {
 } from "../../../../src/lib/archive/index.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import { until } from "../../../support/until.ts";
-import { describeTree, runIn, Scratch, toChunks } from "../../lib/archive/support.ts";
+import {
+  describeTree,
+  describeWithGnuTools,
+  runIn,
+  Scratch,
+  toChunks,
+} from "../../lib/archive/support.ts";
 
 /** Runs a job in this process. */
 class Job {
@@ -41,7 +47,7 @@ class Job {
   }
 }
 
-describe("a volume worker", { concurrency: true }, () => {
+describeWithGnuTools("a volume worker", { concurrency: true }, () => {
   it("copies a volume to the peer that knows the key, and to no other", async () => {
     using scratch = new Scratch();
     const [source, target] = [scratch.createSample(), scratch.createTree("target")];
@@ -99,7 +105,7 @@ describe("a volume worker", { concurrency: true }, () => {
   });
 });
 
-describe("a volume's data ID", { concurrency: true }, () => {
+describeWithGnuTools("a volume's data ID", { concurrency: true }, () => {
   async function identify(tree: Tree, newId: string): Promise<string | undefined> {
     const job = new Job("a", tree, { kind: "identify", newId });
     assert.deepEqual((await job.result)?.warnings, []);

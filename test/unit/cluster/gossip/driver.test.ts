@@ -8,6 +8,7 @@ import { Keyring } from "../../../../src/cluster/gossip/keyring.ts";
 import { parseSerfSnapshot } from "../../../../src/cluster/gossip/snapshot.ts";
 import { parseUnmappedIp } from "../../../../src/lib/util/net/ip.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
+import { cannotRun, HAS_LOOPBACK_RANGE, LOOPBACK_RANGE } from "../../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { getMemberStatus, startTestMember } from "./support/pools.ts";
@@ -159,7 +160,8 @@ describe("a pool of Kvorum members", () => {
     assert.equal(gossip.stats()["members"], "1");
   });
 
-  it("logs a name conflict, and frees the name when its holder fails", async () => {
+  it("logs a name conflict, and frees the name when its holder fails", async (t) => {
+    if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
     const loop = await freeLoopback();
     await using one = await startTestMember({ name: "one", bind: `${loop}.1:8301` });
     await using two = await startTestMember({ name: "two", bind: `${loop}.2:8301` });
@@ -189,7 +191,8 @@ describe("a pool of Kvorum members", () => {
     );
   });
 
-  it("supports mixed plaintext and encrypted members during migration", async () => {
+  it("supports mixed plaintext and encrypted members during migration", async (t) => {
+    if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
     const loop = await freeLoopback();
     const key = Buffer.alloc(16, 5);
     await using plain = await startTestMember({ name: "plain", bind: `${loop}.1:8301` });

@@ -9,6 +9,7 @@ import {
   type GossipService,
 } from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
+import { cannotRun, HAS_LOOPBACK_RANGE, LOOPBACK_RANGE } from "../../../support/missing.ts";
 import { startTestMember, type TestGossipMember } from "./support/pools.ts";
 
 const KEY = randomBytes(32);
@@ -74,7 +75,8 @@ describe("two clusters of one datacenter", () => {
       );
     });
 
-  it("admit a server without a cluster ID, and accept an ID change after a snapshot restore", async () => {
+  it("admit a server without a cluster ID, and accept an ID change after a snapshot restore", async (t) => {
+    if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
     const net = await freeLoopback();
     await using a = await agent("server-a", `${net}.1`, { cluster: "a" });
     await using fresh = await agent("fresh", `${net}.2`);

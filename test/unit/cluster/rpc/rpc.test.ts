@@ -6,6 +6,7 @@ import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
+import { cannotRun, HAS_LOOPBACK_RANGE, LOOPBACK_RANGE } from "../../../support/missing.ts";
 import { until } from "../../../support/until.ts";
 import { createFakeBackend, READ, startRpc, testNodeId, WRITE } from "./helpers.ts";
 
@@ -245,7 +246,10 @@ describe("RpcTransport", () => {
     await until("the broken connection is reported", () => lost.includes(testNodeId(2)));
   });
 
-  it("reconnects to a restarted server", async () => {
+  it("reconnects to a restarted server", async (t) => {
+    // Node 22 does not run `afterEach` for a skipped test.
+    t.after(() => scope[Symbol.asyncDispose]());
+    if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
     await two[Symbol.asyncDispose]();
     // Use a dedicated address, so that no other test takes the port.
     two = await startRpc(scope, 2, `${await freeLoopback()}.1:0`);

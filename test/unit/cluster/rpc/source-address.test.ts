@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import { createRealPlatform, parseAddress } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import { cannotRun, HAS_LOOPBACK_RANGE, LOOPBACK_RANGE } from "../../../support/missing.ts";
 import { testNodeId } from "./helpers.ts";
 
 describe("the source address of an RPC connection", () => {
@@ -13,7 +14,8 @@ describe("the source address of an RPC connection", () => {
     ["[::1]:8301", "dc1", "127.0.0.1"],
     ["192.0.2.1:8301", "dc1", "127.0.0.1"],
   ] as const)
-    it(`is ${expected} for ${datacenter} if the LAN pool is bound to ${bind}`, async () => {
+    it(`is ${expected} for ${datacenter} if the LAN pool is bound to ${bind}`, async (t) => {
+      if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
       await using scope = new Scope();
       const noop = (): void => undefined;
       const platform = createRealPlatform(scope, { log: { level: "error", write: noop } });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { Readable } from "node:stream";
-import { describe, it } from "node:test";
+import { it } from "node:test";
 import { gzipSync } from "node:zlib";
 import type { Entry } from "../../../../src/lib/archive/entry.ts";
 import {
@@ -16,7 +16,7 @@ import {
 } from "../../../../src/lib/archive/index.ts";
 import { encodeHeader } from "../../../../src/lib/archive/tar-header.ts";
 import { readArchive } from "../../../../src/lib/archive/tar-reader.ts";
-import { describeTree, runIn, Scratch, toChunks } from "./support.ts";
+import { describeTree, describeWithGnuTools, runIn, Scratch, toChunks } from "./support.ts";
 
 const pack = (tree: Tree): Buffer => Buffer.concat([...new TreePacker(tree).pack()]);
 
@@ -40,7 +40,7 @@ function assertSparse({ root }: Tree): void {
   assert.ok(statSync(`${root}/sparse`).blocks * 512 < 2 ** 20);
 }
 
-describe("an archive of a tree", () => {
+describeWithGnuTools("an archive of a tree", () => {
   for (const isNative of [true, false])
     it(`keeps all files and attributes ${isNative ? "with" : "without"} koffi`, async () => {
       using scratch = new Scratch();
@@ -106,7 +106,7 @@ describe("an archive of a tree", () => {
   });
 });
 
-describe("extraction", () => {
+describeWithGnuTools("extraction", () => {
   it("reads every format of GNU tar [slow]", async () => {
     using scratch = new Scratch();
     const source = scratch.createSample();
@@ -232,7 +232,7 @@ describe("extraction", () => {
   });
 });
 
-describe("replacing a tree's contents", () => {
+describeWithGnuTools("replacing a tree's contents", () => {
   const stage = (tree: Tree, archive: Buffer): Promise<void> =>
     stageContents(tree, "1", async (staged) => void (await extract(staged, archive)));
   const OLD = "mkdir a; echo old > a/old; echo old > large";

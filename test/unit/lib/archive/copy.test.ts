@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it } from "node:test";
+import { it } from "node:test";
 import { createPathPacker, unpackPath } from "../../../../src/lib/archive/index.ts";
-import { describeTree, runIn, Scratch, toChunks } from "./support.ts";
+import { describeTree, describeWithGnuTools, runIn, Scratch, toChunks } from "./support.ts";
 
 function unpackInto(directory: string, archive: Uint8Array): Promise<unknown> {
   return unpackPath(toChunks(archive), {
@@ -13,7 +13,7 @@ function unpackInto(directory: string, archive: Uint8Array): Promise<unknown> {
   });
 }
 
-describe("copying a path", () => {
+describeWithGnuTools("copying a path", () => {
   it("keeps modes, times and links under a new name", async () => {
     using scratch = new Scratch();
     const script = "mkdir ro; echo x > ro/f; ln ro/f hard; ln -s /etc/passwd link; chmod 555 ro";

@@ -1,11 +1,18 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadFileCalls, type Tree } from "../../../../src/lib/archive/index.ts";
+import { createDescribe, IS_LINUX } from "../../../support/missing.ts";
 
 const calls = await loadFileCalls();
 const LONG_NAME = "n".repeat(120);
+
+export const describeWithGnuTools = createDescribe(
+  IS_LINUX &&
+    ["find", "tar"].every((tool) => spawnSync(tool, ["--version"]).stdout?.includes("GNU")),
+  "Linux with GNU find and tar, to compare files",
+);
 
 /** Creates every kind of file that an archive can hold. */
 const SAMPLE_SCRIPT = `

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
-import { cannotRun } from "../../../support/missing.ts";
+import { cannotRun, IS_LINUX } from "../../../support/missing.ts";
 
 const files = new LocalFileSystem();
 let directory: string;
@@ -54,6 +54,12 @@ describe("directory lock", () => {
     );
   });
 
+  it("is taken over when only its PID matches a running process", async () => {
+    await writeFile(join(directory, "lock"), `${process.ppid} 0 0\n`);
+    await using _lock = await files.lock(directory);
+    assert.equal(Number.parseInt(await readFile(join(directory, "lock"), "utf8"), 10), process.pid);
+  });
+
   it("is ignored in a copy of the locked directory", async () => {
     const copy = join(directory, "copy");
     await using _lock = await files.lock(directory);
@@ -66,7 +72,8 @@ describe("directory lock", () => {
     await assert.rejects(files.lock(directory), { code: "disk" });
   });
 
-  it("is not taken over when the live holder is in another PID namespace", async () => {
+  it("is not taken over when the live holder is in another PID namespace", async (t) => {
+    if (!IS_LINUX) return cannotRun(t, "Linux, for PID namespaces");
     const longPath = join(directory, `deep-${"x".repeat(120)}`);
     await mkdir(longPath);
     const lock = await files.lock(longPath);

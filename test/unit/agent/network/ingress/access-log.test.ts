@@ -7,10 +7,12 @@ import { listenOnPort } from "../../../../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
+import { cannotRun, HAS_LOOPBACK_RANGE, LOOPBACK_RANGE } from "../../../../support/missing.ts";
 import { until } from "../../../../support/until.ts";
 import { HTTP_PORT } from "../proxy/test-router.ts";
 
-it("logs a request with its text shortened and escaped, and without its query", async () => {
+it("logs a request with its text shortened and escaped, and without its query", async (t) => {
+  if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
   await using scope = new Scope();
   const host = `${await freeLoopback()}.1`;
   const lines: string[] = [];

@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
-import { after, before, describe, it } from "node:test";
+import { after, before, it } from "node:test";
 import { connect, type SecureVersion } from "node:tls";
 import { createSelfSigned } from "../../../../../src/lib/pki/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
+import { describeWithLoopbackRange } from "../../../../support/missing.ts";
 import { HTTP_PORT, HTTPS_PORT, TestRouter } from "../proxy/test-router.ts";
 
 const SELF_SIGNED = "Kvorum default certificate";
@@ -14,7 +15,7 @@ const routes = ["ec.test", "rsa.test", "bare.test"].map(
   (host) => ({ host, path: "/", match: "prefix" }) as const,
 );
 
-describe("certificates of the ingress proxy", () => {
+describeWithLoopbackRange("certificates of the ingress proxy", () => {
   const scope = new Scope();
   let host: string;
   let node: TestRouter;

@@ -4,13 +4,14 @@ import { createServer, type RequestListener } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { buffer } from "node:stream/consumers";
-import { afterEach, beforeEach, describe, it } from "node:test";
+import { afterEach, beforeEach, it } from "node:test";
 import {
   MAX_HEADER_BYTES,
   MAX_WAITING_CLIENT_REQUESTS,
 } from "../../../../../src/agent/network/ingress/limits.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
+import { describeWithLoopbackRange } from "../../../../support/missing.ts";
 import { until } from "../../../../support/until.ts";
 import { buildEndpoint, buildTask, HTTP_PORT, TestRouter } from "../proxy/test-router.ts";
 
@@ -22,7 +23,7 @@ function buildRequest(line: string, headers = ""): string {
   return `${line}\r\nHost: shop.test\r\n${headers}\r\n`;
 }
 
-describe("the ingress proxy on the wire", () => {
+describeWithLoopbackRange("the ingress proxy on the wire", () => {
   let scope: Scope;
   let host: string;
   let node: TestRouter;

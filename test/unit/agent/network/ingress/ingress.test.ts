@@ -7,7 +7,7 @@ import { request as requestTls } from "node:https";
 import { type AddressInfo, connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { afterEach, beforeEach, describe, it } from "node:test";
+import { afterEach, beforeEach, it } from "node:test";
 import type { TLSSocket } from "node:tls";
 import { WebSocket, WebSocketServer } from "ws";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
@@ -16,6 +16,7 @@ import type {
   TaskRoutingInfo,
 } from "../../../../../src/model/workload/index.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
+import { describeWithLoopbackRange } from "../../../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../../../support/processes.ts";
 import { reuseRsaKeys } from "../../../../support/rsa-keys.ts";
 import { CLIENT_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../../support/tls.ts";
@@ -32,7 +33,7 @@ const ROUTES: IngressProxyConfig["routes"] = [
   { host: "shop.test", path: "/app", match: "prefix", backend: { id: "web", port: 80 } },
 ];
 
-describe("the ingress proxy", () => {
+describeWithLoopbackRange("the ingress proxy", () => {
   reuseRsaKeys();
   let scope: Scope;
   let host: string;

@@ -5,7 +5,7 @@ import * as http2 from "node:http2";
 import { createServer as createTlsServer } from "node:https";
 import { type AddressInfo, connect, type Server } from "node:net";
 import { buffer, text } from "node:stream/consumers";
-import { afterEach, beforeEach, describe, it } from "node:test";
+import { afterEach, beforeEach, it } from "node:test";
 import { HttpIngressProxy } from "../../../../../src/agent/network/ingress/index.ts";
 import { BODY_IDLE_TIMEOUT_MS } from "../../../../../src/agent/network/ingress/limits.ts";
 import { listenOnPort } from "../../../../../src/agent/network/proxy/index.ts";
@@ -13,6 +13,7 @@ import { createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { type RouteOptions, readPasswordFile } from "../../../../../src/model/workload/index.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
+import { describeWithLoopbackRange } from "../../../../support/missing.ts";
 import { reuseRsaKeys } from "../../../../support/rsa-keys.ts";
 import { TickingClock } from "../../../../support/ticking-clock.ts";
 import { SERVER_CERT, SERVER_KEY } from "../../../../support/tls.ts";
@@ -130,7 +131,7 @@ function useProxyHost(): void {
   afterEach(() => scope[Symbol.asyncDispose]());
 }
 
-describe("the restrictions of a route", () => {
+describeWithLoopbackRange("the restrictions of a route", () => {
   useProxyHost();
 
   it("admits only correct passwords, in every hash format, and hides them from the task [slow]", async () => {
@@ -235,7 +236,7 @@ describe("the restrictions of a route", () => {
   });
 });
 
-describe("the ingress proxy with HTTP/1.1", () => {
+describeWithLoopbackRange("the ingress proxy with HTTP/1.1", () => {
   useProxyHost();
   const expecting = (path: string) =>
     `POST ${path} HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n`;
@@ -304,7 +305,7 @@ describe("the ingress proxy with HTTP/1.1", () => {
   });
 });
 
-describe("the ingress proxy with HTTP/2", () => {
+describeWithLoopbackRange("the ingress proxy with HTTP/2", () => {
   useProxyHost();
 
   it("serves HTTP/2 clients from an HTTP/1.1 task, with and without TLS", async () => {

@@ -9,6 +9,7 @@ import { isClientAllowed } from "../../../../../src/agent/network/proxy/route.ts
 import { parseCidrs } from "../../../../../src/lib/util/net/subnet.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
+import { cannotRun, HAS_LOOPBACK_RANGE, LOOPBACK_RANGE } from "../../../../support/missing.ts";
 import { until } from "../../../../support/until.ts";
 import { TestDns } from "../../../api/dns/support.ts";
 import { PublishedService } from "./published-service.ts";
@@ -64,7 +65,8 @@ describe("endpoints on a node", () => {
     await assert.rejects(resolver.resolve4("example.com"), { code: "EREFUSED" });
   });
 
-  it("route a client to one task with session affinity, and only to local tasks when local-only is set", async () => {
+  it("route a client to one task with session affinity, and only to local tasks when local-only is set", async (t) => {
+    if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
     await using service = await PublishedService.create();
     const tasks = await Promise.all(
       ["a", "b"].map((id) => service.task(id, (socket) => socket.end(id))),
@@ -85,7 +87,8 @@ describe("endpoints on a node", () => {
 });
 
 describe("a port with source ranges", () => {
-  it("serves only TCP clients in its current ranges", async () => {
+  it("serves only TCP clients in its current ranges", async (t) => {
+    if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
     await using service = await PublishedService.create();
     const tasks = [await service.task("a", (socket) => socket.end("a"))];
     const [first, second] = [service.host, service.host.replace(/1$/, "2")];
@@ -103,7 +106,8 @@ describe("a port with source ranges", () => {
     }
   });
 
-  it("forwards only the datagrams of clients in its ranges", async () => {
+  it("forwards only the datagrams of clients in its ranges", async (t) => {
+    if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
     await using scope = new Scope();
     const prefix = await freeLoopback();
     const bind = async (host: number) => {
@@ -136,7 +140,8 @@ describe("a port with source ranges", () => {
   });
 });
 
-it("an endpoint does not get a port of the agent, even while it is free", async () => {
+it("an endpoint does not get a port of the agent, even while it is free", async (t) => {
+  if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
   await using scope = new Scope();
   const node = new TestRouter(scope, `${await freeLoopback()}.1`, { agentPorts: [8500] });
   await node.set([buildEndpoint("thief", [], { published: [8500, 8501] })]);
@@ -145,7 +150,8 @@ it("an endpoint does not get a port of the agent, even while it is free", async 
   assert(!node.log.some((line) => /Opened.*8500/.test(line)));
 });
 
-it("an endpoint listens on the node's address if its port is taken on the usual one", async () => {
+it("an endpoint listens on the node's address if its port is taken on the usual one", async (t) => {
+  if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
   await using scope = new Scope();
   const prefix = await freeLoopback();
   const stub = createServer().listen(5353, `${prefix}.1`);
@@ -159,7 +165,8 @@ it("an endpoint listens on the node's address if its port is taken on the usual 
   client.destroy();
 });
 
-it("a service gets the port of an optional listener, but no other port of the agent", async () => {
+it("a service gets the port of an optional listener, but no other port of the agent", async (t) => {
+  if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
   await using scope = new Scope();
   const reserved = { agentPorts: [8500], optionalAgentPorts: [6443] };
   const node = new TestRouter(scope, `${await freeLoopback()}.1`, reserved);
@@ -169,7 +176,8 @@ it("a service gets the port of an optional listener, but no other port of the ag
   await node.waitForLog("Opened a published port: port=6443/tcp");
 });
 
-it("a published port with a host address listens only on that address", async () => {
+it("a published port with a host address listens only on that address", async (t) => {
+  if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
   const prefix = await freeLoopback();
   const port = { PublishedPort: 8080, TargetPort: 80, HostIp: `${prefix}.2` };
   await using service = await PublishedService.create({ host: `${prefix}.1`, published: port });

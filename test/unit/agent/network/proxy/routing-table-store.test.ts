@@ -3,15 +3,16 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
-import { describe, it } from "node:test";
+import { it } from "node:test";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
+import { describeWithLoopbackRange } from "../../../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../../../support/processes.ts";
 import { until } from "../../../../support/until.ts";
 import { PublishedService, Task } from "./published-service.ts";
 import { buildEndpoint, HTTP_PORT, TestRouter } from "./test-router.ts";
 
-describe("RoutingTableStore", { timeout: 60_000 }, () => {
+describeWithLoopbackRange("RoutingTableStore", { timeout: 60_000 }, () => {
   it("serves ports from the saved table when no server is reachable, unless the file is corrupt or from a newer version", async () => {
     const directory = createTempDirectory("traffic");
     const file = join(directory, "traffic");

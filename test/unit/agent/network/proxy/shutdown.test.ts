@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { cannotRun, HAS_LOOPBACK_RANGE, LOOPBACK_RANGE } from "../../../../support/missing.ts";
 import { until } from "../../../../support/until.ts";
 import { PublishedService } from "./published-service.ts";
 
-it("does not reopen a published port when a change arrives during shutdown", async () => {
+it("does not reopen a published port when a change arrives during shutdown", async (t) => {
+  if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
   await using node = await PublishedService.create();
   const task = await node.task("a", (socket) => socket.end("a"));
   await node.setTasksAndWait([task]);
@@ -16,7 +18,8 @@ it("does not reopen a published port when a change arrives during shutdown", asy
   await assert.rejects(node.roundTrip("x"), { code: "ECONNREFUSED" });
 });
 
-it("closes published ports when the node is removed, then requests the full routing table", async () => {
+it("closes published ports when the node is removed, then requests the full routing table", async (t) => {
+  if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
   await using node = await PublishedService.create();
   const task = await node.task("a", (socket) => socket.end("a"));
   await node.setTasksAndWait([task]);

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
-import { describe, it } from "node:test";
+import { it } from "node:test";
+import { cannotRun, describeWithLoopbackRange, IS_LINUX } from "../../../../support/missing.ts";
 import { until } from "../../../../support/until.ts";
 import { PublishedService } from "./published-service.ts";
 
@@ -21,7 +22,7 @@ function hex(port: number): string {
   return port.toString(16).toUpperCase().padStart(4, "0");
 }
 
-describe("a published TCP port", { timeout: 120_000 }, () => {
+describeWithLoopbackRange("a published TCP port", { timeout: 120_000 }, () => {
   it("balances connections in round-robin order, including half-closed ones", async () => {
     await using web = await PublishedService.create();
     web.setTasks([
@@ -105,7 +106,8 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     await assert.rejects(once(client, "end"), { code: "ECONNRESET" });
   });
 
-  it("enables TCP keepalive on both connections", async () => {
+  it("enables TCP keepalive on both connections", async (t) => {
+    if (!IS_LINUX) return cannotRun(t, "Linux, for /proc");
     await using web = await PublishedService.create();
     const task = await web.task("a", (socket) => socket.on("data", () => socket.write("!")));
     web.setTasks([task]);

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { describe, it } from "node:test";
+import { it } from "node:test";
+import { describeWithLoopbackRange } from "../../../../support/missing.ts";
 import { PublishedService, type Task } from "./published-service.ts";
 
-describe("a published UDP port", { timeout: 60_000 }, () => {
+describeWithLoopbackRange("a published UDP port", { timeout: 60_000 }, () => {
   it("pins each client to one task, balances clients across tasks and returns large responses intact", async () => {
     await using dns = await PublishedService.create({
       published: { PublishedPort: 5300, TargetPort: 53, Protocol: "udp" },

@@ -9,6 +9,7 @@ import {
   connectToHost,
 } from "../../../../../src/lib/platform/dial/connect.ts";
 import { listenOnFreePort } from "../../../../support/listening.ts";
+import { cannotRun, HAS_LOOPBACK_RANGE, LOOPBACK_RANGE } from "../../../../support/missing.ts";
 import { until } from "../../../../support/until.ts";
 
 const attempt = (timeoutMs: number) => ({
@@ -27,7 +28,8 @@ function countListenOverflows(): number {
 }
 
 describe("connecting", () => {
-  it("connects to any reachable address of either family, and reports the first error if all fail", async () => {
+  it("connects to any reachable address of either family, and reports the first error if all fail", async (t) => {
+    if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
     const port = Number(
       (await listenOnFreePort(net.createServer((socket) => socket.end()))).split(":")[1],
     );

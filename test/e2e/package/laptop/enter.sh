@@ -6,8 +6,9 @@
 #
 # DIRECTORY becomes /home. It has Node in node/, npm in npm/, and the checkout in "Jo Doe/kvorum".
 set -euo pipefail
-[ $$ = 1 ] || exec unshare --net --mount --pid --fork --mount-proc --kill-child "$0" "$@"
+[ $$ = 1 ] || exec unshare --net --uts --mount --pid --fork --mount-proc --kill-child "$0" "$@"
 
+hostname node-1
 ip link set lo up
 ip address del 127.0.0.1/8 dev lo
 ip address add 127.0.0.1/32 dev lo

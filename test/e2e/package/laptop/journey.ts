@@ -53,8 +53,6 @@ it("npm run cluster starts three servers on one address, and stops only them", a
   assert.match(run("npm run cluster -- up 3"), /n3 {2}http:\/\/127.0.0.1:8520/);
   await retry("bin/kvorum kv put -http-addr=127.0.0.1:8520 greeting hello");
   assert.equal(await retry("bin/kvorum kv get greeting"), "hello\n");
-  run(CREATE_SERVICE);
-  await removeService();
 
   const path = "data/cluster/cluster.json";
   const [first, ...others] = JSON.parse(readFileSync(path, "utf8"));
@@ -73,8 +71,9 @@ it("an agent adopts its task, but not another process that has the task's PID", 
   const startedAt = Date.now();
   await until("the next second has begun", () => Date.now() > startedAt + 1_100);
   const data = createTempDirectory("data");
+  const flags = ["-config-file=cluster-configs/one.json", "-enable-process-tasks"];
   const startAgent = (): RunningProgram =>
-    start("bin/kvorum", "agent", "-config-file=cluster-configs/one.json", `-data-dir=${data}`);
+    start("bin/kvorum", "agent", ...flags, `-data-dir=${data}`);
   let agent = startAgent();
   t.after(() => agent.kill());
   await retry("bin/kvorum kv put ready");

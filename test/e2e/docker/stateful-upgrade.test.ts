@@ -373,18 +373,13 @@ describe("a project with bound volumes and paused rollouts", () => {
     const before = await Promise.all(hosts.map(inspect));
     const database = await listContainers(hosts, "shop_db");
     for (const host of hosts) await upgrade(host);
-    // Key access needs the current log version. The task also shows that the planner has run.
+    // Key access needs the current log version.
+    const keys = ["--name=keys", "--replicas=0", "--network=host", "--label=kvorum.keys.read=a/"];
     await untilSucceeds("the log version is raised", () =>
-      first.docker(
-        ...create,
-        "--name=probe",
-        "--label=kvorum.keys.read=probe/",
-        "busybox:1",
-        "sh",
-        "-c",
-        WEB,
-      ),
+      first.docker(...create, ...keys, "busybox:1"),
     );
+    // New tasks show that the planner and the nodes have reconciled since then.
+    await first.docker(...create, "--name=probe", "busybox:1", "sh", "-c", WEB);
     await until("the probe runs", async () => (await listContainers(hosts, "probe")).length === 3);
     assert.deepEqual(await Promise.all(hosts.map(inspect)), before);
     assert.equal(await readStates(), "paused\npaused\n");

@@ -26,8 +26,12 @@ const PREPARED = getTaskStateRank("ready");
  */
 export function planTaskHandover(draft: ServiceDraft): void {
   for (const [, slot] of draft.openSlots()) {
+    if (slot.length === 1) {
+      handOver(draft, slot);
+      continue;
+    }
     for (const run of splitByJobRun(slot)) {
-      const [later = [], earlier = []] = run.length > 1 ? chooseRoles(draft, run).replicas : [run];
+      const [later = [], earlier = []] = chooseRoles(draft, run).replicas;
       handOver(draft, draft.view.update.isPaused ? later : [...later, ...earlier]);
       if (earlier.length > 0) handOver(draft, listWanted(draft, earlier));
     }

@@ -10,6 +10,7 @@ import {
 import type { ServiceDraft } from "./draft.ts";
 import { getSlotKey } from "./service-tasks.ts";
 import { chooseRoles } from "./slots.ts";
+import { shouldTaskRun } from "./states.ts";
 import { chooseRevision } from "./updates/revision-sizes.ts";
 
 interface NewTask {
@@ -34,10 +35,8 @@ interface NewTask {
  */
 export function addTask(draft: ServiceDraft, request: NewTask): TaskRow {
   const { slot, nodeId = "", replaces, isUpdated, by } = request;
-  const roles = chooseRoles(
-    draft,
-    draft.view.isJob ? [] : draft.slot(getSlotKey({ slot, nodeId })),
-  );
+  const tasks = draft.view.isJob ? [] : draft.slot(getSlotKey({ slot, nodeId }));
+  const roles = chooseRoles(draft, tasks);
   const replaced = replaces ?? roles.vacancies[0];
   const retained = isUpdated ? undefined : chooseRevision(draft, request, replaced);
   const task = buildTask(draft, request, retained);
@@ -46,8 +45,8 @@ export function addTask(draft: ServiceDraft, request: NewTask): TaskRow {
     if (vacancy.id === replaced?.id && draft.isCurrent(vacancy)) draft.releaseSlot(vacancy);
     else draft.scheduleReplan(draft.context.now);
   }
-  const staying = roles.replicas.flat().filter((other) => draft.getFitness(other).kind === "good");
-  const kept = staying.find((other) => other === roles.incumbent) ?? staying[0];
+  const staying = tasks.filter((other) => shouldTaskRun(other) && draft.getFitness(other).kind === "good");
+  const kept = staying.find((other) => other === roles.incumbent) ?? staying.find((other) => other === roles.successor) ?? staying[0];
   for (const other of staying.filter((each) => each !== kept))
     draft.stop(other, { by, message: explain("replaced-by", { task: task.id }), yieldsSlot: true });
   draft.put(task);

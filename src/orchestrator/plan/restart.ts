@@ -33,6 +33,8 @@ import { hasLocalData } from "./volumes/volumes.ts";
 export function planRestarts(draft: ServiceDraft, replacesEnded = true): void {
   for (const [key, slot] of draft.openSlots()) {
     if (slot.length > 1) resolveVacancies(draft, key);
+    else if (slot.every((task) => !isTaskTerminal(task) && draft.getFitness(task).kind === "good"))
+      continue;
     for (const chain of splitByReplica(draft, draft.slot(key))) {
       const [newest, ...older] = listWanted(draft, chain);
       if (newest === undefined || chain.some(isCompletedJobTask)) continue;

@@ -23,18 +23,23 @@ interface SlotRoles {
   readonly vacancies: SlotTaskList;
 }
 
+const NO_ROLES: SlotRoles = {
+  incumbent: undefined,
+  successor: undefined,
+  replicas: [],
+  vacancies: [],
+};
+
 /** Chooses the incumbent and the successor among the tasks of a slot, or of one job run in it. */
 export function chooseRoles(draft: ServiceDraft, slot: SlotTaskList): SlotRoles {
+  if (slot.length === 0) return NO_ROLES;
   const wanted = slot.filter(shouldTaskRun);
   const replicas = splitByRevision(draft, wanted);
   const incumbent =
     wanted.find((task) => checkAvailable(draft, task)) ??
     wanted.find(hasBeenReady) ??
     wanted.find((task) => isRecovering(draft, task));
-  const vacancies = slot
-    .filter((task) => task.desiredState === "shutdown" && task.jobIteration === undefined)
-    .filter((task) => task.holdsSlot ?? holdsSlotWithoutRecord(task, slot))
-    .sort((a, b) => compareRevisions(draft, a, b));
+  const vacancies = wanted.length === slot.length ? [] : listVacancies(draft, slot);
   return { incumbent, successor: replicas[0]?.[0], replicas, vacancies };
 }
 
@@ -43,6 +48,15 @@ export function compareRevisions(draft: ServiceDraft, a: TaskRow, b: TaskRow): n
   const [isFirstCurrent, isSecondCurrent] = [draft.isCurrent(a), draft.isCurrent(b)];
   if (isFirstCurrent || isSecondCurrent) return Number(isFirstCurrent) - Number(isSecondCurrent);
   return a.specIndex - b.specIndex;
+}
+
+function listVacancies(draft: ServiceDraft, slot: SlotTaskList): SlotTaskList {
+  if (draft.view.isJob) return [];
+  const vacancies = slot.filter(
+    (task) =>
+      task.desiredState === "shutdown" && (task.holdsSlot ?? holdsSlotWithoutRecord(task, slot)),
+  );
+  return vacancies.length < 2 ? vacancies : vacancies.sort((a, b) => compareRevisions(draft, a, b));
 }
 
 function splitByRevision(draft: ServiceDraft, wanted: SlotTaskList): readonly SlotTaskList[] {

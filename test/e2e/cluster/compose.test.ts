@@ -53,6 +53,29 @@ describe("kvorum compose", { timeout: 300_000 }, () => {
     depends_on: { migrate: { condition: "service_completed_successfully" } },
   };
 
+  it("fails a deployment that is superseded, and rolls back to the last one that it confirmed", async () => {
+    const release = (version: number, more: object = {}) =>
+      define("race", { services: { app: shell(`exec sleep 100${version}`, more) } });
+    const readSpec = () => succeed(run("service", "inspect", "-f", "{{json .Spec}}", "race_app"));
+    for (const version of [1, 2]) await succeed(release(version)("up", "--wait"));
+    const unplaceable = { deploy: { placement: { constraints: ["node.id==none"] } } };
+    const third = release(3, unplaceable)("up", "--wait");
+    await until("version 3 is stored", async () => (await readSpec()).includes("sleep 1003"));
+    const fourth = run("service", "update", "--env-add", "FOURTH=1", "race_app");
+    await until("version 4 is stored", async () => (await readSpec()).includes("FOURTH"));
+    const compose = release(5);
+    await succeed(compose("up", "--wait"));
+    for (const { code, err } of await Promise.all([third, fourth])) {
+      assert.match(err, /superseded/);
+      assert.equal(code, 1);
+    }
+    const { code, err } = await run("service", "rollback", "race_app");
+    assert.equal(code, 0, err);
+    assert.match(err, /the previous version never became healthy/);
+    assert.match(await readSpec(), /sleep 1002/);
+    await succeed(compose("down"));
+  });
+
   it("runs a job once per change, before starting the service that depends on the job", async () => {
     const release = (version: number) =>
       define("order", {

@@ -13,7 +13,7 @@ import {
 } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { HEALTH_RECORD_DELAY_MS } from "../limits.ts";
-import { isRunning, isTaskLive } from "../states.ts";
+import { hasTaskBegunStarting, isRunning, isTaskLive } from "../states.ts";
 import { classifySpecChange, haveSamePlacement, haveSameWorkload } from "./spec-changes.ts";
 
 interface HealthEvidence {
@@ -35,7 +35,9 @@ export function awaitsHealth({ service, context }: ServiceDraft): boolean {
 export function planRevisionHealth(draft: ServiceDraft): void {
   if (!awaitsHealth(draft)) return;
   const { now } = draft.context;
-  const tasks = draft.slots().flatMap(([, slot]) => slot);
+  const slots = draft.slots();
+  if (!slots.some(([, slot]) => slot.some(hasTaskBegunStarting))) return;
+  const tasks = slots.flatMap(([, slot]) => slot);
   const recorded = recordHealth(draft.service, tasks, (task) => draft.isCurrent(task), now);
   if (recorded !== draft.service) draft.changeService(recorded);
   if (getRevisionHealth(recorded)?.state === "healthy") return;

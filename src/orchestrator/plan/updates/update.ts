@@ -36,6 +36,8 @@ export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
   if (isUpdatePaused(service)) return dropUnfinished(draft);
   const isInProgress = isUpdating(service);
   const slots = !isInProgress && draft.areSettledCurrent ? draft.openSlots() : draft.slots();
+  if (!isInProgress && slots.every(([, slot]) => slot.every((task) => draft.isCurrent(task))))
+    return;
   const progress = computeUpdateProgress(
     draft,
     {

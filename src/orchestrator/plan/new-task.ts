@@ -45,8 +45,13 @@ export function addTask(draft: ServiceDraft, request: NewTask): TaskRow {
     if (vacancy.id === replaced?.id && draft.isCurrent(vacancy)) draft.releaseSlot(vacancy);
     else draft.scheduleReplan(draft.context.now);
   }
-  const staying = tasks.filter((other) => shouldTaskRun(other) && draft.getFitness(other).kind === "good");
-  const kept = staying.find((other) => other === roles.incumbent) ?? staying.find((other) => other === roles.successor) ?? staying[0];
+  const staying = tasks.filter(
+    (other) => shouldTaskRun(other) && draft.getFitness(other).kind === "good",
+  );
+  const kept =
+    staying.find((other) => other === roles.incumbent) ??
+    staying.find((other) => other === roles.successor) ??
+    staying[0];
   for (const other of staying.filter((each) => each !== kept))
     draft.stop(other, { by, message: explain("replaced-by", { task: task.id }), yieldsSlot: true });
   draft.put(task);

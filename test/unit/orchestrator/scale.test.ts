@@ -6,7 +6,6 @@ import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import type { WorkloadChange, WorkloadTable } from "../../../src/model/workload/index.ts";
 import { MAX_ENTRY_CHANGES } from "../../../src/orchestrator/limits.ts";
 import { Planner } from "../../../src/orchestrator/plan/index.ts";
-import { HEALTH_RECORD_DELAY_MS } from "../../../src/orchestrator/plan/limits.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 import { buildTaskSpec, MeteredSwarm } from "./support/metered-swarm.ts";
 
@@ -122,8 +121,6 @@ describe("the orchestrator with many applications [slow]", () => {
 
   for (const [name, change] of Object.entries(LOCAL_CHANGES))
     it(`reads no more rows than with few applications after a change to ${name}`, async () => {
-      // The records of earlier starts must not count toward this change.
-      for (const { swarm } of [few, many]) await swarm.run(HEALTH_RECORD_DELAY_MS);
       const expected = await few.measure(() => change(few));
       const actual = await many.measure(() => change(many));
       assert(actual <= 1.5 * expected + 5, `${actual} rows instead of ${expected}`);

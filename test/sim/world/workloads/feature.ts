@@ -119,6 +119,8 @@ class FrontEndsRun implements FeatureRun {
     // Broken releases are still deployed, so this also covers rollouts that have stalled.
     await this.#waitForViews();
     await this.#converge();
+    await Promise.all(this.#owners.map((owner) => owner.deployAndRollBack()));
+    await this.#converge();
     if (this.#cluster.world.plan.quotaBytes !== undefined) {
       await this.#disruptFullStore();
       await this.#converge();

@@ -51,6 +51,18 @@ export class WorkloadOwner {
     });
   }
 
+  /** Deploys two releases and rolls back, because faults seldom leave a release time to serve. */
+  async deployAndRollBack(): Promise<void> {
+    const { random, world } = this.#cluster;
+    const rollBack = this.workload.operations["roll back"];
+    if (rollBack === undefined) return;
+    for (let count = 0; count < 2; count++) {
+      await this.deploy(random.chance(0.5));
+      await world.scheduler.sleep(random.between(500, 3_000));
+    }
+    await this.#cluster.call(`roll back ${this.workload.name}`, rollBack);
+  }
+
   /** Replaces a release that cannot converge without its user. Leaves any other alone. */
   async repair(): Promise<void> {
     const { workload } = this;

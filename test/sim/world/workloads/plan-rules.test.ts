@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { TaskRow, WorkloadChange } from "../../../../src/model/workload/index.ts";
 import { FakeSwarm } from "../../../unit/orchestrator/support/fake-swarm.ts";
-import { replicas, template } from "../../../unit/orchestrator/support/workloads.ts";
+import { createSwarm, replicas, template } from "../../../unit/orchestrator/support/workloads.ts";
 import { PlanRules } from "./plan-rules.ts";
+import { RollbackRule } from "./rollback-rule.ts";
 import { StoreHistory } from "./store-history.ts";
 
 /** Returns the tasks to write in place of one that the planner has just placed. */
@@ -44,6 +45,30 @@ async function listViolations(bug: Bug): Promise<string> {
   await swarm.run(500);
   return violations.join("\n");
 }
+
+describe("the invariant of rollback targets", () => {
+  for (const [title, version, expected] of [
+    ["accepts the last release that served", 2, /^$/],
+    ["detects a skipped release", 1, /to app:1, although app:2 served/],
+    ["detects a release that never worked", 3, /to broken, although app:2 served/],
+  ] as const)
+    it(title, async () => {
+      await using swarm = createSwarm(1);
+      const violations: string[] = [];
+      const history: StoreHistory = new StoreHistory((step) =>
+        violations.push(...rule.check(step)),
+      );
+      const rule = new RollbackRule(history);
+      history.observe(swarm.store);
+      swarm.addService("web", { TaskTemplate: template() });
+      for (const image of ["app:2", "broken", "app:4"]) {
+        await swarm.run(2_000);
+        swarm.setImage("web", image);
+      }
+      swarm.rollBack("web", version);
+      assert.match(violations.join(), expected);
+    });
+});
 
 describe("the planner's invariants", () => {
   it("accept a correct plan", async () => {

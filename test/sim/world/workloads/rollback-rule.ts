@@ -42,7 +42,7 @@ export class RollbackRule {
       if (row.job !== undefined || (old && getImage(old.spec.TaskTemplate) === image)) continue;
       const releases = this.#releases.get(row.id) ?? [];
       if (row.updateStatus?.state === "rollback_started") {
-        this.#releases.delete(row.id);
+        this.#releases.set(row.id, [{ image }]);
         yield* checkTarget(row, releases.slice(0, -1));
         continue;
       }

@@ -15,6 +15,8 @@ const MAX_WAIT_MS = 400_000;
 
 /** The world as the users of workloads and their invariants see it. */
 export class Cluster {
+  /** The errors that nodes reported for tasks which have since been deleted, by service ID. */
+  readonly prunedErrors = new Map<string, readonly string[]>();
   readonly world: World;
   readonly random: SimRandom;
   readonly #history: StoreHistory;

@@ -150,6 +150,11 @@ class FrontEndsRun implements FeatureRun {
     const cluster = this.#cluster;
     const { quotaBytes } = cluster.world.plan;
     this.#slotRule.observe(step);
+    for (const { before: task, after } of diffTrees(step.before.tasks, step.after.tasks)) {
+      if (after !== undefined || !task?.status.error || task.status.state === "pending") continue;
+      const earlier = cluster.prunedErrors.get(task.serviceId) ?? [];
+      cluster.prunedErrors.set(task.serviceId, [...earlier, task.status.error]);
+    }
     cluster.require("planning", getFirst(this.#planRules.check(step)));
     cluster.require("rollback targets", getFirst(this.#rollbackRule.check(step)));
     cluster.require("prepare, then stop", getFirst(checkPreparedStops(step, this.#history)));

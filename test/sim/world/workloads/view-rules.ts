@@ -76,7 +76,9 @@ export async function findConditionMismatch(cluster: Cluster): Promise<string | 
       cluster.view.index === view.index &&
       cluster.world.leader() === leader &&
       deepEqual(later.conditions, summary.conditions);
-    const mismatch = isUnchanged ? getFirst(checkServiceViews(view, summary, views)) : undefined;
+    const mismatch = isUnchanged
+      ? getFirst(checkServiceViews(view, summary, views, cluster.prunedErrors.get(service.id)))
+      : undefined;
     return (
       mismatch ??
       getFirst(checkProblems(view, summary, now)) ??
@@ -100,6 +102,7 @@ function* checkServiceViews(
   view: WorkloadStateView,
   { conditions }: DetailedSummary,
   { listed, details, why }: ServiceViews,
+  prunedErrors: readonly string[] = [],
 ): Violations {
   countViews();
   const { ID, Name, RunningTasks } = details;
@@ -120,10 +123,12 @@ function* checkServiceViews(
   const explanations = [why, ...why.tasks].flatMap(({ explanation }) => explanation ?? []);
   const fixes = why.tasks.flatMap((task) => task.fixes ?? []);
   yield* checkReasonCodes(view, ID);
-  // The errors of engines and programs are quoted as they are.
-  const reports = JSON.stringify(
+  // The errors of engines and programs are quoted as they are. A task's reason quotes the error of
+  // its predecessor, which may have been pruned since.
+  const reports = JSON.stringify([
     view.tasksOfService(ID).flatMap(({ status }) => (status.state === "pending" ? [] : status)),
-  );
+    prunedErrors,
+  ]);
   for (const text of [...explanations, ...fixes].flatMap(listUntranslated))
     if (!reports.includes(JSON.stringify(text).slice(1, -1)))
       yield `why ${Name} cannot be translated: ${text}`;

@@ -149,8 +149,7 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
   const Since = context.leadership.leaderlessSince;
   const causes = listServers(context, evidence).flatMap(({ id, name, label }) => {
     // Without a leader, no token may work. Only the name of a server needs one.
-    const error = context.rpc.getDialError(id);
-    if (label !== name && error?.includes(name)) return [];
+    const error = context.rpc.getDialError(id)?.replaceAll(name, () => label);
     return error === undefined ? [] : quote(`${label}: ${error}`);
   });
   const command = "kvorum operator raft recover -data-dir=DIRECTORY";

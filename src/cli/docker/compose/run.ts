@@ -90,12 +90,12 @@ export const composeRunCommand: DockerCommand = {
     const deployment = toDeploymentCall(call, [key]);
     const project = await loadProjectFromFlags(deployment);
     const overridden = await loadProjectWithOverrides(call, project, args);
+    // An agent or leader without this route would create the job, and then fail to attach to it.
+    if (!flags.bool("detach")) await callWorkloadApi(call.api, "cluster");
     if (!flags.bool("detach") && isProcessImage(project.document.services?.[key]?.image ?? ""))
       throw new BadRequestError(
         'run cannot attach to a task with the image "process". Add --detach, or use compose exec -T',
       );
-    // An agent or leader without this route would create the job, and then fail to attach to it.
-    if (!flags.bool("detach")) await callWorkloadApi(call.api, "cluster");
     const code = flags.bool("no-deps") ? 0 : await startDependencies(call, project, key);
     if (code !== 0) return code;
     const request = await createJob(call, overridden, key);

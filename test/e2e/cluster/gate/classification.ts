@@ -33,7 +33,7 @@ const ROUTES = {
     PUT /v1/agent/maintenance; GET /v1/agent/health/service/id/*id;
     GET /v1/agent/health/service/name/*name; PUT /v1/event/fire/*name; GET /v1/event/list;
     GET /v1/agent/journal; GET /v1/watch; GET /v1/coordinate/datacenters;
-    GET /v1/changes/access; GET /v1/agent/watchers;
+    GET /v1/changes/access;
     GET /v1/changes/kv/*prefix; GET /v1/changes/service/*service;
     GET /v1/coordinate/nodes; GET /v1/coordinate/node/*node; PUT /v1/coordinate/update;
     GET /v1/acl/token/self; POST /v1/acl/login; POST /v1/acl/logout; GET /v1/acl/replication;
@@ -70,7 +70,7 @@ const ROUTES = {
     PUT /v1/operator/kvorum/transfer-leader; GET /v1/operator/kvorum/trace;
     PUT /v1/operator/kvorum/verify;
     PUT /v1/operator/autopilot/configuration; GET,POST,PUT,DELETE /v1/operator/keyring;
-    GET,PUT /v1/snapshot; GET /v1/agent/monitor; PUT /v1/agent/reload;
+    GET,PUT /v1/snapshot; GET /v1/agent/monitor; GET /v1/agent/watchers; PUT /v1/agent/reload;
     PUT /v1/agent/join/*address; PUT /v1/agent/force-leave/*node; PUT /v1/agent/leave;
     PUT /v1/agent/token/*name; GET,POST,DELETE /v1/engine/*path; GET /v1/acl/tokens;
     PUT /v1/acl/token; GET,PUT,DELETE /v1/acl/token/*id; GET /v1/acl/policies;

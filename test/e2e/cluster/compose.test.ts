@@ -163,7 +163,7 @@ describe("kvorum compose", { timeout: 300_000 }, () => {
     await succeed(release("one", "1ms")("up", "--wait"));
     await succeed(release("two", "1ms")("up", "--wait"));
     await until("the update ends", async () => (await run(...inspect)).out === "completed\n");
-    // This version is replaced within its monitor period, so a rollback skips it.
+    // `up --wait` confirms this version, so a rollback returns to it even within its monitor period.
     await succeed(release("three", "1h")("up", "--wait"));
     assert.equal((await listNames("secret", "rotate")).length, 2);
     const compose = release("four", "1h");
@@ -173,7 +173,7 @@ describe("kvorum compose", { timeout: 300_000 }, () => {
     await succeed(run("service", "rollback", "-d", "rotate_app"));
     await until("the restored version runs", () => readLines("rotate.log").length === 5);
     await succeed(compose("down"));
-    assert.deepEqual(readLines("rotate.log"), ["one", "two", "three", "four", "two"]);
+    assert.deepEqual(readLines("rotate.log"), ["one", "two", "three", "four", "three"]);
     assert.deepEqual(await listNames("secret", "rotate"), []);
   });
 

@@ -54,6 +54,8 @@ export class Transaction {
   isDryRun = false;
   /** Whether the changes count toward the quota as a client's, and not as the leader's own. */
   isForClient = true;
+  /** Labels the leader's own changes. By default, new rows are upkeep of the cluster. */
+  label: ((change: WorkloadChange) => WriteLabel) | undefined;
 
   constructor(context: OrchestratorContext) {
     this.context = context;
@@ -132,7 +134,7 @@ export class Transaction {
     if (this.isDryRun || this.#changes.size === 0) return true;
     const { conflicts } = await this.context.write([...this.#changes.values()], {
       atomic: true,
-      label: this.isForClient ? (change) => labelClientChange(this.base, change) : undefined,
+      label: this.isForClient ? (change) => labelClientChange(this.base, change) : this.label,
     });
     if (conflicts.length > 0) return false;
     for (const hook of this.#commitHooks) await hook();

@@ -185,7 +185,7 @@ export class Planner {
         for (const task of view.tasksOfService(key))
           this.#planState.volumes.checkedTasks.delete(task);
       this.#planState.putService(key, after);
-      if (after === undefined) woken.add(this.#waiting);
+      if (after === undefined) woken.add(this.#awaitingVolume);
       setMembership(this.#global, key, after !== undefined && getServiceView(after.spec).isGlobal);
       setMembership(this.#balanced, key, after !== undefined && isBalanced(after));
       yield;
@@ -448,7 +448,7 @@ export class Planner {
     if (labels === undefined) this.#awaitedLabels.delete(service.id);
     else this.#awaitedLabels.set(service.id, labels);
     setMembership(this.#awaitingCapacity, service.id, pending.some(mayFitWhenTaskEnds));
-    const awaitsVolume = pending.some((task) => usesVolumes(service, task));
+    const awaitsVolume = pending.some((task) => service.yieldsTo || usesVolumes(service, task));
     setMembership(this.#awaitingVolume, service.id, awaitsVolume);
     const hasAffinities = draft.view.task.placement.Affinities.length > 0;
     setMembership(

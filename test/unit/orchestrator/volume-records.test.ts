@@ -124,6 +124,23 @@ describe("the record of a volume", () => {
     assert.deepEqual([slots.sort(), getTask(swarm).id], [["db.1", "db.2"], id]);
   });
 
+  it("does not call back a slot that has moved while it was exempt from pinning", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const steps = [
+      ["h1", "data"],
+      ["h2", "cache"],
+      ["h2", "data"],
+    ] as const;
+    for (const [host, label] of steps) {
+      const labels = { "kvorum.volumes": label };
+      // Both hosts count in one place, as on a shared file system.
+      if (host === "h2") swarm.disks.set("h2", swarm.disk("h1"));
+      await swarm.deploy("db", { ...SWARM, labels, constraints: [`node.hostname==${host}`] });
+      await swarm.run(500);
+      assert.equal(swarm.hosts("db"), host);
+    }
+  });
+
   it("outlives a claim that a restore removes, so that the next one waits for pruned data", async () => {
     await using swarm = await VolumeSwarm.create();
     const snapshot = swarm.save();

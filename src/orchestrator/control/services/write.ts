@@ -18,7 +18,11 @@ import { checkOwner } from "../ownership.ts";
 import { getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import { releaseServiceVolumes, warnAboutDeletedVolumes } from "../volumes/remove.ts";
-import { inheritVolumeBindings, retainVolumeBindings } from "../volumes/slots.ts";
+import {
+  inheritVolumeBindings,
+  releaseExemptSlots,
+  retainVolumeBindings,
+} from "../volumes/slots.ts";
 import { disownOtherRenewals, inheritAdoptedVolumes } from "./anonymous-volumes.ts";
 import { checkAutoscaling } from "./autoscaling.ts";
 import { checkProcessOptions, checkServiceSpec } from "./checks.ts";
@@ -87,6 +91,7 @@ export function insertService(
       "already-exists",
       `name conflicts with an existing object: service ${spec.Name} already exists`,
     );
+  releaseExemptSlots(tx, { spec });
   const inherited = inheritVolumeBindings(tx.view, spec);
   const id = generateSwarmId(tx.context.platform.random);
   tx.put("services", {
@@ -112,6 +117,7 @@ export function applyServiceUpdate(
     findNode: (id) => tx.base.nodes.get(id),
   });
   tx.put("services", { ...omitStoreMetadata(next), changedOn: row.modifyIndex });
+  releaseExemptSlots(tx, next);
   return next;
 }
 

@@ -1,5 +1,7 @@
 // Decides whether a node may create a volume, and records each volume before its first use.
+
 import { KvorumError } from "../../../lib/util/errors.ts";
+import { labelUpkeep, NEUTRAL_WRITE } from "../../../model/index.ts";
 import {
   addVolumeSlot,
   formatVolumeReference,
@@ -52,6 +54,7 @@ export async function judgeVolumeRequest(
   if (context.logVersion() < VOLUME_TRACKING_LOG_VERSION) return GRANTED;
   return runTransaction(context, undefined, (tx): VolumeVerdict => {
     tx.isForClient = false;
+    tx.label = ({ seen, table }) => (seen === 0 ? labelUpkeep("workloads", table) : NEUTRAL_WRITE);
     const use = resolveUse(tx.view, nodeId, request);
     // This write fails on a deposed leader, and conflicts with a concurrent stop or restore.
     tx.put("tasks", omitStoreMetadata(use.task));

@@ -8,8 +8,10 @@ import {
   listVolumeSlots,
   type NodeRow,
   type RetainedVolumeBindings,
+  SERVICE_OPTION_LABELS,
   type ServiceRow,
   type ServiceSpec,
+  type StorageService,
   VOLUME_RECORD_LOG_VERSION,
   type VolumeBinding,
   type VolumeRow,
@@ -27,7 +29,7 @@ const MAX_RETAINED_VOLUME_BINDINGS = 1_000;
 /** Removes a service's slots from the records that list them, so that they may start elsewhere. */
 export function releaseRecordedSlots(
   tx: Transaction,
-  service: ServiceRow,
+  service: Pick<ServiceRow, "spec" | "volumeBindings">,
   isReleased: (slot: number, row: VolumeRow) => boolean,
 ): void {
   const { Name } = service.spec;
@@ -41,6 +43,29 @@ export function releaseRecordedSlots(
     const slots = row.slots?.filter((slot) => !released.includes(slot)) ?? [];
     tx.put("volumes", { ...omitStoreMetadata(row), slots });
   }
+}
+
+/**
+ * Releases a service's slots from the volumes that its labels exempt from pinning. The slots may now
+ * write elsewhere, so they must not return to these copies when the labels are removed.
+ */
+export function releaseExemptSlots(tx: Transaction, service: StorageService): void {
+  const { spec } = service;
+  const {
+    [SERVICE_OPTION_LABELS.volumes]: all,
+    [SERVICE_OPTION_LABELS.sharedMounts]: some,
+    ...Labels
+  } = spec.Labels;
+  if (all === undefined && some === undefined) return;
+  const unlabelled = { ...service, spec: { ...spec, Labels } };
+  releaseRecordedSlots(tx, unlabelled, (slot, row) => {
+    const node = tx.view.nodes.get(row.binding?.nodeId ?? "");
+    const isPinned = (one: StorageService): boolean =>
+      listSlotStorage(one, { slot, spec: spec.TaskTemplate }, node).some(
+        ({ localName }) => localName === getVolumeLocalName(row),
+      );
+    return isPinned(unlabelled) && !isPinned(service);
+  });
 }
 
 function listCandidateRecords(view: WorkloadStateView, spec: ServiceSpec): readonly VolumeRow[] {

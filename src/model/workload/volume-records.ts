@@ -10,6 +10,9 @@ export const VOLUME_RECORD_LOG_VERSION = 9;
 /** Maximum slots in a record. It exceeds what one node runs, so only past users are dropped. */
 export const MAX_VOLUME_SLOTS = 1_000;
 
+/** Label of a row whose data outlives its PersistentVolume. It mirrors the reclaim policy. */
+export const RETAIN_VOLUME_LABEL = "io.kvorum.retain";
+
 /** A node's request to create a task's volume, or to start a container on it. */
 export interface VolumeRequest {
   readonly action: "create" | "use";

@@ -5,6 +5,7 @@ import type { PersistentVolume, PersistentVolumeClaim } from "../../../model/kub
 import {
   buildNfsDriverOptions,
   ENGINE_VOLUME_LABELS,
+  RETAIN_VOLUME_LABEL,
   type VolumeRow,
   type VolumeSpec,
 } from "../../../model/workload/index.ts";
@@ -16,8 +17,6 @@ import { toNfsExport } from "../translate/volumes.ts";
 
 /** Label with the name of the PersistentVolume whose data a row holds. */
 const VOLUME_LABEL = "io.kvorum.persistent-volume";
-/** Label of a row whose data outlives its PersistentVolume. It mirrors the reclaim policy. */
-const RETAIN_LABEL = "io.kvorum.retain";
 /** A claim's annotations with this prefix become labels, which hold the options of any volume. */
 const OPTION_PREFIX = "kvorum.";
 const ID_SUFFIX_LENGTH = 8;
@@ -45,7 +44,7 @@ export function retainsData(volume: PersistentVolume): boolean {
 }
 
 export function isRetained({ spec }: VolumeRow): boolean {
-  return spec.Labels[RETAIN_LABEL] === "true";
+  return spec.Labels[RETAIN_VOLUME_LABEL] === "true";
 }
 
 /** Reports whether a row fits a volume's source. An earlier volume of its name may have left it. */
@@ -96,11 +95,11 @@ export function buildLabels(
   volume: PersistentVolume,
   before: VolumeSpec | undefined,
 ): VolumeSpec["Labels"] {
-  const { [RETAIN_LABEL]: _previous, ...labels } = before?.Labels ?? {};
+  const { [RETAIN_VOLUME_LABEL]: _previous, ...labels } = before?.Labels ?? {};
   return {
     ...labels,
     [VOLUME_LABEL]: volume.metadata.name,
-    ...(retainsData(volume) && { [RETAIN_LABEL]: "true" }),
+    ...(retainsData(volume) && { [RETAIN_VOLUME_LABEL]: "true" }),
   };
 }
 

@@ -1,7 +1,7 @@
 // Keeps the facts about disks and backup repositories, which a restore does not change.
 
 import { appendToGroup } from "../../../lib/util/collections/maps.ts";
-import { encodeError, quote } from "../../../model/index.ts";
+import { buildResourceId, encodeError, quote } from "../../../model/index.ts";
 import {
   ENGINE_VOLUME_LABELS,
   type EngineVolume,
@@ -15,6 +15,7 @@ import {
   isSameMachine,
   isTransferActive,
   type NodeRow,
+  RETAIN_VOLUME_LABEL,
   toVolumeNodeRef,
   VOLUME_RECORD_LOG_VERSION,
   type VolumeRow,
@@ -22,6 +23,7 @@ import {
 } from "../../../model/workload/index.ts";
 import { listRowsByIndexGroup } from "../objects/trees.ts";
 import type { Steps } from "../steps.ts";
+import type { StateTables } from "../tables/tables.ts";
 import { KEEP_HISTORY_LOG_VERSION, listRows, putRow, type Restore } from "./context.ts";
 import { hasCopy, isOnNode, keepSlotVolumes, sharesNode } from "./slots.ts";
 
@@ -63,9 +65,7 @@ function* keepVolumeRecords(restore: Restore): Steps {
   const unmatched = new Map<string, VolumeRow>();
   for (const row of listRows(restored, "volumes")) {
     yield 1;
-    // A deletion that has finished must not hit a newer volume of the same name.
-    if (row.removing && !current.objects.rows.volumes.get(row.id)?.removing)
-      restored.objects.remove("volumes", row.id);
+    if (repeatsDeletion(restore, row)) restored.objects.remove("volumes", row.id);
     else {
       unmatched.set(row.id, row);
       appendToGroup(knownVolumes, getVolumeLocalName(row), row);
@@ -96,6 +96,30 @@ function* keepVolumeRecords(restore: Restore): Steps {
     for (const slot of record.slots ?? []) successors.slots.add(getSlotKey(record, slot));
   }
   yield* retireDeletedRecords(restore, [...unmatched.values()], successors);
+}
+
+/** Reports whether a deletion in the backup has ended since, and could now hit newer data. */
+function repeatsDeletion({ current, restored }: Restore, backup: VolumeRow): boolean {
+  const { rows, groups } = current.objects;
+  const record = rows.volumes.get(backup.id);
+  if (backup.removing === true) return record?.removing !== true;
+  if (!isBeingReclaimed(restored, backup)) return false;
+  const table = { rows: rows.volumes, groups };
+  const namesakes = listRowsByIndexGroup(table, "volumes", "local", getVolumeLocalName(backup), 1);
+  return [record ?? [], namesakes].flat().some((row) => !isBeingReclaimed(current, row));
+}
+
+/** Reports whether the controllers will delete a volume, because its claim is being deleted. */
+function isBeingReclaimed({ objects }: StateTables, row: VolumeRow): boolean {
+  const { Owner, Namespace = "", Labels } = row.spec;
+  if (Owner?.FrontEnd !== "kubernetes" || Labels[RETAIN_VOLUME_LABEL] === "true") return false;
+  const owners = [
+    buildResourceId("PersistentVolumeClaim", Namespace, Owner.Name),
+    buildResourceId("Namespace", "", Namespace),
+  ];
+  const isTerminating = (id: string): boolean =>
+    objects.rows.resources.get(id)?.object.metadata.deletionTimestamp !== undefined;
+  return Owner.Kind === "PersistentVolume" || owners.some(isTerminating);
 }
 
 /** The slots and the names of the claims that have data in a current record. */

@@ -102,3 +102,22 @@ describe("the restore of a volume whose name has later data on other nodes", () 
     );
   });
 });
+
+describe("the restore of a volume whose claim was deleted in the snapshot", () => {
+  const ownedBy = (Kind: string, Labels = {}) => ({
+    spec: { Name: "data", Labels, Owner: { FrontEnd: "kubernetes", Kind, Name: "data" } },
+    data: "required",
+  });
+  const [released, claimed] = [ownedBy("PersistentVolume"), ownedBy("PersistentVolumeClaim")];
+
+  it("keeps data that has a claim again from being reclaimed", () => {
+    const { spec, previousClaim } = restoreVolume(released, claimed);
+    assert.deepEqual([spec.Owner, previousClaim], [undefined, "data"]);
+  });
+
+  it("leaves it to its PersistentVolume if that retains it, or still has it", () => {
+    const retained = ownedBy("PersistentVolume", { "io.kvorum.retain": "true" });
+    for (const row of [restoreVolume(retained, claimed), restoreVolume(released, released)])
+      assert.equal(row.spec.Owner?.Kind, "PersistentVolume");
+  });
+});

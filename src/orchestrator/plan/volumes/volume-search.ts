@@ -72,12 +72,17 @@ function listPreviousClaimData(
   claim: VolumeRow,
 ): readonly DataHolder[] {
   if (!mayAdoptData(claim) || claim.spec.LocalName) return [];
-  return volumes.listRowsOfPreviousClaim(claim.spec.Name).flatMap((row) => {
+  const holders = volumes.listRowsOfPreviousClaim(claim.spec.Name).flatMap((row) => {
     const node = nodeLoads.host(row.binding?.nodeId ?? "")?.node;
     const isOwn = getVolumeNamespaceUid(row) === getVolumeNamespaceUid(claim);
     if (node === undefined || !isOwn || row.removing === true) return [];
     return [{ node, row, reported: { localName: getVolumeLocalName(row) } }];
   });
+  // A restore can bring back the record of data that was deleted before the claim got its newest.
+  const newest = Math.max(...holders.map(({ row }) => row.binding?.index ?? 0));
+  return holders.filter(
+    ({ row, node }) => row.binding?.index === newest || !isAbsentFromNode(row, node),
+  );
 }
 
 /** Returns the data that has an unbound volume's name, even that of an earlier namespace. */

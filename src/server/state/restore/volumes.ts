@@ -93,7 +93,11 @@ function* keepVolumeRecords(restore: Restore): Steps {
   }
   for (const record of records) {
     yield 1;
-    for (const slot of record.slots ?? []) successors.slots.add(getSlotKey(record, slot));
+    if (record.removing !== true)
+      for (const slot of record.slots ?? []) successors.slots.add(getSlotKey(record, slot));
+    // A deletion counts from its request, even if the node has not carried it out.
+    const revived = record.removing && restored.objects.rows.volumes.get(record.id);
+    if (revived && revived.removing !== true) unmatched.set(revived.id, revived);
   }
   yield* retireDeletedRecords(restore, [...unmatched.values()], successors);
 }

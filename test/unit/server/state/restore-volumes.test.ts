@@ -121,3 +121,17 @@ describe("the restore of a volume whose claim was deleted in the snapshot", () =
       assert.equal(row.spec.Owner?.Kind, "PersistentVolume");
   });
 });
+
+describe("the restore of a volume that its node has yet to delete", () => {
+  it("leaves a slot with the volume that it has used since", () => {
+    const spec = { ...VOLUME.spec, LocalName: "data" };
+    const old = { ...VOLUME, spec, service: "db", data: "required", slots: ["db.1"] };
+    const newer = { ...old, id: "w", spec: { ...spec, Name: "newer" }, binding: bindTo("n2") };
+    const clusters = [createCluster(new SimRandom(1))];
+    const nodes = ["n1", "n2"].map((id) => createNode(new SimRandom(1), id));
+    const current = { clusters, nodes, volumes: [{ ...old, removing: true }, newer] };
+    const { restored } = restoreRows({ clusters, volumes: [old] }, current, 9);
+    const slots = restored.get("volumes")?.value.map((row) => (row as VolumeRow).slots);
+    assert.deepEqual(slots, [[], ["db.1"]]);
+  });
+});

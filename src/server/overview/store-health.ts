@@ -181,11 +181,12 @@ function findMissingEvidence(
 
 function listServerProblems(context: ServerContext, evidence: StoreEvidence): ClusterProblem[] {
   return listServers(context, evidence).flatMap(({ id, name, isAlive, state }) => {
-    const problem = { ...buildNodeProblem("server-unhealthy", name), Remedies: [suggestLog(name)] };
-    // After a restart, a server can respond to the leader before gossip has found it again.
+    const problem = buildNodeProblem("server-unhealthy", name);
+    // After a restart, gossip and Raft find a server in either order, so both must miss it.
     const Severity = evidence.replication?.followers[id] === "current" ? "warning" : "critical";
     if (!isAlive) return { ...problem, Severity, Remedies: [suggestAgentStart(name)] };
-    if (state === "silent") return { ...problem, ...toProblemText(explain("server-silent")) };
+    if (state === "silent")
+      return buildWarning("server-unhealthy", name, explain("server-silent"), suggestLog(name));
     if (state !== "behind") return [];
     const reason = explain("server-behind", { n: OVERDUE_SECONDS });
     return buildWarning("server-unhealthy", name, reason, suggestLog(name));

@@ -27,6 +27,11 @@ export class VolumeClient {
     );
   }
 
+  async adopt(target: string, node: string): Promise<void> {
+    const request = { targets: [target], node, options: this.#options };
+    unwrapControlResult(await this.#backend.call("Volume.Adopt", request));
+  }
+
   async startTransfer(request: TransferRequest): Promise<void> {
     await this.#backend.call("Transfer.Start", { request, options: this.#options });
   }

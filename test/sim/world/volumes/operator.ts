@@ -1,4 +1,5 @@
-import type { VolumeDetails } from "../../../../src/model/workload/index.ts";
+import { readError } from "../../../../src/model/index.ts";
+import type { TaskRow, VolumeDetails } from "../../../../src/model/workload/index.ts";
 import { getEngine } from "../../docker/feature.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import type { SavedSnapshot, World } from "../interfaces.ts";
@@ -6,6 +7,7 @@ import { SwarmClient } from "../workloads/swarm-client.ts";
 import { VolumeClient } from "./client.ts";
 import type { DataLedger } from "./ledger.ts";
 import type { VolumeUser } from "./user.ts";
+import { listSentences } from "./waits.ts";
 import { GLOBAL_SERVICE } from "./workloads.ts";
 
 export interface Activity {
@@ -51,6 +53,21 @@ export class VolumeOperator {
     await this.#user.run(`${Availability} ${nodeId}`, (connection) =>
       new SwarmClient(connection).updateNode(nodeId, { Availability }),
     );
+  }
+
+  /**
+   * Follows the remedy of a claim whose namespace was removed by a restore and created again. The
+   * ledger still checks that its program finds the latest data.
+   */
+  async adoptFromEarlierNamespace({ status }: TaskRow): Promise<void> {
+    if (this.#world.restores.length === 0) return;
+    for (const { Code, Params = {} } of listSentences(readError(status))) {
+      if (Code !== "data-earlier-namespace") continue;
+      const [volume, node] = [String(Params["volume"]), String(Params["text"])];
+      await this.#run(`volume adopt --node ${node} ${volume}`, (client) =>
+        client.adopt(volume, node),
+      );
+    }
   }
 
   async #pickVolume(...states: VolumeDetails["state"][]): Promise<VolumeDetails | undefined> {

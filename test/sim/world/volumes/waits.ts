@@ -53,10 +53,14 @@ export class WaitPolicy {
   }
 }
 
-/** Lists the codes of an explanation and of the sentences in it. */
-function listCodes(explanation: Explanation | undefined): readonly string[] {
+/** Lists an explanation and the sentences in it. */
+export function listSentences(explanation: Explanation | undefined): readonly Explanation[] {
   if (explanation === undefined) return [];
-  const { Code, Parts = [], Params = {} } = explanation;
+  const { Parts = [], Params = {} } = explanation;
   const nested = [...Parts, ...Object.values(Params)].filter((part) => typeof part === "object");
-  return [Code, ...nested.flatMap(listCodes)];
+  return [explanation, ...nested.flatMap(listSentences)];
+}
+
+function listCodes(explanation: Explanation | undefined): readonly string[] {
+  return listSentences(explanation).map(({ Code }) => Code);
 }

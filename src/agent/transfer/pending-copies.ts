@@ -3,7 +3,6 @@ import type { PendingCopy } from "../../model/workload/index.ts";
 
 export interface CopyRecord extends PendingCopy {
   readonly localName: string;
-  /** Whether the data is verified and on disk. */
   readonly isComplete: boolean;
 }
 

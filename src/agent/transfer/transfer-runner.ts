@@ -159,6 +159,8 @@ export class VolumeTransferRunner {
         );
         if (error !== running.report.error)
           logger.warn("A volume transfer failed", { volume: job.volume.spec.Name, error });
+        // The leader keeps the copy of a move if it knows that the source is gone.
+        await this.#options.refreshInventory();
         running.report = { jobId, error, errorCode };
         this.#wake.abort();
       }

@@ -102,11 +102,13 @@ export interface PendingCopy {
   readonly transferId: string;
   readonly volumeId: string;
   readonly generation: number;
+  /** Whether the data is verified and on disk. An older server that forwards the call drops this. */
+  readonly isComplete?: boolean;
 }
 
 export interface TransferSync {
   readonly jobs: readonly TransferJob[];
-  /** The volume IDs of the pending copies that the cluster now tracks, and of those to delete. */
+  /** The volume IDs of the pending copies to keep, and of those to delete. */
   readonly committed: readonly string[];
   readonly abandoned: readonly string[];
 }
@@ -169,6 +171,7 @@ const pendingCopySchema = record<PendingCopy>({
   transferId: stringSchema,
   volumeId: stringSchema,
   generation: nonNegativeIntSchema,
+  isComplete: optional(booleanSchema),
 });
 
 /** RPC methods that control moves, exports and imports. The data takes another path. */

@@ -6,6 +6,7 @@ import {
   formatVolumeReference,
   getTransferJobId,
   getVolumeDisplayName,
+  isAbsentFromNode,
   isTransferActive,
   type PendingCopy,
   type StartedTransfers,
@@ -13,9 +14,9 @@ import {
   type TransferRequest,
   type TransferStatus,
   type TransferSync,
-  type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createNotFoundError, createPreconditionError } from "../control/errors.ts";
 import { loadBackups } from "../control/handlers.ts";
 import { runTransaction } from "../control/transaction.ts";
@@ -138,10 +139,10 @@ export class VolumeTransferManager {
         jobs.push({ action: awaitsSender ? "prepare" : action, volume, transfer, from, arriving });
       }
     }
-    const { volumes } = this.#context.view();
+    const view = this.#context.view();
     const select = (wanted: CopyFate): string[] =>
       copies
-        .filter((copy) => getFate(copy, volumes.get(copy.volumeId), nodeId) === wanted)
+        .filter((copy) => getFate(view, copy, nodeId) === wanted)
         .map(({ volumeId }) => volumeId);
     return { jobs, committed: select("committed"), abandoned: select("abandoned") };
   }
@@ -168,12 +169,18 @@ export class VolumeTransferManager {
 
 type CopyFate = "pending" | "committed" | "abandoned";
 
-function getFate(copy: PendingCopy, row: VolumeRow | undefined, nodeId: string): CopyFate {
-  if (row === undefined) return "abandoned";
+function getFate(view: WorkloadStateView, copy: PendingCopy, nodeId: string): CopyFate {
+  const row = view.volumes.get(copy.volumeId);
+  // Without its source, a complete copy may be all that is left of the data.
+  const withoutSource = copy.isComplete === true ? "committed" : "abandoned";
+  if (row === undefined) return withoutSource;
   if (row.binding?.nodeId === nodeId) return "committed";
   if (isTransferActive(row) && row.transfer?.id === copy.transferId) return "pending";
   const isStaleCopy =
     (row.generation ?? 0) > copy.generation &&
     row.staleCopies?.some((stale) => stale.nodeId === nodeId) === true;
-  return isStaleCopy ? "committed" : "abandoned";
+  if (isStaleCopy) return "committed";
+  const source = view.nodes.get(row.binding?.nodeId ?? "");
+  const isSourceGone = source === undefined || isAbsentFromNode(row, source);
+  return isSourceGone && row.removing !== true ? withoutSource : "abandoned";
 }

@@ -120,6 +120,18 @@ describe("a move", () => {
     assert.equal(await settle(world), "n1");
   });
 
+  it("keeps the copy of a failed move only if it is complete and its source is gone", async () => {
+    await using world = await startDatabase();
+    const isKept = (volumeId: string, isComplete: boolean) => {
+      const copies = [{ transferId: "failed", volumeId, generation: 1, isComplete }];
+      return world.transfers.sync({ nodeId: "n2", reports: [], copies }).abandoned.length === 0;
+    };
+    const { id, binding } = world.row("wal");
+    assert.deepEqual([isKept(id, true), isKept("forgotten", true)], [false, true]);
+    changeWal(world, { binding: { ...(binding ?? assert.fail()), nodeId: "n3" } });
+    assert.deepEqual([isKept(id, true), isKept(id, false)], [true, false]);
+  });
+
   it("stops no task if the target cannot get the image", async () => {
     await using world = await startDatabase();
     world.machine("n2").missingImage = "db:1";

@@ -10,7 +10,9 @@ const RECORD = Buffer.alloc(200);
 const GET = "G".charCodeAt(0);
 
 const log = openSync(logFile, constants.O_CREAT | constants.O_WRONLY | constants.O_DSYNC);
-const links = next.map((host) => connect({ host, port: 8300, rejectUnauthorized: false }).setNoDelay());
+const links = next.map((host) =>
+  connect({ host, port: 8300, rejectUnauthorized: false }).setNoDelay(),
+);
 /** The number of records that this process and each of its followers have synced. */
 const synced = [0, 0, 0];
 let committed = 0;

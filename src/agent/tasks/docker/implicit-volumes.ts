@@ -38,8 +38,7 @@ export async function createContainerOnData(
   if (!mounts.some(({ Source }) => findRequired(Source))) return createContainer(engine, options);
   const Mounts = mounts.map((one) => (findRequired(one["Source"]) ? addLabel(one, name) : one));
   const labelled = { ...options, body: { ...body, HostConfig: { ...hostConfig, Mounts } } };
-  // A failed creation can leave its volumes behind too.
-  return createContainer(engine, labelled).finally(async () => {
+  const rejectReplacedVolumes = async (): Promise<void> => {
     const replaced = (await listCreatedFor(engine, name)).flatMap((one) => findRequired(one) ?? []);
     const [first] = replaced;
     if (first === undefined) return;
@@ -51,7 +50,13 @@ export async function createContainerOnData(
       });
     }
     throw createMissingDataError(getVolumeDisplayName(first), formatVolumeReference(first));
-  });
+  };
+  try {
+    return await createContainer(engine, labelled);
+  } finally {
+    // A failed creation can leave its volumes behind too.
+    await rejectReplacedVolumes();
+  }
 }
 
 function addLabel(mount: JsonObject, container: string): JsonObject {

@@ -58,3 +58,34 @@ for (const [moment, prune] of Object.entries(MOMENTS))
           },
         ));
   });
+
+it("keeps a protected volume mounted throughout a crash loop, and releases it later [slow]", () =>
+  runScenario(
+    {
+      seed: 1,
+      servers: 1,
+      clients: 0,
+      featureNames: ["workloads", "engine"],
+      settings: () => ({ protect_idle_volumes: true }),
+    },
+    async (world, _api, modules) => {
+      const random = new SimRandom(1);
+      const workloads = modules.listWorkloads(random, ["s1"]);
+      const { deploy } = workloads.find(({ name }) => name === "volsingle") ?? assert.fail();
+      await new modules.VolumeUser(world, random).run("deploy", (connection) =>
+        deploy(connection, { revision: 1, replicas: 1 }),
+      );
+      const listRunning = () => world.agents.flatMap((one) => modules.getEngine(one).listRunning());
+      const findTask = () => listRunning().find(({ env }) => env.includes("WORKLOAD=volsingle"));
+      const isProtected = () => listRunning().some(({ name }) => name.includes("volume-keeper"));
+      const samples: boolean[] = [];
+      for (let crash = 0; crash < 6; crash++) {
+        await expectWithin(world, DEADLINE_MS, () => findTask() !== undefined);
+        await world.scheduler.sleep(3_000);
+        findTask()?.exit(1);
+        samples.push(isProtected());
+      }
+      assert.deepEqual(samples.slice(-2), [true, true]);
+      await expectWithin(world, 2 * DEADLINE_MS, () => !isProtected());
+    },
+  ));

@@ -13,7 +13,11 @@ import {
 } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID, LABEL_TASK_ID, LABEL_VOLUME_KEEPER } from "../labels.ts";
-import { VOLUME_KEEPER_DELAY_MS, VOLUME_KEEPER_RETRY_MS } from "../limits.ts";
+import {
+  VOLUME_KEEPER_DELAY_MS,
+  VOLUME_KEEPER_RELEASE_MS,
+  VOLUME_KEEPER_RETRY_MS,
+} from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 import { createContainerOnData } from "./implicit-volumes.ts";
 import { removeContainer } from "./operations.ts";
@@ -49,12 +53,16 @@ export class VolumeKeeper {
     this.#reconcile().catch((error: unknown) => this.#handleFailure(error)),
   );
   #timer: Disposable | undefined;
+  /** The protected volumes that are in use again, and since when. */
+  #usedSince = new Map<string, number>();
+  #releaseTimer: Disposable | undefined;
   #volumes: readonly VolumeRow[] = [];
 
   constructor(scope: Scope, options: VolumeKeeperOptions) {
     this.#options = options;
     this.#signal = scope.signal;
     scope.defer(() => this.#timer?.[Symbol.dispose]());
+    scope.defer(() => this.#releaseTimer?.[Symbol.dispose]());
   }
 
   /** Records the node's volumes. Those that are no longer needed are released at once. */
@@ -119,7 +127,7 @@ export class VolumeKeeper {
     if (needed.size === 0 && !this.#mayHaveContainer) return;
     const containers = await this.#listContainers();
     const keepers = containers.filter(isVolumeKeeper);
-    const inUse = listVolumesInUse(containers);
+    const inUse = this.#omitRecentlyIdle(listVolumesInUse(containers), keepers);
     const idle = await this.#filterExisting([...needed].filter((name) => !inUse.has(name)));
     const current = keepers.find((one) => isRunning(one) && deepEqual(listVolumeNames(one), idle));
     this.#mayHaveContainer = keepers.length + idle.length > 0;
@@ -133,6 +141,24 @@ export class VolumeKeeper {
       throw error;
     }
     await this.#remove(keepers.filter((one) => one !== current));
+  }
+
+  /** Omits the protected volumes whose tasks may yet crash, and schedules their release. */
+  #omitRecentlyIdle(
+    inUse: ReadonlySet<string>,
+    keepers: readonly JsonObject[],
+  ): ReadonlySet<string> {
+    const { clock } = this.#options;
+    const now = clock.now();
+    const recent = keepers
+      .flatMap(listVolumeNames)
+      .map((name) => [name, this.#usedSince.get(name) ?? now] as const)
+      .filter(([name, since]) => inUse.has(name) && now - since < VOLUME_KEEPER_RELEASE_MS);
+    this.#usedSince = new Map(recent);
+    this.#releaseTimer?.[Symbol.dispose]();
+    if (recent.length > 0 && !this.#signal.aborted)
+      this.#releaseTimer = clock.after(VOLUME_KEEPER_RELEASE_MS, () => this.scheduleSync());
+    return new Set([...inUse].filter((name) => !this.#usedSince.has(name)));
   }
 
   async #listContainers(): Promise<readonly JsonObject[]> {

@@ -22,7 +22,7 @@ const ADDED_CONFIG_MAP = "kube-root-ca.crt";
 /** Fields that change because the server has no engine and runs no containers. */
 const VOLATILE = new Set([
   ...["status", "resourceVersion", "managedFields"],
-  ...["Version", "UpdatedAt", "modifyIndex", "updatedAt", "tasks"],
+  ...["Version", "UpdatedAt", "modifyIndex", "updatedAt", "tasks", "health"],
 ]);
 
 interface Expected {

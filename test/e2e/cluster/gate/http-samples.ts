@@ -33,6 +33,7 @@ export const OTHER_DENIALS: readonly (readonly [route: RegExp, answer: RegExp])[
   [/\/ui\/node\//, /^404$/],
   [/\/ui\/list\//, /^200 \{"Total":0,/],
   [/\/changes\//, /^200 event: reset\n.*\n.*\n\nevent: synced/],
+  [/\/changes\/access$/, /^200 \{"MissingPermission":/],
   [/\/watch$/, /"Status":403/],
 ];
 

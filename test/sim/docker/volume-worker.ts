@@ -40,6 +40,9 @@ export function runVolumeWorker(
     void container.waitForExit().then(() => sink.end());
     if (container.state !== "running") return;
     const { job, listen }: WorkerRequest = JSON.parse(line.toString());
+    const readsFiles = job.kind !== "measure" && container.mounts[0]?.isWritable === false;
+    if (readsFiles && worker.contents.includes(TORN))
+      engine.scheduler.fail("restored volume", `${container.name} reads inconsistent files`);
     if (job.kind === "send" && job.isCopy) {
       senders.set(listen.key, worker);
       worker.print({ endpoint: { ...listen, port: engine.allocatePort() } });

@@ -93,9 +93,9 @@ class BackupsRun implements FeatureRun {
     if (mount?.volume === undefined) return;
     const { contents } = mount.volume;
     const isHook = container.name.startsWith("kvorum-restore-");
-    const isBackup = container.isHelper && !mount.isWritable;
     scheduler.trace(`backups: ${container.name} starts on ${contents}`);
-    if (contents.includes(TORN) && (isBackup || !container.isHelper))
+    // `runVolumeWorker` checks the helpers, once it knows their jobs.
+    if (contents.includes(TORN) && !container.isHelper)
       scheduler.fail("restored volume", `${container.name} uses inconsistent files`);
     if (isHook) countHook();
     if (isHook && contents.at(-1) === USED)

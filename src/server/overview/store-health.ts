@@ -123,7 +123,12 @@ function isElecting(context: ServerContext, evidence: StoreEvidence): boolean {
   if (since === undefined || Math.abs(context.platform.clock.wall() - since) >= WRITE_OVERDUE_MS)
     return false;
   const voters = listServers(context, evidence).filter(({ isVoter }) => isVoter);
-  return countSpareVoters(voters.length, voters.filter(({ isAlive }) => isAlive).length) >= 0;
+  // A server that has just started presumes that the others are alive.
+  const { rpc } = context;
+  const reached = voters.filter(
+    ({ id, isAlive }) => id === rpc.self.id || (isAlive && rpc.connectedTo(id)),
+  );
+  return countSpareVoters(voters.length, reached.length) >= 0;
 }
 
 /** Returns the problem that keeps all writes from committing, if there is one. */

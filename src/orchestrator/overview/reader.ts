@@ -1,3 +1,4 @@
+import { TimeSlicer } from "../../lib/platform/index.ts";
 import type { ClusterProblem } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { RoutingTablePublisher } from "../routing/routing-publisher.ts";
@@ -26,8 +27,10 @@ export class OverviewReader {
     return this.#cache.get();
   }
 
-  listNodeProblems(ports: RoutingTablePublisher): readonly ClusterProblem[] {
-    return [...this.signals.listNodeProblems(), ...this.nodeReports.list(ports)];
+  async listNodeProblems(ports: RoutingTablePublisher): Promise<readonly ClusterProblem[]> {
+    const slicer = new TimeSlicer(this.#context.platform.clock);
+    const traffic = await slicer.drive(this.signals.listNodeProblems());
+    return [...traffic, ...this.nodeReports.list(ports)];
   }
 
   async listRequestProblems(): Promise<readonly ClusterProblem[]> {

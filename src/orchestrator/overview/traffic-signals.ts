@@ -21,6 +21,7 @@ import { listSilentPortProblems } from "./silent-ports.ts";
 const REPORT_LIFETIME_MS = 30_000;
 /** A sender that has stopped is silent for this long before its neighbors report a loss. */
 const SENDER_LIFETIME_MS = 15_000;
+const NODES_PER_STEP = 256;
 
 interface Report extends TrafficSignals {
   readonly at: number;
@@ -78,12 +79,14 @@ export class TrafficSignalStore {
     return listRequestProblems(this.#context.view(), this.#listCurrent(REPORT_LIFETIME_MS), known);
   }
 
-  listNodeProblems(): readonly ClusterProblem[] {
+  *listNodeProblems(): Generator<void, readonly ClusterProblem[]> {
     const view = this.#context.view();
     const current = this.#listCurrent(REPORT_LIFETIME_MS);
     const problems = listOverlayProblems(view, current, this.#listCurrent(SENDER_LIFETIME_MS));
     problems.push(...listSilentPortProblems(view, current));
+    let count = 0;
     for (const [id, row] of view.nodes.entries()) {
+      if (++count % NODES_PER_STEP === 0) yield;
       const add = (
         Code: ClusterProblem["Code"],
         reason: Explanation,

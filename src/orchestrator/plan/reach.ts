@@ -1,5 +1,6 @@
 // A node whose agent is stopped keeps its containers, but learns of no new overlay addresses. A
 // running task can therefore reach backends there that its successor could not.
+import { runAllSteps } from "../../lib/util/steps.ts";
 import { type Explanation, encodeMessage, explain, readMessage } from "../../model/index.ts";
 import {
   getServiceView,
@@ -19,6 +20,7 @@ import { hasLocalData } from "./volumes/volumes.ts";
 
 /** Interval at which a held service is planned again, because other services can end the hold. */
 const REACH_RECHECK_INTERVAL_MS = 1_000;
+const NODES_PER_STEP = 256;
 
 type ReachView = Pick<WorkloadStateView, "nodes" | "services" | "tasksOfNode" | "tasksOfService">;
 
@@ -88,15 +90,21 @@ function listCutOffBackends(view: ReachView): readonly TaskRow[] {
   };
   const backends =
     cutOffBackendsByView.get(view) ??
-    listStoppedNodes(view).flatMap(({ id }) => view.tasksOfNode(id).filter(isCutOff));
+    runAllSteps(findStoppedNodes(view)).flatMap(({ id }) => view.tasksOfNode(id).filter(isCutOff));
   cutOffBackendsByView.set(view, backends);
   return backends;
 }
 
-function listStoppedNodes({ nodes }: ReachView): readonly NodeRow[] {
-  const stopped =
-    stoppedNodesByTable.get(nodes.root) ??
-    [...nodes.entries()].map(([, node]) => node).filter(isAgentStopped);
+/** Finds the nodes whose agent is stopped. Run this first to keep `explainLostReach` short. */
+export function* findStoppedNodes({ nodes }: ReachView): Generator<void, readonly NodeRow[]> {
+  const known = stoppedNodesByTable.get(nodes.root);
+  if (known !== undefined) return known;
+  const stopped: NodeRow[] = [];
+  let count = 0;
+  for (const [, node] of nodes.entries()) {
+    if (isAgentStopped(node)) stopped.push(node);
+    if (++count % NODES_PER_STEP === 0) yield;
+  }
   stoppedNodesByTable.set(nodes.root, stopped);
   return stopped;
 }

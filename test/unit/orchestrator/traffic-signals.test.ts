@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import { getProblemId } from "../../../src/model/index.ts";
 import type { TrafficSignals } from "../../../src/model/workload/index.ts";
 import { TrafficSignalStore } from "../../../src/orchestrator/overview/traffic-signals.ts";
@@ -12,7 +13,12 @@ function open(swarm: VolumeSwarm) {
   const getId = (host: string): string => swarm.findNodeId(host) ?? assert.fail(host);
   const report = (host: string, signals: Partial<TrafficSignals> = {}): void =>
     store.record({ nodeId: getId(host), signals: { requests: [], ...signals } });
-  return { store, getId, report, list: () => store.listNodeProblems().map(getProblemId).sort() };
+  return {
+    store,
+    getId,
+    report,
+    list: () => runAllSteps(store.listNodeProblems()).map(getProblemId).sort(),
+  };
 }
 
 describe("the nodes' traffic signals", () => {

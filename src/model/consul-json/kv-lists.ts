@@ -11,12 +11,19 @@ interface EncodedList {
   readonly bytes: Buffer;
   /** Total memory, in bytes, that the cache retains for this list. */
   readonly retainedBytes: number;
+  /** The number of changed versions that have been encoded from this one. */
+  misses: number;
 }
 
 /** Approximate fixed memory overhead per cached list: its map entry, arrays and buffers. */
 const LIST_OVERHEAD_BYTES = 1536;
 /** Approximate cost of one entry, excluding its key and value. */
 const ENTRY_OVERHEAD_BYTES = 160;
+/**
+ * A changed list from another agent replaces its cached version only at this many misses. Each
+ * replaced version stays in memory until a full collection, which a small heap rarely needs.
+ */
+const MISSES_PER_REPLACEMENT = 16;
 
 /**
  * Encodes lists of KV entries as JSON and stores the results in an LRU cache. If a cached list has
@@ -32,8 +39,8 @@ export class KvListCache {
    * list until it is garbage-collected.
    */
   #oversized: WeakRef<EncodedList> | undefined;
-  /** The argument of the latest cached encoding, which the blocking queries of one change share. */
-  #latest: Pick<EncodedList, "entries" | "bytes"> | undefined;
+  /** The argument of the latest encoding, which the blocking queries of one change share. */
+  #latest: (Pick<EncodedList, "entries" | "bytes"> & { readonly name: string }) | undefined;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -45,9 +52,8 @@ export class KvListCache {
    * buffer.
    */
   write(name: string, entries: readonly KvEntry[]): Buffer {
+    if (entries === this.#latest?.entries && name === this.#latest.name) return this.#latest.bytes;
     const cached = this.#cache.peek(name);
-    if (entries === this.#latest?.entries && cached?.bytes === this.#latest.bytes)
-      return cached.bytes;
     const before = cached ?? this.#oversized?.deref();
     const same = before === undefined ? 0 : countEqualEntries(before, 0, entries, 0);
     if (before !== undefined && same === entries.length && same === before.entries.length) {
@@ -55,8 +61,10 @@ export class KvListCache {
       return before.bytes;
     }
     const encoded = this.#encode(name, entries, before);
-    this.#store(name, encoded);
-    if (encoded.retainedBytes <= this.#maxBytes) this.#latest = { entries, bytes: encoded.bytes };
+    const isCopy = cached !== undefined && encoded.entries.some((one, at) => one !== entries[at]);
+    this.#store(name, isCopy && ++cached.misses < MISSES_PER_REPLACEMENT ? cached : encoded);
+    if (encoded.retainedBytes <= this.#maxBytes)
+      this.#latest = { name, entries, bytes: encoded.bytes };
     return encoded.bytes;
   }
 
@@ -91,6 +99,7 @@ export class KvListCache {
     const bytes = out.take();
     return {
       entries: retained,
+      misses: 0,
       ends,
       bytes,
       retainedBytes: estimateRetainedBytes(name, entries, bytes),

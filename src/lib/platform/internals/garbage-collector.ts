@@ -14,6 +14,8 @@ export const GARBAGE_COLLECTOR_FLAGS: readonly string[] = [
 export const CLIENT_GARBAGE_COLLECTOR_FLAGS: readonly string[] = [
   // Once a cache has kept the first responses, V8 would allocate all later ones as old objects.
   "--no-allocation-site-pretenuring",
+  // By default, the heap may grow to four times its live data between two full collections.
+  "--heap-growing-percent=30",
 ];
 
 let hasMarkingDeadline = true;

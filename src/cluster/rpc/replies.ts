@@ -95,6 +95,6 @@ function getValueOffset(body: Buffer, form: number = WHOLE_REPLY): number | unde
   if (body[0] !== form) return undefined;
   const first = body[1] ?? 0;
   if (first < 0x80) return 2;
-  // The types uint 8, uint 16 and uint 32.
+  // 0xcc to 0xce are MessagePack's uint 8, uint 16 and uint 32.
   return first >= 0xcc && first <= 0xce ? 2 + 2 ** (first - 0xcc) : undefined;
 }

@@ -41,7 +41,7 @@ export class StallDetector {
   /** The call that is being timed. One sample at a time is enough. */
   #sample: { readonly id: number; readonly deadline: Deadline } | undefined;
   #isPollScheduled = false;
-  /** The calls that may move. */
+  /** The calls that may fail over to another server. */
   readonly #reads = new IdTable<PendingCall>();
   #lastId = 0;
   /** The names of the servers that are being probed. */

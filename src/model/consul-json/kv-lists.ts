@@ -72,7 +72,7 @@ export class KvListCache {
     const out = this.#out;
     const ends = new Uint32Array(entries.length);
     const known = before?.entries ?? [];
-    // Entries from another agent are new copies. Keeping the known ones lets those die young.
+    // Entries from another agent are new copies. Retain the cached ones, to avoid GC promotion.
     const retained = entries.slice();
     out.ascii("[");
     let seen = 0;

@@ -32,7 +32,7 @@ import { type CheckedRequest, checkDeliveries } from "./deliveries.ts";
 import { listAwaitedSuccessors, listSuccessors } from "./renames.ts";
 import { findLostReach, toArrivingTask } from "./successors.ts";
 
-/** How long one request waits for the nodes. Their pulls continue, so the client can repeat it. */
+/** How long a request waits for image pulls. The pulls continue, so the client can retry. */
 const PREFETCH_TIMEOUT_MS = RPC_TIMEOUT_MS / 2;
 /** Leaves most of the leader's streams to users. */
 const MAX_CONCURRENT_PREFETCHES = 64;
@@ -96,7 +96,10 @@ function checkRenames(view: WorkloadStateView, request: ApplyRequest): readonly 
   });
 }
 
-/** Returns a service's working tasks. Throws `ControlError` if new ones would reach less. */
+/**
+ * Returns a service's working tasks. Throws `ControlError` if their replacements could not reach a
+ * backend that they use.
+ */
 function listIncumbents(view: WorkloadStateView, { id }: ServiceRow): readonly TaskRow[] {
   const tasks = view.tasksOfService(id).filter(isWorking);
   const reason = findLostReach(view, tasks);

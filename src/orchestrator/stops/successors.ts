@@ -19,7 +19,7 @@ export function toArrivingTask(view: WorkloadStateView, task: TaskRow): Arriving
   const pullSecrets = listContainers(task.spec)
     .flatMap(({ PullSecrets = [] }) => PullSecrets.filter(({ Kind }) => Kind === "secret"))
     .flatMap(({ Name }) => view.secrets.get(view.idOf("secrets", Name) ?? "") ?? [])
-    // As in assignments, a Swarm secret cannot be read by name.
+    // Exclude Swarm secrets, which a task may reference only by ID.
     .filter(({ spec }) => spec.Entries !== undefined);
   return { task, pullSecrets };
 }

@@ -153,7 +153,7 @@ export function findWriteOutage(
 function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): ClusterProblem {
   const Since = context.leadership.leaderlessSince;
   const causes = listServers(context, evidence).flatMap(({ id, name, label }) => {
-    // Without a leader, no token may work. Only the name of a server needs one.
+    // Without a leader, no token may work. So show the error, with the name redacted.
     const error = context.rpc.getDialError(id)?.replaceAll(name, () => label);
     return error === undefined ? [] : quote(`${label}: ${error}`);
   });

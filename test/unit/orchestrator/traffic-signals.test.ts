@@ -49,7 +49,7 @@ describe("the nodes' traffic signals", () => {
     assert.deepEqual(list(), ["node/h1/overlay-failing"]);
   });
 
-  it("believe a node's visitors more than its neighbors' probes", async () => {
+  it("ignore a failed port probe while the node is serving requests", async () => {
     await using swarm = await VolumeSwarm.create();
     const { getId, report, list } = open(swarm);
     const overlay = { isSending: true, losses: [] };

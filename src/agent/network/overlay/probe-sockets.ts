@@ -40,7 +40,7 @@ export class ProbeSockets implements ProbeTransport {
   }
 
   #open(role: SocketRole): Promise<DatagramSocket> {
-    // The neighbor reports a probe that could not be sent.
+    // Ignore send errors, because the receiving node reports the missing probe as packet loss.
     const handlers = { onMessage: () => undefined, onSendFailed: () => undefined };
     const enter = (name: string) => new NamespaceNetwork(getNetworkNamespacePath(name));
     if (role !== "receiver") {

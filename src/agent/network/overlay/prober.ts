@@ -114,7 +114,7 @@ export class OverlayProber {
       arrivals.missing = probe.copies + 1;
     }
     arrivals.missing -= 1;
-    // Small packets are no success on a path that cannot carry data.
+    // Do not count small probes as successes while full-size probes are lost.
     if (this.#round - arrivals.heardIn.full <= SILENT_ROUNDS) arrivals.outcomes.record(undefined);
   }
 

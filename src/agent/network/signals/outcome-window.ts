@@ -9,7 +9,7 @@ const BAD_SHARE = 0.1;
 const JUDGED_INTERVALS = 6;
 const BAD_INTERVALS = 4;
 const RECOVERY_INTERVALS = 2;
-/** A failure says nothing about the present if no attempt has followed it for this long. */
+/** A failure expires if no attempt has followed it for this long. */
 const EVIDENCE_LIFETIME_MS = 60_000;
 /** The time that a verdict covers if every interval has an attempt. */
 export const VERDICT_SPAN_MS: number = JUDGED_INTERVALS * OUTCOME_INTERVAL_MS;

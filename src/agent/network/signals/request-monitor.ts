@@ -4,7 +4,7 @@ import { runInBackground } from "../../../lib/util/async/background.ts";
 import type { RequestFailure, RequestSignal } from "../../../model/workload/index.ts";
 import { OUTCOME_INTERVAL_MS, OutcomeWindow } from "./outcome-window.ts";
 
-/** A client that leaves without a response after this long has given up, not changed its mind. */
+/** A request counts as failed if its client disconnects after waiting this long. */
 export const CLIENT_PATIENCE_MS = 2_000;
 /** Bounds a node's report. Upstreams with failures come first. */
 const MAX_REPORTED_UPSTREAMS = 100;

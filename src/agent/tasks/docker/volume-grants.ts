@@ -18,7 +18,7 @@ type VolumeSubject = Omit<VolumeRequest, "action">;
  */
 export class VolumeGrants {
   readonly #send: VolumeRequestSender;
-  /** Keeps a grant to create from outlasting another task's first use. */
+  /** Prevents a volume from being created after another task has first used it. */
   readonly #queue = new SerialQueue(MAX_QUEUED_REQUESTS);
 
   constructor(send: VolumeRequestSender) {

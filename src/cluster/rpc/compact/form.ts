@@ -7,7 +7,7 @@ export const COMPACT_FORMS_VERSION = 1;
 /** The fields of a value by position. */
 export type Packed = readonly unknown[];
 
-/** Requires even the optional fields, so that a form does not compile until it has a new field. */
+/** Makes every field of `T` mandatory, so that a decoder that omits one fails to compile. */
 export type AllFields<T> = { readonly [K in keyof Required<T>]: T[K] | OnlyIfOptional<T, K> };
 
 type OnlyIfOptional<T, K extends keyof T> = undefined extends T[K] ? undefined : never;

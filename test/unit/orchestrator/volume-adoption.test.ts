@@ -71,6 +71,16 @@ for (const [kind, [name, options]] of Object.entries(KINDS))
   });
 
 describe("a volume with data", () => {
+  it("attracts a slot whose node has neither a record nor a copy of it", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h1", "first");
+    swarm.seed("h2", "second");
+    await swarm.run(100);
+    assert.equal(await deploy(swarm, { mounts: [volume("first")] }), "h1");
+    assert.equal(await deploy(swarm, { mounts: [volume("second", "/other")] }), "h2");
+    assert.equal(await deploy(swarm, { mounts: [volume("first")] }), "h1");
+  });
+
   it("stops its tasks while it is held, and lets them start when the hold lapses", async () => {
     await using swarm = await VolumeSwarm.create();
     const host = await deploy(swarm, { mounts: [volume("data")] });
@@ -261,6 +271,21 @@ describe("a claim whose data a restore has forgotten", () => {
     await using swarm = await forgetClaim();
     await startSet(swarm);
     assert.match(swarm.ls().join(), /^team\/data-set-0 h\d in-use$/);
+  });
+
+  it("waits in a new namespace of that name even if the data is missing", async () => {
+    await using swarm = await forgetClaim();
+    const node = swarm.ls()[0]?.split(" ")[1] ?? "";
+    swarm.disk(node).clear();
+    swarm.counts.clear();
+    swarm.delete("Namespace", "team");
+    await swarm.run(1_000);
+    swarm.apply("Namespace", "team", {});
+    await startSet(swarm);
+    assert.match(swarm.pending(), /earlier namespace.*is missing on node/);
+    await swarm.control("Volume.Adopt", { targets, node, empty: true });
+    await swarm.run(1_000);
+    assert.equal(swarm.get("Pod", "set-0")?.status?.phase, "Running");
   });
 
   for (const empty of [false, true])

@@ -37,6 +37,7 @@ import {
   type DataHolder,
   listAdoptableCopies,
   listDeclaredDirectories,
+  listPreviousClaims,
   listSilentNodes,
   listSlotHolders,
   listUnclaimedCopies,
@@ -145,11 +146,31 @@ function findSlotNode(context: VolumeContext, task: TaskRow): VolumeNodeRef | un
   if (bound === undefined || !volumes.isTracking) return bound;
   const node = resolveVolumeNode(bound, nodeLoads)?.node;
   const followed = followSlotData(context, task, bound);
-  if (followed !== undefined || node !== undefined) return followed ?? bound;
+  if (followed !== undefined) return followed;
+  if (node !== undefined) return isBindingDisproved(context, task, node) ? undefined : bound;
   const heir = findHeir(context, task, bound.hostname);
   if (heir === undefined) return bound;
   const inherited = toVolumeNodeRef(heir.id, heir);
   return followSlotData(context, task, inherited) ?? inherited;
+}
+
+/**
+ * Reports whether the node of a slot without records has none of its volumes, while another node has
+ * an unrecorded one. The slot then searches for its data as a new slot does.
+ */
+function isBindingDisproved(context: VolumeContext, task: TaskRow, node: NodeRow): boolean {
+  const { service, volumes } = context;
+  const isReported = node.inventory !== undefined && node.inventory.isPartial !== true;
+  if (!isReported || service.volumeBindings?.[task.slot]?.nodeId !== node.id) return false;
+  const storage = listSlotStorage(service, task, node);
+  const mayBeOnNode = storage.some(
+    ({ kind, localName }) => kind !== "named" || volumes.inventories.get(node.id, localName),
+  );
+  if (mayBeOnNode) return false;
+  const isEligible = compilePlacement(getTaskView(task.spec).placement);
+  return storage
+    .flatMap((one) => listSlotHolders(context, task, one, isEligible))
+    .some(({ row }) => row === undefined);
 }
 
 /** Returns the node that has the name of a slot's removed node, if it also has the slot's volumes. */
@@ -315,7 +336,7 @@ function searchData(
   const { service } = context;
   const unbound = known.rows.filter(mayAdoptData);
   // A user who releases a slot has chosen to start without its data.
-  const isReleased = service.volumeBindings?.[task.slot] !== undefined;
+  const isReleased = service.volumeBindings?.[task.slot]?.nodeId === "";
   const storage = known.hasSlotNode || isReleased ? [] : listSlotStorage(service, task);
   if (unbound.length + storage.length === 0) return known.bound;
   const isEligible = compilePlacement(getTaskView(task.spec).placement);
@@ -347,13 +368,31 @@ function searchData(
  * another tenant's data, or the claim's own from before the cluster was rebuilt.
  */
 function checkEarlierNamespace(context: VolumeContext, row: VolumeRow): DataObstacle | undefined {
+  if (listAdoptableCopies(context, row).length > 0) return undefined;
+  const { Name: volume } = row.spec;
+  const startEmpty = explain("fix-empty-volume", {
+    command: `kvorum volume adopt --empty --node NODE ${volume}`,
+  });
   const copies = listUnclaimedCopies(context, row);
-  if (copies.length === 0 || listAdoptableCopies(context, row).length > 0) return undefined;
-  const { Name } = row.spec;
+  if (copies.length > 0)
+    return block(
+      explain("data-earlier-namespace", { volume, text: listHostnames(copies) }),
+      explain("fix-use-data", { command: `kvorum volume adopt --node NODE ${volume}` }),
+      startEmpty,
+    );
+  const lost = listPreviousClaims(context, row).filter((one) =>
+    isAbsentFromNode(one.row, one.node),
+  );
+  if (lost.length === 0) return undefined;
   return block(
-    explain("data-earlier-namespace", { volume: Name, text: listHostnames(copies) }),
-    explain("fix-use-data", { command: `kvorum volume adopt --node NODE ${Name}` }),
-    explain("fix-empty-volume", { command: `kvorum volume adopt --empty --node NODE ${Name}` }),
+    joinExplanations([
+      explain("data-earlier-namespace", { volume, text: listHostnames(lost) }),
+      explain("volume-data-missing", { volume, node: listHostnames(lost) }),
+    ]),
+    explain("fix-restore-if-backed-up", {
+      command: `kvorum volume restore --earlier-namespace ${volume}`,
+    }),
+    startEmpty,
   );
 }
 

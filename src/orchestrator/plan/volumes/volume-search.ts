@@ -68,21 +68,30 @@ export function listAdoptableCopies(
 
 /** Returns the data that a claim had before a restore removed it, even if that data is missing. */
 function listPreviousClaimData(
-  { volumes, nodeLoads }: Pick<VolumeContext, "volumes" | "nodeLoads">,
+  context: Pick<VolumeContext, "volumes" | "nodeLoads">,
   claim: VolumeRow,
 ): readonly DataHolder[] {
-  if (!mayAdoptData(claim) || claim.spec.LocalName) return [];
-  const holders = volumes.listRowsOfPreviousClaim(claim.spec.Name).flatMap((row) => {
-    const node = nodeLoads.host(row.binding?.nodeId ?? "")?.node;
-    const isOwn = getVolumeNamespaceUid(row) === getVolumeNamespaceUid(claim);
-    if (node === undefined || !isOwn || row.removing === true) return [];
-    return [{ node, row, reported: { localName: getVolumeLocalName(row) } }];
-  });
+  const holders = listPreviousClaims(context, claim).filter(
+    ({ row }) => getVolumeNamespaceUid(row) === getVolumeNamespaceUid(claim),
+  );
   // A restore can bring back the record of data that was deleted before the claim got its newest.
   const newest = Math.max(...holders.map(({ row }) => row.binding?.index ?? 0));
   return holders.filter(
     ({ row, node }) => row.binding?.index === newest || !isAbsentFromNode(row, node),
   );
+}
+
+/** Returns the records that restores have detached from claims of this name, in any namespace. */
+export function listPreviousClaims(
+  { volumes, nodeLoads }: Pick<VolumeContext, "volumes" | "nodeLoads">,
+  claim: VolumeRow,
+): readonly (DataHolder & { readonly row: VolumeRow })[] {
+  if (!mayAdoptData(claim) || claim.spec.LocalName) return [];
+  return volumes.listRowsOfPreviousClaim(claim.spec.Name).flatMap((row) => {
+    const node = nodeLoads.host(row.binding?.nodeId ?? "")?.node;
+    if (node === undefined || row.removing === true) return [];
+    return [{ node, row, reported: { localName: getVolumeLocalName(row) } }];
+  });
 }
 
 /** Returns the data that has an unbound volume's name, even that of an earlier namespace. */

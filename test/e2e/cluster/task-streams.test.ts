@@ -132,7 +132,7 @@ describe("streams to a task on another node", { timeout: 300_000 }, () => {
       [["web", "no-such-program"], /no-such-program/],
       [["--container", "db", "web", "true"], /no container db/],
       [["web.2", "true"], /web\.2 has no running task/],
-      [["db", "true"], /no such task or service: db/],
+      [["no-such-db", "true"], /no such task or service: no-such-db/],
     ] as const) {
       const { code, stderr } = await exec(args);
       assert.match(stderr, message);

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 import { getProgramFamily } from "../../test/support/programs.ts";
 import type { BenchContext } from "./contestants.ts";
-import { MIN_DEPLOYED_ROUND_SECONDS } from "./deployed/index.ts";
+import { MIN_DEPLOYED_ROUND_SECONDS, MIN_DEPLOYED_ROUNDS } from "./deployed/index.ts";
 import { WORKLOADS } from "./deployed/workloads.ts";
 import { type BenchResult, format, median, SECTION_PEERS } from "./results.ts";
 
@@ -27,9 +27,9 @@ export const PAGE_SECTIONS: Readonly<Record<string, string>> = {
 const SECTION_NOTES: Readonly<Record<string, string>> = {
   deployed: `Three servers and a client agent use mutual TLS, gossip encryption and default-deny ACLs.
     The application has its own token, and spreads its requests over 10,000 keys, or 500 services of
-    10 instances. CPU time is that of all four agents. A round lasts at least
-    ${MIN_DEPLOYED_ROUND_SECONDS} s. A first round is a single sample, in which Node.js still compiles
-    the code that earlier rows have not used. Consul's client is restarted until it uses the leader,
+    10 instances. CPU time is that of all four agents. There are at least ${MIN_DEPLOYED_ROUNDS}
+    rounds of ${MIN_DEPLOYED_ROUND_SECONDS} s. A first round is a single sample, in which Node.js still
+    compiles the code that earlier rows have not used. Consul's client is restarted until it uses the leader,
     which is its best case; Kvorum's finds the leader itself. etcd has no client agent: a Node.js
     program calls its leader through gRPC with TLS and authentication, and needs more CPU time
     than wrk does for the others. etcd confirms reads with a quorum, and the others with a lease.`,
@@ -50,6 +50,7 @@ const SECTION_NOTES: Readonly<Record<string, string>> = {
 const HEADLINES = [
   ...WORKLOADS.map(({ name }) => name),
   "Client agent's memory, after the load",
+  "Client agent's memory, 30 s later",
   "Failover, from killing the leader to the next write",
   "Dev agent startup, to the first response",
   "Dev agent startup, to the first write",

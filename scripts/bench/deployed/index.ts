@@ -10,6 +10,8 @@ import { type Target, WORKLOADS, type Workload } from "./workloads.ts";
 
 /** Shorter rounds depend on where a garbage collection or a snapshot falls. */
 export const MIN_DEPLOYED_ROUND_SECONDS = 3;
+/** The median of fewer rounds follows the changes in a shared machine's speed. */
+export const MIN_DEPLOYED_ROUNDS = 7;
 const REST_MS = 30_000;
 
 interface Entrant {
@@ -47,13 +49,13 @@ export async function benchDeployed(bench: BenchContext): Promise<void> {
     const entrants = workload.kind === "health" || workload.kind === "dns" ? agents : stores;
     for (const entrant of agents)
       await measure(bench, entrant, workload, `${workload.name}, first round`);
-    await alternate(bench.rounds, entrants, (entrant) =>
+    await alternate(Math.max(MIN_DEPLOYED_ROUNDS, bench.rounds), entrants, (entrant) =>
       measure(bench, entrant, workload, workload.name),
     );
   }
   recordMemory("after the load");
 
-  const rested = sleep(REST_MS);
+  const rested = sleep(REST_MS).then(() => recordMemory(`${REST_MS / 1000} s later`));
   const floor = { column: 0, target: scope.use(await startFloor(certificates)) };
   for (const workload of WORKLOADS.filter(({ connections }) => connections === 1)) {
     await floor.target.load(workload, MIN_DEPLOYED_ROUND_SECONDS);
@@ -61,7 +63,6 @@ export async function benchDeployed(bench: BenchContext): Promise<void> {
       await measure(bench, floor, workload, `${workload.name}, bare relay`);
   }
   await rested;
-  recordMemory(`${REST_MS / 1000} s later`);
 }
 
 /**

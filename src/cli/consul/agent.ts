@@ -23,6 +23,7 @@ import {
   createRealPlatform,
   dumpMetricsOnSignal,
   getCurrentProcessInfo,
+  releaseMemoryWhenIdle,
   tuneGarbageCollector,
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
@@ -162,7 +163,10 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   log.release();
   terminal.print("==> Kvorum agent running!");
   manager.ready();
-  tuneGarbageCollector({ isClient: !running.agent.config.server });
+  const isClient = !running.agent.config.server;
+  tuneGarbageCollector({ isClient });
+  if (isClient)
+    scope.spawn("idle memory", (signal) => releaseMemoryWhenIdle(platform.clock, signal));
   const [httpAddress] = running.agent.httpAddresses;
   if (config.devMode && config.ui.enabled && httpAddress?.startsWith("unix:") === false)
     terminal.print(`==> The web UI is at http://${httpAddress}${config.ui.contentPath}`);

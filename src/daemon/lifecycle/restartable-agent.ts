@@ -11,7 +11,6 @@ import {
   startAgent,
 } from "../roles/index.ts";
 import type { MembershipState } from "./membership.ts";
-import { createOnDemandOrchestrator } from "./on-demand-orchestrator.ts";
 import { buildConfigOverride, isConfiguredToJoin } from "./override.ts";
 
 export interface RestartableAgentOptions
@@ -237,26 +236,29 @@ async function startWithMembership(
   const isConfigured = state === "configured";
   if (config.engine.isStoreOnly && !isConfigured)
     options.platform.log.logger.warn("Ignoring store_only, because this agent is in a swarm");
+  const onDemand = config.server ? await import("./on-demand-orchestrator.ts") : undefined;
   return startAgent({
     ...options,
     identity,
     swarmState,
     config,
     readConfig,
-    orchestrator: (context) =>
-      createOnDemandOrchestrator(context, {
-        cluster,
-        load: async () =>
-          (await import("./orchestrator.ts")).createDockerOrchestrator(
-            { ...context, derivesNodeIds: isConfigured },
-            {
-              ...cluster,
-              acme: config.acme,
-            },
-          ),
-        isStoreOnly: config.engine.isStoreOnly && isConfigured,
-        startNode: options.startNode,
-      }),
+    orchestrator:
+      onDemand &&
+      ((context) =>
+        onDemand.createOnDemandOrchestrator(context, {
+          cluster,
+          load: async () =>
+            (await import("./orchestrator.ts")).createDockerOrchestrator(
+              { ...context, derivesNodeIds: isConfigured },
+              {
+                ...cluster,
+                acme: config.acme,
+              },
+            ),
+          isStoreOnly: config.engine.isStoreOnly && isConfigured,
+          startNode: options.startNode,
+        })),
   });
 }
 

@@ -13,6 +13,8 @@ interface ReasonTraits {
   readonly isProgress?: boolean;
   /** The sentence says why the planner stopped the task, so `why` adds no cause. */
   readonly statesCause?: boolean;
+  /** An update waits for this before it stops a working task. */
+  readonly holdsUpdate?: boolean;
   /** The remedy gives up data. */
   readonly losesData?: boolean;
 }

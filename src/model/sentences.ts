@@ -595,8 +595,14 @@ export const RECOGNIZED_SENTENCES = {
   "stop-it-first": "stop it first",
   "move-skipped": "not moving {names}: {reason}",
   "move-no-data": "the node does not have it",
-  "backend-cut-off":
-    "new tasks cannot reach {service} while the agent on {node} is stopped; start that agent, or remove the node",
+  "backend-cut-off": {
+    text: "new tasks cannot reach {service} while the agent on {node} is stopped; start that agent, or remove the node",
+    holdsUpdate: true,
+  },
+  "successor-lacks-disk": {
+    text: "{node} is short of disk space, so {service} might not start again; free some space, or stop the service first",
+    holdsUpdate: true,
+  },
   "disk-too-small": "{node}: not enough disk space: the data needs {size}, and {spare} can be used",
   "move-silent": "{node} does not respond",
   "move-stalled": "{node} has made no progress for {n} minutes",

@@ -99,7 +99,7 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
     isUnhealthy: unhealthy !== undefined,
   });
 
-  const isHeld = readMessage(updateStatus)?.Code === "backend-cut-off";
+  const isHeld = getTraits(readMessage(updateStatus)).holdsUpdate === true;
   if (updateStatus !== undefined && (updateStatus.awaitsPromotion || isHeld))
     return { state: "blocked", detail: updateStatus.message, lastExit };
   const hasOldTasks = all.some(

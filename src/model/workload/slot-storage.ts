@@ -244,7 +244,12 @@ export function findNewlySharedData(
 
 /** Lists the named volumes and the directories that a service mounts for writing. */
 export function listWrittenData(spec: ServiceSpec): readonly string[] {
-  return getServiceView(spec).task.storage.flatMap((one) => {
+  return listTaskWrittenData({ spec: getServiceView(spec).taskSpec });
+}
+
+/** Like `listWrittenData`, for a task. Templates in the names are not expanded. */
+export function listTaskWrittenData({ spec }: Pick<TaskRow, "spec">): readonly string[] {
+  return getTaskView(spec).storage.flatMap((one) => {
     if (one.kind === "local" || one.kind === "non-local") return one.mount.ReadOnly ? [] : one.name;
     if (one.kind !== "writable-bind") return [];
     const path = normalizeMountPath(one.hostPath);

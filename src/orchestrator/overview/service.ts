@@ -172,7 +172,7 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
 
 function findHeldUpdate(state: ServiceState): ClusterProblem | undefined {
   const reason = readMessage(state.service.updateStatus);
-  if (reason?.Code !== "backend-cut-off") return undefined;
+  if (!getTraits(reason).holdsUpdate) return undefined;
   return buildServiceProblem(state, "update-stalled", {
     ...toProblemText(reason),
     Severity: "warning",

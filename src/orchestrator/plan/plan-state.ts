@@ -1,6 +1,7 @@
 import {
   getServiceView,
   getTaskView,
+  listTaskWrittenData,
   type NodeRow,
   type ServiceRow,
   type TaskDecisionSource,
@@ -38,8 +39,10 @@ export class PlanState {
   view: WorkloadStateView | undefined;
   /** Unfinished tasks. */
   readonly #tasks = new Map<string, TaskRow>();
-  /** The unfinished, scheduled tasks that write to remote volumes. */
-  readonly #remoteWriters = new Map<string, TaskRow>();
+  /** The unfinished, scheduled tasks that write to named volumes or directories. */
+  readonly #writers = new Map<string, TaskRow>();
+  /** Caches those of `#writers` whose service has been removed. */
+  #removedWriters: readonly TaskRow[] | undefined;
   readonly #services = new Map<string, ServiceRow>();
   /** The services that join another one's network, by ID. */
   readonly #sidecars = new Map<string, ServiceRow>();
@@ -76,9 +79,10 @@ export class PlanState {
     if (before === after) return;
     if (after === undefined) this.#tasks.delete(id);
     else this.#tasks.set(id, after);
-    if (after?.nodeId && listRemoteVolumeNames(after).length > 0)
-      this.#remoteWriters.set(id, after);
-    else this.#remoteWriters.delete(id);
+    if (after?.nodeId && listTaskWrittenData(after).length > 0) this.#writers.set(id, after);
+    else this.#writers.delete(id);
+    if ([before, after].some((one) => one && !this.#services.has(one.serviceId)))
+      this.#removedWriters = undefined;
     this.nodeLoads.change(before, after);
     this.#recovering += countStarting(after, "node-down") - countStarting(before, "node-down");
     this.#rebalancing += countStarting(after, "rebalance") - countStarting(before, "rebalance");
@@ -97,14 +101,14 @@ export class PlanState {
     );
   }
 
-  /** Finds a removed service's task that still writes to a remote volume from a ready node. */
-  findRemovedRemoteUser(name: string): TaskRow | undefined {
-    for (const task of this.#remoteWriters.values()) {
-      if (this.#services.has(task.serviceId)) continue;
-      const isReady = this.nodeLoads.host(task.nodeId)?.node.status.state === "ready";
-      if (isReady && listRemoteVolumeNames(task).includes(name)) return task;
-    }
-    return undefined;
+  /** Lists the tasks of removed services that still write to data from a ready node. */
+  listRemovedWriters(): readonly TaskRow[] {
+    this.#removedWriters ??= [...this.#writers.values()].filter(
+      ({ serviceId }) => !this.#services.has(serviceId),
+    );
+    return this.#removedWriters.filter(
+      ({ nodeId }) => this.nodeLoads.host(nodeId)?.node.status.state === "ready",
+    );
   }
 
   /** Lists the services that join the network of the named service. */
@@ -118,6 +122,7 @@ export class PlanState {
     const before = this.#services.get(id);
     if (service === undefined) this.#services.delete(id);
     else this.#services.set(id, service);
+    if (before === undefined || service === undefined) this.#removedWriters = undefined;
     if (service && getServiceView(service.spec).taskSpec.NetworkOwner)
       this.#sidecars.set(id, service);
     else this.#sidecars.delete(id);

@@ -1,7 +1,7 @@
 // A node whose agent is stopped keeps its containers, but learns of no new overlay addresses. A
 // running task can therefore reach backends there that its successor could not.
 import { runAllSteps } from "../../lib/util/steps.ts";
-import { type Explanation, encodeMessage, explain, readMessage } from "../../model/index.ts";
+import { type Explanation, explain } from "../../model/index.ts";
 import {
   getServiceView,
   isTaskNodeUnreachable,
@@ -14,15 +14,16 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { getNodeStatusCode } from "./node-status.ts";
 import { shouldTaskRun } from "./states.ts";
-import { isExemptFromUpdate } from "./updates/update-config.ts";
-import { beginUpdate, isUpdatePaused } from "./updates/update-status.ts";
 import { hasLocalData } from "./volumes/volumes.ts";
 
 /** Interval at which a held service is planned again, because other services can end the hold. */
-const REACH_RECHECK_INTERVAL_MS = 1_000;
+export const HOLD_RECHECK_INTERVAL_MS = 1_000;
 const NODES_PER_STEP = 256;
 
-type ReachView = Pick<WorkloadStateView, "nodes" | "services" | "tasksOfNode" | "tasksOfService">;
+export type ReachView = Pick<
+  WorkloadStateView,
+  "nodes" | "services" | "tasksOfNode" | "tasksOfService"
+>;
 
 const stoppedNodesByTable = new WeakMap<object, readonly NodeRow[]>();
 const cutOffBackendsByView = new WeakMap<ReachView, readonly TaskRow[]>();
@@ -56,28 +57,8 @@ export function checkReach(draft: ServiceDraft): Explanation | undefined {
   const { context, service, view } = draft;
   const reason =
     view.isJob || view.isSuspended ? undefined : explainLostReach(context.view, service);
-  if (reason !== undefined) draft.scheduleReplan(context.now + REACH_RECHECK_INTERVAL_MS);
+  if (reason !== undefined) draft.scheduleReplan(context.now + HOLD_RECHECK_INTERVAL_MS);
   return reason;
-}
-
-/** Holds an update whose new tasks could not reach a backend, and records that in its status. */
-export function holdUpdateWithoutReach(draft: ServiceDraft): void {
-  if (isUpdatePaused(draft.service)) return;
-  const isAtRisk = (task: TaskRow): boolean =>
-    !draft.isCurrent(task) && isWorking(task) && !isExemptFromUpdate(draft.service, task);
-  const slots = draft.areSettledCurrent ? draft.openSlots() : draft.slots();
-  const reason = slots.some(([, slot]) => slot.some(isAtRisk)) ? checkReach(draft) : undefined;
-  if (reason !== undefined) {
-    draft.isUpdateHeld = true;
-    beginUpdate(draft);
-  }
-  const { updateStatus } = draft.service;
-  if (updateStatus === undefined) return;
-  if (reason === undefined && readMessage(updateStatus)?.Code !== "backend-cut-off") return;
-  const resumed = updateStatus.state === "updating" ? "update-running" : "rollback-resumed";
-  const message = reason ?? explain(resumed);
-  if (message.Text !== updateStatus.message)
-    draft.changeService({ updateStatus: { ...updateStatus, ...encodeMessage(message) } });
 }
 
 /** Lists the last backends of services whose data keeps them on a node with a stopped agent. */

@@ -9,12 +9,16 @@ import { isTaskTerminal } from "./states.ts";
 export class RelocationChecker {
   readonly #view: WorkloadStateView;
   readonly #nodeLoads = new NodeLoadTracker();
+  readonly #nodeIds: string[] = [];
+  /** The position in `#nodeIds` at which the last search ended. */
+  #cursor = 0;
 
   /** The tasks in `leaving` count as stopped. */
   constructor(view: WorkloadStateView, leaving: readonly TaskRow[]) {
     this.#view = view;
     const omitted = new Set(leaving.map(({ id }) => id));
     for (const [nodeId, node] of view.nodes.entries()) {
+      this.#nodeIds.push(nodeId);
       this.#nodeLoads.putNode(node);
       for (const task of view.tasksOfNode(nodeId))
         if (!isTaskTerminal(task) && !omitted.has(task.id)) this.#nodeLoads.change(undefined, task);
@@ -45,5 +49,18 @@ export class RelocationChecker {
       placed.push(assigned);
     }
     return undefined;
+  }
+
+  /**
+   * Places a task on any node, and returns false if it fits on none. Each search resumes the last
+   * one, so that the replicas of a service do not all try the same unsuitable nodes.
+   */
+  tryPlaceAnywhere(task: TaskRow): boolean {
+    const { length } = this.#nodeIds;
+    for (let tried = 0; tried < length; tried++) {
+      if (this.tryPlace([task], this.#nodeIds[this.#cursor] ?? "") === undefined) return true;
+      this.#cursor = (this.#cursor + 1) % length;
+    }
+    return false;
   }
 }

@@ -12,7 +12,6 @@ import { replaceOrphanedSidecars } from "./network/shared-network.ts";
 import { placeTasks } from "./placement/place.ts";
 import { planRebalancing } from "./placement/rebalance.ts";
 import { planScheduledJobRun } from "./placement/schedule.ts";
-import { holdUpdateWithoutReach } from "./reach.ts";
 import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
@@ -26,6 +25,7 @@ import {
   isTaskTerminal,
   shouldTaskRun,
 } from "./states.ts";
+import { holdUnsafeUpdate } from "./stop-check.ts";
 import { planRevisionHealth } from "./updates/revision-health.ts";
 import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
 import { planSurgeRollingUpdate, stopTasksForRecreate } from "./updates/surge-update.ts";
@@ -62,7 +62,7 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
   planEndpoint(draft);
   if (draft.view.holdsReleasedTask) return yield* planReleasedTask(draft);
   holdUpdateWithoutRoom(draft);
-  holdUpdateWithoutReach(draft);
+  holdUnsafeUpdate(draft);
   if (isSuspended)
     stopTasksInSlots(draft, draft.slots(), { by: "scale", message: explain("service-suspended") });
   else if (isJob || !stopTasksForRecreate(draft)) {

@@ -23,6 +23,7 @@ import { createPreconditionError } from "../control/errors.ts";
 import { findByName, findService } from "../control/references.ts";
 import {
   compilePlacement,
+  explainUnsafeStop,
   hasAgent,
   hasLocalData,
   isWorking,
@@ -30,7 +31,7 @@ import {
 } from "../plan/index.ts";
 import { type CheckedRequest, checkDeliveries } from "./deliveries.ts";
 import { listAwaitedSuccessors, listSuccessors } from "./renames.ts";
-import { findLostReach, toArrivingTask } from "./successors.ts";
+import { toArrivingTask } from "./successors.ts";
 
 /** How long a request waits for image pulls. The pulls continue, so the client can retry. */
 const PREFETCH_TIMEOUT_MS = RPC_TIMEOUT_MS / 2;
@@ -75,8 +76,7 @@ function checkRestart(view: WorkloadStateView, { serviceIds }: RunStateChange): 
     const isPinned = task.slot === 0 || hasLocalData(findService(view, task.serviceId), task);
     const obstacle = placements.tryPlace([task], task.nodeId, { isPinned });
     if (obstacle === undefined) continue;
-    const others = isPinned ? [] : [...view.nodes.entries()];
-    if (!others.some(([nodeId]) => placements.tryPlace([task], nodeId) === undefined))
+    if (isPinned || !placements.tryPlaceAnywhere(task))
       throw createRefusal(`${view.nodes.get(task.nodeId)?.agentName} ${obstacle}`);
   }
   return tasks;
@@ -96,13 +96,10 @@ function checkRenames(view: WorkloadStateView, request: ApplyRequest): readonly 
   });
 }
 
-/**
- * Returns a service's working tasks. Throws `ControlError` if their replacements could not reach a
- * backend that they use.
- */
-function listIncumbents(view: WorkloadStateView, { id }: ServiceRow): readonly TaskRow[] {
-  const tasks = view.tasksOfService(id).filter(isWorking);
-  const reason = findLostReach(view, tasks);
+/** Returns a service's working tasks. Throws `ControlError` if their successors might not work. */
+function listIncumbents(view: WorkloadStateView, service: ServiceRow): readonly TaskRow[] {
+  const tasks = view.tasksOfService(service.id).filter(isWorking);
+  const reason = explainUnsafeStop(view, service, tasks);
   if (reason !== undefined) throw createRefusal(reason.Text);
   return tasks.filter((task) => hasAgent(view, task));
 }

@@ -955,6 +955,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "новым задачам недоступен {service}, пока агент на {node} остановлен; запустите агент или удалите узел",
     zh: "{node} 上的代理已停止，新任务无法访问 {service}；请启动该代理或移除节点",
   },
+  "successor-lacks-disk": {
+    ru: "на {node} мало места на диске, поэтому {service} может не запуститься снова; освободите место или сначала остановите сервис",
+    zh: "{node} 磁盘空间不足，{service} 可能无法再次启动；请释放空间，或先停止该服务",
+  },
   "disk-too-small": {
     ru: "{node}: недостаточно места на диске: данным нужно {size}, доступно {spare}",
     zh: "{node}：磁盘空间不足：数据需要 {size}，可用 {spare}",

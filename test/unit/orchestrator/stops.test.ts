@@ -8,17 +8,22 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import {
   type ApplyRequest,
   ControlError,
+  STACK_NAMESPACE_LABEL,
   type StreamRequest,
 } from "../../../src/model/workload/index.ts";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
 import { findService } from "../../../src/orchestrator/control/references.ts";
 import { assessService } from "../../../src/orchestrator/overview/service.ts";
-import { isWorking } from "../../../src/orchestrator/plan/index.ts";
+import {
+  isWorking,
+  omitStoreMetadata,
+  RelocationChecker,
+} from "../../../src/orchestrator/plan/index.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { removeExpiredServices } from "../../../src/orchestrator/service-expiry.ts";
 import { checkStop, type StoppingRequest } from "../../../src/orchestrator/stops/requests.ts";
 import { readNamespace } from "../../../src/server/endpoints/namespace.ts";
-import { UNKNOWN_IMAGE, VolumeSwarm } from "./support/volume-swarm.ts";
+import { bind, UNKNOWN_IMAGE, VolumeSwarm, volume } from "./support/volume-swarm.ts";
 
 const db = { image: "db:1", volumes: ["pg:/data"] };
 const web = {
@@ -140,7 +145,60 @@ describe("while the database's agent is stopped", () => {
     });
 });
 
+describe("while the database's node is short of disk space", () => {
+  function setDiskPressure(swarm: VolumeSwarm, isShort: boolean): void {
+    const node = omitStoreMetadata(swarm.view.nodes.get(getDatabaseNode(swarm)) ?? assert.fail());
+    const { DiskPressure: _pressure, ...rest } = node.description ?? assert.fail();
+    const description = isShort ? { ...rest, DiskPressure: "nearly full" } : rest;
+    swarm.write([{ table: "nodes", seen: undefined, put: { ...node, description } }]);
+  }
+
+  it("its restart and its rename are refused, unlike a restart of its clients", async () => {
+    await using swarm = await startShop();
+    setDiskPressure(swarm, true);
+    await check(swarm, RESTART_WEB);
+    await assert.rejects(check(swarm, RESTART_DB), /short of disk space/);
+    await assert.rejects(up(swarm, { postgres: db, web }), /short of disk space/);
+  });
+
+  for (const isForced of [false, true])
+    it(`its rollout waits until ${isForced ? "it is forced" : "there is room"}`, async () => {
+      await using swarm = await startShop();
+      const before = listWorking(swarm);
+      setDiskPressure(swarm, true);
+      await up(swarm, { db: { ...db, image: "db:2" }, web });
+      assert.deepEqual(listWorking(swarm), before);
+      const row = findService(swarm.view, "shop_db");
+      const { detail } = getServiceProgress(row, listRows(swarm.view.tasks));
+      assert.match(detail, /short of disk space/);
+      const { problems } = assessService(swarm.view, row, swarm.clock.wall());
+      assert(problems.some(({ Code }) => Code === "update-stalled"));
+
+      const TaskTemplate = { ...row.spec.TaskTemplate, ForceUpdate: 1 };
+      if (isForced) swarm.setService(row.id, { TaskTemplate });
+      else setDiskPressure(swarm, false);
+      await swarm.run(2_000);
+      await skip(swarm, 10_000);
+      assert.equal(findService(swarm.view, "shop_db").updateStatus?.state, "completed");
+    });
+});
+
 describe("a restart", () => {
+  it("passes over the nodes once to place the replicas of paused nodes", async (t) => {
+    const replicas = 12;
+    await using swarm = await VolumeSwarm.create();
+    for (let at = 0; at < replicas; at++) swarm.join(`old${at}`);
+    await up(swarm, { web: { image: "web:1", deploy: { replicas } } });
+    assert.equal(listWorking(swarm).length, replicas);
+    for (const { id } of listRows(swarm.view.nodes)) swarm.setNode(id, { Availability: "pause" });
+    await assert.rejects(check(swarm, RESTART_WEB), /cannot run shop_web/);
+    swarm.join("spare");
+    await swarm.run(200);
+    const { mock } = t.mock.method(RelocationChecker.prototype, "tryPlace");
+    await check(swarm, RESTART_WEB);
+    assert(mock.callCount() <= 2 * replicas + swarm.view.nodes.size, `${mock.callCount()} tries`);
+  });
+
   it("is refused if a node cannot pull the image", async () => {
     await using swarm = await startShop();
     await check(swarm, RESTART_WEB, "db:1");
@@ -222,4 +280,31 @@ describe("a rename", () => {
       ["store"],
     );
   });
+});
+
+describe("a rename with docker stack deploy --prune", () => {
+  const labels = { [STACK_NAMESPACE_LABEL]: "shop" };
+  const constraints = ["node.hostname==h2"];
+  for (const [storage, options] of Object.entries({
+    "a volume": { mounts: [volume("shop_pg")] },
+    "a volume on a named node": { mounts: [volume("shop_pg")], constraints },
+    "a volume of each slot": { mounts: [volume("pg{{.Task.Slot}}")], replicas: 2 },
+    "a volume of a global service": { mounts: [volume("shop_pg")], constraints, isGlobal: true },
+    "a directory": { mounts: [bind("/srv/pg")], constraints },
+    "a directory of a global service": { mounts: [bind("/srv/pg")], constraints, isGlobal: true },
+  }))
+    it(`starts the new writer of ${storage} after the old one has ended`, async () => {
+      await using swarm = await VolumeSwarm.create({ behaviour: { stopMs: 1_000 } });
+      await swarm.deploy("shop_db", { ...options, labels });
+      await swarm.run(500);
+      const hosts = swarm.hosts("shop_db");
+      assert.notEqual(hosts, "");
+      await swarm.control("Service.Remove", { target: "shop_db" });
+      await swarm.deploy("shop_postgres", { ...options, labels });
+      await swarm.run(700);
+      assert.equal(swarm.hosts("shop_postgres"), "");
+      assert.match(swarm.pending(), /waiting for the removed service shop_db/);
+      await swarm.run(1_000);
+      assert.equal(swarm.hosts("shop_postgres"), hosts);
+    });
 });

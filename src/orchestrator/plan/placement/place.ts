@@ -12,7 +12,9 @@ import {
   getTaskView,
   hasComposeStorage,
   listTaskGates,
+  listTaskWrittenData,
   type NodeRow,
+  STACK_NAMESPACE_LABEL,
   type TaskRow,
   type VolumeNodeRef,
 } from "../../../model/workload/index.ts";
@@ -169,8 +171,14 @@ function locateData(draft: ServiceDraft, task: TaskRow): DataLocation {
   const rival = checkOtherWriters(draft) ?? checkRemovedRemoteUsers(draft, task);
   if (rival !== undefined) return rival;
   const own = locateTaskData({ service, slot, volumes, nodeLoads, now: context.now }, task);
-  if (own.kind === "node") return checkRemovedUsers(draft, task, own.node) ?? own;
-  return own.kind === "none" ? (locateSidecarData(draft, task) ?? own) : own;
+  if (own.kind === "blocked") return own;
+  if (own.kind === "none")
+    return checkPrunedWriters(draft, task, task.nodeId) ?? locateSidecarData(draft, task) ?? own;
+  return (
+    checkRemovedUsers(draft, task, own.node) ??
+    checkPrunedWriters(draft, task, own.node.nodeId) ??
+    own
+  );
 }
 
 /** Blocks a service while another one has its data, and no file declares that they share it. */
@@ -200,9 +208,7 @@ function checkRemovedUsers(
         volumes?.some(({ volumeId }) => volumeId === row?.id) ||
         getTaskView(spec).main.Mounts?.some(({ Source }) => Source === name),
     );
-    if (user === undefined) continue;
-    const error = explain("awaits-removed-service", { service: user.serviceName, volume: name });
-    return { kind: "blocked", error, remedies: [] };
+    if (user !== undefined) return awaitRemovedUser(user, name);
   }
   return undefined;
 }
@@ -213,12 +219,42 @@ function checkRemovedRemoteUsers(
   task: TaskRow,
 ): DataLocation | undefined {
   for (const name of listRemoteVolumeNames(task)) {
-    const user = planState.findRemovedRemoteUser(name);
-    if (user === undefined) continue;
-    const error = explain("awaits-removed-service", { service: user.serviceName, volume: name });
-    return { kind: "blocked", error, remedies: [] };
+    const user = planState
+      .listRemovedWriters()
+      .find((other) => listRemoteVolumeNames(other).includes(name));
+    if (user !== undefined) return awaitRemovedUser(user, name);
   }
   return undefined;
+}
+
+/**
+ * Like `checkRemovedUsers`, for the mounts of a stack that tie a task to no node, such as
+ * directories. If `nodeId` is empty, the task may go to any node.
+ */
+function checkPrunedWriters(
+  { service, planState }: ServiceDraft,
+  task: TaskRow,
+  nodeId: string,
+): DataLocation | undefined {
+  const stack = service.spec.Labels[STACK_NAMESPACE_LABEL];
+  if (stack === undefined || service.spec.Owner !== undefined) return undefined;
+  for (const name of listTaskWrittenData(task)) {
+    const user = planState
+      .listRemovedWriters()
+      .find(
+        (other) =>
+          (nodeId === "" || other.nodeId === nodeId) &&
+          other.serviceLabels[STACK_NAMESPACE_LABEL] === stack &&
+          listTaskWrittenData(other).includes(name),
+      );
+    if (user !== undefined) return awaitRemovedUser(user, name);
+  }
+  return undefined;
+}
+
+function awaitRemovedUser({ serviceName: service }: TaskRow, volume: string): DataLocation {
+  const error = explain("awaits-removed-service", { service, volume });
+  return { kind: "blocked", error, remedies: [] };
 }
 
 export function needsScheduling(task: TaskRow): boolean {

@@ -54,6 +54,7 @@ export const COMPOSED_SENTENCES = {
   },
   "fix-check-type":
     "Agents run only the HTTP and TCP checks of external nodes, so the status of any other check may be wrong. Change its type, or register it with an agent",
+  "fix-roll-back": "To undo the update, run: {command}",
   "fix-inspect": "To see the details, run: {command}",
   "fix-inspect-node": "To see the details, run on {node}: {command}",
   // Tasks.

@@ -9,6 +9,7 @@ import type { Terminal } from "../command.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { DockerCommandContext } from "./command.ts";
 import type { EngineApiClient } from "./engine-api.ts";
+import { retryDuringOutage } from "./outage.ts";
 import { readLogFrames } from "./service-logs.ts";
 
 /** Polling interval. Matches Docker. */
@@ -54,12 +55,14 @@ export async function waitForServiceConvergence(
   const errors = new TaskErrorReporter(api, terminal);
   let since: number | undefined;
   for (;;) {
-    const service = await api.inspect("/services", id, { query: { revision: 1 } });
+    const service = await retryDuringOutage(terminal, () =>
+      api.inspect("/services", id, { query: { revision: 1 } }),
+    );
     if (isSuperseded(service, revision, isRollback)) {
       terminal.error(`service update superseded: another command has changed ${service.Spec.Name}`);
       return 1;
     }
-    const tasks = await listCurrentTasks(api, id, service);
+    const tasks = await retryDuringOutage(terminal, () => listCurrentTasks(api, id, service));
     // Report blocked tasks separately, because the per-slot progress below includes only tasks
     // whose desired state is running.
     const blocked = tasks.find(
@@ -75,13 +78,15 @@ export async function waitForServiceConvergence(
       await sleepUnlessAborted(POLL_INTERVAL_MS);
       continue;
     }
-    const end = await checkUpdateStopped(api, service, { isRollback });
+    const end = await retryDuringOutage(terminal, () =>
+      checkUpdateStopped(api, service, { isRollback }),
+    );
     if (end !== undefined) {
       if (end.code === 0) terminal.print(end.text);
       else terminal.error(`${end.text}${formatLatestTaskError(tasks)}`);
       return end.code;
     }
-    await errors.report(tasks);
+    await retryDuringOutage(terminal, () => errors.report(tasks));
     const isRollingBack = !isRollback && service.UpdateStatus?.State === "rollback_started";
     if (isRollingBack) report("rollback", service.UpdateStatus?.Message ?? "");
     const slots = newestBySlot(tasks.filter((task) => task.DesiredState === "running"));

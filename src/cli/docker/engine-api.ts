@@ -2,6 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { type Answer, type Client, getMissingPermission } from "../../api/client/index.ts";
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import type {
   EngineInfo,
@@ -35,6 +36,21 @@ export class EngineResponseError extends Error {
       .replaceAll('"docker swarm init"', '"kvorum init"')
       .replaceAll('"docker swarm ', '"kvorum swarm ');
     return `Error response from daemon: ${message}`;
+  }
+}
+
+/**
+ * Thrown when the endpoint does not support the workload API, because it is a Docker Engine API or
+ * because the agent or the leader is too old.
+ */
+export class WorkloadApiMissingError extends KvorumError {
+  override readonly name = "WorkloadApiMissingError";
+
+  constructor() {
+    super(
+      "unavailable",
+      "This command requires the HTTP API of a current agent. Omit --engine-api, and upgrade the agent and all servers",
+    );
   }
 }
 

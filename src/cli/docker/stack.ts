@@ -11,6 +11,7 @@ import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { compareNaturally } from "./display.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
+import { retryDuringOutage } from "./outage.ts";
 import { printServices, SERVICE_LIST_QUERY } from "./service-list.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
@@ -147,12 +148,13 @@ async function listTaskIds(
 }
 
 async function waitForTaskRemoval(
-  { api }: DockerCommandContext,
+  { api, terminal }: DockerCommandContext,
   ids: readonly string[],
 ): Promise<void> {
   const isActive = (task: EngineTask): boolean =>
     ids.includes(task.ID) && ["starting", "running"].includes(task.Status.State);
-  while (ids.length > 0 && (await api.list("/tasks")).some(isActive))
+  const listTasks = () => retryDuringOutage(terminal, () => api.list("/tasks"));
+  while (ids.length > 0 && (await listTasks()).some(isActive))
     await sleepUnlessAborted(POLL_INTERVAL_MS);
 }
 

@@ -226,14 +226,16 @@ export function mayReplaceVolume(
   return isOwn && formatAnonymousVolumeName(spec.Name, slot, target) === name;
 }
 
+type DataWriter = Pick<ServiceRow, "id" | "spec" | "yieldsTo">;
+
 /**
  * Returns a volume or directory that would get a second writer beside `orphan` if `spec` replaced
  * `stored`. Services that already share data continue to.
  */
 export function findNewlySharedData(
   spec: ServiceSpec,
-  stored: ServiceRow | undefined,
-  orphan: ServiceRow,
+  stored: DataWriter | undefined,
+  orphan: DataWriter,
 ): string | undefined {
   if (isOneOff(spec) || isOneOff(orphan.spec)) return undefined;
   if (stored !== undefined && orphan.yieldsTo?.includes(stored.id)) return undefined;

@@ -452,7 +452,8 @@ function findFailedUpdate(
     At,
     ...(failure && { TaskID: failure.taskId }),
   };
-  if (status.state === "paused") return buildServiceProblem(state, "update-paused", details);
+  if (status.state === "paused")
+    return buildServiceProblem(state, "update-paused", { ...details, ...suggestRollback(service) });
   if (status.state === "rollback_paused")
     return buildServiceProblem(state, "rollback-paused", details);
   // Only an automatic rollback clears the previous spec. A requested one needs no attention.
@@ -464,6 +465,12 @@ function findFailedUpdate(
         ...(status.state === "rollback_completed" && { Severity: "warning" }),
       })
     : undefined;
+}
+
+function suggestRollback({ spec, previousSpec }: ServiceRow): Pick<ClusterProblem, "Remedies"> {
+  if (previousSpec === undefined || spec.Owner?.FrontEnd === "kubernetes") return {};
+  const command = `kvorum service rollback ${spec.Name}`;
+  return { Remedies: [explain("fix-roll-back", { command })] };
 }
 
 /** Finds a rollout that a user has paused with unready tasks. It has no deadline to exceed. */

@@ -215,6 +215,24 @@ describe("up --wait", () => {
     });
 });
 
+describe("attached up", () => {
+  const own = { kind: "service", name: "shop_app", id: "app", action: "update", warnings: [] };
+  const status = { state: "complete", error: "", containerId: "c", exitCode: 0 };
+  const project = {
+    services: [createService("app"), createService("db")],
+    tasks: [createTask("app", { status, desiredState: "shutdown", reason: { by: "policy" } })],
+  };
+  for (const revision of [1, 2])
+    it(
+      revision === 1 ? "fails if its revision is superseded" : "ends with its revision",
+      async () => {
+        const { code, err } = await compose("up app", project, /logs/, {}, [{ ...own, revision }]);
+        assert.equal(code, revision === 1 ? 1 : 0, err);
+        assert.equal(err.includes("shop_app was superseded"), revision === 1);
+      },
+    );
+});
+
 describe("a service whose update has failed, while its old replica runs", () => {
   const status = { state: "failed", error: "exit 1", containerId: "c" };
   const project = {

@@ -29,6 +29,15 @@ async function renderConfig(
 const app = (...lines: readonly string[]): string =>
   `services:\n  app:\n    image: idle:1\n${lines.map((line) => `    ${line}\n`).join("")}`;
 
+interface OrphanCase {
+  readonly names?: readonly string[];
+  readonly replicas?: number;
+  /** The state of the orphan's task. */
+  readonly state?: string;
+  readonly flags?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
 describe("a compose file", () => {
   before(() => {
     directory = createTempDirectory("compose");
@@ -113,6 +122,44 @@ describe("a compose file", () => {
     }
     assert.equal(agent.requests.length, 0);
   });
+
+  for (const [
+    condition,
+    { names = ["shop_db"], replicas = 1, state = "", flags = [], env = {} },
+    isRefused,
+  ] of [
+    ["the orphan runs", {}, true],
+    ["the orphan is still stopping", { replicas: 0, state: "running" }, true],
+    ["the orphan has stopped", { replicas: 0, state: "shutdown" }, false],
+    ["the orphan is pruned", { flags: ["--prune"] }, false],
+    ["they already share it", { names: ["shop_db", "shop_app"] }, false],
+    ["orphans are ignored", { env: { COMPOSE_IGNORE_ORPHANS: "1" } }, false],
+  ] as [string, OrphanCase, boolean][])
+    it(`${isRefused ? "cannot" : "can"} write to the volume of a stack's orphan if ${condition}`, async () => {
+      const file = writeFixture("renamed.yml", `${app("volumes: [pg:/data]")}volumes: { pg: }`);
+      const Mounts = [{ Type: "volume", Source: "shop_pg", Target: "/data" }];
+      const spec = {
+        Labels: { "com.docker.stack.namespace": "shop" },
+        Mode: { Replicated: { Replicas: replicas } },
+        TaskTemplate: { ContainerSpec: { Mounts } },
+      };
+      const services = names.map((Name) => ({ ID: Name, Spec: { ...spec, Name } }));
+      const tasks = {
+        request: `GET /v1/engine/tasks?filters=${encodeURIComponent('{"service":["shop_db"]}')}`,
+        answer: JSON.stringify([{ Status: { State: state } }]),
+      };
+      await using agent = await ScriptedAgent.start([
+        { request: "GET /v1/engine/services", answer: JSON.stringify(services) },
+        ...(state === "" ? [] : [tasks]),
+        { request: "POST /v1/workload/apply", answer: '{"objects":[]}' },
+      ]);
+      const { code, err } = await kvorum(
+        ["stack", "deploy", "--resolve-image=never", ...flags, "-c", file, "shop"],
+        { env: { ...agent.env, ...env } },
+      );
+      assert.deepEqual([code, agent.pendingRequests.length], isRefused ? [1, 1] : [0, 0], err);
+      if (isRefused) assert.match(err, /shop_app would write to shop_pg while shop_db.*--prune/);
+    });
 
   it("is not removed by down --rmi, which names the alternative", async () => {
     await using agent = await ScriptedAgent.start([]);

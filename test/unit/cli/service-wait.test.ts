@@ -28,3 +28,25 @@ describe("service rollback", () => {
       assert.match(err, error);
     });
 });
+
+describe("service update", () => {
+  it("keeps waiting through an election", async () => {
+    const Spec = { ...SERVICE.Spec, UpdateConfig: { Monitor: 0 } };
+    const answer = JSON.stringify({ ...SERVICE, Spec, Revision: 7 });
+    const noLeader = { status: 500, answer: '{"message":"The swarm does not have a leader"}' };
+    const filters = encodeURIComponent('{"service":["web"],"_up-to-date":["true"]}');
+    const task = { Slot: 1, DesiredState: "running", Status: { State: "running" } };
+    await using agent = await ScriptedAgent.start([
+      { request: `GET ${PATH}?insertDefaults=false`, answer },
+      { request: `POST ${PATH}/update?revision=1&rollback=previous&version=5`, answer },
+      { request: `GET ${PATH}?revision=1`, ...noLeader },
+      { request: `GET ${PATH}?revision=1`, answer },
+      { request: `GET /v1/engine/tasks?filters=${filters}`, ...noLeader },
+      { request: `GET /v1/engine/tasks?filters=${filters}`, answer: JSON.stringify([task]) },
+    ]);
+    const { code, out, err } = await kvorum(["service", "update", "--rollback", "web"], agent);
+    assert.equal(code, 0, err);
+    assert.match(err, /Waiting for the cluster: The swarm does not have a leader/);
+    assert.match(out, /Service converged/);
+  });
+});

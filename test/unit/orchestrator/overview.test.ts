@@ -272,7 +272,11 @@ describe("the workload summary", () => {
       await swarm.run(1_000);
       swarm.setImage("web", "crash");
       await swarm.run(2_000);
-      const { Message, TaskID = "" } = findProblem(swarm, code);
+      const { Message, TaskID = "", Remedies = [] } = findProblem(swarm, code);
+      assert.deepEqual(
+        Remedies.map(({ Params }) => Params?.["command"]),
+        code === "update-paused" ? ["kvorum service rollback web"] : [],
+      );
       assert.equal(Message, "task: non-zero exit (1)");
       assert.equal(swarm.view.tasks.get(TaskID)?.spec.ContainerSpec?.Image, "crash");
       swarm.setService("web", replicas(0));

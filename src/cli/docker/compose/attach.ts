@@ -10,6 +10,7 @@ import {
 } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import type {
+  AppliedObject,
   ApplyRequest,
   NamespaceContents,
   ServiceRow,
@@ -21,6 +22,7 @@ import type { DockerCommandContext } from "../command.ts";
 import { printProjectLogs } from "./logs.ts";
 import { getComposeServiceName } from "./project.ts";
 import {
+  describeInterruption,
   hasServiceFailed,
   listServiceStates,
   POLL_INTERVAL_MS,
@@ -34,21 +36,25 @@ const INTERRUPTED = 130;
 /** How long to wait for the remaining log lines after the tasks have exited. */
 const LOG_DRAIN_MS = 500;
 
+interface AppliedDeployment {
+  readonly request: ApplyRequest;
+  readonly before: NamespaceContents;
+  readonly applied: readonly AppliedObject[];
+}
+
 /**
  * Follows the logs until the named services exit or the user interrupts, and then stops those
- * services. Their dependencies keep running, as in docker compose. Returns the exit code.
+ * services. Their dependencies keep running, as in docker compose. If another deployment supersedes
+ * this one, fails and stops nothing. Returns the exit code.
  */
 export async function attachToProject(
   call: DockerCommandContext,
   project: ComposeProject,
-  request: ApplyRequest,
-  before: NamespaceContents,
+  { request, before, applied }: AppliedDeployment,
 ): Promise<number> {
   const { api, args, flags, terminal } = call;
   const names = (request.services ?? []).map(({ Name }) => Name);
   const read = (): Promise<NamespaceContents> => pollNamespace(api, terminal, project.name);
-  const readStates = async (): Promise<ServiceState[]> =>
-    listServiceStates(await read(), names, before);
   let interrupts = 0;
   using _handler = terminal.onInterrupt(() => {
     interrupts += 1;
@@ -60,7 +66,8 @@ export async function attachToProject(
       : project.allServices[key]?.attach !== false &&
         !flags.strings("no-attach").includes(key) &&
         (flags.bool("attach-dependencies") || isTargeted(key, { named: args }));
-  const rows = (await readStates()).map(({ row }) => row);
+  const first = await read();
+  const rows = listServiceStates(first, names, before).map(({ row }) => row);
   const attached = rows.filter((row) => isAttached(getComposeServiceName(row)));
   const stopLogs = new AbortController();
   const logs = printProjectLogs(call, project.name, attached, {
@@ -71,7 +78,13 @@ export async function attachToProject(
     let code: number | undefined;
     while (code === undefined) {
       await sleepUnlessAborted(POLL_INTERVAL_MS);
-      code = interrupts > 0 ? INTERRUPTED : getExitCode(call, await readStates());
+      const contents = await read();
+      const states = listServiceStates(contents, names, before);
+      // Removed services do not count, because `down` is a regular way to end this command.
+      const services = states.map(({ row }) => row.spec.Name);
+      const interruption = describeInterruption(contents, first, { services, applied, before });
+      if (interruption !== undefined) return failCommand(terminal, interruption);
+      code = interrupts > 0 ? INTERRUPTED : getExitCode(call, states);
     }
     const source = rows.find(
       (row) => getComposeServiceName(row) === flags.string("exit-code-from"),

@@ -7,12 +7,13 @@ import {
 } from "../../../model/workload/index.ts";
 import type { DockerCommand } from "../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
+import { WorkloadApiMissingError } from "../engine-api.ts";
 import { DRY_RUN_FLAG, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 import { waitForLocalNetworks, waitForRemoval } from "./removal.ts";
 import { setRunState, splitIntoWaves } from "./run-state.ts";
 import { selectServices } from "./selection.ts";
 import { pollNamespace } from "./wait.ts";
-import { printChanges, sendApplyRequest, WorkloadApiMissingError } from "./workload-api.ts";
+import { printChanges, sendApplyRequest } from "./workload-api.ts";
 
 export const composeDownCommand: DockerCommand = {
   usage: "compose down [OPTIONS] [SERVICE...]",

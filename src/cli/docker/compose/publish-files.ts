@@ -20,9 +20,8 @@ import {
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { DockerCommandContext } from "../command.ts";
-import { describeErrorResponse } from "../engine-api.ts";
+import { describeErrorResponse, WorkloadApiMissingError } from "../engine-api.ts";
 import { isForced, type PublishOptions } from "./publish-images.ts";
-import { WorkloadApiMissingError } from "./workload-api.ts";
 
 interface FilePublishOptions extends PublishOptions {
   readonly nodeCount: number;

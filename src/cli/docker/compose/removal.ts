@@ -19,7 +19,7 @@ const REMOVAL_NOTICE_MS = 15_000;
 const NETWORK_TIMEOUT_MS = 15_000;
 /** The number of task IDs in one request, which keeps its URL short. */
 const TASKS_PER_REQUEST = 100;
-const ENDED_STATES = ["complete", "shutdown", "failed", "rejected"];
+export const ENDED_STATES: readonly string[] = ["complete", "shutdown", "failed", "rejected"];
 
 /**
  * Waits until the tasks of removed services and the project's removed volumes are gone, or warns.

@@ -38,7 +38,7 @@ import {
   loadProjectFromFlags,
 } from "./project.ts";
 import { composeUpCommand, planDeployment } from "./up.ts";
-import { POLL_INTERVAL_MS, waitForServices } from "./wait.ts";
+import { POLL_INTERVAL_MS, pollNamespace, waitForServices } from "./wait.ts";
 import { callWorkloadApi, printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
 
 /** How long a task may wait for the same reason before the reason is printed. */
@@ -151,7 +151,7 @@ async function startDependencies(
   const awaited = dependencies
     .filter(({ condition, isRequired }) => isRequired && condition !== "service_started")
     .map((each) => each.key);
-  const deployed = await readNamespace(call.api, name);
+  const deployed = await pollNamespace(call.api, call.terminal, name);
   return waitForServices(call.api, deployment.terminal, {
     project: name,
     before,
@@ -222,7 +222,7 @@ async function waitForTask(
   using _handler = terminal.onInterrupt(() => interrupt.abort());
   let reason = { text: "", printAt: 0 };
   while (!interrupt.signal.aborted) {
-    const { services, tasks } = await readNamespace(api, project);
+    const { services, tasks } = await pollNamespace(api, terminal, project);
     const service = services.find(({ spec }) => spec.Name === name);
     if (service === undefined) throw new BadRequestError(`The job ${name} was removed`);
     const task = tasks.find(({ serviceId }) => serviceId === service.id);

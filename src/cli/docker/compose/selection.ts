@@ -10,6 +10,7 @@ import { BadRequestError } from "../../../lib/util/errors.ts";
 import { isOneOff, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
+import { retryDuringOutage } from "../outage.ts";
 import {
   type DeployedProject,
   getComposeServiceName,
@@ -122,7 +123,7 @@ export async function waitForTasks(
       services.some(({ id }) => id === serviceId),
     );
     if (isDone(tasks)) return tasks;
-    const { nodes } = await readClusterInventory(api);
+    const { nodes } = await retryDuringOutage(terminal, () => readClusterInventory(api));
     const byId = new Map(nodes.map((node) => [node.id, node]));
     const isLost = (task: TaskRow): boolean =>
       isTaskLive(task) && describeOutage(task, byId.get(task.nodeId)) !== undefined;

@@ -13,15 +13,12 @@ import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { AppliedObject, EngineService } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { waitForServiceConvergence } from "../converge.ts";
+import { WorkloadApiMissingError } from "../engine-api.ts";
 import { applyThroughEngineApi } from "./engine-apply.ts";
 import { type DeployedImage, type ImageResolutionOptions, resolveImages } from "./images.ts";
 import { createFileSystemLoaderHost, printWarnings } from "./project.ts";
-import {
-  checkExternalNetworks,
-  printChanges,
-  sendApplyRequest,
-  WorkloadApiMissingError,
-} from "./workload-api.ts";
+import { checkOrphanedWriters } from "./stack-orphans.ts";
+import { checkExternalNetworks, printChanges, sendApplyRequest } from "./workload-api.ts";
 
 function getFileNames({ flags }: DockerCommandContext): readonly string[] {
   const files = flags.strings("compose-file").flatMap((list) => list.split(","));
@@ -54,6 +51,8 @@ export async function deployStack(
   );
   printWarnings(terminal, workload.warnings);
   const deployed = await listDeployedServices(call, workload);
+  const specs = workload.services.map(({ spec }) => spec);
+  if (!flags.bool("prune")) await checkOrphanedWriters(call, specs, deployed);
   const networks = workload.externalNetworks.length === 0 ? [] : await api.list("/networks");
   checkExternalNetworks(
     workload,

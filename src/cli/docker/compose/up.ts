@@ -17,6 +17,7 @@ import type { ApplyRequest, NamespaceContents } from "../../../model/workload/in
 import type { Terminal } from "../../command.ts";
 import { FlagSet } from "../../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
+import { WorkloadApiMissingError } from "../engine-api.ts";
 import type { DockerFlag } from "../flags.ts";
 import { attachToProject } from "./attach.ts";
 import { resolveImages } from "./images.ts";
@@ -37,7 +38,6 @@ import {
   readClusterInventory,
   readNamespace,
   sendApplyRequest,
-  WorkloadApiMissingError,
 } from "./workload-api.ts";
 
 const FLAGS: readonly DockerFlag[] = [
@@ -162,7 +162,7 @@ export const composeUpCommand: DockerCommand = {
     );
     if (orphans.length > 0) await waitForRemoval(call, project.name, orphans);
     if (!flags.bool("detach") && !flags.bool("wait"))
-      return attachToProject(call, project, request, before);
+      return attachToProject(call, project, { request, before, applied: applied.objects });
     const services = (request.services ?? []).map(({ Name }) => Name);
     const timeoutMs = flags.int("wait-timeout", 0) * 1000;
     const deadline = timeoutMs > 0 ? realClock.now() + timeoutMs : Number.POSITIVE_INFINITY;

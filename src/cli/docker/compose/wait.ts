@@ -8,7 +8,7 @@ import {
   type ServiceProgress,
 } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
-import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
 import { getTraits, readMessage } from "../../../model/index.ts";
 import {
   type AppliedObject,
@@ -22,14 +22,13 @@ import {
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
+import { retryDuringOutage } from "../outage.ts";
 import { getComposeServiceName } from "./project.ts";
-import { readNamespace, WorkloadApiMissingError } from "./workload-api.ts";
+import { readNamespace } from "./workload-api.ts";
 
 export const POLL_INTERVAL_MS = 250;
 /** How long `up --detach` keeps waiting for a task that cannot be scheduled on any node. */
 const BLOCKED_GRACE_MS = 1_500;
-/** How long a command that follows a project waits for an election or an agent's restart. */
-const OUTAGE_TIMEOUT_MS = 120_000;
 
 /** The interval of a Docker health check that sets none. */
 const DEFAULT_HEALTH_INTERVAL_MS = 30_000;
@@ -53,31 +52,14 @@ export interface ServiceState extends ServiceProgress {
   readonly row: ServiceRow;
 }
 
-/**
- * Reads a project whose change the cluster has accepted. The change continues during an outage, so
- * this retries for up to `timeoutMs`.
- */
-export async function pollNamespace(
+/** Reads a project whose change the cluster has accepted, and retries during an outage. */
+export function pollNamespace(
   api: EngineApiClient,
   terminal: Terminal,
   name: string,
-  timeoutMs: number = OUTAGE_TIMEOUT_MS,
+  timeoutMs?: number,
 ): Promise<NamespaceContents> {
-  const deadline = realClock.now() + timeoutMs;
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await readNamespace(api, name);
-    } catch (error) {
-      if (!isOutage(error) || realClock.now() >= deadline) throw error;
-      if (attempt === 0) terminal.error(`Waiting for the cluster: ${error.message}`);
-      await sleepUnlessAborted(POLL_INTERVAL_MS);
-    }
-  }
-}
-
-function isOutage(error: unknown): error is KvorumError {
-  if (!(error instanceof KvorumError) || error instanceof WorkloadApiMissingError) return false;
-  return error.code === "unavailable" || error.code === "timeout";
+  return retryDuringOutage(terminal, () => readNamespace(api, name), timeoutMs);
 }
 
 /**
@@ -183,10 +165,10 @@ export async function waitForServices(
  * Describes why a service will not reach the awaited revision, if there is such a service. `first`
  * is the state at the start of the wait, which names the revisions if an older leader did not.
  */
-function describeInterruption(
+export function describeInterruption(
   contents: NamespaceContents,
   first: NamespaceContents,
-  { services, applied, before }: WaitOptions,
+  { services, applied, before }: Pick<WaitOptions, "services" | "applied" | "before">,
 ): string | undefined {
   const deployed = applied?.filter(
     ({ kind, name }) => kind === "service" && services.includes(name),

@@ -17,25 +17,14 @@ import {
   type ServiceLogRecord,
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
-import { describeErrorResponse, type EngineApiClient } from "../engine-api.ts";
+import {
+  describeErrorResponse,
+  type EngineApiClient,
+  WorkloadApiMissingError,
+} from "../engine-api.ts";
 
 /** The leader waits 15 s for the nodes' pulls in each attempt, which gives them five minutes. */
 const MAX_PREPARING_ATTEMPTS = 20;
-
-/**
- * Thrown when the endpoint does not support the workload API, because it is a Docker Engine API or
- * because the agent or the leader is too old.
- */
-export class WorkloadApiMissingError extends KvorumError {
-  override readonly name = "WorkloadApiMissingError";
-
-  constructor() {
-    super(
-      "unavailable",
-      "This command requires the HTTP API of a current agent. Omit --engine-api, and upgrade the agent and all servers",
-    );
-  }
-}
 
 export async function callWorkloadApi<T>(
   api: EngineApiClient,

@@ -231,6 +231,22 @@ describe("attached up", () => {
         assert.equal(err.includes("shop_app was superseded"), revision === 1);
       },
     );
+
+  it("follows a later deployment once its own was ready, and stops without undoing it", async () => {
+    let reads = 0;
+    const isLater = () => reads > 4;
+    const services = () => {
+      reads += 1;
+      return [{ ...createService("app"), specIndex: isLater() ? 3 : 2 }, createService("db")];
+    };
+    const exited = createTask("db", { status, desiredState: "shutdown", reason: { by: "policy" } });
+    const tasks = () => [createTask("app"), isLater() ? exited : createTask("db")];
+    const changing = { services: { toJSON: services }, tasks: { toJSON: tasks } };
+    const args = "up --abort-on-container-exit --timeout 0";
+    const applied = [{ ...own, revision: 2 }];
+    const { code, err, actions } = await compose(args, changing, /logs/, {}, applied);
+    assert.deepEqual([code, actions], [0, ["apply", "stop"]], err);
+  });
 });
 
 describe("a service whose update has failed, while its old replica runs", () => {

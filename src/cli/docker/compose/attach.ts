@@ -21,6 +21,7 @@ import type { FlagSet } from "../../flags.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { printProjectLogs } from "./logs.ts";
 import { getComposeServiceName } from "./project.ts";
+import { setRunState } from "./run-state.ts";
 import {
   describeInterruption,
   hasServiceFailed,
@@ -45,7 +46,7 @@ interface AppliedDeployment {
 /**
  * Follows the logs until the named services exit or the user interrupts, and then stops those
  * services. Their dependencies keep running, as in docker compose. If another deployment supersedes
- * this one, fails and stops nothing. Returns the exit code.
+ * this one before it is ready, fails and stops nothing. Returns the exit code.
  */
 export async function attachToProject(
   call: DockerCommandContext,
@@ -76,14 +77,17 @@ export async function attachToProject(
   });
   try {
     let code: number | undefined;
+    const awaited = new Set(names);
     while (code === undefined) {
       await sleepUnlessAborted(POLL_INTERVAL_MS);
       const contents = await read();
       const states = listServiceStates(contents, names, before);
       // Removed services do not count, because `down` is a regular way to end this command.
-      const services = states.map(({ row }) => row.spec.Name);
+      const services = states.map(({ row }) => row.spec.Name).filter((name) => awaited.has(name));
       const interruption = describeInterruption(contents, first, { services, applied, before });
       if (interruption !== undefined) return failCommand(terminal, interruption);
+      for (const { row, state } of states)
+        if (state === "ready" || state === "completed") awaited.delete(row.spec.Name);
       code = interrupts > 0 ? INTERRUPTED : getExitCode(call, states);
     }
     const source = rows.find(
@@ -92,7 +96,11 @@ export async function attachToProject(
     const atAbort = await read();
     const deadline = realClock.now() + flags.int("timeout", Number.POSITIVE_INFINITY) * 1000;
     const targets = rows.filter((row) => isTargeted(getComposeServiceName(row), { named: args }));
-    await stopServices(call, request, targets, () => interrupts > 1 || realClock.now() >= deadline);
+    const change = describeInterruption(atAbort, first, { services: names, applied, before });
+    await stopServices(call, request, targets, {
+      isOutdated: change !== undefined,
+      isImpatient: () => interrupts > 1 || realClock.now() >= deadline,
+    });
     await sleepUnlessAborted(LOG_DRAIN_MS);
     if (source === undefined || interrupts > 0) return code;
     const [state] = listServiceStates(atAbort, [source.spec.Name], before);
@@ -147,20 +155,22 @@ async function stopServices(
   { api, terminal }: DockerCommandContext,
   request: ApplyRequest,
   rows: readonly ServiceRow[],
-  isImpatient: () => boolean,
+  { isOutdated, isImpatient }: { readonly isOutdated: boolean; isImpatient(): boolean },
 ): Promise<void> {
-  const listActive = async (): Promise<NonNullable<ApplyRequest["services"]>> => {
-    const { tasks } = await pollNamespace(api, terminal, request.namespace ?? "");
-    const live = tasks.filter(
-      (task) => isTaskLive(task) && rows.some(({ id }) => id === task.serviceId),
-    );
-    const active = new Set(live.map(({ serviceName }) => serviceName));
-    return (request.services ?? []).filter(({ Name }) => active.has(Name));
+  const listActive = async (): Promise<readonly ServiceRow[]> => {
+    const { services, tasks } = await pollNamespace(api, terminal, request.namespace ?? "");
+    const liveIds = new Set(tasks.filter(isTaskLive).map(({ serviceId }) => serviceId));
+    return services.filter(({ id }) => liveIds.has(id) && rows.some((row) => row.id === id));
   };
-  const services = (await listActive()).map((spec) => ({ ...spec, Suspended: true }));
-  if (services.length === 0) return;
+  const active = await listActive();
+  if (active.length === 0) return;
   terminal.error("Stopping the services. Interrupt again to return without waiting");
-  await sendApplyRequest(api, { ...request, services, remove: [] });
+  const services = (request.services ?? [])
+    .filter(({ Name }) => active.some(({ spec }) => spec.Name === Name))
+    .map((spec) => ({ ...spec, Suspended: true }));
+  // Every leader accepts the request, but an outdated one would undo the later change.
+  if (isOutdated) await setRunState(api, active, "stop");
+  else await sendApplyRequest(api, { ...request, services, remove: [] });
   while (!isImpatient() && (await listActive()).length > 0)
     await sleepUnlessAborted(POLL_INTERVAL_MS);
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { statSync, writeFileSync } from "node:fs";
+import { linkSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { after, describe, it } from "node:test";
 import { listStaleJobs } from "../../../src/cli/docker/compose/stale-jobs.ts";
 import type { NamespaceContents } from "../../../src/model/workload/index.ts";
@@ -36,5 +36,16 @@ describe("a completed job that a service awaits", () => {
   it("is stale if its dependency is created after it", async () => {
     assert.deepEqual(await listStale(editedAt + 1_000, { job: 1 }), ["job"]);
     assert.deepEqual(await listStale(editedAt + 1_000, { job: 1, db: 9 }), ["job"]);
+  });
+
+  it("is stale if it mounts more than 20,000 files [slow]", async (t) => {
+    const many = `${directory}/many`;
+    mkdirSync(many);
+    t.after(() => removeDirectory(many));
+    writeFileSync(`${many}/0`, "");
+    const listAfterAllEdits = () => listStale(Number.MAX_SAFE_INTEGER, { job: 1, db: 1 });
+    assert.deepEqual(await listAfterAllEdits(), []);
+    for (let name = 1; name < 20_000; name++) linkSync(`${many}/0`, `${many}/${name}`);
+    assert.deepEqual(await listAfterAllEdits(), ["job"]);
   });
 });

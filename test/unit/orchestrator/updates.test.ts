@@ -185,6 +185,17 @@ describe("rolling updates", () => {
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1", "web:1"]);
   });
 
+  it("keeps the last ten versions", async () => {
+    await using swarm = await startSwarm(web(1));
+    for (let tag = 2; tag <= 12; tag++) {
+      swarm.setImage("web", `web:${tag}`);
+      await swarm.run(2_000);
+    }
+    const { versions } = swarm.service("web");
+    const images = versions.map(({ spec }) => spec.TaskTemplate.ContainerSpec?.Image);
+    assert.deepEqual([images.length, images[0], images.at(-1)], [10, "web:11", "web:2"]);
+  });
+
   it("restores the old replica count on a manual rollback, but not on a rollback to a numbered version", async () => {
     await using swarm = await startSwarm(web(2));
     swarm.setImage("web", "web:2");

@@ -3,12 +3,14 @@ import { after, before, describe, it } from "node:test";
 import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
 import { ResourceClient } from "../../../../src/api/kubernetes/client.ts";
 import { explainNotFound } from "../../../../src/api/kubernetes/foreign-services.ts";
+import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { RpcBackend } from "../../../../src/model/index.ts";
 import { createNotFoundError } from "../../../../src/model/kubernetes/schema/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { APPS, buildDeployment, TestApi } from "../../../support/kubernetes-api.ts";
 import { until } from "../../../support/until.ts";
+import { ADMISSION, buildWebhook, WebhookServer } from "../../../support/webhooks.ts";
 import { TestCluster, WRITE } from "../../server/cluster.ts";
 
 const DEPLOYMENTS = `${APPS}/deployments`;
@@ -68,6 +70,30 @@ describe("a Kubernetes workload with the name of another front end's service", (
       items.map(({ metadata }) => metadata.name),
       ["ours"],
     );
+  });
+
+  it("has webhooks that see neither Swarm's objects nor the store", async (t) => {
+    using hooks = await WebhookServer.start();
+    const reviewed: unknown[] = [];
+    const refuseAll = hooks.serve((at) => {
+      reviewed.push(at("object.metadata.name"));
+      return { allowed: false };
+    });
+    const rules = [{ operations: ["*"], apiGroups: ["*"], apiVersions: ["*"], resources: ["*/*"] }];
+    const path = `${ADMISSION}/validatingwebhookconfigurations`;
+    const webhooks = [buildWebhook(refuseAll, [], { rules })];
+    await api.create(path, { metadata: { name: "all" }, webhooks });
+    t.after(() => api.send("DELETE", `${path}/all`));
+
+    await createService("unseen");
+    const secret = { Name: "unseen", Data: "YQ==" };
+    assert.equal(await sendToSwarm("POST", "/secrets/create", secret), 201);
+    await cluster.leader.backend.call("KV.Apply", {
+      write: { verb: "set", key: utf8ToByteString("unseen"), value: Buffer.of(), flags: 0n },
+      options: WRITE,
+    });
+    await api.send("POST", DEPLOYMENTS, buildDeployment("seen"));
+    assert.deepEqual([reviewed.includes("seen"), reviewed.includes("unseen")], [true, false]);
   });
 
   it("is created with a warning that names the owner", async () => {

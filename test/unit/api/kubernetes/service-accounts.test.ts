@@ -174,7 +174,7 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
     await cluster.grant(
       "rules",
       named,
-      allow("get", "pods/exec */status"),
+      allow("get", "pods/exec pods/attach pods/portforward */status"),
       allow("delete", "secrets"),
     );
     const [maps, pod] = [`${core("rules")}/configmaps`, `${core("rules")}/pods/p`];
@@ -190,6 +190,8 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
       [`GET ${pod}`]: 403,
       [`GET ${pod}/status`]: 404,
       [`GET ${pod}/exec`]: 403,
+      [`GET ${pod}/attach`]: 403,
+      [`GET ${pod}/portforward`]: 403,
       [`DELETE ${core("rules")}/secrets/s`]: 404,
       [`DELETE ${core("rules")}/secrets`]: 403,
     };
@@ -200,6 +202,12 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
     assert.match(String((await apply()).at("message")), /the verb create/);
     await cluster.api.create(maps, object);
     assert.equal((await apply()).status, 200);
+  });
+
+  it("keeps the signing key when the administrator's token is rotated", async () => {
+    const token = await cluster.createAccount("rotated");
+    await cluster.node.backend.call("Kubernetes.Enable", { rotate: true, options: WRITE });
+    assert.deepEqual(await cluster.probe(token, "GET /api"), [200]);
   });
 
   it("reviews the administrator's token, but only for the API's own audience", async () => {

@@ -28,6 +28,15 @@ describe("openDataDirectory", () => {
     );
   });
 
+  it("generates different node IDs for two directories on one host", async () => {
+    await using bench = await StorageFixture.create();
+    const open = (name: string) =>
+      openDataDirectory({ platform: bench.platform, directory: join(bench.directory, name) });
+    await using first = await open("first");
+    await using second = await open("second");
+    assert.notEqual(await first.nodeId(undefined), await second.nodeId(undefined));
+  });
+
   it("creates a directory with a format file and a stable node ID", async () => {
     await using bench = await StorageFixture.create();
     const options = { platform: bench.platform, directory: join(bench.directory, "new") };

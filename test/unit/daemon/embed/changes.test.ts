@@ -76,6 +76,16 @@ describe("the library's copies of a real store", () => {
       await waitFor(() => listValues().join() === "%FC,%FD");
     });
 
+  it("apply a whole transaction before they report it", async () => {
+    const sizes: number[] = [];
+    await using mirror = await client.mirror("txn/", {
+      onChange: (): void => void sizes.push(mirror.size),
+    });
+    await client.transaction(["txn/a", "txn/b"].map((key) => ({ verb: "set", key, value: "" })));
+    await waitFor(() => mirror.size === 2);
+    assert.deepEqual(sizes, [2]);
+  });
+
   it("drop a leading slash in reads", async () => {
     await client.kv.put("slash/a", "");
     await using mirror = await client.mirror("/slash/");

@@ -30,6 +30,9 @@ interface Expected {
   readonly responses: Readonly<Record<string, unknown>>;
   /** The names of the notification receivers. */
   readonly receivers?: readonly string[];
+  readonly epoch?: string;
+  /** The codes of the problems that the store has recorded. */
+  readonly problems?: readonly string[];
   /** Maps the path of each Kubernetes list to its items. */
   readonly kubernetes: Readonly<Record<string, unknown>>;
 }
@@ -46,11 +49,15 @@ function migrate(path: string, items: unknown): unknown {
   }));
 }
 
-/** Omits what changes when a new node inherits a volume: its node's IDs, and the wait for data. */
+/**
+ * Omits what changes when new nodes inherit the data: the IDs of a volume's node, the wait for its
+ * data, and the previous nodes' own addresses on a network.
+ */
 const omitInheritance = (value: unknown): unknown =>
   JSON.parse(
     JSON.stringify(omitVolatile(value), (name, member) => {
       if (name === "binding") return member.hostname;
+      if (name === "containers") return member.filter((one: object) => !("isNode" in one));
       return name === "data" && member === "required" ? undefined : member;
     }),
   );
@@ -120,15 +127,35 @@ async function checkWorkloads(
   });
 }
 
+/** Checks the records that a restart keeps, but a restore into a new cluster does not. */
+async function checkClusterRecords(
+  server: ServerProcess,
+  { epoch, problems = [] }: Expected,
+): Promise<void> {
+  for (const code of problems)
+    await until(`the overview reports ${code}`, async () => {
+      const { body } = await server.api.request("GET", "/v1/internal/ui/overview");
+      return body.includes(`"${code}"`);
+    });
+  if (epoch === undefined) return;
+  const report = await until("a verification succeeds", () =>
+    cli(PROGRAM, server, "operator", "verify"),
+  );
+  assert.match(report, RegExp(`keeper +ok .* of epoch ${epoch}`, "s"));
+}
+
 inNamespace(
-  "opens the workloads stored in data formats 4 to 9",
+  "opens the workloads stored in data formats 4 to 10",
   { file: import.meta.url, tools: [] },
   () => {
     before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
 
-    for (const format of ["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec"]) {
+    for (const format of ["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec", "10"]) {
       it(`loads a data directory of format ${format}, and migrates only its volumes`, () =>
-        withArchive(format, "data", checkWorkloads));
+        withArchive(format, "data", async (server, expected) => {
+          await checkWorkloads(server, expected);
+          await checkClusterRecords(server, expected);
+        }));
 
       it(`restores a backup of format ${format} into a new cluster`, () =>
         withArchive(format, "backup.snap", async (server, expected) => {

@@ -12,7 +12,7 @@ const MIN_GROWTH_BYTES = 16 * 2 ** 20;
 /** The collection blocks the event loop. A larger heap is left to V8, which works incrementally. */
 const MAX_COLLECTED_BYTES = 128 * 2 ** 20;
 
-export interface CollectableProcess {
+interface CollectableProcess {
   getCpuTimeMs(): number;
   /** Returns the size of the heap and its buffers, including garbage and free space. */
   getHeapBytes(): number;

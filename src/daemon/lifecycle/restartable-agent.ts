@@ -176,8 +176,7 @@ export class RestartableAgent implements AsyncDisposable {
   }
 
   async #stopFor(reason: StopReason): Promise<void> {
-    await this.#stopAgent(false);
-    this.#stop(reason);
+    await this.#stopAgent(false).finally(() => this.#stop(reason));
   }
 
   async #stopAgent(leaves: boolean): Promise<void> {

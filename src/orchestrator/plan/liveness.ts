@@ -1,4 +1,9 @@
-import type { NodeRow, TaskRow } from "../../model/workload/index.ts";
+import {
+  listPersistentVolumes,
+  listTaskWrittenData,
+  type NodeRow,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { isTaskScheduled } from "./placement/node-loads.ts";
 import { getTaskStateRank, isTaskTerminal, shouldTaskRun } from "./states.ts";
 
@@ -28,13 +33,19 @@ export function mayBeRunning(task: TaskRow): boolean {
  *
  * The exception is a task that was told to stop before it started and whose node is ready. A ready
  * node reports starts promptly, so such a task counts as stopped after a timeout, even if a broken
- * Docker Engine prevents its cleanup.
+ * Docker Engine prevents its cleanup. A partition or a restore can lose the report of a start, so
+ * the exception excludes tasks that write data.
  */
 export function getPresumedRunningDeadline(task: TaskRow, node: NodeRow | undefined): number {
   if (!mayBeRunning(task)) return 0;
   const isAbandoned =
     !shouldTaskRun(task) && !hasTaskEverStarted(task) && node?.status.state === "ready";
-  return isAbandoned
+  return isAbandoned && !writesData(task)
     ? (task.reason?.at ?? 0) + PENDING_TASK_STOP_TIMEOUT_MS
     : Number.POSITIVE_INFINITY;
+}
+
+function writesData(task: TaskRow): boolean {
+  const hasMounts = listTaskWrittenData(task).length + listPersistentVolumes(task).length > 0;
+  return hasMounts || task.keepsAnonymousVolumes === true;
 }

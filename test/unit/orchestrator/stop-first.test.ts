@@ -112,6 +112,23 @@ describe("a stop-first slot", () => {
     assert.deepEqual(swarm.running("app"), ["1@n2"]);
   });
 
+  it("keeps waiting for an old task with a volume, whose start may be unreported", async () => {
+    await using swarm = new FakeSwarm();
+    const node = swarm.addNode("n1");
+    await swarm.run(500);
+    node.connected = false;
+    const Mounts = [{ Type: "volume", Source: "data", Target: "/data" } as const];
+    const TaskTemplate = { ForceUpdate: 0, ContainerSpec: { Mounts } };
+    swarm.addService("app", { Mode: { Global: {} }, TaskTemplate });
+    await swarm.run(200);
+    await drainBriefly(swarm);
+    await swarm.run(11_000);
+    assert.equal(swarm.tasks("app").find(shouldTaskRun)?.desiredState, "ready");
+    node.connected = true;
+    await swarm.run(2_000);
+    assert.equal(swarm.running("app").length, 1);
+  });
+
   it("is not rescheduled while an unresponsive node may have written to its volume", async () => {
     await using swarm = new FakeSwarm();
     const first = swarm.addNode("n1");

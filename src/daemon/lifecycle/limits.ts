@@ -69,3 +69,6 @@ export const ACTIVATION_POLL_INTERVAL_MS = 50;
 export const KUBELET_UPGRADE_RETRY_MS = 30_000;
 /** How long an agent that is not a node runs its usage monitor: long enough for one sample. */
 export const REQUESTED_SAMPLING_MS = 4_000;
+
+/** Delay before a node repeats a promotion or demotion that failed before its agent stopped. */
+export const ROLE_RETRY_DELAY_MS = 10_000;

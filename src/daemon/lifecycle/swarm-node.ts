@@ -6,6 +6,7 @@ import {
   type Clock,
   type Logger,
   type RandomSource,
+  sleepUnlessAborted,
   waitAtMost,
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
@@ -51,7 +52,11 @@ import {
 } from "./joining/leave-steps.ts";
 import { NodeAdmissionTracker } from "./joining/node-admission.ts";
 import { KubernetesListener } from "./kubernetes-listener.ts";
-import { MAX_QUEUED_MEMBERSHIP_CHANGES, NODE_DESCRIPTION_TIMEOUT_MS } from "./limits.ts";
+import {
+  MAX_QUEUED_MEMBERSHIP_CHANGES,
+  NODE_DESCRIPTION_TIMEOUT_MS,
+  ROLE_RETRY_DELAY_MS,
+} from "./limits.ts";
 import type { MembershipFile, SwarmMembership } from "./membership.ts";
 import { startDnsCheck } from "./node/dns-check.ts";
 import { NodeTaskManager } from "./node/node-tasks.ts";
@@ -97,6 +102,7 @@ export class SwarmNode implements AsyncDisposable {
   #autolock: AutolockManager | undefined;
   /** Resolves once autolock has been disabled on an agent that is not a manager. */
   #autolockEnded: Promise<void> = Promise.resolve();
+  #roleAttempts = 0;
   #joinListenerAgent: RunningServer | undefined;
   #kubernetes: KubernetesListener | undefined;
   #isStopping = false;
@@ -464,7 +470,7 @@ export class SwarmNode implements AsyncDisposable {
             this.#logger.error("Failed to stop the tasks of this node", { error }),
           );
         },
-        onNode: (assigned) => this.#reconcileRole(assigned),
+        onNode: (assigned) => this.#reconcileRole(assigned, scope),
       }),
     );
     return {
@@ -502,11 +508,21 @@ export class SwarmNode implements AsyncDisposable {
    * has changed the role in the local configuration, because the cluster state is about to be
    * updated to that role.
    */
-  #reconcileRole({ role, observedRole }: AssignedNode): void {
+  #reconcileRole(assigned: AssignedNode, scope: Scope): void {
+    const { role, observedRole } = assigned;
+    const attempt = ++this.#roleAttempts;
     if (role === this.#role || observedRole !== this.#role) return;
+    const retry = async (signal: AbortSignal): Promise<void> => {
+      await sleepUnlessAborted(this.clock, ROLE_RETRY_DELAY_MS, signal);
+      if (!signal.aborted && attempt === this.#roleAttempts) this.#reconcileRole(assigned, scope);
+    };
     runInBackground(
       this.exclusively(() => this.#changeRole(role)),
-      (error) => this.#logger.error("Failed to change the role", { role, error }),
+      (error) => {
+        this.#logger.error("Failed to change the role", { role, error });
+        // A restarted agent has a new scope, and tries again when it is admitted.
+        if (!scope.closed) scope.spawn("role change", retry);
+      },
     );
   }
 
@@ -519,6 +535,8 @@ export class SwarmNode implements AsyncDisposable {
     // Get a new certificate, because peers read a node's role from its certificate.
     const identity =
       this.membership?.identity && (await renewNodeCertificate(agent, role, this.clock));
+    // Leaving makes gossip forget its members, so a change that fails needs these to rejoin.
+    await this.#updateMembership({ servers: this.#currentMembership().servers });
     await this.change({
       // The token may have been renewed in the meantime.
       state: { ...this.#currentMembership(), role, identity },

@@ -74,6 +74,20 @@ describe("a server that becomes a client [slow]", () => {
       await expectClient(world, agent);
     }));
 
+  for (const moment of ["before", "after"])
+    it(`finds the cluster again if its disk fills ${moment} it has left`, () =>
+      runScenario({ ...SWARM, servers: 3 }, async (world) => {
+        // The founder has no join addresses.
+        const agent = world.getAgent(0);
+        const lan = agent.running?.pools?.lan;
+        await demote(world, agent);
+        while (moment === "after" && !lan?.stopped) await world.scheduler.sleep(0.1);
+        agent.disk.full = true;
+        await world.scheduler.sleep(3_000);
+        agent.disk.full = false;
+        await expectClient(world, agent);
+      }));
+
   it("stops if a signal came before the demotion", () =>
     runScenario({ ...SWARM, servers: 3 }, async (world) => {
       const agent = world.getAgent(2);

@@ -8,7 +8,7 @@ import { sleepUnlessAborted } from "./time/sleep.ts";
 export const IDLE_PERIOD_MS = 10_000;
 /** An agent that serves no requests uses less than a third of this in one period. */
 const MAX_IDLE_CPU_MS = 300;
-const MIN_GROWTH_BYTES = 16 * 2 ** 20;
+const MIN_GROWTH_BYTES = 8 * 2 ** 20;
 /** The collection blocks the event loop. A larger heap is left to V8, which works incrementally. */
 const MAX_COLLECTED_BYTES = 128 * 2 ** 20;
 

@@ -19,6 +19,8 @@ export const CALL_FAILURE_TAG = "rpc_err";
 export const CERTIFICATE_EXPIRY_TAG = "cert_exp";
 /** Says which certificate that is, unless it is the one for RPC: `https` or `ca`. */
 export const CERTIFICATE_KIND_TAG = "cert_kind";
+/** The gossip tag of a server whose certificate its peers would refuse: `issuer` or `name`. */
+export const CERTIFICATE_FAULT_TAG = "cert_err";
 /** The gossip tag of an agent whose key file is unusable or whose key rotation has failed. */
 export const KEY_FAILURE_TAG = "key_err";
 

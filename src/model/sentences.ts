@@ -40,6 +40,10 @@ export const COMPOSED_SENTENCES = {
   "volume-nearly-full": "The file system of this volume on {node} is nearly full",
   "calls-failing":
     "Its agent runs, but no server accepts its calls, so its services and checks are out of date: {text}",
+  "certificate-issuer-refused":
+    "None of its CAs issued its certificate, so new connections to it fail, as after an election",
+  "certificate-name-refused":
+    "Its certificate lacks the name of a server, so new connections to it fail, as after an election",
   "agent-certificate-ends": "Its agent's certificate is not valid after {time}",
   "fix-read-log": "To see the cause, follow the log on {node}: {command}",
   "fix-start-node": "Start the agent on {node}. With the package, run there: {command}",

@@ -23,6 +23,8 @@ export interface Member {
   readonly certificateExpiresAt?: number;
   /** Absent for the certificate that the member presents to other agents. */
   readonly certificateKind?: "https" | "ca";
+  /** The part of a server's certificate for which other agents would refuse it. */
+  readonly certificateFault?: "issuer" | "name";
   /** Why the member cannot use or rotate the key of its data directory. */
   readonly keyFailure?: string | undefined;
   /** Set while the member runs its share of the external checks. */

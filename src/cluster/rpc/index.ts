@@ -3,4 +3,5 @@ export { PageTurns } from "./page-turns.ts";
 export { ConnectionLostError } from "./remote-error.ts";
 export { RpcTransport } from "./rpc.ts";
 export type { PeerAuthorizer, RpcPeer, RpcTlsConfig } from "./security.ts";
+export { getServerCertificateName } from "./security.ts";
 export type { CertificateSigner, SignedCertificate, SigningRequest } from "./signing.ts";

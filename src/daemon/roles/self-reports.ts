@@ -2,15 +2,17 @@
 // A healthy agent has none of these tags.
 
 import type { GossipService } from "../../cluster/gossip/index.ts";
-import type { RpcTransport } from "../../cluster/rpc/index.ts";
+import { getServerCertificateName, type RpcTransport } from "../../cluster/rpc/index.ts";
 import { DataEncryption } from "../../cluster/storage/index.ts";
 import {
   type Clock,
+  findCertificateFault,
   getCertificateValidity,
   getDelayUntilNextPeriodMs,
   type Platform,
   RecurringTask,
   sleepUnlessAborted,
+  splitCertificates,
   waitAtMost,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
@@ -19,6 +21,7 @@ import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
 import {
   CALL_FAILURE_TAG,
   CERTIFICATE_EXPIRY_TAG,
+  CERTIFICATE_FAULT_TAG,
   CERTIFICATE_KIND_TAG,
   KEY_FAILURE_TAG,
 } from "../../model/index.ts";
@@ -138,9 +141,37 @@ export function reportCertificateExpiry(
   return task;
 }
 
+/**
+ * Reports a server's certificate that the server's own settings would refuse. Open connections
+ * survive a reload, so the fault would otherwise show only at the next election.
+ */
+export function reportCertificateFault(
+  lan: TagOwner,
+  security: Pick<AgentTlsManager, "certificate" | "configuredCas" | "current">,
+  { clock, datacenter }: { readonly clock: Clock; readonly datacenter: string },
+): Disposable {
+  let checked: typeof security.current | undefined;
+  const check = async (): Promise<void> => {
+    const { current, certificate = "" } = security;
+    if (current === checked) return;
+    checked = current;
+    const cas = current.verifyOutgoing ? security.configuredCas.join("\n") : "";
+    const name = current.verifyServerHostname
+      ? getServerCertificateName(current, datacenter)
+      : undefined;
+    const fault = cas === "" ? undefined : findCertificateFault(certificate, cas, name);
+    setTag(lan, CERTIFICATE_FAULT_TAG, fault);
+  };
+  const pauseMs = (): number =>
+    getDelayUntilNextPeriodMs(clock.now(), CERTIFICATE_CHECK_INTERVAL_MS);
+  const task = new RecurringTask({ clock, run: check, pauseMs, failed: crashOnBug });
+  task.next(pauseMs());
+  return task;
+}
+
 /** Returns the validity that ends last, because a bundle may still have a CA that was replaced. */
 function getLatestValidity(bundle: string): Validity {
-  const all = bundle.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  const all = splitCertificates(bundle);
   const [latest] = all.map(getCertificateValidity).sort((a, b) => b.expiresAt - a.expiresAt);
   return latest ?? { expiresAt: Number.POSITIVE_INFINITY, lifetimeMs: 0 };
 }

@@ -40,7 +40,7 @@ import { openRelay } from "./relay.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RequestLimiter } from "./request-limits.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
-import { reportCertificateExpiry } from "./self-reports.ts";
+import { reportCertificateExpiry, reportCertificateFault } from "./self-reports.ts";
 import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
 import { isAwaitingRestore, startBackups } from "./start-backups.ts";
@@ -113,8 +113,9 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     stopping.checkpoint();
     const pools = await startPools(options, { id, rpc, hub, raft, scope });
     stopping.checkpoint();
-    const renewal = { clock: platform.clock, autoReload: config.autoReload };
-    if (pools !== undefined) scope.use(reportCertificateExpiry(pools.lan, security, renewal));
+    const reporting = { ...config, clock: platform.clock };
+    for (const report of [reportCertificateExpiry, reportCertificateFault])
+      if (pools !== undefined) scope.use(report(pools.lan, security, reporting));
     const awaitsRestore = await isAwaitingRestore(options, raft);
     const own: { tokens?: AgentTokenStore } = {};
     const server = scope.use(

@@ -70,6 +70,7 @@ export { findLogLevel, formatLogJson, formatLogLine, toLogFields } from "./loggi
 export type { MetricFilterRules } from "./metrics/metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics/metrics-dump.ts";
 export { formatProcessMetrics } from "./metrics/process-metrics.ts";
+export { findCertificateFault, splitCertificates } from "./net/certificate-chain.ts";
 export { ConnectError } from "./net/connect-error.ts";
 export {
   type ConnectionOwner,

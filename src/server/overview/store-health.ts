@@ -237,6 +237,12 @@ function listAgentProblems({ members, settings, platform }: ServerContext): Clus
         Remedies: [suggestLog(node), ...(isIssued && isExpired ? [rejoin] : [])],
       });
     }
+    if (member.certificateFault !== undefined) {
+      const fault = explain(`certificate-${member.certificateFault}-refused`);
+      const remedy = explain("fix-agent-certificate", { node, command: "kvorum reload" });
+      problems.push(buildWarning("certificate-invalid", node, fault, remedy));
+      continue;
+    }
     if (certificateExpiresAt === undefined) continue;
     const reason = explain(`${certificateKind}-certificate-ends`, {
       time: formatGoJsonTime(certificateExpiresAt),

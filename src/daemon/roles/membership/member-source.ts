@@ -12,6 +12,7 @@ import type { JournalPayload } from "../../../model/index.ts";
 import {
   CALL_FAILURE_TAG,
   CERTIFICATE_EXPIRY_TAG,
+  CERTIFICATE_FAULT_TAG,
   CERTIFICATE_KIND_TAG,
   EXTERNAL_ACCESSOR_TAG,
   EXTERNAL_CHECKER_TAG,
@@ -167,6 +168,7 @@ export function toLanPoolMember(
   if (advertised === undefined && tags.get("role") !== "node") return undefined;
   const server = hasRelay && !tags.has(KVORUM_ROLE_TAG) ? undefined : advertised;
   const kind = tags.get(CERTIFICATE_KIND_TAG);
+  const fault = tags.get(CERTIFICATE_FAULT_TAG);
   const expiry = tags.get(CERTIFICATE_EXPIRY_TAG) ?? "";
   return {
     id: asNodeId(tags.get("id") ?? ""),
@@ -182,6 +184,7 @@ export function toLanPoolMember(
     ...(tags.has(CALL_FAILURE_TAG) && { callFailure: tags.get(CALL_FAILURE_TAG) }),
     ...(/^\d{1,12}$/.test(expiry) && { certificateExpiresAt: Number(expiry) * 1_000 }),
     ...((kind === "https" || kind === "ca") && { certificateKind: kind }),
+    ...((fault === "issuer" || fault === "name") && { certificateFault: fault }),
     ...(tags.has(KEY_FAILURE_TAG) && { keyFailure: tags.get(KEY_FAILURE_TAG) }),
     ...(tags.has(EXTERNAL_CHECKER_TAG) && { runsExternalChecks: true }),
     ...(tags.has(EXTERNAL_ACCESSOR_TAG) && { checkAccessorId: tags.get(EXTERNAL_ACCESSOR_TAG) }),

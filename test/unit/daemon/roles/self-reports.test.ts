@@ -2,11 +2,19 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { PoolMember } from "../../../../src/cluster/gossip/index.ts";
-import { reportCertificateExpiry } from "../../../../src/daemon/roles/self-reports.ts";
+import { PLAINTEXT_RPC_CONFIG } from "../../../../src/cluster/rpc/security.ts";
+import {
+  reportCertificateExpiry,
+  reportCertificateFault,
+} from "../../../../src/daemon/roles/self-reports.ts";
 import { getCertificateValidity } from "../../../../src/lib/platform/index.ts";
-import { CERTIFICATE_EXPIRY_TAG, CERTIFICATE_KIND_TAG } from "../../../../src/model/index.ts";
+import {
+  CERTIFICATE_EXPIRY_TAG,
+  CERTIFICATE_FAULT_TAG,
+  CERTIFICATE_KIND_TAG,
+} from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
-import { SERVER_CERT } from "../../../support/tls.ts";
+import { CLIENT_CERT, SERVER_CERT, TEST_CA_CERT } from "../../../support/tls.ts";
 
 describe("an agent's certificate", () => {
   const none = {
@@ -49,4 +57,32 @@ describe("an agent's certificate", () => {
         [90, undefined, undefined],
       ]);
     });
+});
+
+it("a server reports a reloaded certificate that its own settings would refuse", async () => {
+  const clock = new ManualClock();
+  let tags: ReadonlyMap<string, string> = new Map();
+  const lan = {
+    stopped: false,
+    localMember: () => ({ tags }) as PoolMember,
+    setTags(next: typeof tags) {
+      tags = next;
+    },
+  };
+  const security = { certificate: "", configuredCas: [], current: PLAINTEXT_RPC_CONFIG };
+  using _report = reportCertificateFault(lan, security, { clock, datacenter: "dc1" });
+  for (const [certificate, ca, settings, fault] of [
+    [SERVER_CERT + TEST_CA_CERT, CLIENT_CERT, {}, "issuer"],
+    [SERVER_CERT, CLIENT_CERT + TEST_CA_CERT, {}, undefined],
+    [CLIENT_CERT, TEST_CA_CERT, {}, "name"],
+    [CLIENT_CERT, TEST_CA_CERT, { verifyServerHostname: false }, undefined],
+    [SERVER_CERT, CLIENT_CERT, { verifyOutgoing: false }, undefined],
+  ] as const) {
+    const verifying = { verifyOutgoing: true, verifyServerHostname: true };
+    const current = { ...PLAINTEXT_RPC_CONFIG, ...verifying, ...settings };
+    Object.assign(security, { certificate, configuredCas: [ca], current });
+    clock.advanceTo(clock.now() + 10_000);
+    await setImmediate();
+    assert.equal(tags.get(CERTIFICATE_FAULT_TAG), fault);
+  }
 });

@@ -442,12 +442,12 @@ function createTaskServices(
     records,
     outcomes: new TaskOutcomeLog(files, `${directory}/outcomes.json`, logger),
     host: hostShutdown,
-    createLifecycle: (work) => {
+    createLifecycle: (work, waitForSlot) => {
       const driver = drivers.getDriver(work.task);
       // A supervisor would retry forever without a driver. The stub fails the task instead.
       const available = isProcess(work.task) ? processes : containers;
       return available !== undefined && needsContainerSupervisor(work.task.spec)
-        ? new TaskSupervisor(work, { ...supervisorDeps, driver })
+        ? new TaskSupervisor(work, { ...supervisorDeps, driver, waitForSlot })
         : driver;
     },
     volumeRemover: new VolumeRemover({

@@ -52,7 +52,10 @@ export interface TaskManagerOptions
    * Returns the object that runs the task: a `TaskSupervisor` for a supervised task, and otherwise
    * the task's driver.
    */
-  createLifecycle(work: TaskAssignment): TaskLifecycle;
+  createLifecycle(
+    work: TaskAssignment,
+    waitForSlot: TaskControllerOptions["waitForSlot"],
+  ): TaskLifecycle;
   readonly records: Pick<TaskRecordStore, "prune">;
   readonly outcomes: Pick<TaskOutcomeLog, keyof TaskOutcomeLog>;
   readonly host: Pick<HostShutdownTracker, keyof HostShutdownTracker>;
@@ -358,6 +361,8 @@ export class TaskManager {
     const { clock, logger, registrations, reporter, host, deliveries } = this.#options;
     const { task } = work;
     const isRestored = start.status !== undefined;
+    const waitForSlot = (signal: AbortSignal): Promise<void> =>
+      this.#waitForSlot(task, isRestored, signal);
     const controller: TaskController = new TaskController(work, {
       ...start,
       clock,
@@ -365,9 +370,9 @@ export class TaskManager {
       registrations,
       host,
       deliveries,
-      driver: this.#options.createLifecycle(work),
+      driver: this.#options.createLifecycle(work, waitForSlot),
       admit: this.#options.admit,
-      waitForSlot: (signal) => this.#waitForSlot(task, isRestored, signal),
+      waitForSlot,
       onStatus: ({ ports }) => {
         if (this.#hasAssignments && hasPorts(work) && ports.length > 0) this.#announcePorts();
         this.#recordOutcome(controller);

@@ -47,6 +47,8 @@ export interface TaskSupervisorOptions extends ContainerActionDeps {
   readonly records: TaskRecordStore;
   readonly fileVolumes: FileVolumeWriter;
   readonly node: NodeIdentity;
+  /** Resolves once no removed task can conflict with this one. */
+  readonly waitForSlot?: ((signal: AbortSignal) => Promise<void>) | undefined;
 }
 
 const NO_SANDBOX: TaskSandbox = { id: "", address: "", ports: [] };
@@ -245,6 +247,8 @@ export class TaskSupervisor implements TaskLifecycle {
       this.#refreshFiles();
     } else {
       if (this.#record.sandboxId !== "" && !(await this.#abandonSandbox())) return false;
+      // A restored task can count as running, so its controller may not have waited.
+      await this.#options.waitForSlot?.(signal);
       this.#options.hostShutdown.assertRunning();
       const next = this.#containers.filter(({ status }) => status.state === "waiting").slice(0, 1);
       this.#sandbox = await this.#retry(next, signal, () => sandboxes.start(this.#work, signal));

@@ -1,5 +1,5 @@
 import { type CertificateAuthority, isRenewalDue, issueCertificate } from "../../lib/pki/index.ts";
-import type { Clock, Logger } from "../../lib/platform/index.ts";
+import { type Clock, findCertificateFault, type Logger } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { getAgentCa, type NodeRole } from "../../model/workload/index.ts";
 import {
@@ -59,8 +59,15 @@ export async function renewNodeCertificate(
     });
     return { ...issued, ...toSignedCertificate(cluster, issued.certificate) };
   }
-  if ("requestIdentity" in agent) return agent.requestIdentity();
-  return Promise.reject(new KvorumError("unavailable", "The cluster has no CA yet"));
+  if (!("requestIdentity" in agent))
+    throw new KvorumError("unavailable", "The cluster has no CA yet");
+  const identity = await agent.requestIdentity();
+  if (role === "worker" || !usesSwarmIssuedCertificate(agent)) return identity;
+  // The server takes the role from its own state. No peer accepts a manager without this name.
+  const name = `server.${agent.datacenter}.${SWARM_DOMAIN}`;
+  if (findCertificateFault(identity.certificate, identity.authorities.join("\n"), name) === "name")
+    throw new KvorumError("unavailable", "The server does not know of the promotion yet");
+  return identity;
 }
 
 export interface NodeCertificateRenewalOptions {

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
-import { issueNodeCertificate } from "../../../../src/daemon/lifecycle/identity.ts";
+import {
+  issueNodeCertificate,
+  renewNodeCertificate,
+} from "../../../../src/daemon/lifecycle/identity.ts";
 import {
   type AgentIdentity,
   AgentTlsManager,
@@ -97,4 +100,14 @@ describe("swarm certificates", () => {
       if (isAccepted) assert.equal((await greeting).id, awake.self.id);
       else await assert.rejects(greeting, /certificate has expired/);
     });
+});
+
+it("a promoted node refuses a worker's certificate from a server that lags", async () => {
+  const renew = (role: "manager" | "worker") => {
+    const requestIdentity = () => issueNodeCertificate(authority, { ...about, role });
+    const agent = { config: createServerConfig(1), datacenter: "dc1", requestIdentity };
+    return renewNodeCertificate(agent as never, "manager", { wall: () => now });
+  };
+  await assert.rejects(renew("worker"), { code: "unavailable" });
+  assert.deepEqual((await renew("manager")).authorities, [authority.certificate]);
 });

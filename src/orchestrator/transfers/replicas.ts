@@ -3,6 +3,8 @@ import { type Explanation, explain, readError } from "../../model/index.ts";
 import {
   type ArrivingTask,
   getServiceView,
+  getVolumeDisplayName,
+  isAbsentFromNode,
   isTaskServing,
   type TaskRow,
   toVolumeNodeRef,
@@ -26,6 +28,8 @@ import { hasUnavailableDependency } from "../unhealthy-tasks.ts";
 
 /** A move returns if a replica is not ready after this long, which allows for a database's recovery. */
 const MOVE_START_TIMEOUT_MS = 600_000;
+/** A node reports a moved volume at once, so one that it still lacks after this long was deleted. */
+const MOVE_REPORT_TIMEOUT_MS = 60_000;
 /** A move returns once a replica has failed this often on the new node. */
 const MAX_MOVE_START_FAILURES = 3;
 
@@ -92,6 +96,21 @@ export function checkMovedReplicas(
     result = "waiting";
   }
   return result;
+}
+
+/** Describes a moved volume that its new node no longer has, if there is one. */
+export function explainMissingCopy(
+  { view, now }: Transaction,
+  rows: readonly VolumeRow[],
+): Explanation | undefined {
+  for (const row of rows) {
+    const node = view.nodes.get(row.binding?.nodeId ?? "");
+    if (node?.status.state !== "ready" || now - row.updatedAt <= MOVE_REPORT_TIMEOUT_MS) continue;
+    const volume = getVolumeDisplayName(row);
+    if (isAbsentFromNode(row, node))
+      return explain("volume-data-missing", { volume, node: node.agentName });
+  }
+  return undefined;
 }
 
 /** Gives the replicas of a returned volume a new start, whatever their restart policy. */

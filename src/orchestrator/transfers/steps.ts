@@ -34,7 +34,12 @@ import { findLostReach } from "../stops/successors.ts";
 import { explainShortDisk } from "./disk-space.ts";
 import { listVolumeGroups } from "./groups.ts";
 import { type JobTracker, listJobs, type NodeJob } from "./jobs.ts";
-import { checkMovedReplicas, recordOrigin, restartMovedReplicas } from "./replicas.ts";
+import {
+  checkMovedReplicas,
+  explainMissingCopy,
+  recordOrigin,
+  restartMovedReplicas,
+} from "./replicas.ts";
 import { explainUnsuitableTarget } from "./targets.ts";
 
 /**
@@ -137,6 +142,8 @@ function holdWhenIdle(tx: Transaction, active: ActiveTransfer): void {
 /** Ends a move once its replicas run again, on the new node or back on the old one. */
 function awaitReplicas(tx: Transaction, active: ActiveTransfer): void {
   const { transfer, rows } = active;
+  const missing = explainMissingCopy(tx, rows);
+  if (missing !== undefined) return failTransfer(tx, active, missing);
   const result = rows[0] === undefined ? "running" : checkMovedReplicas(tx, rows[0]);
   if (result === "waiting") return;
   if (result !== "running") return failTransfer(tx, active, result);

@@ -76,6 +76,21 @@ describe("a move", () => {
     assert.equal(await settle(world), "n2");
   });
 
+  it("fails and reports missing data if the new copy is deleted before its first use", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE);
+    world.reportsInventory = false;
+    await reachPhase(world, "starting");
+    await world.run(500);
+    world.machine("n2").volumes.delete("wal");
+    world.reportsInventory = true;
+    await world.run(65_000);
+    assert.equal(world.row("wal").transfer?.phase, "failed");
+    const errors = world.swarm.tasks("db").map(({ status }) => status.error);
+    assert.match(errors.join(), /volume wal is missing on node n2/);
+    assert(world.machine("n1").volumes.has("wal"));
+  });
+
   for (const kind of ["backup", "restore"] as const)
     it(`waits for a queued ${kind} while the tasks keep running`, async () => {
       await using world = await startDatabase();

@@ -171,6 +171,8 @@ export const COMPOSED_SENTENCES = {
   "fix-deleted-job":
     "The Job was deleted with its logs. To keep them, raise ttlSecondsAfterFinished or failedJobsHistoryLimit. To dismiss this problem, run: {command}",
   "fix-node-drained": "Remove {node} from the cluster or, to use it again, run: {command}",
+  "fix-consul-server":
+    "It is a Consul server, and should stay stopped while Kvorum is the active store. To check, run: {command}",
   "fix-node-down": "If {node} is gone for good, run: {command}",
 
   // Remedies.

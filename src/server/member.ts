@@ -17,6 +17,8 @@ export interface Member {
   readonly expect: number;
   /** True if the member runs with `-bootstrap`. */
   readonly bootstrap: boolean;
+  /** Set for Consul's own servers during a migration. */
+  readonly isConsulServer?: true;
   /** The error of the member's calls, while no server accepts them. */
   readonly callFailure?: string | undefined;
   /** When the member's certificate expires, in Unix milliseconds, if that is soon or past. */

@@ -372,7 +372,12 @@ function listAgentDownProblems(
 ): readonly ClusterProblem[] {
   // A server that autopilot has removed stays in the catalog a little longer.
   const left = members.servers().filter(({ status }) => status === "left");
+  const consulServers = members.members().filter(({ isConsulServer }) => isConsulServer);
   return agents.filter(isDown).map(({ Name: node }) => {
+    if (consulServers.some(({ name }) => name === node)) {
+      const Remedies = [explain("fix-consul-server", { command: "kvorum migrate status" })];
+      return { ...buildNodeProblem("node-down", node), Severity: "warning", Remedies };
+    }
     const command = `kvorum force-leave ${quoteShellWord(node)}`;
     const Remedies = [suggestAgentStart(node), explain("fix-node-down", { node, command })];
     const Severity = left.some(({ name }) => name === node) ? "warning" : "critical";

@@ -366,6 +366,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Удалите {node} из кластера или, чтобы вернуть его в работу, выполните: {command}",
     zh: "请将 {node} 移出集群；如需再次使用，请运行：{command}",
   },
+  "fix-consul-server": {
+    ru: "Это сервер Consul, и он должен оставаться остановленным, пока активное хранилище — Kvorum. Чтобы проверить, выполните: {command}",
+    zh: "它是 Consul 服务器，在 Kvorum 为活动存储期间应保持停止。要检查，请运行：{command}",
+  },
   "fix-node-down": {
     ru: "Если {node} утрачен, выполните: {command}",
     zh: "如果 {node} 已永久下线，请运行：{command}",

@@ -181,6 +181,7 @@ export function toLanPoolMember(
     version: server?.build ?? "",
     expect: server?.expect ?? 0,
     bootstrap: server?.bootstrap ?? false,
+    ...(server !== advertised && { isConsulServer: true }),
     ...(tags.has(CALL_FAILURE_TAG) && { callFailure: tags.get(CALL_FAILURE_TAG) }),
     ...(/^\d{1,12}$/.test(expiry) && { certificateExpiresAt: Number(expiry) * 1_000 }),
     ...((kind === "https" || kind === "ca") && { certificateKind: kind }),

@@ -1,5 +1,7 @@
 import { it } from "node:test";
 import { inNamespace } from "../../../support/in-namespace.ts";
+import { PROGRAM } from "../../../support/programs.ts";
+import { until } from "../../../support/until.ts";
 import { Guide, tolerateSlowRestarts } from "./guide.ts";
 import { CONSUL, Site } from "./site.ts";
 import { VAULT, Workloads } from "./workloads.ts";
@@ -26,6 +28,9 @@ async function moveThereAndBack(site: Site, workloads: Workloads): Promise<void>
     await Promise.all(site.servers.map((host) => guide.kill(host, "kill -TERM")));
     await workloads.register(site.host("c2"), "on-kvorum");
     await workloads.verify();
+    await until("status expects Consul's servers to be stopped", async () =>
+      (await site.host("k1").run(PROGRAM, "status")).stdout.includes("It is a Consul server"),
+    );
     for (const host of site.servers) guide.startConsul(host);
     for (const host of site.servers) await host.waitUntilServing();
     await guide.waitUntilReady();

@@ -10,7 +10,7 @@ import {
   AgentTlsManager,
 } from "../../../../src/daemon/roles/agent-security.ts";
 import { createCa, crossSign } from "../../../../src/lib/pki/index.ts";
-import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform, realClock } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { testNodeId } from "../../cluster/rpc/helpers.ts";
 import { createServerConfig } from "../../server/cluster.ts";
@@ -106,7 +106,7 @@ it("a promoted node refuses a worker's certificate from a server that lags", asy
   const renew = (role: "manager" | "worker") => {
     const requestIdentity = () => issueNodeCertificate(authority, { ...about, role });
     const agent = { config: createServerConfig(1), datacenter: "dc1", requestIdentity };
-    return renewNodeCertificate(agent as never, "manager", { wall: () => now });
+    return renewNodeCertificate(agent as never, "manager", realClock);
   };
   await assert.rejects(renew("worker"), { code: "unavailable" });
   assert.deepEqual((await renew("manager")).authorities, [authority.certificate]);

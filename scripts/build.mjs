@@ -54,32 +54,40 @@ const IGNORE = ".npmignore";
  * full one would double their run time. Their modules are `src/cli/consul/NAME.ts` or `NAME-*.ts`.
  */
 const QUICK_COMMANDS = ["catalog", "info", "kv", "members"];
-/** A subcommand whose module is elsewhere, such as `kv restore`, runs from the full bundle. */
+/**
+ * A subcommand whose module is elsewhere, such as `kv restore`, runs from the full bundle. So does
+ * `kv export`, which needs the YAML library.
+ */
 const QUICK_MODULES = readdirSync(join(root, "src/cli/consul"))
   .map((file) => basename(file, ".ts"))
-  .filter((name) => QUICK_COMMANDS.includes(name.split("-")[0]));
+  .filter((name) => QUICK_COMMANDS.includes(name.split("-")[0]) && name !== "kv-export");
 
-/** Leaves out the modules that the command line loads on demand for all other commands. */
-function onlyCommands(commands) {
-  const included = new RegExp(`^\\./consul/(${commands.join("|")})[.-]`);
+/** Leaves out the modules that the command line loads on demand, except these in `src/cli`. */
+function onlyCommands(modules) {
+  const included = new Set(modules.map((name) => join(root, "src", "cli", `${name}.ts`)));
   return {
     name: "only-commands",
     setup(builder) {
-      builder.onResolve({ filter: /^\.\// }, ({ kind, importer, path }) => {
+      builder.onResolve({ filter: /^\.\// }, ({ kind, importer, path, resolveDir }) => {
         const isCommand =
           kind === "dynamic-import" && importer.startsWith(join(root, "src", "cli"));
-        return isCommand && !included.test(path) ? { external: true } : undefined;
+        return isCommand && !included.has(join(resolveDir, path)) ? { external: true } : undefined;
       });
     },
   };
 }
 
-/** An agent runs from its own bundle. The bundle of all commands needs only its flags and help. */
+/**
+ * `agent` and `migrate check` start an agent, and run from its bundle. The bundle of all commands
+ * needs only their flags and help.
+ */
 const withoutAgent = {
   name: "without-agent",
   setup(builder) {
-    builder.onLoad({ filter: /\/src\/daemon\/lifecycle\/start\.ts$/ }, () => ({
-      contents: 'export function startAgentProcess() { throw new Error("No agent is bundled"); }',
+    const filter = /\/src\/(daemon\/lifecycle\/start|cli\/migrate\/trial-server)\.ts$/;
+    builder.onLoad({ filter }, () => ({
+      contents: `function fail() { throw new Error("No agent is bundled"); }
+        export { fail as startAgentProcess, fail as startTrialServer };`,
     }));
   },
 };
@@ -124,7 +132,7 @@ const esmBanner = {
   js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
 };
 const [agent, cli, quick, library, worker, passwordWorker, ...helpers] = await Promise.all([
-  buildAgentBundle({ ...options, plugins: [onlyCommands(["agent"])] }),
+  buildAgentBundle({ ...options, plugins: [onlyCommands(["consul/agent", "migrate/check"])] }),
   build({
     ...cliOptions,
     entryPoints: { cli: "src/cli/main.ts" },
@@ -134,7 +142,7 @@ const [agent, cli, quick, library, worker, passwordWorker, ...helpers] = await P
   build({
     ...cliOptions,
     entryPoints: { quick: "src/cli/main.ts" },
-    plugins: [onlyCommands(QUICK_COMMANDS)],
+    plugins: [onlyCommands(QUICK_MODULES.map((name) => `consul/${name}`))],
   }),
   build({
     ...options,
@@ -213,7 +221,8 @@ put(
   "main.cjs",
   `${resetHeapFlags}
 exports.main = (argv) => {
-  if (argv[0] === "agent" && !process.env.COMP_LINE)
+  const startsAgent = argv[0] === "agent" || (argv[0] === "migrate" && argv[1] === "check");
+  if (startsAgent && !process.env.COMP_LINE)
     return require("./${CHUNK_LOADER}").openChunks("${agent.name}").importChunk(0).then((cli) => cli.main(argv));
   const isQuick = ${JSON.stringify(QUICK_MODULES)}.some((name) => name === argv[0] || name === argv[0] + "-" + argv[1]) && !process.env.COMP_LINE;
   return require("./${LOADER}").load(isQuick ? "${quickBundle}" : "${cliBundle}").exports.main(argv);

@@ -20,7 +20,9 @@ export function findLaggingReplica(world: World, index: number): string | undefi
 export async function checkReplicasMatch(world: World): Promise<void> {
   const compare = (): boolean => {
     const states = world.agents.flatMap(({ server }) => server?.state ?? []);
-    if (new Set(states.map(({ lastIndex }) => lastIndex)).size > 1) return false;
+    // A state's own index counts entries without a command only if it came from a snapshot.
+    const applied = world.agents.flatMap(({ server }) => server?.raft.status().appliedIndex ?? []);
+    if (new Set(applied).size > 1) return false;
     if (new Set(states.map((state) => state.stateHash())).size > 1)
       world.scheduler.fail("state-machine safety", `states differ at ${states[0]?.lastIndex}`);
     return true;

@@ -4,7 +4,7 @@ import { isTaskReady, listSlotStorageTemplates, type TaskRow } from "../../model
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { MAX_LOST_TASK_SHUTDOWN_DELAY_MS } from "./limits.ts";
-import { getPresumedRunningDeadline } from "./liveness.ts";
+import { mayBeRunning } from "./liveness.ts";
 import { findFailingFilter } from "./placement/filters.ts";
 import type { SchedulerNodeInfo } from "./placement/node-loads.ts";
 import { isWithinCapacity } from "./placement/overcommit.ts";
@@ -154,7 +154,8 @@ function sharesPlace(draft: ServiceDraft, task: TaskRow, other: TaskRow): boolea
 
 /** Lets a prepared task start once its restart delay is over and no other task blocks it. */
 function release(draft: ServiceDraft, task: TaskRow): void {
-  const startAt = Math.max(getRestartDelayEnd(task, draft.context.now), blockedUntil(draft, task));
+  if (isBlocked(draft, task)) return;
+  const startAt = getRestartDelayEnd(task, draft.context.now);
   if (startAt <= draft.context.now)
     draft.put({ ...task, desiredState: task.jobIteration === undefined ? "running" : "complete" });
   else draft.scheduleReplan(startAt);
@@ -172,7 +173,7 @@ function holdBack(draft: ServiceDraft, task: TaskRow): TaskRow {
     !isStopFirst(draft, task)
   )
     return task;
-  if (blockedUntil(draft, task) <= draft.context.now) return task;
+  if (!isBlocked(draft, task)) return task;
   const held: TaskRow = { ...task, desiredState: "ready" };
   draft.put(held);
   return held;
@@ -190,13 +191,9 @@ function isStopFirst({ view, service }: ServiceDraft, task: TaskRow): boolean {
   return strategy.order !== "start-first" || keepsAnonymousVolume;
 }
 
-/**
- * Returns the time until which a task must wait for the other tasks in its slot to stop, or 0 if it
- * can start now.
- */
-function blockedUntil(draft: ServiceDraft, task: TaskRow): number {
-  if (draft.view.update.kind === "budget" && !isStopFirst(draft, task)) return 0;
-  let until = 0;
+/** Reports whether a task must wait for another task in its slot to stop. */
+function isBlocked(draft: ServiceDraft, task: TaskRow): boolean {
+  if (draft.view.update.kind === "budget" && !isStopFirst(draft, task)) return false;
   for (const other of draft.slot(getSlotKey(task))) {
     if (other.id === task.id || isTaskTerminal(other)) continue;
     if (draft.view.update.kind === "budget" && shouldTaskRun(other)) continue;
@@ -208,7 +205,7 @@ function blockedUntil(draft: ServiceDraft, task: TaskRow): number {
     // Do not wait for a task on a lost node, because that would block failover. Slots with local
     // data never fail over; see volumes.ts.
     if (other.nodeId !== task.nodeId && draft.getFitness(other).kind === "lost") continue;
-    until = Math.max(until, getPresumedRunningDeadline(other, draft.findNode(other.nodeId)));
+    if (mayBeRunning(other)) return true;
   }
-  return until;
+  return false;
 }

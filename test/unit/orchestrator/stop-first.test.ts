@@ -99,16 +99,18 @@ describe("a stop-first slot", () => {
     assert.equal(swarm.service("app").updateStatus?.state, "completed");
   });
 
-  it("stops waiting for an old task that never started, if that task's node is ready", async () => {
+  it("waits for an old task that never started until its node confirms that", async () => {
     await using swarm = new FakeSwarm();
-    swarm.addNode("n1").connected = false;
+    const first = swarm.addNode("n1");
+    first.connected = false;
     swarm.addService("app");
     await swarm.run(200);
     swarm.addNode("n2");
     swarm.setNode("n1", { Availability: "drain" });
-    await swarm.run(5_000);
+    await swarm.run(11_000);
     assert.equal(swarm.tasks("app").find(shouldTaskRun)?.desiredState, "ready");
-    await swarm.run(6_000);
+    first.connected = true;
+    await swarm.run(2_000);
     assert.deepEqual(swarm.running("app"), ["1@n2"]);
   });
 

@@ -2,7 +2,7 @@ import type { BudgetStrategy, TaskRow } from "../../../model/workload/index.ts";
 import { checkAvailable } from "../availability.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { isBlockedByLowerOrdinal, isSlotOccupied } from "../identity.ts";
-import { getPresumedRunningDeadline } from "../liveness.ts";
+import { mayBeRunning } from "../liveness.ts";
 import { isNodeSchedulable } from "../placement/filters.ts";
 import { addUpdatedTask, stopOutdatedTask } from "../replace-task.ts";
 import { getSlotKey, type SlotKey, type SlotTaskList } from "../service-tasks.ts";
@@ -166,7 +166,7 @@ export function stopTasksForRecreate(draft: ServiceDraft): boolean {
   if (!getCurrentStrategy(draft.service).recreates) return false;
   if (draft.isUpdateBlocked) return false;
   const slots = draft.areSettledCurrent ? draft.openSlots() : draft.slots();
-  let runningUntil = 0;
+  let mayRun = false;
   for (const task of slots.flatMap(([, slot]) => slot)) {
     if ((isTaskTerminal(task) && !shouldTaskRun(task)) || !isReplaced(draft, task)) continue;
     if (shouldTaskRun(task)) {
@@ -174,10 +174,7 @@ export function stopTasksForRecreate(draft: ServiceDraft): boolean {
       stopOutdatedTask(draft, task);
     }
     if (draft.getFitness(task).kind === "lost") continue;
-    const until = getPresumedRunningDeadline(draft.task(task) ?? task, draft.findNode(task.nodeId));
-    runningUntil = Math.max(runningUntil, until);
+    mayRun ||= mayBeRunning(draft.task(task) ?? task);
   }
-  if (runningUntil <= draft.context.now) return false;
-  draft.scheduleReplan(runningUntil);
-  return true;
+  return mayRun;
 }

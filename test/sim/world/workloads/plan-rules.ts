@@ -50,6 +50,8 @@ export class PlanRules {
   readonly #changes = new Map<string, number>();
   /** The index of the state from which each task was created. */
   readonly #origins = new Map<string, number>();
+  /** The index at which each service was last started after a stop, by ID. */
+  readonly #resumptions = new Map<string, number>();
 
   constructor(history: StoreHistory) {
     this.#history = history;
@@ -59,8 +61,10 @@ export class PlanRules {
     for (const { old, row } of listWrites(before.nodes, after.nodes))
       if (old === undefined || !deepEqual(getNodeState(old), getNodeState(row)))
         this.#changes.set(row.id, after.index);
-    for (const { old, row } of listWrites(before.services, after.services))
+    for (const { old, row } of listWrites(before.services, after.services)) {
       if (!deepEqual(old?.spec, row.spec)) this.#changes.set(row.id, after.index);
+      if (old?.spec.Suspended && !row.spec.Suspended) this.#resumptions.set(row.id, after.index);
+    }
     for (const { old, row: task } of listWrites(before.tasks, after.tasks)) {
       const basis = this.#history.findView(task.reason?.index);
       const service = basis?.services.get(task.serviceId);
@@ -76,7 +80,7 @@ export class PlanRules {
   *#checkDecision(decision: Decision, old: TaskRow | undefined): Violations {
     const { task } = decision;
     if (old === undefined) yield* checkCreation(decision);
-    if (old === undefined) yield* checkRevision(decision);
+    if (old === undefined) yield* checkRevision(decision, this.#resumptions.get(task.serviceId));
     if (isPlaced(task) && (old === undefined || !isPlaced(old))) {
       yield* checkPlacement(decision);
       yield* this.#checkSlotSize(decision);
@@ -157,12 +161,12 @@ function* checkCreation({ task, basis, service, after }: Decision): Violations {
 }
 
 /** In a Compose service or a Deployment, only a running rollout gives a replica another revision. */
-function* checkRevision({ task, basis, service }: Decision): Violations {
+function* checkRevision({ task, basis, service }: Decision, resumedIndex = 0): Violations {
   const { Owner, UpdateConfig } = service.spec;
   const hasSizes = Owner?.FrontEnd === "compose" || Owner?.Kind === "Deployment";
   if (!hasSizes || service.job !== undefined || UpdateConfig?.Recreate === true) return;
+  const isPaused = UpdateConfig?.Paused ?? service.updateStatus?.state.endsWith("paused");
   if (task.reason?.by === "update" || task.reason?.by === "rollback") {
-    const isPaused = UpdateConfig?.Paused ?? service.updateStatus?.state.endsWith("paused");
     if (isPaused === true) yield "was created by a paused rollout";
     return;
   }
@@ -170,6 +174,9 @@ function* checkRevision({ task, basis, service }: Decision): Violations {
   const last = replicas.toSorted((a, b) => b.createIndex - a.createIndex)[0];
   const isReplacement = replicas.some(shouldTaskRun) || last?.reason?.by === "user";
   const images = listSlot(basis, task).map(({ spec }) => getImage(spec));
+  // A stopped service starts with its newest revision, even if a restart had ended its last task.
+  const wasStopped = !replicas.some(shouldTaskRun) && resumedIndex > (last?.createIndex ?? 0);
+  if (wasStopped && isPaused !== true) images.push(getImage(service.spec.TaskTemplate));
   if (isReplacement) countRevision();
   if (isReplacement && !images.includes(getImage(task.spec)))
     yield "left the revision of its replica";

@@ -192,6 +192,7 @@ export class RaftInvariants implements StorageWatcher {
    * §5.3.
    */
   #checkAppend(id: NodeId, mirror: Mirror, entry: RaftLogEntry): void {
+    this.#dropReplacedLog(id, mirror);
     const last = mirror.entries.at(-1);
     if (last !== undefined && last.index + 1 !== entry.index) {
       if (last.index >= entry.index)
@@ -224,6 +225,16 @@ export class RaftInvariants implements StorageWatcher {
     if (known?.previousTerm === undefined) this.#entries.set(key, seen);
     mirror.entries.push(entry);
     if (this.#leaders.get(entry.term) === id) this.#checkLeaderCompleteness(id, mirror, entry);
+  }
+
+  /** Forgets a log that has been deleted because its last entry conflicts with a snapshot. */
+  #dropReplacedLog(id: NodeId, mirror: Mirror): void {
+    const { entries, lastSnapshot } = this.#ledgers.get(id) ?? {};
+    const last = mirror.entries.at(-1);
+    if (entries?.length !== 0 || last === undefined || last.index !== lastSnapshot?.index) return;
+    if (last.term === lastSnapshot.term) return;
+    mirror.entries = [];
+    mirror.baseTerm = lastSnapshot.term;
   }
 
   /**

@@ -27,6 +27,7 @@ export class StorageLedger {
   /** Contiguous log entries. */
   entries: RaftLogEntry[] = [];
   snapshotIndex = 0;
+  lastSnapshot: Pick<RaftLogEntry, "index" | "term"> | undefined;
   readonly #scheduler: Scheduler;
   readonly #disk: SimDisk;
   #hardState: HardState = { term: asTerm(0), votedFor: undefined };
@@ -79,6 +80,7 @@ export class StorageLedger {
         const commit = async (): Promise<void> => {
           await sink.commit();
           this.snapshotIndex = Math.max(this.snapshotIndex, meta.index);
+          this.lastSnapshot = meta;
         };
         return { ...sink, commit };
       },

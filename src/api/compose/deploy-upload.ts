@@ -10,6 +10,7 @@ import {
 import { createComposeError, type Diagnostic } from "./diagnostics.ts";
 import { findDeployedImage, followReplacements } from "./lifecycle.ts";
 import {
+  getDeploymentBasis,
   isProjectObject,
   planCleanup,
   planComposeUp,
@@ -26,7 +27,7 @@ export interface ClusterClient {
   readNamespace(name: string): Promise<NamespaceContents>;
   countNodes(): Promise<number>;
   /** Rejects with `ControlError` if the leader refuses the request. */
-  apply(request: ApplyRequest): Promise<readonly AppliedObject[]>;
+  apply(request: ApplyRequest, basis?: string): Promise<readonly AppliedObject[]>;
 }
 
 export interface ComposeDeploymentPlan {
@@ -36,6 +37,8 @@ export interface ComposeDeploymentPlan {
    */
   readonly id: string;
   readonly request: ApplyRequest;
+  /** Pass this with the request. See `getDeploymentBasis`. */
+  readonly basis: string | undefined;
   readonly objects: readonly AppliedObject[];
   readonly warnings: readonly Diagnostic[];
 }
@@ -78,6 +81,7 @@ export async function planComposeDeployment(
   return {
     id: hashPlan(objects),
     request,
+    basis: getDeploymentBasis(workload, contents),
     objects,
     warnings: [...workload.warnings, ...up.warnings],
   };
@@ -91,9 +95,10 @@ export async function applyWorkload(
   cluster: ClusterClient,
   workload: TranslatedProject,
   request: ApplyRequest,
+  basis?: string,
 ): Promise<readonly AppliedObject[]> {
   try {
-    return await cluster.apply(request);
+    return await cluster.apply(request, basis);
   } catch (error) {
     const isAboutObject = error instanceof ControlError && error.failure.object !== undefined;
     throw isAboutObject ? toLocatedComposeError(workload, error.failure) : error;

@@ -13,6 +13,7 @@ export {
 } from "./lifecycle.ts";
 export { planOneOff } from "./one-off.ts";
 export {
+  getDeploymentBasis,
   getProjectOwner,
   IMAGE_ID_LABEL,
   isProjectObject,

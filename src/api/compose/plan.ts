@@ -8,6 +8,7 @@ import {
   type ControlFailure,
   findDeliveredFiles,
   findNewlySharedData,
+  getApplyBasis,
   getServiceView,
   getVolumeLocalName,
   isMountExempt,
@@ -152,7 +153,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
   const orphans = [...rows.values()]
     .filter((row) => !defined.has(row.spec.Name) && !isActiveOneOff(row))
     .map(({ spec }) => spec.Name);
-  const ignoresOrphans = /^(1|true)$/i.test(project.variables["COMPOSE_IGNORE_ORPHANS"] ?? "");
+  const ignoresOrphans = isIgnoringOrphans(workload);
   if (orphans.length > 0 && !options.removesOrphans && !ignoresOrphans)
     diagnostics.warn(
       UNKNOWN_SOURCE_LOCATION,
@@ -184,6 +185,18 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
       : [],
   };
   return { request, warnings: diagnostics.list() };
+}
+
+function isIgnoringOrphans({ project }: TranslatedProject): boolean {
+  return /^(1|true)$/i.test(project.variables["COMPOSE_IGNORE_ORPHANS"] ?? "");
+}
+
+/** Returns the value with which the leader detects orphans that appeared after `contents`. */
+export function getDeploymentBasis(
+  workload: TranslatedProject,
+  contents: NamespaceContents,
+): string | undefined {
+  return isIgnoringOrphans(workload) ? undefined : getApplyBasis(contents.services);
 }
 
 /** Plans `stack deploy`. `prunedServices` are the names of the services to remove. */

@@ -109,3 +109,11 @@ export const NAMESPACE_TABLES = [
   "services",
   "tasks",
 ] as const satisfies readonly (keyof NamespaceContents)[];
+
+/** Carries `getApplyBasis`. It is not part of the request, whose unknown fields older agents reject. */
+export const APPLY_BASIS_HEADER = "x-kvorum-basis";
+
+/** Returns a checksum of the services that a client saw in a namespace. Their IDs are random. */
+export function getApplyBasis(services: readonly { readonly id: string }[]): string {
+  return String(services.reduce((sum, { id }) => sum + Number.parseInt(id.slice(-7), 36), 0));
+}

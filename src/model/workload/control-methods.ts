@@ -61,7 +61,11 @@ const dataUpdate = {
  */
 export const CONTROL_METHODS = {
   /** Creates, updates and removes objects in one transaction. */
-  "Workload.Apply": defineMethod(CONTROL, { apply: applyRequestSchema }, yields<ApplyResult>()),
+  "Workload.Apply": defineMethod(
+    CONTROL,
+    { apply: applyRequestSchema, basis: optional(stringSchema) },
+    yields<ApplyResult>(),
+  ),
   /**
    * Returns the leader's copy of a service spec, so that the caller can base an update on it.
    * Registry credentials are omitted.

@@ -46,8 +46,8 @@ const HANDLERS: {
     request: ControlRequest<M>,
   ) => ControlResponseValue<M> | Promise<ControlResponseValue<M>>;
 } = {
-  "Workload.Apply": (tx, { apply }) =>
-    new TimeSlicer(tx.context.platform.clock).drive(applyWorkload(tx, apply)),
+  "Workload.Apply": (tx, { apply, basis }) =>
+    new TimeSlicer(tx.context.platform.clock).drive(applyWorkload(tx, apply, basis)),
   "Service.GetSpec": getServiceSpec,
   "Service.Create": createService,
   "Service.Update": updateService,

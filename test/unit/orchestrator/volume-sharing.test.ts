@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { translateUploadedProject } from "../../../src/api/compose/index.ts";
-import { planComposeUp } from "../../../src/api/compose/plan.ts";
+import { getDeploymentBasis, planComposeUp } from "../../../src/api/compose/plan.ts";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
 import { VolumeSwarm } from "./support/volume-swarm.ts";
 
-/** Runs `compose up` for services with one mount each. */
-async function up(swarm: VolumeSwarm, mounts: Record<string, string>, removesOrphans = false) {
+/** Plans `compose up` for services with one mount each. */
+async function plan(swarm: VolumeSwarm, mounts: Record<string, string>, removesOrphans = false) {
   const entries = Object.entries(mounts).map(([key, mount]) => [
     key,
     { image: "db:1", volumes: [mount] },
@@ -24,7 +24,11 @@ async function up(swarm: VolumeSwarm, mounts: Record<string, string>, removesOrp
     secrets: [],
   };
   const { request } = planComposeUp(project, { current, removesOrphans });
-  await swarm.control("Workload.Apply", { apply: request });
+  return { apply: request, basis: getDeploymentBasis(project, current) };
+}
+
+async function up(swarm: VolumeSwarm, mounts: Record<string, string>, removesOrphans = false) {
+  await swarm.control("Workload.Apply", await plan(swarm, mounts, removesOrphans));
   await swarm.run(300);
 }
 
@@ -40,6 +44,15 @@ function listRunning(swarm: VolumeSwarm): string {
 
 describe("two services of a project that mount the same data", () => {
   const PG = "pg:/data";
+
+  it("cannot result from a deployment that was planned before the other existed", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const sharing = await plan(swarm, { postgres: PG }, true);
+    const separate = await plan(swarm, { postgres: "/srv/other:/data" });
+    await up(swarm, { db: PG });
+    await assert.rejects(swarm.control("Workload.Apply", sharing), /changed.*beside shop_db/);
+    await swarm.control("Workload.Apply", separate);
+  });
 
   for (const mount of [PG, "/srv/pg:/data"])
     it(`cannot result from a rename, with ${mount}`, async () => {

@@ -3,6 +3,7 @@ import {
   describeUnpairedSidecar,
   findDeployedImage,
   followReplacements,
+  getDeploymentBasis,
   hasExitedReplica,
   isProjectObject,
   planCleanup,
@@ -150,7 +151,8 @@ export const composeUpCommand: DockerCommand = {
     const project = await loadProjectFromFlags(call);
     const { request, workload, before } = await planDeployment({ ...call, terminal }, project);
     const dryRun = flags.bool("dry-run");
-    const applied = await sendApplyRequest(api, { ...request, dryRun }, workload);
+    const basis = getDeploymentBasis(workload, before);
+    const applied = await sendApplyRequest(api, { ...request, dryRun }, workload, basis);
     printChanges(terminal, applied, dryRun);
     if (dryRun || flags.bool("no-start")) return 0;
     const deployed = await pollNamespace(api, terminal, project.name);

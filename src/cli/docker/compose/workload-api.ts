@@ -9,6 +9,7 @@ import {
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   type AgentClusterInventory,
+  APPLY_BASIS_HEADER,
   type ApplyRequest,
   type ApplyResult,
   ControlError,
@@ -30,18 +31,19 @@ export async function callWorkloadApi<T>(
   api: EngineApiClient,
   path: string,
   body?: object,
+  headers: Readonly<Record<string, string>> = {},
   attempt = 1,
 ): Promise<T> {
   const response = await api.client.call(
     body === undefined ? "GET" : "POST",
     `/v1/workload/${path}`,
-    body === undefined ? {} : { body: JSON.stringify(body) },
+    body === undefined ? {} : { body: JSON.stringify(body), headers },
   );
   if (response.status === 200) return JSON.parse(response.body.toString("utf8")) as T;
   const error = toWorkloadApiError(response);
   const isPreparing = error instanceof ControlError && error.failure.code === "preparing";
   if (!isPreparing || attempt === MAX_PREPARING_ATTEMPTS) throw error;
-  return callWorkloadApi(api, path, body, attempt + 1);
+  return callWorkloadApi(api, path, body, headers, attempt + 1);
 }
 
 /** Streams the output of a service's tasks. `query` has the parameters of the logs route. */
@@ -86,9 +88,11 @@ export async function sendApplyRequest(
   api: EngineApiClient,
   request: ApplyRequest,
   workload?: TranslatedProject,
+  basis?: string,
 ): Promise<ApplyResult> {
+  const headers = basis === undefined ? {} : { [APPLY_BASIS_HEADER]: basis };
   try {
-    return await callWorkloadApi(api, "apply", request);
+    return await callWorkloadApi(api, "apply", request, headers);
   } catch (error) {
     if (error instanceof ControlError && workload !== undefined)
       throw toLocatedComposeError(workload, error.failure);

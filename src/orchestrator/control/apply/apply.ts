@@ -43,7 +43,7 @@ import {
   type ObjectApplyOutcome,
 } from "./objects.ts";
 import { applyService, checkAppliedServices } from "./services.ts";
-import { separateOrphanedWriters } from "./shared-volumes.ts";
+import { checkUnseenWriters, separateOrphanedWriters } from "./shared-volumes.ts";
 
 const SUCCESSORS_LOG_VERSION = 9;
 
@@ -80,6 +80,7 @@ type RowOf<Kind extends ObjectKind> = WorkloadRows[`${Kind}s`];
 export function* applyWorkload(
   tx: Transaction,
   request: ApplyRequest,
+  basis?: string,
 ): Generator<void, ApplyResult> {
   checkRequest(request);
   for (const { id, version } of request.expectedVersions ?? []) {
@@ -136,6 +137,7 @@ export function* applyWorkload(
   yield* applyAll("route", request.routes, applyRoute);
   yield* removeAll("network", "secret", "config", "volume");
   yield* checkAppliedServices(tx, objects);
+  if (basis !== undefined) yield* checkUnseenWriters(tx, request, basis);
   yield* separateOrphanedWriters(tx, request);
   const results = yield* warnAboutAmbiguousAliases(tx.view, objects);
   const hideNewId = (object: AppliedObject): AppliedObject =>

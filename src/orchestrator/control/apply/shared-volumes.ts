@@ -4,6 +4,7 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type ApplyRequest,
   findNewlySharedData,
+  getApplyBasis,
   getServiceView,
   type ServiceRow,
 } from "../../../model/workload/index.ts";
@@ -44,6 +45,35 @@ export function* separateOrphanedWriters(
       else throw createPreconditionError(describeConflict(Name, orphan.spec.Name, data));
     }
     setYieldsTo(tx, service, yieldsTo);
+  }
+}
+
+/**
+ * Throws if the request would add a second writer, and the project's services are no longer those
+ * among which the client looked for orphans.
+ */
+export function* checkUnseenWriters(
+  tx: Transaction,
+  { namespace, services = [] }: ApplyRequest,
+  basis: string,
+): Generator<void, void> {
+  const deployed: ServiceRow[] = [];
+  for (const [, row] of tx.base.services.entries()) {
+    yield;
+    if (row.spec.Namespace === namespace) deployed.push(row);
+  }
+  if (getApplyBasis(deployed) === basis) return;
+  const applied = services.flatMap(({ Name }) => findByName(tx.view, "service", Name) ?? []);
+  for (const other of deployed) {
+    if (!tx.view.services.get(other.id) || applied.some(({ id }) => id === other.id)) continue;
+    for (const { id, spec } of applied) {
+      yield;
+      const data = findNewlySharedData(spec, tx.base.services.get(id), other);
+      if (data !== undefined)
+        throw createPreconditionError(
+          `the project changed during this deployment, and service ${spec.Name} would write to ${data} beside ${other.spec.Name}. Deploy it again`,
+        );
+    }
   }
 }
 

@@ -31,8 +31,8 @@ export class ComposeClient implements ClusterClient {
   async up(name: string, file: object, { removesOrphans = true } = {}): Promise<void> {
     const project = await translateUploadedProject({ name, compose: JSON.stringify(file) });
     try {
-      const { request } = await planComposeDeployment(this, project, removesOrphans);
-      await this.apply(request);
+      const { request, basis } = await planComposeDeployment(this, project, removesOrphans);
+      await this.apply(request, basis);
     } catch (error) {
       throw error instanceof ComposeError ? new KvorumError("bad-request", error.message) : error;
     }
@@ -57,8 +57,8 @@ export class ComposeClient implements ClusterClient {
     return (await this.#backend.call("Swarm.Nodes", { options: this.#options })).value.length;
   }
 
-  async apply(changes: ApplyRequest): Promise<readonly AppliedObject[]> {
-    const request = { apply: decodeApplyRequest(changes), options: this.#options };
+  async apply(changes: ApplyRequest, basis?: string): Promise<readonly AppliedObject[]> {
+    const request = { apply: decodeApplyRequest(changes), basis, options: this.#options };
     return unwrapControlResult(await this.#backend.call("Workload.Apply", request)).objects;
   }
 }

@@ -113,7 +113,7 @@ async function handleComposeRequest(
     if (action === "plan") return respond({ ...summary, objects: plan.objects });
     if ((request.plan ?? plan.id) !== plan.id)
       return respond({ ...summary, objects: plan.objects }, 409);
-    const objects = await compose.applyWorkload(cluster, workload, plan.request);
+    const objects = await compose.applyWorkload(cluster, workload, plan.request, plan.basis);
     return respond({ ...summary, objects });
   } catch (error) {
     if (!(error instanceof compose.ComposeError)) throw error;
@@ -128,9 +128,10 @@ function createClusterClient(call: HttpApiRequest, context: RouteContext): Clust
       (await readFromBackend(call, context, "Workload.List", { namespace, options })).value,
     countNodes: async () =>
       (await readFromBackend(call, context, "Swarm.Nodes", { options })).value.length,
-    async apply(apply) {
+    async apply(apply, basis) {
       const request = {
         apply: decodeApplyRequest(apply),
+        basis,
         options: parseWriteOptions(call, context),
       };
       return unwrapControlResult(await context.backend.call("Workload.Apply", request)).objects;

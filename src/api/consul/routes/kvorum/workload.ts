@@ -5,6 +5,7 @@ import { type PageStream, prependPages } from "../../../../lib/util/page-stream.
 import { type Schema, SchemaError } from "../../../../lib/util/schema.ts";
 import {
   type AgentClusterInventory,
+  APPLY_BASIS_HEADER,
   type ApplyRequest,
   applyRequestSchema,
   ControlError,
@@ -52,6 +53,7 @@ export const workloadRoutes: readonly Route[] = [
     async handle(call, context) {
       const result = await callBackend(call, context, "Workload.Apply", {
         apply: decodeBody(call.body, decodeApplyRequest, "invalid JSON: "),
+        basis: call.header(APPLY_BASIS_HEADER) || undefined,
       });
       return toResponse(result);
     },

@@ -535,8 +535,11 @@ export class SwarmNode implements AsyncDisposable {
     // Get a new certificate, because peers read a node's role from its certificate.
     const identity =
       this.membership?.identity && (await renewNodeCertificate(agent, role, this.clock));
-    // Leaving makes gossip forget its members, so a change that fails needs these to rejoin.
-    await this.#updateMembership({ servers: this.#currentMembership().servers });
+    // Leaving makes gossip forget its members. The node needs these to rejoin, in either role.
+    const { servers } = this.#currentMembership();
+    if (this.manager && servers.length === 0)
+      throw new KvorumError("unavailable", "Gossip has not found another manager yet");
+    await this.#updateMembership({ servers });
     await this.change({
       // The token may have been renewed in the meantime.
       state: { ...this.#currentMembership(), role, identity },

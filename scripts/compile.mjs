@@ -9,6 +9,9 @@ import { getCachePath, load } from "../dist/load.cjs";
 import { openChunks } from "../dist/load-chunks.cjs";
 import { putFile } from "./put-file.mjs";
 
+/** Only a server imports these, and it does so at every start. */
+const SERVER_ENTRY_POINTS = ["startServerAgent", "createOnDemandOrchestrator"];
+
 const [name, ...commands] = process.argv.slice(2);
 const terminal = { env: {}, write() {}, print() {}, error() {} };
 const createCache = name.endsWith(".chunks") ? await runChunks() : await runCommands();
@@ -29,12 +32,20 @@ async function runCommands() {
  */
 async function runChunks() {
   const scripts = [];
-  const { importChunk, count } = openChunks(name, (id, script) => {
+  const { importChunk, count, listImports } = openChunks(name, (id, script) => {
     scripts[id] = script;
   });
   await (await importChunk(0)).runCli(["agent", "-help"], terminal);
   const startupScripts = new Set(scripts);
-  for (let id = 0; id < count; id++) await importChunk(id);
+  const serverIds = new Set();
+  for (let id = 0; id < count; id++) {
+    const exported = await importChunk(id);
+    if (SERVER_ENTRY_POINTS.some((entry) => entry in exported)) serverIds.add(id);
+  }
+  for (const id of serverIds) {
+    startupScripts.add(scripts[id]);
+    for (const imported of listImports(id)) serverIds.add(imported);
+  }
   return () => {
     const parts = scripts.map((script) =>
       startupScripts.has(script)

@@ -58,7 +58,7 @@ function openChunks(name, onCompiled = () => undefined) {
     return chunks[id];
   }
 
-  return { importChunk, count: bundle.index.length };
+  return { importChunk, count: bundle.index.length, listImports: (id) => bundle.index[id].imports };
 }
 
 /**

@@ -1,5 +1,5 @@
 import { type Clock, getDelayUntilNextPeriodMs } from "../../lib/platform/index.ts";
-import { observeOutcome } from "../../lib/util/async/maybe-async.ts";
+import { type OutcomeObserver, observeOutcome } from "../../lib/util/async/maybe-async.ts";
 import {
   type LoadGroup,
   type LoadRow,
@@ -16,6 +16,12 @@ const PERIOD_MS = 30_000;
 const MAX_NAME_LENGTH = 128;
 
 type CallNames = Readonly<Record<LoadGroup, string | undefined>>;
+
+/** Open blocking queries that arrived in a row with the same names, as after a change. */
+interface WatchGroup extends OutcomeObserver {
+  readonly names: CallNames;
+  count: number;
+}
 
 type NameReaders = {
   readonly [M in MethodName]?: (request: MethodRequest<M>) => string | undefined;
@@ -48,8 +54,9 @@ export class LoadTracker implements Disposable {
     Prefixes: new CallCounter(),
     Services: new CallCounter(),
   };
-  /** One entry for each open blocking query, whose number the servers limit. */
-  readonly #watches = new Set<CallNames>();
+  /** At most one entry for each open blocking query, whose number the servers limit. */
+  readonly #watches = new Set<WatchGroup>();
+  #lastWatch: WatchGroup | undefined;
   #countedSince: number;
   #timer: Disposable;
 
@@ -77,11 +84,8 @@ export class LoadTracker implements Disposable {
         counters.Prefixes.add(Prefixes, isReadOnly);
         counters.Services.add(Services, isReadOnly);
         if (!canBlock || !options?.minIndex) return backend.call(method, request, onCancel);
-        const done = this.#openWatch({ Tokens, Agents, Prefixes, Services });
-        return observeOutcome(() => backend.call(method, request, onCancel), {
-          done,
-          failed: done,
-        });
+        const group = this.#openWatch({ Tokens, Agents, Prefixes, Services });
+        return observeOutcome(() => backend.call(method, request, onCancel), group);
       },
     };
   }
@@ -91,17 +95,30 @@ export class LoadTracker implements Disposable {
     const seconds = Math.max(1, (this.#clock.now() - this.#countedSince) / 1_000);
     for (const [Name, { reads, writes }] of this.#counters[group].list())
       yield { Name, Reads: reads / seconds, Writes: writes / seconds, Watches: 0 };
-    for (const { [group]: Name } of [...this.#watches])
-      if (Name !== undefined) yield { Name, Reads: 0, Writes: 0, Watches: 1 };
+    for (const { names, count: Watches } of [...this.#watches]) {
+      const Name = names[group];
+      if (Name !== undefined && Watches > 0) yield { Name, Reads: 0, Writes: 0, Watches };
+    }
   }
 
   [Symbol.dispose](): void {
     this.#timer[Symbol.dispose]();
   }
 
-  #openWatch(names: CallNames): () => void {
-    this.#watches.add(names);
-    return () => this.#watches.delete(names);
+  #openWatch(names: CallNames): WatchGroup {
+    const last = this.#lastWatch;
+    const group = last && haveSameNames(last.names, names) ? last : this.#createGroup(names);
+    if (group.count++ === 0) this.#watches.add(group);
+    this.#lastWatch = group;
+    return group;
+  }
+
+  #createGroup(names: CallNames): WatchGroup {
+    const done = (): void => {
+      if (--group.count === 0) this.#watches.delete(group);
+    };
+    const group = { names, count: 0, done, failed: done };
+    return group;
   }
 
   #beginPeriod(): Disposable {
@@ -112,6 +129,11 @@ export class LoadTracker implements Disposable {
       this.#timer = this.#beginPeriod();
     });
   }
+}
+
+function haveSameNames(a: CallNames, b: CallNames): boolean {
+  const isSameCaller = a.Tokens === b.Tokens && a.Agents === b.Agents;
+  return isSameCaller && a.Prefixes === b.Prefixes && a.Services === b.Services;
 }
 
 /** Returns up to two folders of a key, without its last part, which is often an ID. */

@@ -6,6 +6,11 @@ import { assert } from "../assert.ts";
  */
 export type MaybeAsync<T> = T | SyncFuture<T> | Promise<T>;
 
+export interface OutcomeObserver {
+  readonly done: () => void;
+  readonly failed: () => void;
+}
+
 /** Receives the result of a `SyncFuture`. */
 interface Continuation<T> {
   take(value: T): void;
@@ -25,11 +30,13 @@ interface Continuation<T> {
 export class SyncFuture<T> implements PromiseLike<T> {
   #outcome: { readonly value: T } | { readonly error: unknown } | undefined;
   #next: Continuation<T> | undefined;
+  #observer: OutcomeObserver | undefined;
 
   /** Resolves with a value. Only the first call to `settle` or `fail` has an effect. */
   settle(value: T): void {
     if (this.#outcome !== undefined) return;
     this.#outcome = { value };
+    this.#observer?.done();
     this.#next?.take(value);
   }
 
@@ -37,7 +44,17 @@ export class SyncFuture<T> implements PromiseLike<T> {
   fail(error: unknown): void {
     if (this.#outcome !== undefined) return;
     this.#outcome = { error };
+    this.#observer?.failed();
     this.#next?.fail(error);
+  }
+
+  /** Returns a future with the same outcome, which tells `observer` before its consumer. */
+  observe(observer: OutcomeObserver): SyncFuture<T> {
+    if (this.#observer !== undefined) return this.map((value) => value).observe(observer);
+    if (this.#outcome === undefined) this.#observer = observer;
+    else if ("value" in this.#outcome) observer.done();
+    else observer.failed();
+    return this;
   }
 
   /**
@@ -123,8 +140,9 @@ export async function asPromise<T>(operation: () => MaybeAsync<T>): Promise<T> {
 /** Calls `operation` and reports its outcome to `done` or `failed`, without delaying the result. */
 export function observeOutcome<T>(
   operation: () => MaybeAsync<T>,
-  { done, failed }: { readonly done: () => void; readonly failed: () => void },
+  observer: OutcomeObserver,
 ): MaybeAsync<T> {
+  const { done, failed } = observer;
   let result: MaybeAsync<T>;
   try {
     result = operation();
@@ -132,21 +150,11 @@ export function observeOutcome<T>(
     failed();
     throw error;
   }
+  if (result instanceof SyncFuture) return result.observe(observer);
   const pass = (value: T): T => {
     done();
     return value;
   };
-  if (result instanceof SyncFuture) {
-    const forwarded = new SyncFuture<T>();
-    result.on(
-      (value) => forwarded.settle(pass(value)),
-      (error) => {
-        failed();
-        forwarded.fail(error);
-      },
-    );
-    return forwarded;
-  }
   if (!(result instanceof Promise)) return pass(result);
   return result.then(pass, (error: unknown) => {
     failed();

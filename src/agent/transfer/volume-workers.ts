@@ -3,7 +3,9 @@ import { type ArchiveLink, dialLink } from "../../lib/archive/index.ts";
 import {
   type DockerClient,
   DockerFrameReader,
+  isVolumeMissing,
   readEngineTraits,
+  requireExistingVolume,
 } from "../../lib/docker-client/index.ts";
 import type { RandomSource } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -73,9 +75,9 @@ export class VolumeWorkerLauncher {
   /** Returns a volume's labels, or `undefined` if it does not exist. A directory has none. */
   async getLabels(volume: string): Promise<JsonObject | undefined> {
     if (isDirectory(volume)) return (await this.#hasDirectory(volume)) ? {} : undefined;
-    const request = { method: "GET", path: `/volumes/${encodeURIComponent(volume)}` };
     const { engine } = this.#options;
-    if ((await engine.call(request)).status === 404) return undefined;
+    if (await isVolumeMissing(engine, volume)) return undefined;
+    const request = { method: "GET", path: `/volumes/${encodeURIComponent(volume)}` };
     return asJsonObject((await engine.object(request))["Labels"]);
   }
 
@@ -132,14 +134,14 @@ export class VolumeWorkerLauncher {
     if (listens && unsupported.hostNetwork !== undefined)
       throw new WorkerJobError(`${node.name}: cannot copy a volume: ${unsupported.hostNetwork}`);
     const image = await this.prepare();
-    // The engine would create a missing volume.
-    const isNamed = volume !== SCRATCH_VOLUME && !isDirectory(volume);
-    if (isNamed && (await this.getLabels(volume)) === undefined)
-      throw new KvorumError("not-found", `the engine has no volume named ${volume}`);
+    await this.#checkExists(volume);
     // The engine refuses to mount an anonymous volume read-only.
     const isReadOnly = job.kind === "send" || (job.kind === "measure" && volume !== SCRATCH_VOLUME);
     const body = buildContainer(image, volume, isReadOnly);
-    const id = await this.#createContainer(body);
+    const id = await this.#createContainer(body).catch(async (error: unknown) => {
+      await this.#checkExists(volume);
+      throw error;
+    });
     this.#running.add(id);
     try {
       const path = `/containers/${id}/attach?stream=1&stdin=1&stdout=1&stderr=1`;
@@ -239,6 +241,12 @@ export class VolumeWorkerLauncher {
     throw new WorkerJobError(`${this.#options.node.name}: the volume worker ended early${output}`);
   }
 
+  async #checkExists(volume: string): Promise<void> {
+    const isNamed = volume !== SCRATCH_VOLUME && !isDirectory(volume);
+    if (isNamed && (await isVolumeMissing(this.#options.engine, volume)))
+      throw new KvorumError("not-found", `the engine has no volume named ${volume}`);
+  }
+
   /** Asks the engine, because the agent may not see the host's files. */
   async #hasDirectory(path: string): Promise<boolean> {
     try {
@@ -300,6 +308,12 @@ function isDirectory(volume: string): boolean {
   return volume.startsWith("/");
 }
 
+function buildMount(volume: string): JsonObject {
+  if (isDirectory(volume)) return { Type: "bind", Source: volume };
+  const mount = { Type: "volume", Source: volume, VolumeOptions: { NoCopy: true } };
+  return volume === SCRATCH_VOLUME ? mount : requireExistingVolume(mount);
+}
+
 function buildContainer(image: WorkerImage, volume: string, isReadOnly: boolean): JsonObject {
   return {
     ...image,
@@ -309,16 +323,7 @@ function buildContainer(image: WorkerImage, volume: string, isReadOnly: boolean)
     OpenStdin: true,
     StdinOnce: true,
     HostConfig: {
-      Mounts: [
-        {
-          ...(isDirectory(volume)
-            ? { Type: "bind" }
-            : { Type: "volume", VolumeOptions: { NoCopy: true } }),
-          Source: volume,
-          Target: WORKER_VOLUME_PATH,
-          ReadOnly: isReadOnly,
-        },
-      ],
+      Mounts: [{ ...buildMount(volume), Target: WORKER_VOLUME_PATH, ReadOnly: isReadOnly }],
       NetworkMode: "host",
       // With userns-remap, the engine allows the host's network only in the host's user namespace.
       UsernsMode: "host",

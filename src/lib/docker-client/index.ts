@@ -21,3 +21,4 @@ export {
 export { GATEWAY_NETWORK, getBridgeDevice, inspectOrEmpty, withFilters } from "./inspect.ts";
 export { type PullRequest, pullImage } from "./pull.ts";
 export { type EngineTraits, readEngineTraits } from "./traits.ts";
+export { isVolumeMissing, requireExistingVolume } from "./volumes.ts";

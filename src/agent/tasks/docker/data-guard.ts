@@ -1,4 +1,4 @@
-import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { type DockerClient, isVolumeMissing } from "../../../lib/docker-client/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { explain, joinExplanations } from "../../../model/index.ts";
 import {
@@ -74,7 +74,7 @@ export class VolumeDataGuard {
   ): Promise<void> {
     const row = findRow(work, localName);
     if (row === undefined || !isEngineManagedVolume(row)) await create();
-    else if (await this.#isMissing(localName)) {
+    else if (await isVolumeMissing(this.#engine, localName)) {
       await this.#grants.create({ taskId: work.task.id, localName }, signal, create);
       await this.#inventory.refresh();
     }
@@ -139,7 +139,7 @@ export class VolumeDataGuard {
         explain("data-stale-here", { volume: name, to: row.binding?.hostname ?? "" }),
       );
     if (row.data !== "required" || !isEngineManagedVolume(row)) return;
-    if (await this.#isMissing(getVolumeLocalName(row)))
+    if (await isVolumeMissing(this.#engine, getVolumeLocalName(row)))
       throw createMissingDataError(name, formatVolumeReference(row));
   }
 
@@ -177,7 +177,8 @@ export class VolumeDataGuard {
   ): Promise<boolean> {
     const { VolumeOptions = {} } = mount;
     const { Name: Driver, Options: DriverOpts = {} } = VolumeOptions.DriverConfig ?? {};
-    if ((Driver || "local") !== "local" || !(await this.#isMissing(localName))) return false;
+    if ((Driver || "local") !== "local" || !(await isVolumeMissing(this.#engine, localName)))
+      return false;
     const Labels = {
       ...VolumeOptions.Labels,
       [ENGINE_VOLUME_LABELS.owner]: `service ${task.serviceName}`,
@@ -196,11 +197,6 @@ export class VolumeDataGuard {
     const subject = { taskId: task.id, localName, imagePath };
     const created = await (needsGrant ? this.#grants.create(subject, signal, create) : create());
     return created !== undefined;
-  }
-
-  async #isMissing(name: string): Promise<boolean> {
-    const path = `/volumes/${encodeURIComponent(name)}`;
-    return (await this.#engine.call({ method: "GET", path })).status === 404;
   }
 }
 

@@ -57,7 +57,6 @@ import { ContainerCommandRunner } from "./exec.ts";
 import type { StartingContainer } from "./hook-container.ts";
 import { buildHostsFile, HOSTS_PATH, needsHostsFile } from "./hosts-file.ts";
 import { ImagePuller, type ImagePullerOptions } from "./images.ts";
-import { createContainerOnData } from "./implicit-volumes.ts";
 import { LogConfigBuilder } from "./log-config.ts";
 import { streamContainerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
@@ -67,6 +66,7 @@ import { DockerNetworkManager, type DockerNetworkManagerOptions } from "./networ
 import { inspectContainer, removeContainer } from "./operations.ts";
 import type { OrphanedContainerCleaner } from "./orphan-cleaner.ts";
 import { listRegistryAuths } from "./registry-auth.ts";
+import { createContainerOnData } from "./required-volumes.ts";
 import {
   commitResumedContainer,
   getResumedImageName,

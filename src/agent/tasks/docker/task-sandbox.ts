@@ -14,11 +14,11 @@ import type { SandboxDriver, TaskAssignment, TaskSandbox } from "../interfaces.t
 import type { TaskFileStore } from "../task-files.ts";
 import { buildTaskSandboxConfig } from "./container.ts";
 import { wrapDockerErrors } from "./errors.ts";
-import { createContainerOnData } from "./implicit-volumes.ts";
 import { type ContainerMountBuilder, mountToJson } from "./mounts.ts";
 import { getSandboxName } from "./names.ts";
 import type { ContainerNetworkConfig, DockerNetworkManager } from "./networks.ts";
 import { inspectContainer, removeContainer } from "./operations.ts";
+import { createContainerOnData } from "./required-volumes.ts";
 import { buildBaseSandboxConfig, ensureSandboxImage } from "./sandboxes.ts";
 import { VOLUMES_DIRECTORY } from "./volume-access.ts";
 import { setVolumePermissions, type VolumePermissionOptions } from "./volume-permissions.ts";

@@ -1,4 +1,4 @@
-import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { type DockerClient, requireExistingVolume } from "../../../lib/docker-client/index.ts";
 import type { Clock, Logger, RandomSource } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
@@ -19,8 +19,7 @@ import {
   VOLUME_KEEPER_RETRY_MS,
 } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
-import { createContainerOnData } from "./implicit-volumes.ts";
-import { removeContainer } from "./operations.ts";
+import { createContainer, removeContainer } from "./operations.ts";
 import { buildBaseSandboxConfig, ensureSandboxImage, removeSandboxImage } from "./sandboxes.ts";
 import { listContainerMounts } from "./volume-users.ts";
 
@@ -56,7 +55,6 @@ export class VolumeKeeper {
   /** The protected volumes that are in use again, and since when. */
   #usedSince = new Map<string, number>();
   #releaseTimer: Disposable | undefined;
-  #volumes: readonly VolumeRow[] = [];
 
   constructor(scope: Scope, options: VolumeKeeperOptions) {
     this.#options = options;
@@ -67,7 +65,6 @@ export class VolumeKeeper {
 
   /** Records the node's volumes. Those that are no longer needed are released at once. */
   follow(volumes: readonly VolumeRow[]): void {
-    this.#volumes = volumes;
     const previous = this.#needed;
     const { nodeId, isEnabled } = this.#options;
     const needed = isEnabled ? volumes.filter((row) => isNeededOnNode(row, nodeId)) : [];
@@ -187,12 +184,7 @@ export class VolumeKeeper {
     this.#hasUsedImage = true;
     const name = `kvorum-volume-keeper-${generateSwarmId(random)}`;
     const body = buildKeeperConfig(nodeId, names);
-    await createContainerOnData(engine, this.#volumes, {
-      name,
-      body,
-      endpoints: [],
-      signal: this.#signal,
-    });
+    await createContainer(engine, { name, body, endpoints: [], signal: this.#signal });
     await engine.request({ method: "POST", path: `/containers/${name}/start` });
   }
 
@@ -238,9 +230,6 @@ function listVolumeNames(container: JsonObject): readonly string[] {
 
 function buildKeeperConfig(nodeId: string, names: readonly string[]): JsonObject {
   const base = buildBaseSandboxConfig(nodeId);
-  // The engine would replace a volume that has just been deleted with an empty one, which would
-  // pass for the data. An unknown option makes that fail, and is ignored if the volume exists.
-  const DriverConfig = { Name: "local", Options: { "kvorum-must-exist": "" } };
   return {
     ...base,
     Labels: { [LABEL_NODE_ID]: nodeId, [LABEL_VOLUME_KEEPER]: "" },
@@ -248,13 +237,15 @@ function buildKeeperConfig(nodeId: string, names: readonly string[]): JsonObject
       ...getObjectField(base, "HostConfig"),
       NetworkMode: "none",
       AutoRemove: true,
-      Mounts: names.map((Source, index) => ({
-        Type: "volume",
-        Source,
-        Target: `/volumes/${index}`,
-        ReadOnly: true,
-        VolumeOptions: { NoCopy: true, DriverConfig },
-      })),
+      Mounts: names.map((Source, index) =>
+        requireExistingVolume({
+          Type: "volume",
+          Source,
+          Target: `/volumes/${index}`,
+          ReadOnly: true,
+          VolumeOptions: { NoCopy: true },
+        }),
+      ),
     },
   };
 }

@@ -1,6 +1,12 @@
 // Moves, exports and imports volumes on three hosts.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import {
+  DockerClient,
+  parseDockerHost,
+  requireExistingVolume,
+} from "../../../src/lib/docker-client/index.ts";
+import { realClock } from "../../../src/lib/platform/index.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { until } from "../../support/until.ts";
 import {
@@ -107,6 +113,19 @@ describe("volume transfers between three hosts", { timeout: 600_000 }, () => {
     );
     await waitForTask("app", "h3");
     assert.equal(await inVolume("h3", LIST_FILES), files);
+  });
+
+  it("relies on a mount for which the engine creates no missing volume", async (t) => {
+    if (missingForPostgres !== undefined) return cannotRun(t, missingForPostgres);
+    const host = cluster.host("h1");
+    using engine = new DockerClient(parseDockerHost(host.engineAddress), realClock);
+    const Mounts = [requireExistingVolume({ Type: "volume", Source: "pruned", Target: "/data" })];
+    const body = { Image: POSTGRES_IMAGE, HostConfig: { Mounts } };
+    const create = () => engine.request({ method: "POST", path: "/containers/create", body });
+    await assert.rejects(create(), /invalid option/);
+    assert.doesNotMatch(await host.engine("volume", "ls", "-q"), /pruned/);
+    await host.engine("volume", "create", "pruned");
+    await create();
   });
 
   it("imports an export, and keeps the data if the archive is truncated", async (t) => {

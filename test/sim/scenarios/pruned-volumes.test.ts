@@ -59,6 +59,35 @@ for (const [moment, prune] of Object.entries(MOMENTS))
         ));
   });
 
+it("copies no empty volume if a move's source is deleted as its worker is created [slow]", () =>
+  runScenario(
+    { seed: 1, servers: 1, clients: 1, featureNames: ["workloads", "engine"] },
+    async (world, _api, modules) => {
+      const random = new SimRandom(1);
+      const user = new modules.VolumeUser(world, random);
+      const workloads = modules.listWorkloads(random, ["s1"]);
+      const { deploy } = workloads.find(({ name }) => name === "volsingle") ?? assert.fail();
+      await user.run("deploy", (connection) => deploy(connection, { revision: 1, replicas: 1 }));
+      const engines = world.agents.map(modules.getEngine);
+      const findSource = () => engines.find((one) => one.listRunning().length > 0);
+      await expectWithin(world, DEADLINE_MS, () => findSource() !== undefined);
+      const source = findSource() ?? assert.fail();
+      const create = source.createContainer.bind(source);
+      source.createContainer = (...args) => {
+        source.createContainer = create;
+        wipe(source);
+        return create(...args);
+      };
+      const volume = (await user.listVolumes())[0]?.id ?? assert.fail();
+      await user.run("move", (connection) =>
+        new modules.VolumeClient(connection).startTransfer({ kind: "move", volume }),
+      );
+      await world.scheduler.sleep(DEADLINE_MS);
+      assert.equal((await user.listVolumes()).map(({ state }) => state).join(), "missing");
+      assert.equal(engines.flatMap((one) => [...one.volumes.keys()]).join(), "");
+    },
+  ));
+
 it("keeps a protected volume mounted throughout a crash loop, and releases it later [slow]", () =>
   runScenario(
     {

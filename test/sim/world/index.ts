@@ -19,6 +19,8 @@ export { FEATURES } from "./features.ts";
 /** @public */
 export { chooseFeatures, createPlan, listChoices } from "./plan.ts";
 /** @public */
+export { VolumeClient } from "./volumes/client.ts";
+/** @public */
 export { VolumeUser } from "./volumes/user.ts";
 /** @public */
 export { listWorkloads } from "./volumes/workloads.ts";

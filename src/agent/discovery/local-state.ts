@@ -369,8 +369,10 @@ export class LocalState {
   }
 
   #createEntry<T>(value: T, token: string, restoredAt: number | undefined): Entry<T> {
-    const removalCutoff = restoredAt ?? IGNORE_TOMBSTONES_TIMESTAMP;
-    const registeredAt = restoredAt ?? this.#options.clock.wall();
+    const now = this.#options.clock.wall();
+    // After the clock was set back, a stored time would override removals that are yet to come.
+    const registeredAt = Math.min(restoredAt ?? now, now);
+    const removalCutoff = restoredAt === undefined ? IGNORE_TOMBSTONES_TIMESTAMP : registeredAt;
     return { value, token, inSync: false, removalCutoff, registeredAt };
   }
 

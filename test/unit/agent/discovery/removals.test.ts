@@ -224,6 +224,18 @@ describe("registration after a removal", () => {
   });
 });
 
+it("removes a service after its agent has restarted with an earlier clock", async () => {
+  const fixture = await startWithWebService();
+  await fixture.stop();
+  fixture.clock.wallShiftMs = -3_600_000;
+  fixture.cut = true;
+  await fixture.start();
+  await fixture.remove({ serviceId: "web" });
+  fixture.cut = false;
+  await fixture.fullSync();
+  await fixture.waitForState(NO_WEB);
+});
+
 for (const offsetMs of [-3_600_000, 3_600_000]) {
   describe(`with the leader's clock ${offsetMs} ms ahead of the agent's`, () => {
     for (const restarts of [false, true]) {

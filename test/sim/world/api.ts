@@ -34,7 +34,8 @@ export class Api {
     // Without ACLs, only a swarm's managers may administer the cluster.
     const needsManager =
       plan.swarm && !plan.acls && /^(operator|notify|kv-history\/(rule|versions))/.test(path);
-    const agent = this.random.pick(needsManager ? agents.filter(({ server }) => server) : agents);
+    const managers = agents.filter(({ server }) => server);
+    const agent = this.random.pick(needsManager && managers.length > 0 ? managers : agents);
     return agent.http(method, `/v1/${path}`, { body, token: this.token });
   }
 

@@ -100,7 +100,9 @@ export function createPlan(options: PlanOptions, features: readonly Feature[]): 
   const random = new SimRandom(seed, "plan");
   const workloads = chosen.has("workloads");
   const clients = random.pick([1, 2, 2]);
-  const quotaBytes = random.pick([256, 512]) * KIB * (workloads ? 4 : 1);
+  // The workloads of both features, with their history and events, do not fit in the smaller quota.
+  const minQuotaKiB = chosen.has("volumes") && chosen.has("front-ends") ? 512 : 256;
+  const quotaBytes = random.pick([minQuotaKiB, 512]) * KIB * (workloads ? 4 : 1);
   // The front ends need log version 5, and the newer ACL objects need version 3.
   const oldest = workloads ? 5 : 3;
   const oldLogVersion = oldest + random.int(LOG_VERSION - oldest);

@@ -27,8 +27,8 @@ export class VolumeClient {
     );
   }
 
-  async adopt(target: string, node: string): Promise<void> {
-    const request = { targets: [target], node, options: this.#options };
+  async adopt(target: string, node: string, from?: string): Promise<void> {
+    const request = { targets: [target], node, ...(from && { from }), options: this.#options };
     unwrapControlResult(await this.#backend.call("Volume.Adopt", request));
   }
 

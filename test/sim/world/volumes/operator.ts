@@ -1,5 +1,9 @@
 import { readError } from "../../../../src/model/index.ts";
-import type { TaskRow, VolumeDetails } from "../../../../src/model/workload/index.ts";
+import {
+  ENGINE_VOLUME_LABELS,
+  type TaskRow,
+  type VolumeDetails,
+} from "../../../../src/model/workload/index.ts";
 import { getEngine } from "../../docker/feature.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import type { SavedSnapshot, World } from "../interfaces.ts";
@@ -65,9 +69,19 @@ export class VolumeOperator {
       if (Code !== "data-earlier-namespace") continue;
       const [volume, node] = [String(Params["volume"]), String(Params["text"])];
       await this.#run(`volume adopt --node ${node} ${volume}`, (client) =>
-        client.adopt(volume, node),
+        client.adopt(volume, node, this.#chooseCopy(volume, node)),
       );
     }
+  }
+
+  /** Returns the newest copy of a claim if a node has several, as `--from` requires. */
+  #chooseCopy(claim: string, node: string): string | undefined {
+    const copies = this.#world.agents
+      .filter(({ name }) => name === node)
+      .flatMap((agent) => [...getEngine(agent).volumes.values()])
+      .filter(({ labels }) => labels[ENGINE_VOLUME_LABELS.name] === claim)
+      .sort((a, b) => b.createdAt - a.createdAt);
+    return copies.length > 1 ? copies[0]?.name : undefined;
   }
 
   async #pickVolume(...states: VolumeDetails["state"][]): Promise<VolumeDetails | undefined> {

@@ -156,6 +156,11 @@ export class RaftDriver implements RaftNode {
     return applier.appliedIndex >= (core.termStart ?? 0) && core.holdsLease(this.#ticker.since);
   }
 
+  get hasUnappliedEntries(): boolean {
+    const { core, applier } = this.#engine;
+    return applier.appliedIndex < core.commitIndex;
+  }
+
   announceCommit(index: number): void {
     if (this.#ended === undefined) this.#engine.commitCoalescer.announce(index);
   }

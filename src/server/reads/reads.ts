@@ -168,7 +168,7 @@ export class ReadRouter {
     if (
       consistency === "consistent" ||
       this.isBehind(method, options.minAppliedIndex) ||
-      (consistency === "stale" ? !this.#freshEnough(method, options) : !this.#holdsLease()) ||
+      (consistency === "stale" ? !this.#freshEnough(method, options) : !this.#canUseLease()) ||
       this.#mustDefer(method)
     )
       return undefined;
@@ -341,6 +341,16 @@ export class ReadRouter {
     return this.#deps.leadership.isLeader && this.#deps.raft.holdsLease();
   }
 
+  /**
+   * Returns true if a default read can start without a read barrier. A follower can apply an entry
+   * before the leader does, and the barrier waits for that entry. A long command can take seconds,
+   * so only callers whose floor includes it wait for one.
+   */
+  #canUseLease(): boolean {
+    const { raft, state } = this.#deps;
+    return this.#holdsLease() && (!raft.hasUnappliedEntries || state.isApplying);
+  }
+
   /** Returns true if local state satisfies the read's staleness bound. */
   #freshEnough(method: ReadMethodName, { maxStaleMs, token }: ReadOptions): boolean {
     if (this.lacksDataFor(method) || this.needsReplay(token)) return false;
@@ -381,12 +391,12 @@ export class ReadRouter {
     call: RoutedRead<M>,
   ): Promise<ReadResponse<ReadMethodValue<M>>> {
     if (call.forwarded) return this.#readAsLeader(call, call.options, call.onCancel);
-    const { clock, forwarder, rpc, blocking } = this.#deps;
+    const { clock, forwarder, rpc, blocking, state } = this.#deps;
     // Fast path that bypasses the forwarder: this server is the leader and the read does not block.
     const { consistency, minAppliedIndex } = call.options;
     if (
       consistency !== "consistent" &&
-      this.#holdsLease() &&
+      this.#canUseLease() &&
       !this.isBehind(call.method, minAppliedIndex)
     ) {
       const result = blocking.now(call.options.minIndex, call.read);
@@ -400,7 +410,9 @@ export class ReadRouter {
     return forwarder.run({
       runLocally: () => this.#readAsLeader(call, remainingOptions(), cancel.onCancel),
       runOnLeader: async (leader, onCancel) => {
-        const options = remainingOptions();
+        // Stale reads may have returned anything that this server has applied.
+        const floor = Math.max(minAppliedIndex ?? 0, state.lastIndex);
+        const options = { ...V8_SPREAD_WORKAROUND, ...remainingOptions(), minAppliedIndex: floor };
         const request = { ...V8_SPREAD_WORKAROUND, ...call.request, options };
         const waitMs = options.minIndex === 0 ? 0 : options.maxWaitMs;
         const response = await this.#floor.call(call.method, request as MethodRequest<M>, (sent) =>
@@ -435,8 +447,8 @@ export class ReadRouter {
   ): Promise<ReadResponse<ReadMethodValue<M>>> {
     const consistent = options.consistency === "consistent";
     const { minAppliedIndex = 0 } = options;
-    // A follower can apply an entry before the leader does. The read barrier waits for that entry.
-    await this.confirmLeadership(consistent || this.isBehind(call.method, minAppliedIndex));
+    const isCurrent = this.#canUseLease() && !this.isBehind(call.method, minAppliedIndex);
+    await this.confirmLeadership(consistent || !isCurrent);
     if (!this.#hasApplied(minAppliedIndex)) throw createUnknownIndexError(minAppliedIndex);
     // Reads that were forwarded or confirmed together all continue here in one tick.
     if (this.#mustDefer(call.method)) await this.#waitForListTurn(call, onCancel);

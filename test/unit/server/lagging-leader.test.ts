@@ -34,6 +34,7 @@ describe("a leader that applies an entry later than a follower", () => {
     const follower = cluster.followers[0] ?? assert.fail();
     const commits = t.mock.method(Applier.prototype, "commitTo");
     await put("old");
+    await follower.raft.waitApplied(raft.status().commitIndex, 30_000);
     // The leader is the first server to learn of a commit.
     const first = commits.mock.calls.find(
       (call) => call.arguments[0] === raft.status().commitIndex,

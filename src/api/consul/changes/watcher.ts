@@ -155,6 +155,10 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
     }
     this.#index = listing.index;
     this.#epoch = page.epoch;
+    if (this.#isInterrupted) return;
+    // A listing has no epoch, so its rows can be from a restore that followed `page`.
+    const next = await source.read(page);
+    if (next.reset === "restored") return this.#sendPage(next);
     await this.#send(() => formatSyncedEvent(this.#position, format, missingPermission));
   }
 

@@ -120,6 +120,28 @@ describe("/v1/changes [slow]", () => {
       assert.deepEqual((await follow(t, "kv/r/", from)).resets, ["restored"]);
   });
 
+  it("does not report restored keys at a position from before the restore", async (t) => {
+    const { backend, state } = cluster.leader;
+    const archive = new Uint8Array(await (await send("snapshot")).arrayBuffer());
+    await put("kv/s/lost");
+    const call = backend.call.bind(backend);
+    let restored: Promise<void> | undefined;
+    let isFeedDelayed = true;
+    t.mock.method(backend, "call", async (...args: Parameters<typeof call>) => {
+      const [method, request] = args;
+      if (method === "KV.List") {
+        restored ??= put("snapshot", archive);
+        await restored;
+      }
+      // Only the feed's blocking query names the permissions.
+      if ("permissions" in request) await waitFor(() => !isFeedDelayed);
+      return call(...args);
+    });
+    const { list, epoch } = await follow(t, "kv/s/");
+    isFeedDelayed = false;
+    assert.deepEqual([list, epoch], [[], state.epoch]);
+  });
+
   /** Runs a command until it has printed `count` lines. Returns them without their indexes. */
   async function watch(
     args: string,

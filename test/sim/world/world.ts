@@ -41,6 +41,8 @@ const RAFT_CONVERGES_WITHIN_MS = 60_000;
 /** Convergence must last for this many polls, because a write or a broadcast may be in flight. */
 const STABLE_POLLS = 3;
 const MISSING_FAULTS_WITHIN_MS = 180_000;
+/** With small buffers, a restore commits thousands of chunks in sequence. */
+const RESTORE_TIMEOUT_MS = 60_000;
 const PHASE_TIMEOUT_MS = 1_200_000;
 
 /** What one copy of the bundle gets from outside. */
@@ -251,7 +253,8 @@ export class AgentWorld implements World {
     };
     this.restores.push(record);
     this.scheduler.trace(`${via.name} restores the snapshot of index ${snapshot.index}`);
-    const { status, outcome } = await via.http("PUT", "/v1/snapshot", { body: snapshot.archive });
+    const request = { body: snapshot.archive, timeoutMs: RESTORE_TIMEOUT_MS };
+    const { status, outcome } = await via.http("PUT", "/v1/snapshot", request);
     record.toMs = this.scheduler.now;
     if (status === 200) record.outcome = "ok";
     else if (outcome === "refused") record.outcome = "refused";

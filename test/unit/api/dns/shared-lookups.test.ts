@@ -17,3 +17,19 @@ describe("SharedLookups with an unanswered read", () => {
     assert.equal(await shared.get("web", async () => "found"), "found");
   });
 });
+
+describe("SharedLookups with overlapping queries", () => {
+  const lookUpThrice = (rows: number) => {
+    const shared = new SharedLookups<number>(new ManualClock(), () => rows);
+    let reads = 0;
+    return Promise.all([1, 2, 3].map(() => shared.get("web", async () => ++reads)));
+  };
+
+  it("answers the later queries from one read that starts after them", async () => {
+    assert.deepEqual(await lookUpThrice(1), [1, 2, 2]);
+  });
+
+  it("answers all queries from one read if its result is large", async () => {
+    assert.deepEqual(await lookUpThrice(1e6), [1, 1, 1]);
+  });
+});

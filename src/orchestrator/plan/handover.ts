@@ -1,6 +1,11 @@
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import { explain } from "../../model/index.ts";
-import { isTaskReady, listSlotStorageTemplates, type TaskRow } from "../../model/workload/index.ts";
+import {
+  isTaskReady,
+  listSlotStorageTemplates,
+  type TaskDecisionSource,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { MAX_LOST_TASK_SHUTDOWN_DELAY_MS } from "./limits.ts";
@@ -18,6 +23,13 @@ import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./st
 import { hasRevisionSizes } from "./updates/revision-sizes.ts";
 
 const PREPARED = getTaskStateRank("ready");
+/** The reasons for a replacement that no longer apply once the old task's node is fit again. */
+const NODE_CAUSES: readonly (TaskDecisionSource | undefined)[] = [
+  "node-down",
+  "drain",
+  "constraint",
+  "resources",
+];
 
 /**
  * Replaces each slot's other tasks with its successor. With start-first order, the old task stops
@@ -42,10 +54,10 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
   const [candidate, ...older] = chain.filter(shouldTaskRun);
   if (candidate === undefined || isTaskTerminal(candidate)) return;
   let newest = holdBack(draft, candidate);
-  // If an outdated task's node returns, its replacement would exceed the update's surge limit.
+  // If an outdated task can stay after all, its replacement would exceed the update's surge limit.
   const isSurplus =
     draft.view.update.kind === "budget" &&
-    newest.reason?.by === "node-down" &&
+    NODE_CAUSES.includes(newest.reason?.by) &&
     !isTaskReady(newest) &&
     older.length === 1;
   const healthy = older.find(

@@ -87,7 +87,9 @@ export class Operators {
   async #saveOrRestore(): Promise<boolean> {
     if (this.#snapshots.length > 0 && this.#random.chance(0.6)) {
       const saved = this.#random.pick(this.#snapshots);
-      return (await this.#world.restoreSnapshot(this.#pickAgent(), saved)).outcome === "ok";
+      await this.#world.restoreSnapshot(this.#pickAgent(), saved);
+      // Faults interrupt most large restores, so those of other features count too.
+      return this.#world.restores.some(({ outcome }) => outcome === "ok");
     }
     const snapshot = await this.#world.saveSnapshot(this.#pickAgent());
     if (snapshot !== undefined) this.#snapshots.push(snapshot);

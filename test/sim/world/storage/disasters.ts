@@ -52,7 +52,7 @@ const divergence = defineDisaster("divergence", [], async (site, world, random) 
   const others = site.servers.filter((server) => server !== victim);
   const runs = site.servers.map(({ server }) => server);
   // The rows are later removed only from memory, so no snapshot may become due meanwhile.
-  await Promise.all(runs.map((server) => server?.raft.snapshotNow()));
+  await Promise.allSettled(runs.map((server) => server?.raft.snapshotNow()));
   site.servers.forEach(alter);
   assert.equal((await requestVerification(world))?.HasMajority, false);
   await site.untilReported(random.pick(others), "data-mismatch", victim);

@@ -26,6 +26,7 @@ import type { LeaderForwarder } from "../forward.ts";
 import type { LeadershipTracker } from "../leadership.ts";
 import type { ServerMetrics } from "../metrics.ts";
 import {
+  getRestoreIndex,
   type IndexedResult,
   type PagePosition,
   PageScan,
@@ -475,12 +476,16 @@ export class ReadRouter {
    */
   readonly #toLeaderResponse = <T>(result: IndexedResult<T>): ReadResponse<T> => {
     const index = getReportedIndex(result);
-    if (result.filteredByAcls === true || result.dataIndex !== undefined)
-      return buildResponse(result, { index, ...LEADER_CONTACT });
+    const dataIndex = this.#getDataIndex(result);
     const last = this.#lastResponse;
-    if (last !== undefined && last.value === result.value && last.meta.index === index)
+    if (
+      last?.meta.index === index &&
+      last.value === result.value &&
+      last.meta.dataIndex === dataIndex &&
+      !last.meta.filteredByAcls === !result.filteredByAcls
+    )
       return last as ReadResponse<T>;
-    const read = { value: result.value, meta: { index, ...LEADER_CONTACT } };
+    const read = buildResponse(result, { index, ...LEADER_CONTACT }, dataIndex);
     this.#lastResponse = read;
     return read;
   };
@@ -489,8 +494,15 @@ export class ReadRouter {
     const { lastContactMs, knownLeader } = this.contact();
     const shownMs = lastContactMs === Number.MAX_SAFE_INTEGER ? 0 : lastContactMs;
     const meta = { index: getReportedIndex(result), lastContactMs: shownMs, knownLeader };
-    return buildResponse(result, meta);
+    return buildResponse(result, meta, this.#getDataIndex(result));
   };
+
+  /** Returns `ReadMeta.dataIndex`. Restored rows keep their indexes, but depend on the restore. */
+  #getDataIndex(result: IndexedResult<unknown>): number | undefined {
+    const { dataIndex } = result;
+    const restoreIndex = getRestoreIndex(this.#deps.state.tables);
+    return restoreIndex > (dataIndex ?? getReportedIndex(result)) ? restoreIndex : dataIndex;
+  }
 
   /**
    * Runs a blocking query on this server. If this server can no longer serve the read, the read is
@@ -571,8 +583,12 @@ function isFullyVisible(request: object, requester: AuthorizationContext | undef
 }
 
 /** Builds a response, adding the metadata that only some results have. */
-function buildResponse<T>(result: IndexedResult<T>, common: ReadMeta): ReadResponse<T> {
-  const { value, dataIndex, filteredByAcls } = result;
+function buildResponse<T>(
+  result: IndexedResult<T>,
+  common: ReadMeta,
+  dataIndex: number | undefined,
+): ReadResponse<T> {
+  const { value, filteredByAcls } = result;
   const meta = dataIndex === undefined ? common : { ...V8_SPREAD_WORKAROUND, ...common, dataIndex };
   return { value, meta: filteredByAcls === true ? { ...meta, filteredByAcls } : meta };
 }

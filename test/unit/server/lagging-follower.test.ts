@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { RpcTransport } from "../../../src/cluster/rpc/index.ts";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
@@ -93,6 +95,16 @@ describe("a follower that lags behind the leader", () => {
     const first = await follower.backend.call("KV.List", { prefix, options: read });
     const second = await follower.backend.call("KV.List", { prefix, options: stale });
     assert.equal(second.meta.index, first.meta.index);
+  });
+
+  it("does not return discarded data after it has forwarded a read of restored data", async (t) => {
+    const { backend } = cluster.leader;
+    await put("saved");
+    const archive = await buffer((await backend.saveSnapshot({ options: read })).chunks);
+    const { follower } = await holdBack(t, "append");
+    await backend.restoreSnapshot({ options: write, body: Readable.from([archive]) });
+    assert.equal(await get(follower, read), "saved");
+    assert.equal(await get(follower, stale), "saved");
   });
 
   it("declines only the reads that would go back when it has no leader", async (t) => {

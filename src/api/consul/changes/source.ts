@@ -17,6 +17,13 @@ const MAX_STALE_MS = 5_000;
 
 type OnCancel = (cancel: () => void) => void;
 
+interface Listing {
+  readonly index: number;
+  /** The index of the last change that the rows depend on, which can be a restore. */
+  readonly dataIndex: number;
+  readonly pages: PageStream<readonly WatchedRow[]>;
+}
+
 /** Reads one subject from the servers, with one token and consistency mode. */
 export class ChangeSource {
   /** Equal for sources that return the same data. */
@@ -33,8 +40,8 @@ export class ChangeSource {
   }
 
   /** Returns the changes after a position without waiting. For index 0, returns the current one. */
-  read({ index: after, epoch }: StreamPosition): Promise<ChangePage> {
-    const options = { ...this.#options, minAppliedIndex: after };
+  read({ index: after, epoch }: StreamPosition, minAppliedIndex = after): Promise<ChangePage> {
+    const options = { ...this.#options, minAppliedIndex };
     return this.#call({ subject: this.#subject, after, epoch, options });
   }
 
@@ -47,10 +54,7 @@ export class ChangeSource {
   }
 
   /** Returns all rows, and an index of at least `minAppliedIndex` at which they were current. */
-  async list(
-    minAppliedIndex: number,
-    onCancel: OnCancel,
-  ): Promise<{ readonly index: number; readonly pages: PageStream<readonly WatchedRow[]> }> {
+  async list(minAppliedIndex: number, onCancel: OnCancel): Promise<Listing> {
     const subject = this.#subject;
     const options = { ...this.#options, minAppliedIndex, acceptsPages: true };
     const unfiltered = { connect: false, tags: [], nodeMeta: {}, near: "", options };
@@ -64,7 +68,8 @@ export class ChangeSource {
           ),
         ));
     const pages = prependPages<readonly WatchedRow[]>(value.length > 0 ? [value] : [], more);
-    return { index: Math.max(minAppliedIndex, meta.index), pages };
+    const { index, dataIndex = index } = meta;
+    return { index: Math.max(minAppliedIndex, index), dataIndex, pages };
   }
 
   async #call(request: MethodRequest<"Changes.Read">, onCancel?: OnCancel): Promise<ChangePage> {

@@ -155,10 +155,11 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
     }
     this.#index = listing.index;
     this.#epoch = page.epoch;
-    if (this.#isInterrupted) return;
-    // A listing has no epoch, so its rows can be from a restore that followed `page`.
-    const next = await source.read(page);
-    if (next.reset === "restored") return this.#sendPage(next);
+    // A listing has no epoch, so rows that are newer than `page` can be from a later restore.
+    if (listing.dataIndex > page.index && !this.#isInterrupted) {
+      const next = await source.read(page, listing.dataIndex);
+      if (next.reset === "restored") return this.#sendPage(next);
+    }
     await this.#send(() => formatSyncedEvent(this.#position, format, missingPermission));
   }
 

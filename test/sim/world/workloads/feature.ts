@@ -266,6 +266,10 @@ class FrontEndsRun implements FeatureRun {
       server && run ? run.process.wall() : [],
     );
     if (Math.max(...times) - Math.min(...times) > IDLE_MS) return;
+    // Such a delay also ends late if the clock that started it was ahead.
+    const readyTimes = listRows(cluster.view.tasks).map(({ status }) => status.readyChangedAt ?? 0);
+    const aheadMs = Math.max(...readyTimes) - Math.min(...times);
+    if (aheadMs > 0) await cluster.world.scheduler.sleep(aheadMs + IDLE_MS);
     const change = await findChange(() => this.#operator.transferLeadership());
     countElection();
     cluster.require("a new leader changes nothing", change);

@@ -113,6 +113,11 @@ export class Operators {
       world.agents.some(
         ({ running }) => running?.pools?.lan.member(agent.name)?.status === "failed",
       );
+    // Repeated attempts would keep an agent from ever joining, and so from ever failing.
+    const isKnown = world.agents.some(
+      (other) => other !== agent && other.running?.pools?.lan.member(agent.name) !== undefined,
+    );
+    if (!isKnown) return false;
     using _cut = world.partition([agent], world.agents);
     if (!(await world.until(isFailed, ACTION_TIMEOUT_MS))) return false;
     await world.scheduler.sleep(this.#random.between(0, 15_000));

@@ -50,7 +50,9 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
   const history = (yield* pass.listControlled("ReplicaSet", deployment)).sort(
     (a, b) => getRevisionNumber(b) - getRevisionNumber(a),
   );
-  if (spec.paused === true && history.length === 0) return reportUnstarted(pass, deployment);
+  // A deleted ReplicaSet returns even during a pause, because the service's tasks need their pods.
+  const hasStarted = history.length > 0 || findService(pass, deployment) !== undefined;
+  if (spec.paused === true && !hasStarted) return reportUnstarted(pass, deployment);
   const { current, replicas, observedGeneration } = selectRevision(pass, deployment, history);
   if (!pass.isStored(current)) {
     reportQuotaRefusal(pass, deployment);

@@ -106,3 +106,15 @@ it("scales the revisions of a stalled rollout in proportion [slow]", async () =>
   await swarm.run(2_000);
   assert.deepEqual(getSizes(swarm), { "web:1": [6, 6], "web:2": [0, 0] });
 });
+
+it("gives each task a pod after a paused Deployment loses its ReplicaSet [slow]", async () => {
+  await using swarm = await KubeSwarm.start();
+  for (const paused of [false, true]) {
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 2, paused }));
+    await swarm.run(2_000);
+  }
+  for (const name of swarm.names("ReplicaSet")) swarm.delete("ReplicaSet", name);
+  await swarm.run(10_000);
+  const tasks = listActive(swarm, swarm.view.idOf("services", "web") ?? "");
+  assert.deepEqual([tasks.length, swarm.names("Pod").length], [2, 2]);
+});

@@ -99,7 +99,11 @@ function bindDeclaredVolumes(
       continue;
     }
     const copy = listAdoptableCopies(planState, row).find((one) => one.node.id === node.id);
-    const { localName: LocalName, generation } = copy?.reported ?? {};
+    // Below log version 9, a restore keeps a volume's new node only if its generation has risen.
+    const nextGeneration =
+      volumes.recordsSlots || row.generation === undefined ? undefined : row.generation + 1;
+    const generation = copy === undefined ? nextGeneration : copy.reported?.generation;
+    const LocalName = copy?.reported?.localName;
     const adopted = LocalName && { spec: { ...row.spec, LocalName }, data: "required" as const };
     // The declared volume takes the place of the row that a Swarm service or a restore left.
     const previous = volumes.findPlace(LocalName ?? getVolumeLocalName(row), binding)?.row;

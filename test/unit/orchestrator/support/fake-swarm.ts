@@ -86,8 +86,8 @@ export class FakeSwarm implements AsyncDisposable {
   }
 
   /** Records in the log that all servers have the current version. */
-  raiseVersion(): void {
-    this.#apply(encodeCommand({ type: "version.raise", body: { version: LOG_VERSION } }));
+  raiseVersion(version: number = LOG_VERSION): void {
+    this.#apply(encodeCommand({ type: "version.raise", body: { version } }));
   }
 
   /** Simulates a leader change. */

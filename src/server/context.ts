@@ -19,6 +19,7 @@ import type { ServerMetrics } from "./metrics.ts";
 import type { ProblemStartTracker } from "./overview/problem-starts.ts";
 import type { StoreQuota } from "./quota/quota.ts";
 import type { ReplicationMonitor } from "./replication-monitor.ts";
+import type { RestoreFence } from "./restore-fence.ts";
 import {
   type CommandBodies,
   type CommandResults,
@@ -53,6 +54,7 @@ export interface ServerContext {
   readonly journal: Journal;
   readonly logVersions: LogVersionTracker;
   readonly quota: StoreQuota;
+  readonly restoreFence: RestoreFence;
   readonly verifier: ReplicaVerifier;
   readonly problemStarts: ProblemStartTracker;
   readonly computedReads: FairQueue;

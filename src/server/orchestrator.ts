@@ -104,11 +104,8 @@ async function writeChanges(
   const at = context.platform.clock.wall();
   const write = async (batch: readonly WorkloadChange[]): Promise<WorkloadWriteResult> =>
     unwrapWriteOutcome(
-      await propose(
-        context,
-        "swarm.write",
-        { changes: batch, whole: atomic, at },
-        batch.map(label),
+      await context.restoreFence.pass(() =>
+        propose(context, "swarm.write", { changes: batch, whole: atomic, at }, batch.map(label)),
       ),
     );
   try {

@@ -73,6 +73,7 @@ import { createLocalStateReader, type LocalStateReader } from "./reads/local-rea
 import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
 import { ReplicationMonitor } from "./replication-monitor.ts";
+import { RestoreFence } from "./restore-fence.ts";
 import { UsageStore } from "./usage/store.ts";
 import { registerUsageMetrics } from "./usage-metrics.ts";
 import { ReplicaVerifier } from "./verification/replica-verifier.ts";
@@ -260,6 +261,7 @@ function createContext({
     journal: createServerJournal({ settings, platform, hub }),
     logVersions,
     quota: new StoreQuota({ settings, platform, raft, state: hub.state, logVersions }),
+    restoreFence: new RestoreFence(),
     verifier: new ReplicaVerifier({ platform, raft, hub, refill }),
     computedReads: new FairQueue("computed", clock),
     largeTransactions: new FairQueue("transactions", clock),

@@ -261,14 +261,13 @@ export class SnapshotEndpoint {
         if (inFlight.length >= MAX_RESTORE_CHUNKS_IN_FLIGHT) await inFlight.shift();
       }
       await Promise.all(inFlight);
-      unwrapWriteOutcome(
-        await propose(this.#context, "restore", {
-          step: "commit",
-          id,
-          chunks: number,
-          ...this.#commitOptions(tokenId),
-        }),
-      );
+      const commit = propose(this.#context, "restore", {
+        step: "commit",
+        id,
+        chunks: number,
+        ...this.#commitOptions(tokenId),
+      });
+      unwrapWriteOutcome(await this.#context.restoreFence.closeDuring(commit));
     } catch (error) {
       // If this abort also fails, the next leader aborts the restore.
       await propose(this.#context, "restore", { step: "abort", id }).catch(() => undefined);

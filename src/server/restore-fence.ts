@@ -1,0 +1,29 @@
+import { KvorumError } from "../lib/util/errors.ts";
+
+/**
+ * Keeps decisions that are based on the current state from following a restore in the log. Their
+ * expected indexes cannot detect that, because a new row has none and restored rows keep theirs.
+ */
+export class RestoreFence {
+  #commit: Promise<unknown> | undefined;
+
+  /** Closes the fence until a restore's last command, which was just proposed, has a result. */
+  async closeDuring<T>(commit: Promise<T>): Promise<T> {
+    this.#commit = commit;
+    try {
+      return await commit;
+    } finally {
+      this.#commit = undefined;
+    }
+  }
+
+  /**
+   * Calls `write` synchronously if the fence is open. Otherwise rejects after the restore with code
+   * `not-leader`, as at the end of a term, so that the caller starts again from the new state.
+   */
+  async pass<T>(write: () => Promise<T>): Promise<T> {
+    if (this.#commit === undefined) return write();
+    await Promise.allSettled([this.#commit]);
+    throw new KvorumError("not-leader", "A restore interrupted the change; retry the request");
+  }
+}

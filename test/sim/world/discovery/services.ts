@@ -32,14 +32,11 @@ interface Instance {
   readonly agent: WorldAgent;
   /** The agent's ID at the registration. A replacement does not have the service. */
   readonly agentId: string;
-  readonly runsAtRegistration: number;
   isHealthy: boolean;
   isRegistered: boolean | undefined;
   isInMaintenance: boolean | undefined;
   removedFromCatalogMs?: number;
   removalEndedMs?: number;
-  /** The leader's term at the removal, if the agent had restarted since the registration. */
-  removalTerm?: number | undefined;
 }
 
 /** Registers services with agents, changes their health, and removes some from the catalog. */
@@ -158,8 +155,7 @@ class ServiceOwners implements FeatureRun {
     const id = `${SERVICE}-${port}`;
     const kind = this.#random.pick(Object.keys(CHECK_DEFINITIONS) as CheckKind[]);
     const state = { isHealthy: true, isRegistered: undefined, isInMaintenance: false };
-    const origin = { agentId: agent.id, runsAtRegistration: agent.runs.length };
-    const instance: Instance = { id, port, kind, agent, ...origin, ...state };
+    const instance: Instance = { id, port, kind, agent, agentId: agent.id, ...state };
     this.#instances.set(id, instance);
     const Check = CHECK_DEFINITIONS[kind](id);
     const body = { ID: id, Name: SERVICE, Port: port, Tags: [id], Check };
@@ -175,17 +171,11 @@ class ServiceOwners implements FeatureRun {
   async #removeFromCatalog(instance: Instance): Promise<void> {
     if (!this.#isInCatalog(instance)) return;
     instance.removedFromCatalogMs = this.#world.scheduler.now;
-    if (instance.agent.runs.length > instance.runsAtRegistration)
-      instance.removalTerm = this.#getTerm();
     const body = { Node: instance.agent.name, ServiceID: instance.id };
     const via = this.#random.pick(this.#world.agents);
     const { status } = await via.http("PUT", "/v1/catalog/deregister", { body });
     instance.removalEndedMs = this.#world.scheduler.now;
     instance.isRegistered = status === 200 ? false : undefined;
-  }
-
-  #getTerm(): number | undefined {
-    return this.#world.leader()?.server?.raft.status().term;
   }
 
   async #findInInstance(instance: Instance): Promise<string | undefined> {
@@ -214,16 +204,12 @@ class ServiceOwners implements FeatureRun {
     isRegistered,
     removedFromCatalogMs,
     removalEndedMs = 0,
-    removalTerm,
   }: Instance): boolean | undefined {
     if (agent.id !== agentId) return false;
     if (removedFromCatalogMs === undefined) return isRegistered;
     const world = this.#world;
     const hasJumped = world.faults.some(({ kind }) => kind === "clock-jump");
-    // A restart lasts until the agent's first sync, which may be with a later leader.
-    const hasRestarted =
-      agent.runs.some(({ startedMs }) => startedMs > removedFromCatalogMs) ||
-      (removalTerm !== undefined && removalTerm !== this.#getTerm());
+    const hasRestarted = agent.runs.some(({ startedMs }) => startedMs > removedFromCatalogMs);
     const mayHaveLeft = world.faults.some(
       ({ kind, agents, fromMs }) =>
         kind.endsWith("leave") && agents.includes(agent.name) && fromMs < removalEndedMs,

@@ -17,8 +17,6 @@ export const expiryFeature: Feature = {
   create(world, random) {
     const { scheduler } = world;
     const earliestExpiry = new Map<string, number>();
-    const termsAtCreation = new Map<string, number | undefined>();
-    const getTerm = () => world.leader()?.server?.raft.status().term;
     /** The keys that each replica last had. A restore replaces the tables, and starts afresh. */
     const previousKeys = new WeakMap<object, readonly string[]>();
     const writeAndRenew = async (key: string): Promise<void> => {
@@ -28,7 +26,6 @@ export const expiryFeature: Feature = {
           .pick(world.agents)
           .http("PUT", `/v1/kv/${key}?expires-after=${lifetimeMs}ms&cas=${cas}`);
       earliestExpiry.set(key, scheduler.now + lifetimeMs);
-      termsAtCreation.set(key, getTerm());
       const created = await put(0);
       await scheduler.sleep(random.pick([400, 1_000, 2_100]));
       // A restore may undo a renewal.
@@ -41,10 +38,7 @@ export const expiryFeature: Feature = {
     const assertMayExpire = (key: string): void => {
       const earlyMs = (earliestExpiry.get(key) ?? 0) - scheduler.now;
       if (earliestExpiry.has(key)) countExpiry();
-      // A new leader's clock can be ahead if the rates differ by more than expiry tolerates.
-      const mayHaveDrifted = world.has("clock-rates") && getTerm() !== termsAtCreation.get(key);
-      const driftMs = mayHaveDrifted ? scheduler.now * (1 - MIN_CLOCK_RATE) : 0;
-      assert.ok(earlyMs <= driftMs, `${key} expired ${earlyMs} ms early`);
+      assert.ok(earlyMs <= 0, `${key} expired ${earlyMs} ms early`);
     };
     return {
       async run(signal) {

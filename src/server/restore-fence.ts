@@ -1,8 +1,9 @@
 import { KvorumError } from "../lib/util/errors.ts";
 
 /**
- * Keeps decisions that are based on the current state from following a restore in the log. Their
- * expected indexes cannot detect that, because a new row has none and restored rows keep theirs.
+ * Rejects workload writes while a restore is proposed but not yet applied, since they were planned
+ * against the state that it replaces. Compare-and-set cannot detect this: a new row has no expected
+ * index, and restored rows keep their indexes.
  */
 export class RestoreFence {
   #commit: Promise<unknown> | undefined;

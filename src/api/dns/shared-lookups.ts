@@ -7,7 +7,7 @@ const FIRST_RETRY_DELAY_MS = 900;
 
 interface ReadResult<T> {
   readonly value: T;
-  /** Reads are numbered in the order of their starts. */
+  /** Sequence number, assigned when the read starts. */
   readonly sequence: number;
   readonly isLarge: boolean;
 }

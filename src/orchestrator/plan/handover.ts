@@ -23,7 +23,7 @@ import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./st
 import { hasRevisionSizes } from "./updates/revision-sizes.ts";
 
 const PREPARED = getTaskStateRank("ready");
-/** The reasons for a replacement that no longer apply once the old task's node is fit again. */
+/** Replacement causes that depend on the old task's node, and end when it is eligible again. */
 const NODE_CAUSES: readonly (TaskDecisionSource | undefined)[] = [
   "node-down",
   "drain",
@@ -54,7 +54,7 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
   const [candidate, ...older] = chain.filter(shouldTaskRun);
   if (candidate === undefined || isTaskTerminal(candidate)) return;
   let newest = holdBack(draft, candidate);
-  // If an outdated task can stay after all, its replacement would exceed the update's surge limit.
+  // If an outdated task's node is eligible again, drop its replacement to respect the surge limit.
   const isSurplus =
     draft.view.update.kind === "budget" &&
     NODE_CAUSES.includes(newest.reason?.by) &&

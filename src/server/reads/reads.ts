@@ -345,7 +345,7 @@ export class ReadRouter {
   /**
    * Returns true if a default read can start without a read barrier. A follower can apply an entry
    * before the leader does, and the barrier waits for that entry. A long command can take seconds,
-   * so only callers whose floor includes it wait for one.
+   * so a read waits for it only if the read's `minAppliedIndex` requires that entry.
    */
   #canUseLease(): boolean {
     const { raft, state } = this.#deps;
@@ -411,7 +411,7 @@ export class ReadRouter {
     return forwarder.run({
       runLocally: () => this.#readAsLeader(call, remainingOptions(), cancel.onCancel),
       runOnLeader: async (leader, onCancel) => {
-        // Stale reads may have returned anything that this server has applied.
+        // The leader must reach this server's applied index, which stale reads may have exposed.
         const floor = Math.max(minAppliedIndex ?? 0, state.lastIndex);
         const options = { ...V8_SPREAD_WORKAROUND, ...remainingOptions(), minAppliedIndex: floor };
         const request = { ...V8_SPREAD_WORKAROUND, ...call.request, options };
@@ -497,7 +497,7 @@ export class ReadRouter {
     return buildResponse(result, meta, this.#getDataIndex(result));
   };
 
-  /** Returns `ReadMeta.dataIndex`. Restored rows keep their indexes, but depend on the restore. */
+  /** Returns `ReadMeta.dataIndex`, raised to the last restore's index if the rows are older. */
   #getDataIndex(result: IndexedResult<unknown>): number | undefined {
     const { dataIndex } = result;
     const restoreIndex = getRestoreIndex(this.#deps.state.tables);

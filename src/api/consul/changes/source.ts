@@ -19,7 +19,7 @@ type OnCancel = (cancel: () => void) => void;
 
 interface Listing {
   readonly index: number;
-  /** The index of the last change that the rows depend on, which can be a restore. */
+  /** The index of the last write or snapshot restore that affected the rows. */
   readonly dataIndex: number;
   readonly pages: PageStream<readonly WatchedRow[]>;
 }

@@ -50,7 +50,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
   const history = (yield* pass.listControlled("ReplicaSet", deployment)).sort(
     (a, b) => getRevisionNumber(b) - getRevisionNumber(a),
   );
-  // A deleted ReplicaSet returns even during a pause, because the service's tasks need their pods.
+  // Recreate a deleted ReplicaSet even while paused, because the running tasks' Pods need an owner.
   const hasStarted = history.length > 0 || findService(pass, deployment) !== undefined;
   if (spec.paused === true && !hasStarted) return reportUnstarted(pass, deployment);
   const { current, replicas, observedGeneration } = selectRevision(pass, deployment, history);

@@ -12,9 +12,17 @@ const IDLE_POLL_MS = 3_600_000;
 const CHECKPOINT_MS = 5_000;
 /** How much faster one server's monotonic clock may run than another's. NTP causes up to 0.1%. */
 const MAX_CLOCK_DRIFT = 0.005;
+/** A reading is late if it lags by more than this share of the time since the last prompt one. */
+const MAX_PROMPT_LAG_RATIO = 0.1;
 /** Keys per command. Later writes wait for the command, so it must take only milliseconds. */
 const MIN_BATCH_KEYS = 512;
 const MAX_BATCH_KEYS = 4_096;
+
+interface ClockReading {
+  readonly clockId: string | undefined;
+  readonly appliedAt: number;
+  readonly offsetMs: number;
+}
 
 /**
  * Deletes keys whose lifetime has passed. Every server extrapolates the replicated expiry clock
@@ -24,7 +32,7 @@ export class KeyExpiry {
   readonly #context: ServerContext;
   /** The expiry clock minus this server's monotonic clock. */
   #offsetMs = 0;
-  #lastReading: { readonly clockId: string | undefined; readonly appliedAt: number } | undefined;
+  #lastPromptReading: ClockReading | undefined;
   /** Writes with a lifetime since the last batch. Batches grow by as much, in order to keep up. */
   #recentWrites = 0;
   #idleLoop: RecurringTask | undefined;
@@ -40,13 +48,18 @@ export class KeyExpiry {
    */
   setClock(clockMs = readExpiryClock(this.#context.state.tables).clockMs, clockId?: string): void {
     const now = this.#context.platform.clock.now();
-    const last = this.#lastReading;
-    const isSameClock = clockId !== undefined && clockId === last?.clockId;
-    const knownOffsetMs = isSameClock
-      ? this.#offsetMs - (now - last.appliedAt) * MAX_CLOCK_DRIFT
-      : Number.NEGATIVE_INFINITY;
-    this.#offsetMs = Math.max(clockMs - now, knownOffsetMs);
-    this.#lastReading = { clockId, appliedAt: now };
+    const offsetMs = clockMs - now;
+    const last = this.#lastPromptReading;
+    if (clockId !== undefined && clockId === last?.clockId) {
+      const elapsedMs = now - last.appliedAt;
+      // A smaller lag may come from a slow clock, and ignoring it would add up over a long term.
+      if (last.offsetMs - offsetMs > elapsedMs * MAX_PROMPT_LAG_RATIO) {
+        this.#offsetMs = last.offsetMs - elapsedMs * MAX_CLOCK_DRIFT;
+        return;
+      }
+    }
+    this.#offsetMs = offsetMs;
+    this.#lastPromptReading = { clockId, appliedAt: now, offsetMs };
   }
 
   recordWrite(): void {

@@ -36,6 +36,18 @@ describe("a key with a lifetime [slow]", () => {
         assert.ok(ms >= 40_000 && ms < 41_000, `${ms} ms`);
       }));
 
+  it("does not expire early after a long term of a leader with a slow clock", () =>
+    runScenario({ seed: 1, clients: 1 }, async (world, api) => {
+      world.leader()?.run?.process.runClockAt(0.95);
+      await api.put("kv/other?expires-after=1h");
+      await world.scheduler.sleep(60_000);
+      await api.put("kv/k?expires-after=10s");
+      const ms = await measureLifetime(world, 2_000, () =>
+        api.expectStatus(200, "POST", "operator/raft/transfer-leader"),
+      );
+      assert.ok(ms >= 10_000 && ms < 12_000, `${ms} ms`);
+    }));
+
   it("expires although the only server restarts more often", () =>
     runScenario({ seed: 1, servers: 1, clients: 1 }, async (world, api) => {
       await api.put("kv/k?expires-after=30s");

@@ -34,6 +34,7 @@ export class Transaction {
   readonly context: OrchestratorContext;
   /** The stored state at the start of the transaction. */
   readonly base: WorkloadStateView;
+  readonly #stateGeneration: number | undefined;
   /** The changes by table and ID. A later change to a row replaces an earlier one. */
   readonly #changes = new Map<string, WorkloadChange>();
   /**
@@ -60,6 +61,7 @@ export class Transaction {
   constructor(context: OrchestratorContext) {
     this.context = context;
     this.base = context.view();
+    this.#stateGeneration = context.stateGeneration?.();
     this.#view = {
       ...this.base,
       idOf: (table, name) => {
@@ -129,9 +131,11 @@ export class Transaction {
       for (const access of listAffectedKeyAccess(this.base, change)) checkPrivilege?.(access);
   }
 
-  /** Writes all changes atomically. Returns false if a concurrent write changed one of the rows. */
+  /** Writes all changes atomically. Returns false after a conflicting write or a restore. */
   async commit(): Promise<boolean> {
     if (this.isDryRun || this.#changes.size === 0) return true;
+    // Restored rows keep their indexes, so a restore need not cause a conflict.
+    if (this.context.stateGeneration?.() !== this.#stateGeneration) return false;
     const { conflicts } = await this.context.write([...this.#changes.values()], {
       atomic: true,
       label: this.isForClient ? (change) => labelClientChange(this.base, change) : this.label,

@@ -11,5 +11,6 @@ export { loadInitialGossipKeys, readKeyringFile } from "./keyring.ts";
 export { DEFAULT_MAX_EVENT_BYTES } from "./limits.ts";
 export { toSerfStatusCode } from "./members.ts";
 export { applyTimingOverrides } from "./overrides.ts";
+export { readSerfSnapshot } from "./snapshot.ts";
 export { startGossip } from "./start.ts";
 export type * from "./types.ts";

@@ -57,6 +57,17 @@ export function parseSerfSnapshot(text: string, rejoinAfterLeave: boolean): Serf
   return { alive, failed, clocks };
 }
 
+/** Reads a Serf snapshot. A missing or oversized file counts as empty. Rejects with code `disk`. */
+export async function readSerfSnapshot(
+  files: FileSystem,
+  path: string,
+  rejoinAfterLeave: boolean,
+): Promise<SerfSnapshotState> {
+  const size = (await files.size(path)) ?? 0;
+  const text = size > SNAPSHOT_BYTES_MAX ? "" : ((await files.read(path))?.toString("utf8") ?? "");
+  return parseSerfSnapshot(text, rejoinAfterLeave);
+}
+
 function withClock(clocks: LamportClocks, line: string): LamportClocks {
   const [, name, digits = "0"] = /^(clock|event-clock|query-clock): (\d{1,19})$/.exec(line) ?? [];
   const time = BigInt(digits);
@@ -98,10 +109,7 @@ export class SerfSnapshotFile implements AsyncDisposable {
     deps: SnapshotFileDeps,
   ): Promise<{ readonly file: SerfSnapshotFile; readonly remembered: SerfSnapshotState }> {
     await deps.files.makeDirectory(dirname(path));
-    const size = (await deps.files.size(path)) ?? 0;
-    const text =
-      size > SNAPSHOT_BYTES_MAX ? "" : ((await deps.files.read(path))?.toString("utf8") ?? "");
-    const remembered = parseSerfSnapshot(text, deps.rejoinAfterLeave);
+    const remembered = await readSerfSnapshot(deps.files, path, deps.rejoinAfterLeave);
     const file = new SerfSnapshotFile(path, deps);
     for (const [name, address] of remembered.alive) file.#alive.set(name, address);
     for (const [name, address] of remembered.failed) file.#failed.set(name, address);

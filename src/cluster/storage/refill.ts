@@ -36,7 +36,7 @@ export async function openTrustedStorage(options: LevelDbStorageOptions): Promis
  */
 export async function openRefillableStorage(
   options: LevelDbStorageOptions,
-  expectsPeers: boolean,
+  expectsPeers: () => Promise<boolean>,
 ): Promise<RaftStorage> {
   try {
     return await openTrustedStorage(options);
@@ -47,7 +47,7 @@ export async function openRefillableStorage(
     const servers = configuration?.servers ?? [];
     // A sole server under another ID may be this one, before a change of its ID.
     const isListed = servers.some(({ id }) => id === nodeId);
-    const hasPeers = servers.length > 1 || (expectsPeers && !isListed);
+    const hasPeers = servers.length > 1 || (!isListed && (await expectsPeers()));
     if (!hasPeers) throw error;
     const epoch = configuration && (configuration.epoch ?? "");
     return createDamagedStorage(options, { description: error.damage, epoch });

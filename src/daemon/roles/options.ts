@@ -61,8 +61,8 @@ export interface OpenStorageOptions {
   readonly directory: string;
   /** The configured node ID. If empty, the stored ID is used or a new one is generated. */
   readonly wantedId: string;
-  /** Whether the configuration suggests that the cluster has other servers. */
-  readonly expectsPeers?: boolean;
+  /** Reports whether the cluster may have other servers. Called only if the storage is damaged. */
+  readonly expectsPeers?: () => Promise<boolean>;
   readonly platform: NodePlatform;
   readonly encryption?: DataEncryption | undefined;
 }

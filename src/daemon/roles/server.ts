@@ -30,7 +30,7 @@ import { WanDatacenterRouter } from "./datacenters.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveAsServer } from "./membership/leave.ts";
 import { GossipMemberSource, toLanPoolMember } from "./membership/member-source.ts";
-import { openGossipPools } from "./membership/pools.ts";
+import { hasSavedMembers, openGossipPools } from "./membership/pools.ts";
 import { enforceMaxRejoinAge } from "./membership/rejoin-age.ts";
 import { createServerGossipOperations } from "./membership/server-pools.ts";
 import type { GossipPools, NodeOptions, OpenedStorage, RunningServer } from "./options.ts";
@@ -60,7 +60,10 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       await (options.openStorage ?? openNodeStorage)({
         directory: config.dataDir,
         wantedId: config.nodeId,
-        expectsPeers: config.bootstrapExpect > 1 || getJoinRpcAddresses(config).length > 0,
+        expectsPeers: async () =>
+          config.bootstrapExpect > 1 ||
+          getJoinRpcAddresses(config).length > 0 ||
+          hasSavedMembers(options),
         platform,
         encryption,
       }),

@@ -23,7 +23,7 @@ export async function openNodeStorage({
   wantedId,
   platform,
   encryption,
-  expectsPeers = false,
+  expectsPeers = async () => false,
 }: OpenStorageOptions): Promise<OpenedStorage> {
   if (directory === "") {
     const memory = openInMemoryStorage();

@@ -15,6 +15,7 @@ import {
   loadInitialGossipKeys,
   type MergeGuard,
   type PoolKind,
+  readSerfSnapshot,
   type ServerTags,
   startGossip,
   WAN_TIMING,
@@ -27,7 +28,7 @@ import {
   isRelaying,
   type RuntimeConfig,
 } from "../../config/index.ts";
-import type { GossipPools, NodePlatform } from "../options.ts";
+import type { GossipPools, NodeOptions, NodePlatform } from "../options.ts";
 
 export interface OpenGossipPoolsOptions {
   readonly config: RuntimeConfig;
@@ -58,6 +59,15 @@ export async function openGossipPools(
     await wanPool?.[Symbol.asyncDispose]();
     throw error;
   }
+}
+
+/** Reports whether the agent has saved other members of the LAN pool, which it will rejoin. */
+export async function hasSavedMembers({ config, platform }: NodeOptions): Promise<boolean> {
+  if (config.dataDir === "") return false;
+  const { snapshot } = getPoolFilePaths(config.dataDir, "lan");
+  const { rejoinAfterLeave } = config.join;
+  const { alive, failed } = await readSerfSnapshot(platform.files, snapshot, rejoinAfterLeave);
+  return [...alive.keys(), ...failed.keys()].some((name) => name !== config.nodeName);
 }
 
 async function openPool(

@@ -69,8 +69,11 @@ describe("repairing storage", () => {
       await using fixture = await StorageFixture.create();
       await (await openFilled(fixture))[Symbol.asyncDispose]();
       damage(fixture.logDirectory);
-      await assert.rejects(openRefillableStorage(fixture, false), /operator raft salvage/);
-      await using storage = await openRefillableStorage(fixture, true);
+      await assert.rejects(
+        openRefillableStorage(fixture, async () => false),
+        /operator raft salvage/,
+      );
+      await using storage = await openRefillableStorage(fixture, async () => true);
       const { entries, damage: found } = await storage.log.load();
       assert.deepEqual(entries, []);
       assert.match(found?.description ?? "", /raft\/log/);
@@ -87,7 +90,7 @@ describe("repairing storage", () => {
       floor: { term: hardState(3).term, index: asLogIndex(300) },
     };
     {
-      await using storage = await openRefillableStorage(fixture, true);
+      await using storage = await openRefillableStorage(fixture, async () => true);
       assert.equal(hashDirectory(fixture.directory), before);
       await storage.log.write(batch([], { hardState: admitted }));
     }

@@ -1,3 +1,4 @@
+import type { LocalAgent } from "../../../../src/agent/discovery/index.ts";
 import type { StateStore } from "../../../../src/server/state/index.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import { mayBeRestoredSince, select } from "../api.ts";
@@ -37,6 +38,8 @@ interface Instance {
   isInMaintenance: boolean | undefined;
   removedFromCatalogMs?: number;
   removalEndedMs?: number;
+  /** The agent at the removal, if it had synced since its start. A role change also restarts it. */
+  syncedAgent?: LocalAgent;
 }
 
 /** Registers services with agents, changes their health, and removes some from the catalog. */
@@ -171,6 +174,8 @@ class ServiceOwners implements FeatureRun {
   async #removeFromCatalog(instance: Instance): Promise<void> {
     if (!this.#isInCatalog(instance)) return;
     instance.removedFromCatalogMs = this.#world.scheduler.now;
+    const local = instance.agent.running?.local;
+    if (local?.syncState === "partial") instance.syncedAgent = local;
     const body = { Node: instance.agent.name, ServiceID: instance.id };
     const via = this.#random.pick(this.#world.agents);
     const { status } = await via.http("PUT", "/v1/catalog/deregister", { body });
@@ -204,12 +209,13 @@ class ServiceOwners implements FeatureRun {
     isRegistered,
     removedFromCatalogMs,
     removalEndedMs = 0,
+    syncedAgent,
   }: Instance): boolean | undefined {
     if (agent.id !== agentId) return false;
     if (removedFromCatalogMs === undefined) return isRegistered;
     const world = this.#world;
     const hasJumped = world.faults.some(({ kind }) => kind === "clock-jump");
-    const hasRestarted = agent.runs.some(({ startedMs }) => startedMs > removedFromCatalogMs);
+    const hasRestarted = agent.running?.local !== syncedAgent;
     const mayHaveLeft = world.faults.some(
       ({ kind, agents, fromMs }) =>
         kind.endsWith("leave") && agents.includes(agent.name) && fromMs < removalEndedMs,

@@ -71,12 +71,21 @@ export function isTaskAwaitingHealth({ status }: Pick<TaskRow, "status">): boole
 }
 
 /**
+ * Clamps a timestamp from a node's clock to the task's creation and update times. The leader sets
+ * those two times, so this limits the effect of clock skew.
+ */
+export function clampToLeaderTime({ createdAt, updatedAt }: TaskRow, time: number): number {
+  return Math.min(Math.max(time, createdAt), updatedAt);
+}
+
+/**
  * Returns the Unix time in milliseconds at which a task became ready, or `undefined` if it is not
  * ready.
  */
-export function getTaskReadyTime(task: Pick<TaskRow, "status">): number | undefined {
+export function getTaskReadyTime(task: TaskRow): number | undefined {
   const { readyChangedAt, startedAt, at } = task.status;
-  return isTaskReady(task) ? (readyChangedAt ?? startedAt ?? at) : undefined;
+  if (!isTaskReady(task)) return undefined;
+  return readyChangedAt ?? clampToLeaderTime(task, startedAt ?? at);
 }
 
 /**

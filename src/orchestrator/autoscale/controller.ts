@@ -10,6 +10,7 @@ import {
 import {
   type AutoscaleRecord,
   type AutoscalingExplanation,
+  clampToLeaderTime,
   getTaskReadyTime,
   isTaskNodeUnreachable,
   type ServiceRow,
@@ -184,14 +185,6 @@ export function collectTaskObservations(
       ? { state: "missing" }
       : observeTask(task, usage.getTaskUsage(task.id), now),
   );
-}
-
-/**
- * Clamps a timestamp from a node's clock to the task's creation and update times. The leader sets
- * those two times, so this limits the effect of clock skew.
- */
-function clampToLeaderTime({ createdAt, updatedAt }: TaskRow, time: number): number {
-  return Math.min(Math.max(time, createdAt), updatedAt);
 }
 
 function observeTask(

@@ -1,6 +1,7 @@
 import { getDelayEnd, isWithinWindow } from "../../lib/util/wall-time.ts";
 import {
   CRASH_LOOP_RESET_AFTER_MS,
+  clampToLeaderTime,
   getServiceView,
   getTaskView,
   hasExitedByItself,
@@ -81,7 +82,8 @@ export function buildRestartHistory(
   now: number,
 ): TaskRestartHistory {
   const { count, times, earlyAt } = task.restarts ?? { count: 0, times: [] };
-  const early = endedWithinMonitorPeriod(task, service) ? task.status.at : earlyAt;
+  const endedAt = clampToLeaderTime(task, task.status.at);
+  const early = endedWithinMonitorPeriod(task, service) ? endedAt : earlyAt;
   const { windowMs } = getTaskView(task.spec).restart.replacement;
   const stored = windowMs === 0 ? [] : [now, ...times].slice(0, MAX_RESTART_TIMESTAMPS);
   const inRow = countConsecutiveFailures(task);

@@ -1,6 +1,7 @@
 import { type Explanation, encodeMessage, explain } from "../../../model/index.ts";
 import {
   type BatchStrategy,
+  clampToLeaderTime,
   getContainerView,
   getServiceView,
   getTaskView,
@@ -287,7 +288,7 @@ function getTaskProgress(
   const isFinished = isComposeTask(task) && task.status.state === "complete";
   const ownEnd =
     isTaskTerminal(task) && !isFinished && endedWithinMonitorPeriod(task, draft.service)
-      ? task.status.at
+      ? clampToLeaderTime(task, task.status.at)
       : undefined;
   const earlyAt = ownEnd ?? task.restarts?.earlyAt ?? 0;
   const failed = earlyAt >= startedAt;

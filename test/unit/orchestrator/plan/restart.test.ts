@@ -41,6 +41,7 @@ function task(state: TaskStatus["state"], fields: Partial<TaskRow> = {}, ranMs?:
     slot: 1,
     nodeId: "n1",
     createdAt: NOW - 10,
+    updatedAt: NOW,
     desiredState: "running",
     spec: { ForceUpdate: 0 },
     status,

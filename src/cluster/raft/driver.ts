@@ -451,7 +451,7 @@ export class RaftDriver implements RaftNode {
     this.#proposals.rejectQueued(error);
     this.#proposals.rejectAppended(0, new KvorumError("leadership-lost", error.message));
     this.#reads.failAll(error);
-    this.#waiters.failAll(error);
+    this.#waiters.close(error);
     this.#transferWaiter.fail(error);
   }
 }

@@ -151,11 +151,11 @@ export class RaftEngine {
   }
 
   /** Stops stepping the core and applying entries. */
-  halt(error: Parameters<IndexWaiters["failAll"]>[0]): void {
+  halt(error: Parameters<IndexWaiters["close"]>[0]): void {
     this.#stopped = true;
     this.applier.stop();
     this.commitCoalescer.stop();
-    this.#stable.failAll(error);
+    this.#stable.close(error);
   }
 
   /** Waits for in-progress disk and snapshot work to finish. */

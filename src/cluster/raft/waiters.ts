@@ -13,6 +13,7 @@ interface Waiter {
 export class IndexWaiters {
   readonly #clock: Clock;
   readonly #waiting = new Set<Waiter>();
+  #closeError: KvorumError | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -20,6 +21,7 @@ export class IndexWaiters {
 
   /** Waits for `index`. Rejects with code `timeout` after `timeoutMs`, if set. */
   add(index: LogIndex, timeoutMs: number | undefined): Promise<LogIndex> {
+    if (this.#closeError !== undefined) return Promise.reject(this.#closeError);
     return new Promise((resolve, reject) => {
       const waiter: Waiter = { index, resolve, reject, timer: undefined };
       this.#waiting.add(waiter);
@@ -37,7 +39,9 @@ export class IndexWaiters {
       if (waiter.index <= upTo) this.#end(waiter, () => waiter.resolve(waiter.index));
   }
 
-  failAll(error: KvorumError): void {
+  /** Rejects all current and future waits. */
+  close(error: KvorumError): void {
+    this.#closeError = error;
     for (const waiter of this.#waiting) this.#end(waiter, () => waiter.reject(error));
   }
 

@@ -75,6 +75,29 @@ describe("startRaft, proposals", () => {
     );
   });
 
+  it("closes while it writes a snapshot that is ahead of its stored log", async (t) => {
+    const { world, leader, others } = await startThreeServers();
+    const [slow = ""] = others;
+    const { disk, machine } = world.at(slow);
+    let open = (): void => {};
+    disk.gate = () =>
+      new Promise((resolve) => {
+        open = resolve;
+      });
+    await world.finish(world.propose(leader, "x"));
+    await world.until(() => machine.list.length === 1);
+    const node = world.node(slow);
+    const view = machine.snapshot();
+    function* chunks() {
+      yield* view.chunks();
+      void node[Symbol.asyncDispose]();
+      open();
+    }
+    t.mock.method(machine, "snapshot", () => ({ ...view, chunks }));
+    await assert.rejects(world.finish(node.snapshotNow()), hasErrorCode("unavailable"));
+    await world.finish(Promise.resolve(node[Symbol.asyncDispose]()));
+  });
+
   it("does not resolve a proposal before a quorum has persisted it", async () => {
     const { world, leader, others } = await startThreeServers();
     for (const name of others) world.at(name).disk.hold();

@@ -26,7 +26,7 @@ import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import { finish, listUntranslated } from "../../../unit/orchestrator/support/views.ts";
 import { defineCases } from "../cases.ts";
 import type { Cluster } from "./cluster.ts";
-import type { Connection } from "./connection.ts";
+import { buildCallOptions, type Connection } from "./connection.ts";
 import {
   compare,
   getFirst,
@@ -43,6 +43,8 @@ const countFailure = defineCases("views/evidence", ["front-ends"]);
 const countPublished = defineCases("views/catalog and DNS", ["front-ends"]);
 
 const MAX_UDP_ANSWERS = 3;
+/** For this long after a change, the views may agree on a cached summary (monitoring.md#states). */
+const MAX_OVERVIEW_LAG_MS = 1_000;
 const FAILURE_CODES = ["crash-loop", "task-failed", "task-unhealthy", "out-of-memory"];
 
 interface ServiceViews {
@@ -76,9 +78,11 @@ export async function findConditionMismatch(cluster: Cluster): Promise<string | 
       cluster.view.index === view.index &&
       cluster.world.leader() === leader &&
       deepEqual(later.conditions, summary.conditions);
-    const mismatch = isUnchanged
-      ? getFirst(checkServiceViews(view, summary, views, cluster.prunedErrors.get(service.id)))
-      : undefined;
+    const check = (conditions: DetailedSummary["conditions"]): string | undefined =>
+      getFirst(checkServiceViews(view, conditions, views, cluster.prunedErrors.get(service.id)));
+    let mismatch = isUnchanged ? check(summary.conditions) : undefined;
+    if (mismatch !== undefined && Math.abs(now - service.updatedAt) < MAX_OVERVIEW_LAG_MS)
+      mismatch = check(await readOverviewConditions(connection));
     return (
       mismatch ??
       getFirst(checkProblems(view, summary, now)) ??
@@ -86,6 +90,12 @@ export async function findConditionMismatch(cluster: Cluster): Promise<string | 
     );
   };
   return (await cluster.call("read conditions", read, leader)).output;
+}
+
+async function readOverviewConditions(connection: Connection) {
+  const options = buildCallOptions(connection);
+  const request = { service: "", workloads: true, conditions: true, options };
+  return (await connection.backend.call("Internal.Overview", request)).Conditions?.Services ?? [];
 }
 
 async function readServiceViews(client: SwarmClient, { id }: ServiceRow): Promise<ServiceViews> {
@@ -100,7 +110,7 @@ async function readServiceViews(client: SwarmClient, { id }: ServiceRow): Promis
 /** The views of a service have one condition and count, and explain it in translatable sentences. */
 function* checkServiceViews(
   view: WorkloadStateView,
-  { conditions }: DetailedSummary,
+  conditions: DetailedSummary["conditions"],
   { listed, details, why }: ServiceViews,
   prunedErrors: readonly string[] = [],
 ): Violations {

@@ -51,6 +51,8 @@ export class RollbackRule {
         // The leader has prepared the edit from one of these states.
         const views = this.#history.listViews(old.modifyIndex, before.index);
         last.hasServed = views.length > 0 && views.every((view) => isFullyReady(view, old));
+        // A rollback can return to tasks that became ready before it.
+        last.hasBeenReady ||= last.hasServed;
         last.wasTried = views.every((view) => view.tasksOfService(old.id).some(isLive));
       }
       this.#releases.set(row.id, [...releases, { image }]);

@@ -73,7 +73,9 @@ export function gateTaskOnLogVersion(
  */
 async function negotiate(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { logVersions, logger, raft, state } = context;
-  const { configuration, configurationIndex } = raft.status();
+  const { configuration, configurationIndex, peers } = raft.status();
+  // A removed server, which may be an old one, receives entries until it learns of its removal.
+  if (peers.some((peer) => !configuration.servers.some(({ id }) => id === peer.id))) return;
   const versions = await Promise.all(
     configuration.servers.map((server) => queryVersion(context, server)),
   );

@@ -124,3 +124,23 @@ it("a leader stops while it waits for the log version of a server that is down [
     leader.stop(false);
     await expectWithin(world, 30_000, () => leader.run === undefined);
   }));
+
+it("raises the log version only once a removed old server receives no more entries [slow]", () => {
+  const settings = () => ({ performance: { raft_multiplier: 10 } });
+  const options = { seed: 1, clients: 0, featureNames: ["old-version"], settings };
+  return runScenario(options, async (world) => {
+    const old = world.getAgent(0);
+    for (const agent of [...world.agents.slice(1), old]) {
+      if (agent !== old) agent.logVersion = undefined;
+      agent.restart();
+      await world.scheduler.sleep(20_000);
+    }
+    const { raft, state } = world.leader()?.server ?? assert.fail("no leader");
+    const { id } = old.server ?? assert.fail("the old server is down");
+    const { clusterVersion } = state;
+    world.pause(old, 20_000);
+    await raft.changeMembership({ kind: "remove", id });
+    await expectWithin(world, 15_000, () => state.clusterVersion > clusterVersion);
+    assert.equal(raft.status().peers.length, 1);
+  });
+});

@@ -40,6 +40,8 @@ interface Instance {
   removalEndedMs?: number;
   /** The agent at the removal, if it had synced since its start. A role change also restarts it. */
   syncedAgent?: LocalAgent;
+  /** Whether the node left the catalog during the removal, as a dead server does. */
+  hasNodeLeft?: boolean;
 }
 
 /** Registers services with agents, changes their health, and removes some from the catalog. */
@@ -55,6 +57,7 @@ class ServiceOwners implements FeatureRun {
   readonly #instances = new Map<string, Instance>();
   readonly #converged = new AbortController();
   readonly #returningNodes: ReturningNodeRule;
+  #removing: Instance | undefined;
 
   constructor(world: World, random: SimRandom) {
     this.#world = world;
@@ -74,6 +77,9 @@ class ServiceOwners implements FeatureRun {
 
   onApplied(agent: WorldAgent, state: StateStore): void {
     this.#returningNodes.check(agent, state);
+    const instance = this.#removing;
+    if (instance !== undefined && agent === this.#world.leader())
+      instance.hasNodeLeft ||= state.catalog.nodeServices(instance.agent.name).value === undefined;
   }
 
   async setUp(): Promise<void> {
@@ -178,7 +184,9 @@ class ServiceOwners implements FeatureRun {
     if (local?.syncState === "partial") instance.syncedAgent = local;
     const body = { Node: instance.agent.name, ServiceID: instance.id };
     const via = this.#random.pick(this.#world.agents);
+    this.#removing = instance;
     const { status } = await via.http("PUT", "/v1/catalog/deregister", { body });
+    this.#removing = undefined;
     instance.removalEndedMs = this.#world.scheduler.now;
     instance.isRegistered = status === 200 ? false : undefined;
   }
@@ -210,6 +218,7 @@ class ServiceOwners implements FeatureRun {
     removedFromCatalogMs,
     removalEndedMs = 0,
     syncedAgent,
+    hasNodeLeft,
   }: Instance): boolean | undefined {
     if (agent.id !== agentId) return false;
     if (removedFromCatalogMs === undefined) return isRegistered;
@@ -221,7 +230,10 @@ class ServiceOwners implements FeatureRun {
         kind.endsWith("leave") && agents.includes(agent.name) && fromMs < removalEndedMs,
     );
     const mayReturn =
-      mayHaveLeft || (hasJumped && hasRestarted) || mayBeRestoredSince(world, removedFromCatalogMs);
+      hasNodeLeft ||
+      mayHaveLeft ||
+      (hasJumped && hasRestarted) ||
+      mayBeRestoredSince(world, removedFromCatalogMs);
     if (!mayReturn && isRegistered === false) countRemoval();
     return mayReturn ? undefined : isRegistered;
   }

@@ -52,7 +52,9 @@ const divergence = defineDisaster("divergence", [], async (site, world, random) 
   const others = site.servers.filter((server) => server !== victim);
   const runs = site.servers.map(({ server }) => server);
   // The rows are later removed only from memory, so no snapshot may become due meanwhile.
-  await Promise.allSettled(runs.map((server) => server?.raft.snapshotNow()));
+  // The first request may only wait for an older snapshot that is still being written.
+  for (let round = 0; round < 2; round++)
+    await Promise.allSettled(runs.map((server) => server?.raft.snapshotNow()));
   site.servers.forEach(alter);
   assert.equal((await requestVerification(world))?.HasMajority, false);
   await site.untilReported(random.pick(others), "data-mismatch", victim);

@@ -1,20 +1,38 @@
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import { describe, it } from "node:test";
+import type { AgentWorld } from "../world/world.ts";
 import { expectWithin, runScenario } from "./scenario.ts";
 
-const SWARM = { seed: 1, clients: 0, featureNames: ["workloads", "swarm"] };
+const SWARM = { seed: 1, featureNames: ["workloads", "swarm"] };
 
-it("refills a swarm's first server if its damaged files name no other server [slow]", () =>
-  runScenario(SWARM, async (world, api) => {
-    const agent = world.getAgent(0);
-    await api.put("kv/key");
-    await world.scheduler.sleep(5_000);
-    agent.crash(false);
-    const { disk } = agent;
-    for (const path of disk.listFiles(`${disk.dataDir}/raft`))
-      disk.tree.getFile(path).content.fill(0);
-    disk.isDamaged = true;
-    agent.start();
-    await expectWithin(world, 60_000, () => agent.server?.state.tables.kv.rows.size === 1);
-    assert.notDeepEqual(disk.listFiles(`${disk.dataDir}/raft/damaged`), []);
-  }));
+/** Restarts the first server with zeros in all of its Raft files. */
+async function damageFirstServer(world: AgentWorld) {
+  const agent = world.getAgent(0);
+  const { disk } = agent;
+  // Gossip saves its members periodically.
+  await world.scheduler.sleep(5_000);
+  agent.crash(false);
+  for (const path of disk.listFiles(`${disk.dataDir}/raft`))
+    disk.tree.getFile(path).content.fill(0);
+  disk.isDamaged = true;
+  agent.start();
+  return agent;
+}
+
+describe("a swarm's first server whose damaged files name no other server [slow]", () => {
+  it("is refilled by the other servers", () =>
+    runScenario({ ...SWARM, clients: 0 }, async (world, api) => {
+      await api.put("kv/key");
+      const agent = await damageFirstServer(world);
+      await expectWithin(world, 60_000, () => agent.server?.state.tables.kv.rows.size === 1);
+      assert.notDeepEqual(agent.disk.listFiles(`${agent.disk.dataDir}/raft/damaged`), []);
+    }));
+
+  it("starts no empty cluster if the other members are clients", () =>
+    runScenario({ ...SWARM, servers: 1, clients: 1 }, async (world) => {
+      const agent = await damageFirstServer(world);
+      assert.equal(await world.until(() => world.leader() !== undefined, 120_000), false);
+      assert.equal(agent.server?.raft.fault?.kind, "damaged");
+      assert.equal((await agent.http("GET", "/v1/kv/key?stale")).status, 500);
+    }));
+});

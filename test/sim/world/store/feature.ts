@@ -20,7 +20,7 @@ const AFTERMATH_MS = 60_000;
 const PACES_MS = [100, 200, 200, 400] as const;
 
 /** That of 0.4.0, from which snapshots keep lock delays and deletes keep their indexes. */
-const GUARANTEES_LOG_VERSION = 6;
+export const GUARANTEES_LOG_VERSION = 6;
 
 /** The choices that a rule needs for its cases, and those that leave it none. */
 const NEEDS: Partial<Record<RuleName, { requires?: string[]; excludes?: string[] }>> = {

@@ -74,7 +74,8 @@ export function gateTaskOnLogVersion(
 async function negotiate(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { logVersions, logger, raft, state } = context;
   const { configuration, configurationIndex, peers } = raft.status();
-  // A removed server, which may be an old one, receives entries until it learns of its removal.
+  // A removed server receives entries until it learns of its removal, and it may not support the
+  // new log version.
   if (peers.some((peer) => !configuration.servers.some(({ id }) => id === peer.id))) return;
   const versions = await Promise.all(
     configuration.servers.map((server) => queryVersion(context, server)),

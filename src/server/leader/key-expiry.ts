@@ -12,7 +12,10 @@ const IDLE_POLL_MS = 3_600_000;
 const CHECKPOINT_MS = 5_000;
 /** How much faster one server's monotonic clock may run than another's. NTP causes up to 0.1%. */
 const MAX_CLOCK_DRIFT = 0.005;
-/** A reading is late if it lags by more than this share of the time since the last prompt one. */
+/**
+ * Distinguishes a delayed log entry from clock drift. A reading counts as delayed if it is behind
+ * the local estimate by more than this fraction of the time since the last undelayed reading.
+ */
 const MAX_PROMPT_LAG_RATIO = 0.1;
 /** Keys per command. Later writes wait for the command, so it must take only milliseconds. */
 const MIN_BATCH_KEYS = 512;
@@ -52,7 +55,7 @@ export class KeyExpiry {
     const last = this.#lastPromptReading;
     if (clockId !== undefined && clockId === last?.clockId) {
       const elapsedMs = now - last.appliedAt;
-      // A smaller lag may come from a slow clock, and ignoring it would add up over a long term.
+      // Adopt readings that are only slightly behind. Otherwise, clock drift would accumulate.
       if (last.offsetMs - offsetMs > elapsedMs * MAX_PROMPT_LAG_RATIO) {
         this.#offsetMs = last.offsetMs - elapsedMs * MAX_CLOCK_DRIFT;
         return;

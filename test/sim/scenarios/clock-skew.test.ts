@@ -1,4 +1,3 @@
-import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { runScenario } from "./scenario.ts";
 
@@ -21,10 +20,14 @@ for (const [direction, skewMs] of Object.entries(SKEWS_MS))
         runScenario(CLUSTER, async (world, api) => {
           world.getAgent(1).run?.process.stepWall(skewMs);
           await api.expectStatus(201, "POST", "engine/services/create", buildSpec("sim/serve:1"));
-          await world.scheduler.sleep(20_000);
+          await api.expect(
+            "engine/services?status=true",
+            "0.ServiceStatus.RunningTasks",
+            3,
+            20_000,
+          );
           const version = await api.get("engine/services/web", "Version.Index");
           await api.send("POST", `engine/services/web/update?version=${version}`, buildSpec(image));
-          await world.scheduler.sleep(60_000);
-          assert.equal(await api.get("engine/services/web", "UpdateStatus.State"), state);
+          await api.expect("engine/services/web", "UpdateStatus.State", state, 60_000);
         }));
   });

@@ -36,7 +36,7 @@ describe("a key with a lifetime [slow]", () => {
         assert.ok(ms >= 40_000 && ms < 41_000, `${ms} ms`);
       }));
 
-  it("does not expire early after a long term of a leader with a slow clock", () =>
+  it("does not expire early when the previous leader's clock ran slow", () =>
     runScenario({ seed: 1, clients: 1 }, async (world, api) => {
       world.leader()?.run?.process.runClockAt(0.95);
       await api.put("kv/other?expires-after=1h");

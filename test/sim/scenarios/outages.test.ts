@@ -125,15 +125,18 @@ it("a leader stops while it waits for the log version of a server that is down [
     await expectWithin(world, 30_000, () => leader.run === undefined);
   }));
 
-it("raises the log version only once a removed old server receives no more entries [slow]", () => {
+it("keeps the log version while the leader still replicates to a removed server [slow]", () => {
   const settings = () => ({ performance: { raft_multiplier: 10 } });
   const options = { seed: 1, clients: 0, featureNames: ["old-version"], settings };
   return runScenario(options, async (world) => {
     const old = world.getAgent(0);
     for (const agent of [...world.agents.slice(1), old]) {
       if (agent !== old) agent.logVersion = undefined;
+      const previous = agent.server;
       agent.restart();
-      await world.scheduler.sleep(20_000);
+      const hasRejoined = () =>
+        agent.server !== previous && agent.server?.raft.status().leader !== undefined;
+      await expectWithin(world, 60_000, hasRejoined);
     }
     const { raft, state } = world.leader()?.server ?? assert.fail("no leader");
     const { id } = old.server ?? assert.fail("the old server is down");

@@ -9,8 +9,11 @@ const SWARM = { seed: 1, featureNames: ["workloads", "swarm"] };
 async function damageFirstServer(world: AgentWorld) {
   const agent = world.getAgent(0);
   const { disk } = agent;
-  // Gossip saves its members periodically.
-  await world.scheduler.sleep(5_000);
+  const hasSavedMembers = () => {
+    const { content } = disk.tree.getFile(`${disk.dataDir}/serf/local.snapshot`);
+    return world.agents.every(({ name }) => Buffer.from(content).includes(`alive: ${name} `));
+  };
+  await expectWithin(world, 5_000, hasSavedMembers);
   agent.crash(false);
   for (const path of disk.listFiles(`${disk.dataDir}/raft`))
     disk.tree.getFile(path).content.fill(0);

@@ -125,25 +125,30 @@ it("a leader stops while it waits for the log version of a server that is down [
     await expectWithin(world, 30_000, () => leader.run === undefined);
   }));
 
-it("keeps the log version while the leader still replicates to a removed server [slow]", () => {
+describe("a leader that still replicates to a removed server [slow]", () => {
   const settings = () => ({ performance: { raft_multiplier: 10 } });
   const options = { seed: 1, clients: 0, featureNames: ["old-version"], settings };
-  return runScenario(options, async (world) => {
-    const old = world.getAgent(0);
-    for (const agent of [...world.agents.slice(1), old]) {
-      if (agent !== old) agent.logVersion = undefined;
-      const previous = agent.server;
-      agent.restart();
-      const hasRejoined = () =>
-        agent.server !== previous && agent.server?.raft.status().leader !== undefined;
-      await expectWithin(world, 60_000, hasRejoined);
-    }
-    const { raft, state } = world.leader()?.server ?? assert.fail("no leader");
-    const { id } = old.server ?? assert.fail("the old server is down");
-    const { clusterVersion } = state;
-    world.pause(old, 20_000);
-    await raft.changeMembership({ kind: "remove", id });
-    await expectWithin(world, 15_000, () => state.clusterVersion > clusterVersion);
-    assert.equal(raft.status().peers.length, 1);
-  });
+
+  // The leader polls the versions every 500 ms, and a poll must closely follow the removal.
+  for (const delayMs of [0, 100, 200, 300, 400])
+    it(`keeps the log version if the removal is delayed by ${delayMs} ms`, () =>
+      runScenario(options, async (world) => {
+        const old = world.getAgent(0);
+        for (const agent of [...world.agents.slice(1), old]) {
+          if (agent !== old) agent.logVersion = undefined;
+          const previous = agent.server;
+          agent.restart();
+          const hasRejoined = () =>
+            agent.server !== previous && agent.server?.raft.status().leader !== undefined;
+          await expectWithin(world, 60_000, hasRejoined);
+        }
+        const { raft, state } = world.leader()?.server ?? assert.fail("no leader");
+        const { id } = old.server ?? assert.fail("the old server is down");
+        const { clusterVersion } = state;
+        await world.scheduler.sleep(delayMs);
+        world.pause(old, 20_000);
+        await raft.changeMembership({ kind: "remove", id });
+        await expectWithin(world, 15_000, () => state.clusterVersion > clusterVersion);
+        assert.equal(raft.status().peers.length, 1);
+      }));
 });

@@ -388,7 +388,7 @@ export class TaskManager {
    * Waits for old tasks in the same slot to stop. The planner does not know about these tasks if a
    * snapshot restore erased them or shows them as ended, an earlier agent process left them, or
    * their service was removed and recreated. A task also waits for erased tasks that can write to
-   * its data. A restored one waits for all of them, because they may have its addresses and ports.
+   * its data. A restored one waits for all stopping tasks, which may have its addresses and ports.
    */
   async #waitForSlot(task: TaskRow, isRestored: boolean, signal: AbortSignal): Promise<void> {
     const driver = this.#options.getDriver(task);
@@ -409,13 +409,13 @@ export class TaskManager {
         hasAddresses &&
         other.isLive &&
         this.#options.getDriver(other.work.task) === driver);
-    const isWronglyEnded = ({ controller }: Running): boolean =>
+    const isStillStopping = ({ controller }: Running): boolean =>
       isShutdownDesired(controller.work.task.desiredState) &&
-      isTerminalTaskState(controller.work.task.status.state) &&
+      (isRestored || isTerminalTaskState(controller.work.task.status.state)) &&
       mayConflict(controller);
     while (
       [...this.#removing.values()].some(mayConflict) ||
-      [...this.#running.values()].some((one) => isOfRemovedService(one) || isWronglyEnded(one))
+      [...this.#running.values()].some((one) => isOfRemovedService(one) || isStillStopping(one))
     ) {
       await sleepUnlessAborted(this.#options.clock, RETRY_MIN_MS, signal);
       signal.throwIfAborted();

@@ -83,6 +83,21 @@ export function listSlotStorage(
   );
 }
 
+/** Reports whether a task must run on the node that holds its slot's data. */
+export function requiresLocalVolumeNode(
+  service: StorageService,
+  task: Pick<TaskRow, "slot" | "spec">,
+): boolean {
+  // Global tasks are already tied to their node.
+  return task.slot !== 0 && listSlotStorageTemplates(service, task).length > 0;
+}
+
+/** Reports whether a scheduled task has data that binds its successors to its node. */
+export function hasLocalData(service: StorageService, task: TaskRow): boolean {
+  const hasLocalVolume = task.volumes?.some(({ options }) => options === undefined) === true;
+  return hasLocalVolume || requiresLocalVolumeNode(service, task);
+}
+
 /** Like `listSlotStorage`, but does not expand the templates in names. */
 export function listSlotStorageTemplates(
   service: StorageService,

@@ -55,7 +55,8 @@ export class NetworkPolicyPublisher {
       throw new KvorumError("unavailable", "The leader has changed; retry the request");
     const { index } = this.#table;
     const { tasks } = this.#context.view();
-    const gone = isolated.filter((id) => tasks.get(id) === undefined);
+    // A restore either erases a pod, or releases its addresses while it stops.
+    const gone = isolated.filter((id) => (tasks.get(id)?.networks.length ?? 0) === 0);
     return {
       version: `${this.#epochId}/${this.#table.version}`,
       index,

@@ -58,7 +58,6 @@ export { isUpdatePausedByUser } from "./updates/update-status.ts";
 export { buildSlotRecord } from "./volumes/volume-records.ts";
 export {
   findSlotVolumeNode,
-  hasLocalData,
   isLeftBehindBy,
   isStateful,
   usesVolumes,

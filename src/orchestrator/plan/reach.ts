@@ -4,6 +4,7 @@ import { runAllSteps } from "../../lib/util/steps.ts";
 import { type Explanation, explain } from "../../model/index.ts";
 import {
   getServiceView,
+  hasLocalData,
   isTaskNodeUnreachable,
   isTaskServing,
   type NodeRow,
@@ -14,7 +15,6 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { getNodeStatusCode } from "./node-status.ts";
 import { shouldTaskRun } from "./states.ts";
-import { hasLocalData } from "./volumes/volumes.ts";
 
 /** Interval at which a held service is planned again, because other services can end the hold. */
 export const HOLD_RECHECK_INTERVAL_MS = 1_000;

@@ -5,11 +5,11 @@ import {
   quote,
   readError,
 } from "../../model/index.ts";
-import { getTaskView, type TaskRow } from "../../model/workload/index.ts";
+import { getTaskView, hasLocalData, type TaskRow } from "../../model/workload/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
-import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
+import { holdsSlotIdentity, isBlockedByLowerOrdinal, isSlotOccupied } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import type { TaskPlacementStatus } from "./placement/placement-checker.ts";
@@ -20,11 +20,10 @@ import {
   getRestartDelayMs,
   isRestartAllowed,
 } from "./restart-policy.ts";
-import type { SlotKey, SlotTaskList } from "./service-tasks.ts";
+import { getSlotKey, type SlotKey, type SlotTaskList } from "./service-tasks.ts";
 import { chooseRoles, compareRevisions } from "./slots.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
-import { hasLocalData } from "./volumes/volumes.ts";
 
 /**
  * Replaces tasks that have ended or cannot stay on their node, as far as the restart policy allows.
@@ -142,6 +141,7 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
       message: joinExplanations([ended, explain("no-restart")]),
     });
   if (isBlockedByLowerOrdinal(draft, task.slot)) return;
+  if (isSlotOccupied(draft, draft.slot(getSlotKey(task)))) return;
   const { mode } = draft.view;
   // A job that backs off has already waited before this call.
   const delayMs = mode.kind === "replicated-job" && mode.backsOff ? 0 : getRestartDelayMs(task);

@@ -6,7 +6,12 @@ import {
   getTraits,
   readMessage,
 } from "../../model/index.ts";
-import { getServiceView, type ServiceRow, type TaskRow } from "../../model/workload/index.ts";
+import {
+  getServiceView,
+  hasLocalData,
+  type ServiceRow,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import {
   explainLostReach,
@@ -17,7 +22,6 @@ import {
 } from "./reach.ts";
 import { isExemptFromUpdate } from "./updates/update-config.ts";
 import { beginUpdate, isUpdatePaused } from "./updates/update-status.ts";
-import { hasLocalData } from "./volumes/volumes.ts";
 
 /** Returns why a service's working `tasks` must stay, if their successors might not work. */
 export function explainUnsafeStop(

@@ -8,6 +8,7 @@ import {
   type ControlFailure,
   type DeliverySearch,
   getServiceView,
+  hasLocalData,
   PREFETCH_FEATURE_LEVEL,
   parseDeliveredImage,
   type RunStateChange,
@@ -25,7 +26,6 @@ import {
   compilePlacement,
   explainUnsafeStop,
   hasAgent,
-  hasLocalData,
   isWorking,
   RelocationChecker,
 } from "../plan/index.ts";

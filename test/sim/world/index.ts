@@ -17,6 +17,8 @@ export { listInvariants, readCases } from "./cases.ts";
 /** @public */
 export { FEATURES } from "./features.ts";
 /** @public */
+export { KubernetesClient } from "./kubernetes/client.ts";
+/** @public */
 export { chooseFeatures, createPlan, listChoices } from "./plan.ts";
 /** @public */
 export { VolumeClient } from "./volumes/client.ts";

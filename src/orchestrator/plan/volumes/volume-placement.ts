@@ -17,6 +17,7 @@ import {
   listPersistentVolumes,
   listSlotStorage,
   type NodeRow,
+  requiresLocalVolumeNode,
   SERVICE_OPTION_LABELS,
   type ServiceRow,
   type TaskRow,
@@ -50,7 +51,6 @@ import {
   followSlotData,
   isLeftBehindBy,
   listSlotRecords,
-  requiresLocalVolumeNode,
   resolveVolumeNode,
   usesVolumes,
 } from "./volumes.ts";

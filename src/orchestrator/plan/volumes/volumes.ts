@@ -11,6 +11,7 @@ import {
   listSlotStorageTemplates,
   MAX_VOLUME_SLOTS,
   pinsSlots,
+  requiresLocalVolumeNode,
   type ServiceRow,
   type StorageService,
   type TaskRow,
@@ -38,21 +39,6 @@ export function usesVolumes(
   task: Pick<TaskRow, "slot" | "spec">,
 ): boolean {
   return hasPersistentVolumes(task.spec) || listSlotStorageTemplates(service, task).length > 0;
-}
-
-/** Reports whether a task must run on the node that holds its slot's data. */
-export function requiresLocalVolumeNode(
-  service: StorageService,
-  task: Pick<TaskRow, "slot" | "spec">,
-): boolean {
-  // Global tasks are already tied to their node.
-  return task.slot !== 0 && listSlotStorageTemplates(service, task).length > 0;
-}
-
-/** Reports whether a scheduled task has data that binds its successors to its node. */
-export function hasLocalData(service: StorageService, task: TaskRow): boolean {
-  const hasLocalVolume = task.volumes?.some(({ options }) => options === undefined) === true;
-  return hasLocalVolume || requiresLocalVolumeNode(service, task);
 }
 
 /** Returns whether the service's current spec has local data that binds its slots to nodes. */

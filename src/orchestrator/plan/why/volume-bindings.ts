@@ -5,6 +5,7 @@ import {
   isTaskNodeUnreachable,
   listPersistentVolumes,
   listSlotStorage,
+  requiresLocalVolumeNode,
   type ServiceRow,
   type TaskRow,
   toVolumeNodeRef,
@@ -21,7 +22,7 @@ import { findMissingDirectory } from "../slow-start.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { VolumeRegistry } from "../volumes/volume-objects.ts";
 import { locateTaskData } from "../volumes/volume-placement.ts";
-import { requiresLocalVolumeNode, resolveVolumeNode, usesVolumes } from "../volumes/volumes.ts";
+import { resolveVolumeNode, usesVolumes } from "../volumes/volumes.ts";
 import { suggestSchedulingFixes } from "./remedies.ts";
 
 /** Suggests remedies for tasks that wait for their data. Each says if it gives up that data. */

@@ -26,6 +26,7 @@ import {
   type Restore,
   type VolumesByName,
 } from "./context.ts";
+import { KEEP_SUCCESSORS_LOG_VERSION, keepSuccessors } from "./successors.ts";
 
 /**
  * Keeps the rows of the slot volumes that the snapshot does not know, because they describe disks
@@ -53,9 +54,10 @@ export function* keepSlotVolumes(restore: Restore): Steps {
   }
 }
 
-/** Binds the slots to their newer volumes, and deletes the tasks that would block a slot. */
+/** Binds the slots to their newer volumes, and resolves conflicts between their tasks. */
 export function* mergeServices(restore: Restore): Steps {
   if (restore.newerVolumes.length > 0) yield* bindNewerVolumes(restore);
+  if (restore.logVersion >= KEEP_SUCCESSORS_LOG_VERSION) yield* keepSuccessors(restore);
   if (restore.logVersion >= KEEP_HISTORY_LOG_VERSION) yield* dropEndedTasksOfDownNodes(restore);
 }
 

@@ -18,7 +18,7 @@ export class TestNode implements AsyncDisposable {
   /** IDs of the tasks that were removed from ingress load balancing. */
   readonly retired: string[] = [];
   /** Hook that runs before a task is deregistered. */
-  onDeregister: () => Promise<void> = async () => undefined;
+  onDeregister: (id: string) => Promise<void> = async () => undefined;
   /** The node ports that the runner last announced for the firewall. */
   openPorts: readonly (number | undefined)[] = [];
   readonly log: string[] = [];
@@ -44,7 +44,7 @@ export class TestNode implements AsyncDisposable {
       registrations: {
         register: (instance) => void this.registered.set(instance.id, instance),
         deregister: async (id) => {
-          await this.onDeregister();
+          await this.onDeregister(id);
           this.registered.delete(id);
         },
         retire: async ({ id }) => void this.retired.push(id),

@@ -155,6 +155,24 @@ describe("tasks after a restore", { timeout: 600_000 }, () => {
     await untilSettled();
   });
 
+  it("starts no restored task in a directory that a stopping task still uses", async () => {
+    const Mounts = [{ Type: "bind", Source: directory, Target: "/data" }] as const;
+    const restored = await run(task({ Image: "a", Mounts }, { serviceName: "first" }));
+    servers.setDesiredState(restored.id, "shutdown");
+    await servers.reached(restored.id, "shutdown");
+    const stopping = await run(task({ Image: "a", Mounts }, { serviceName: "second" }));
+    let release = (): void => undefined;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    node.onDeregister = async (id) => (id === stopping.id ? released : undefined);
+    servers.restore([restored, { ...stopping, desiredState: "remove" }]);
+    await untilStatus(servers, restored, (now) => now.containerId !== restored.status.containerId);
+    await run(task({ Image: "a" }, { serviceName: "unrelated" }));
+    const writers = [restored, stopping].flatMap(listRunningContainers);
+    release();
+    assert.equal(writers.length, 1);
+    await untilSettled();
+  });
+
   it("shows a stopped pod's containers as exited when a restarted agent reports it again", async () => {
     const row = await run(KINDS["supervised container"]());
     servers.setDesiredState(row.id, "shutdown");

@@ -56,6 +56,21 @@ describe("a NetworkPolicy", () => {
     assert.deepEqual(await poll(), Array(8).fill("removed"));
   });
 
+  it("stays in force for a stopping pod whose addresses a restore has released", async () => {
+    await using swarm = await KubeSwarm.start();
+    await using term = new Scope();
+    const publisher = new NetworkPolicyPublisher(swarm.context, term);
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 2 }));
+    await swarm.run(3_000);
+    const tasks = [...swarm.view.tasks.entries()].map(([, row]) => row);
+    const task = tasks[0] ?? assert.fail("no pod");
+    swarm.write([{ table: "tasks", seen: task.modifyIndex, put: { ...task, networks: [] } }]);
+    const isolated = tasks.map(({ id }) => id);
+    const polling = publisher.changes({ since: "", waitMs: 0, isolated });
+    await swarm.run(100);
+    assert.deepEqual((await polling).gone, [task.id]);
+  });
+
   for (const isForced of [false, true])
     it(`outlasts the containers of a deleted namespace${isForced ? ", even if their pod is gone" : ""}`, async () => {
       await using swarm = await KubeSwarm.start({ behaviour: { stopMs: 3_000 } });

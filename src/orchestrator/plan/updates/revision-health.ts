@@ -1,6 +1,7 @@
 // Records which revisions of a service have worked. Rollbacks, waiting commands and views read the
 // record, which outlasts the tasks that proved it.
 import {
+  clampToLeaderTime,
   getRevisionHealth,
   getServiceView,
   isComposeTask,
@@ -41,8 +42,8 @@ export function planRevisionHealth(draft: ServiceDraft): void {
   const recorded = recordHealth(draft.service, tasks, (task) => draft.isCurrent(task), now);
   if (recorded !== draft.service) draft.changeService(recorded);
   if (getRevisionHealth(recorded)?.state === "healthy") return;
-  for (const { status } of tasks.filter(isRunning)) {
-    const stableAt = (status.startedAt ?? 0) + draft.view.update.monitorMs;
+  for (const task of tasks.filter(isRunning)) {
+    const stableAt = (getStartTime(task) ?? 0) + draft.view.update.monitorMs;
     if (stableAt > now) draft.scheduleReplan(Math.max(stableAt, now + HEALTH_RECORD_DELAY_MS));
   }
 }
@@ -140,8 +141,9 @@ function assess({ spec, tasks, rollout }: HealthEvidence, now: number): Revision
   const { mode, isJob, update } = getServiceView(spec);
   const isStable = (task: TaskRow): boolean => hasWorkedFor(task, update.monitorMs, now);
   const live = tasks.filter(isTaskLive);
+  // A rollout also completes if its replicas are removed before any of them has started.
   const isProven =
-    rollout === "succeeded" ||
+    (rollout === "succeeded" && tasks.some((task) => hasWorkedFor(task, 0, now))) ||
     (rollout === "ended" && tasks.some(isStable)) ||
     (rollout === "unconfirmed" && live.length > 0 && live.every(isStable));
   if (isProven) return { state: "healthy" };
@@ -151,7 +153,7 @@ function assess({ spec, tasks, rollout }: HealthEvidence, now: number): Revision
   if (tasks.some(hasFailedEarly)) return { state: "failing" };
   const desired = Math.max(1, mode.kind === "replicated" ? mode.replicas : live.length);
   if (isJob || rollout === "partial" || live.filter(isTaskReady).length < desired) return undefined;
-  const lastStart = live.reduce((last, { status }) => Math.max(last, status.startedAt ?? now), 0);
+  const lastStart = live.reduce((last, task) => Math.max(last, getStartTime(task) ?? now), 0);
   return { state: "healthy", monitoredUntil: Math.min(now, lastStart) + update.monitorMs };
 }
 
@@ -161,5 +163,12 @@ function hasWorkedFor(task: TaskRow, durationMs: number, now: number): boolean {
   const isOneTimeCommand = isComposeTask(task) && task.reason?.by === "policy";
   if (state === "complete" && (task.jobIteration !== undefined || isOneTimeCommand)) return true;
   if (startedAt === undefined || (ready === false && readyChangedAt === undefined)) return false;
-  return (isRunning(task) ? now : at) - startedAt >= durationMs;
+  const ranMs = isRunning(task) ? now - clampToLeaderTime(task, startedAt) : at - startedAt;
+  return Math.max(0, ranMs) >= durationMs;
+}
+
+/** Returns when a task started by the leader's clock, or `undefined` if it has not started. */
+function getStartTime(task: TaskRow): number | undefined {
+  const { startedAt } = task.status;
+  return startedAt === undefined ? undefined : clampToLeaderTime(task, startedAt);
 }

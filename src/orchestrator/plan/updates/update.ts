@@ -64,23 +64,23 @@ export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
     Math.max(0, Math.min(strategy.parallelism - progress.busy, canaries - progress.renewed)),
   );
   for (const slot of next) replace(draft, slot, strategy);
-  if (next.length > 0 || progress.busy > 0 || awaitsDrainedNodes(draft)) return;
+  if (next.length > 0 || progress.busy > 0 || awaitsNodes(draft)) return;
   if (progress.watchUntil > context.now) draft.scheduleReplan(progress.watchUntil);
   else if (progress.outdated.length === 0) completeUpdate(draft);
   else if (progress.renewed >= canaries)
     pause(draft, explain("canaries", { updated: progress.renewed, n: total }), true);
 }
 
-/** Reports whether all replicas of a global service are drained, so that none has tried the update. */
-function awaitsDrainedNodes(draft: ServiceDraft): boolean {
-  if (!draft.view.isGlobal || !hasRevisionSizes(draft)) return false;
+/** Reports whether no replica of a global service can try the update until its node returns. */
+function awaitsNodes(draft: ServiceDraft): boolean {
+  if (!draft.view.isGlobal) return false;
   const roles = draft.slots().map(([, slot]) => chooseRoles(draft, slot));
+  const successors = roles.flatMap(({ successor }) => successor ?? []);
+  if (successors.length > 0)
+    return successors.every((task) => draft.getFitness(task).kind === "lost");
   const isDrained = ({ nodeId }: TaskRow): boolean =>
     draft.findNode(nodeId)?.spec.Availability === "drain";
-  return (
-    roles.every(({ successor }) => successor === undefined) &&
-    roles.some(({ vacancies }) => vacancies.some(isDrained))
-  );
+  return hasRevisionSizes(draft) && roles.some(({ vacancies }) => vacancies.some(isDrained));
 }
 
 function replace(draft: ServiceDraft, slot: SlotTaskList, { order }: BatchStrategy): void {

@@ -64,6 +64,19 @@ describe("a rollback", () => {
 });
 
 describe("the health of a revision", () => {
+  it("is still monitored on a node whose clock is behind", async () => {
+    await using swarm = await deploy([]);
+    const node = swarm.nodes.get("n1") ?? assert.fail();
+    const step = node.step.bind(node);
+    node.step = (tasks, now, wall = now) => step(tasks, now, wall - 240_000);
+    swarm.setImage("web", "app:2");
+    await swarm.run(2_000);
+    assert.equal(getHealth(swarm), "healthy");
+    swarm.crash();
+    await swarm.run(2_000);
+    assert.equal(getHealth(swarm), "failing");
+  });
+
   it("is recorded without a Docker event", async () => {
     await using swarm = await deploy([]);
     const before = swarm.view;
@@ -87,5 +100,39 @@ describe("the health of a revision", () => {
   it("is not recorded while a leader could leave the record outdated", async () => {
     await using swarm = await deploy(["app:2"], 8);
     assert.equal(swarm.service("web").health, undefined);
+  });
+});
+
+describe("a global service's update whose new task has not started", () => {
+  async function startUpdate() {
+    let canStart = true;
+    const swarm = createSwarm(1, { starts: () => canStart });
+    swarm.logVersion = 9;
+    swarm.addService("web", { TaskTemplate: template(), Mode: { Global: {} } });
+    await swarm.run(10_000);
+    canStart = false;
+    swarm.setImage("web", "app:2");
+    await swarm.run(2_000);
+    return Object.assign(swarm, { allowStarts: () => (canStart = true) });
+  }
+
+  it("waits while all of its nodes are down", async () => {
+    await using swarm = await startUpdate();
+    const { nodeId } = swarm.tasks("web")[0] ?? assert.fail();
+    swarm.setMemberStatus(nodeId, "failed");
+    await swarm.run(60_000);
+    assert.equal(swarm.service("web").updateStatus?.state, "updating");
+    swarm.setMemberStatus(nodeId, "alive");
+    swarm.allowStarts();
+    await swarm.run(60_000);
+    assert.equal(swarm.service("web").updateStatus?.state, "completed");
+  });
+
+  it("does not become a rollback target when a drain completes it", async () => {
+    await using swarm = await startUpdate();
+    swarm.setNode(swarm.tasks("web")[0]?.nodeId ?? "", { Availability: "drain" });
+    await swarm.run(10_000);
+    swarm.setImage("web", "app:3");
+    assert.equal(rollBack(swarm), "app:1");
   });
 });

@@ -80,7 +80,9 @@ export function buildRestartHistory(
   task: TaskRow,
   service: ServiceRow,
   now: number,
-): TaskRestartHistory {
+): TaskRestartHistory | undefined {
+  // A task that was shut down on request has not failed.
+  if (task.status.state === "shutdown") return task.restarts;
   const { count, times, earlyAt } = task.restarts ?? { count: 0, times: [] };
   const endedAt = clampToLeaderTime(task, task.status.at);
   const early = endedWithinMonitorPeriod(task, service) ? endedAt : earlyAt;

@@ -1,26 +1,31 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { getResource } from "../../../src/model/index.ts";
 import { SimRandom } from "../engine/random.ts";
 import type { WorldModules } from "../sandbox/sandbox.ts";
 import type { Api } from "../world/api.ts";
 import { expectWithin, runScenario } from "./scenario.ts";
 
 const CLUSTER = { seed: 1, servers: 1, clients: 1, featureNames: ["workloads", "engine"] };
-const IMAGE = "sim/slow-stop:1";
 const DEADLINE_MS = 120_000;
 
-async function deployService(node: string, api: Api) {
+interface Release {
+  readonly node: string;
+  readonly image: string;
+}
+
+async function deployService({ node, image }: Release, api: Api) {
   const Placement = { Constraints: [`node.hostname==${node}`] };
-  const spec = { Name: "web", TaskTemplate: { ContainerSpec: { Image: IMAGE }, Placement } };
+  const spec = { Name: "web", TaskTemplate: { ContainerSpec: { Image: image }, Placement } };
   if ((await api.send("POST", "engine/services/create", spec)).status === 201) return;
   const version = await api.get("engine/services/web", "Version.Index");
   await api.expectStatus(200, "POST", `engine/services/web/update?version=${version}`, spec);
 }
 
-async function deployStatefulSet(node: string, { world }: Api, modules: WorldModules) {
+async function deployStatefulSet({ node, image }: Release, { world }: Api, modules: WorldModules) {
   const labels = { app: "web" };
   const nodeSelector = { "kubernetes.io/hostname": node };
-  const pod = { nodeSelector, containers: [{ name: "main", image: IMAGE }] };
+  const pod = { nodeSelector, containers: [{ name: "main", image }] };
   const template = { metadata: { labels }, spec: pod };
   const spec = { serviceName: "web", selector: { matchLabels: labels }, template };
   const user = new modules.VolumeUser(world, new SimRandom(1));
@@ -32,30 +37,71 @@ async function deployStatefulSet(node: string, { world }: Api, modules: WorldMod
 
 const WORKLOADS = { "a stop-first service": deployService, "a StatefulSet": deployStatefulSet };
 
-describe("a restore after a replica has moved to another node [slow]", () => {
-  for (const [name, deploy] of Object.entries(WORKLOADS))
-    it(`never runs two tasks of ${name} at once`, () =>
-      runScenario(CLUSTER, async (world, api, modules) => {
-        const listNodes = () =>
-          world.agents
-            .filter((agent) =>
-              modules
-                .getEngine(agent)
-                .listRunning()
-                .some((one) => !one.isHelper),
-            )
-            .map((agent) => agent.name);
-        const expectOnlyOn = (node: string) =>
-          expectWithin(world, DEADLINE_MS, () => {
-            assert.ok(listNodes().length <= 1, "both nodes run the replica");
-            return listNodes().includes(node);
-          });
-        await deploy("s1", api, modules);
-        await expectOnlyOn("s1");
-        const { body } = await api.send("GET", "snapshot");
-        await deploy("c2", api, modules);
-        await expectOnlyOn("c2");
-        await api.put("snapshot", body);
-        await expectOnlyOn("s1");
+/** Runs a replica on s1, saves a backup during an update, replaces it on `node`, and restores. */
+async function restoreAfterUpdate(
+  deploy: typeof deployStatefulSet,
+  node: string,
+  api: Api,
+  modules: WorldModules,
+) {
+  const { world } = api;
+  const listReplicas = () =>
+    world.agents.flatMap((agent) =>
+      modules
+        .getEngine(agent)
+        .listRunning()
+        .filter(({ isHelper }) => !isHelper)
+        .map((container) => ({ container, host: agent.name })),
+    );
+  const expectReplacementOn = (expected: string) => {
+    const previous = listReplicas()[0]?.container;
+    return expectWithin(world, DEADLINE_MS, () => {
+      const replicas = listReplicas();
+      assert.ok(replicas.length <= 1, "two tasks run the replica");
+      return replicas.some(({ container, host }) => container !== previous && host === expected);
+    });
+  };
+  let revision = 0;
+  const updateOn = async (target: string) => {
+    const release = { node: target, image: `sim/slow-stop:${++revision}` };
+    await Promise.all([expectReplacementOn(target), deploy(release, api, modules)]);
+  };
+  await updateOn("s1");
+  await updateOn("s1");
+  const { body } = await api.send("GET", "snapshot");
+  await updateOn(node);
+  await api.put("snapshot", body);
+  return { updateOn, expectReplacementOn };
+}
+
+describe("a restore after a replica was replaced [slow]", () => {
+  for (const [name, deploy] of Object.entries(WORKLOADS)) {
+    it(`runs one task of ${name} at a time if the replica has moved`, () =>
+      runScenario(CLUSTER, async (_world, api, modules) => {
+        const { expectReplacementOn } = await restoreAfterUpdate(deploy, "c2", api, modules);
+        await expectReplacementOn("s1");
       }));
+
+    it(`runs one task of ${name} at a time if the replica moves next`, () =>
+      runScenario(CLUSTER, async (_world, api, modules) => {
+        const { updateOn } = await restoreAfterUpdate(deploy, "s1", api, modules);
+        await updateOn("c2");
+      }));
+  }
+
+  it("completes the update that the backup was monitoring", () =>
+    runScenario(CLUSTER, async (_world, api, modules) => {
+      await restoreAfterUpdate(deployService, "c2", api, modules);
+      await api.expect("engine/services/web", "UpdateStatus.State", "completed", DEADLINE_MS);
+    }));
+
+  it("shows the pod that it stops as terminating", () =>
+    runScenario(CLUSTER, async (world, api, modules) => {
+      await restoreAfterUpdate(deployStatefulSet, "c2", api, modules);
+      await expectWithin(world, 5_000, () => {
+        const { resources } = world.leader()?.server?.state.workloads.view() ?? assert.fail();
+        const pod = getResource(resources, "Pod", "default", "web-0")?.object;
+        return pod?.spec.nodeName === "c2" && pod.metadata.deletionTimestamp !== undefined;
+      });
+    }));
 });

@@ -79,7 +79,7 @@ export const OBJECT_RULES: { readonly [T in ObjectTableName]: ObjectRule<ObjectR
   networks: { merge: mergeNetworks, fields: NETWORK_FIELDS },
   tasks: { merge: mergeTasks, fields: "unchanged" },
   volumes: { merge: mergeVolumes, fields: VOLUME_FIELDS },
-  // This rule also deletes and stops tasks, once the volumes of their slots are known.
+  // This rule also changes tasks and their Pods, once the volumes of their slots are known.
   services: { merge: mergeServices, fields: SERVICE_FIELDS },
 };
 

@@ -1,6 +1,8 @@
-// Keeps a restore from starting a task while a later task of its slot runs on another node.
+// Keeps a restore from starting a task while a later task of its slot still runs.
 import { appendToGroup } from "../../../lib/util/collections/maps.ts";
+import { buildResourceId } from "../../../model/index.ts";
 import {
+  getInstanceName,
   getServiceView,
   hasLocalData,
   isEndedState,
@@ -14,17 +16,17 @@ import { listRows, putRow, type Restore } from "./context.ts";
 export const KEEP_SUCCESSORS_LOG_VERSION = 9;
 
 /**
- * Hands each slot that has moved since the backup to the planner, if its tasks must not overlap.
- * The running successor stays in the store until it has stopped. The backup's task is marked as shut
- * down, because its node would start it at once: an agent waits only for its own tasks.
+ * Lets the planner refill each slot whose task was replaced since the backup, if its tasks must not
+ * overlap. The successor stays in the store until it has stopped. The backup's task is marked as
+ * shut down, because its agent would start it without waiting for tasks on other nodes.
  */
 export function* keepSuccessors(restore: Restore): Steps {
   const { current, restored } = restore;
   const revivedBySlot = yield* groupRevivedTasks(restore);
   for (const successor of listRows(current, "tasks")) {
     yield 1;
-    const revived = revivedBySlot.get(formatSlotKey(successor)) ?? [];
-    if (revived.every(({ nodeId }) => nodeId === successor.nodeId)) continue;
+    const revived = revivedBySlot.get(formatSlotKey(successor));
+    if (revived === undefined) continue;
     if (!mayBeStarted(successor) || keepsRunning(restore, successor)) continue;
     const service = restored.objects.rows.services.get(successor.serviceId);
     if (service === undefined || !forbidsOverlap(service)) continue;
@@ -35,7 +37,15 @@ export function* keepSuccessors(restore: Restore): Steps {
     // The restored state may give the successor's addresses to others, or lack their networks.
     const stopping = { desiredState: "remove", holdsSlot: false, networks: [] } as const;
     putRow(restore, "tasks", { ...successor, ...stopping });
+    keepPod(restore, successor);
   }
+}
+
+/** Keeps a stopping task's Pod, so that users can see it, and force its deletion. */
+function keepPod(restore: Restore, task: TaskRow): void {
+  const id = buildResourceId("Pod", task.spec.Namespace, getInstanceName(task) ?? task.id);
+  const row = restore.current.objects.rows.resources.get(id);
+  if (row !== undefined) putRow(restore, "resources", row);
 }
 
 /** Groups the restored replicas that would start again, or on another node, by slot. */
@@ -70,12 +80,19 @@ function keepsRunning({ restored }: Restore, { id, nodeId }: TaskRow): boolean {
 }
 
 function forbidsOverlap({ spec }: ServiceRow): boolean {
-  const { isJob, identity, update } = getServiceView(spec);
+  const { isJob, identity, update, taskSpec } = getServiceView(spec);
+  // A standalone pod would end with its task, instead of getting a new one.
+  if (isJob || taskSpec.Instance?.Suffix === "none") return false;
   const isStopFirst = update.kind !== "budget" && update.order !== "start-first";
-  return !isJob && (identity !== "none" || isStopFirst);
+  return identity !== "none" || isStopFirst;
 }
 
-function buildShutdownStatus({ timeMs }: Restore, { status }: TaskRow): TaskRow["status"] {
+function buildShutdownStatus(
+  { current, timeMs }: Restore,
+  { id, status }: TaskRow,
+): TaskRow["status"] {
+  const latest = current.objects.rows.tasks.get(id)?.status;
+  if (latest?.state === "shutdown") return latest;
   return {
     state: "shutdown",
     at: timeMs ?? status.at,

@@ -89,7 +89,7 @@ describe("a restore after a replica was replaced [slow]", () => {
       }));
   }
 
-  it("completes the update that the backup was monitoring", () =>
+  it("completes an update that was in progress at the time of the backup", () =>
     runScenario(CLUSTER, async (_world, api, modules) => {
       await restoreAfterUpdate(deployService, "c2", api, modules);
       await api.expect("engine/services/web", "UpdateStatus.State", "completed", DEADLINE_MS);

@@ -167,7 +167,7 @@ function hasWorkedFor(task: TaskRow, durationMs: number, now: number): boolean {
   return Math.max(0, ranMs) >= durationMs;
 }
 
-/** Returns when a task started by the leader's clock, or `undefined` if it has not started. */
+/** Returns a task's start time, clamped to limit clock skew, or `undefined` if it has none. */
 function getStartTime(task: TaskRow): number | undefined {
   const { startedAt } = task.status;
   return startedAt === undefined ? undefined : clampToLeaderTime(task, startedAt);

@@ -71,7 +71,7 @@ export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
     pause(draft, explain("canaries", { updated: progress.renewed, n: total }), true);
 }
 
-/** Reports whether no replica of a global service can try the update until its node returns. */
+/** Reports whether a global service's update must wait, because all its nodes are unavailable. */
 function awaitsNodes(draft: ServiceDraft): boolean {
   if (!draft.view.isGlobal) return false;
   const roles = draft.slots().map(([, slot]) => chooseRoles(draft, slot));

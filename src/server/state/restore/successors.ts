@@ -34,7 +34,7 @@ export function* keepSuccessors(restore: Restore): Steps {
     if ([successor, ...revived].some((task) => hasLocalData(service, task))) continue;
     for (const task of revived)
       putRow(restore, "tasks", { ...task, status: buildShutdownStatus(restore, task) });
-    // The restored state may give the successor's addresses to others, or lack their networks.
+    // Release the addresses: the backup may assign them to other tasks, or lack the networks.
     const stopping = { desiredState: "remove", holdsSlot: false, networks: [] } as const;
     putRow(restore, "tasks", { ...successor, ...stopping });
     keepPod(restore, successor);
@@ -48,7 +48,7 @@ function keepPod(restore: Restore, task: TaskRow): void {
   if (row !== undefined) putRow(restore, "resources", row);
 }
 
-/** Groups the restored replicas that would start again, or on another node, by slot. */
+/** Returns, for each slot, the backup's active tasks that have since ended or changed nodes. */
 function* groupRevivedTasks({
   current,
   restored,
@@ -73,7 +73,7 @@ function mayBeStarted(task: TaskRow): boolean {
   return isTaskAssigned(task) && task.desiredState !== "ready" && !isEndedState(task.status.state);
 }
 
-/** Reports whether the backup also runs a task on its current node. */
+/** Reports whether the backup has this task on the same node, with desired state `running`. */
 function keepsRunning({ restored }: Restore, { id, nodeId }: TaskRow): boolean {
   const saved = restored.objects.rows.tasks.get(id);
   return saved?.nodeId === nodeId && saved.desiredState === "running";

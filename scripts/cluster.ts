@@ -10,7 +10,7 @@
  * Where only 127.0.0.1 exists, as on macOS, they share it, with the ports 8500, 8510 and so on.
  * `--net 127.0.7` selects other addresses, and `--state DIR` selects another directory.
  */
-import { execFileSync, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
@@ -23,6 +23,7 @@ const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const MAX_SERVERS = 9;
 const READY_MS = 30_000;
 const STOP_MS = 15_000;
+const LOG_TAIL_LINES = 10;
 const DEFAULT_NET = "127.0.0";
 const PORTS = {
   server: 8300,
@@ -53,6 +54,9 @@ interface Options {
   readonly net: string;
   readonly state: string;
 }
+
+/** The servers that this command started, by PID. */
+const children = new Map<number, ChildProcess>();
 
 async function main(argv: readonly string[]): Promise<number> {
   const { words, options, wipe } = parse(argv);
@@ -120,6 +124,7 @@ async function up(count: number, options: Options): Promise<number> {
     await form(members);
   } catch (error) {
     print(error instanceof Error ? error.message : String(error));
+    for (const member of members) if (!isOurs(member)) print(readLogTail(member, options));
     await down(options, false);
     return 1;
   }
@@ -175,7 +180,7 @@ async function takenAddress(planned: readonly Server[]): Promise<string | undefi
 function startServer(server: Server, planned: readonly Server[], { state }: Options): Member {
   const { name, address } = server;
   mkdirSync(join(state, name), { recursive: true });
-  const log = openSync(join(state, `${name}.log`), "a");
+  const log = openSync(logFile(server, state), "a");
   const args = [
     "agent",
     `-config-file=${configFile(server, planned.length, state)}`,
@@ -191,7 +196,17 @@ function startServer(server: Server, planned: readonly Server[], { state }: Opti
     stdio: ["ignore", log, log],
   });
   child.unref();
+  if (child.pid !== undefined) children.set(child.pid, child);
   return { ...server, pid: child.pid ?? -1 };
+}
+
+function logFile({ name }: Server, state: string): string {
+  return join(state, `${name}.log`);
+}
+
+function readLogTail(server: Server, { state }: Options): string {
+  const lines = readFileSync(logFile(server, state), "utf8").trimEnd().split("\n");
+  return lines.slice(-LOG_TAIL_LINES).join("\n");
 }
 
 function configFile({ name, portOffset }: Server, count: number, state: string): string {
@@ -313,6 +328,9 @@ async function until(what: string, holds: () => Promise<unknown>, member?: Membe
 
 /** Checks that the process is alive and is still our server, because PIDs are reused. */
 function isOurs({ pid, name, address }: Member): boolean {
+  // A starting server's command line is empty while the launcher calls exec.
+  const child = children.get(pid);
+  if (child !== undefined) return child.exitCode === null && child.signalCode === null;
   try {
     const commandLine = existsSync("/proc/self/cmdline")
       ? readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ")

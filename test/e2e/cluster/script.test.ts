@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { ROOT } from "../../architecture/files.ts";
@@ -13,9 +13,10 @@ import { until } from "../../support/until.ts";
 type Cluster = (...words: readonly string[]) => {
   readonly status: number | null;
   readonly stdout: string;
+  readonly stderr: string;
 };
 
-function createClusterRunner(directory: string, net: string): Cluster {
+function createClusterRunner(directory: string, net: string, env = process.env): Cluster {
   const script = join(ROOT, "scripts", "cluster.ts");
   return (...words) =>
     spawnSync(
@@ -23,10 +24,18 @@ function createClusterRunner(directory: string, net: string): Cluster {
       ["--import", "tsx", script, ...words, "--net", net, "--state", join(directory, "state")],
       {
         cwd: ROOT,
+        env,
         encoding: "utf8",
         timeout: 180_000,
       },
     );
+}
+
+/** Returns an environment in which the launcher runs the shell `script` instead of Node. */
+function replaceNode(directory: string, script: string): NodeJS.ProcessEnv {
+  const path = join(directory, "node");
+  writeFileSync(path, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  return { ...process.env, KVORUM_NODE: path };
 }
 
 describe("npm run cluster", () => {
@@ -37,12 +46,13 @@ describe("npm run cluster", () => {
     const api = new Api(`${net}.2`);
     try {
       const up = cluster("up", "3");
-      assert.equal(up.status, 0, up.stdout);
+      assert.equal(up.status, 0, up.stdout + up.stderr);
       assert.match(up.stdout, /leader/);
       assert.match(cluster("up", "3").stdout, /A cluster runs already: n1, n2, n3/);
       assert.equal(await api.put("kept", "yes"), true);
       assert.match(cluster("down").stdout, /Stopped n1, n2, n3/);
-      assert.equal(cluster("up", "3").status, 0);
+      const restart = cluster("up", "3");
+      assert.equal(restart.status, 0, restart.stdout + restart.stderr);
       const again = new Api(`${net}.2`);
       assert.equal(await again.get("kept"), "yes");
       again.close();
@@ -51,6 +61,37 @@ describe("npm run cluster", () => {
     } finally {
       cluster("down");
       api.close();
+      removeDirectory(directory);
+    }
+  });
+
+  it("waits for a starting server whose command line is not visible yet", async () => {
+    const directory = createTempDirectory("script");
+    // Linux reports an empty command line during exec. This hides the arguments for much longer.
+    const env = replaceNode(
+      directory,
+      `export COMMAND="$(printf "'%s' " "${process.execPath}" "$@")"
+      exec sh -c 'sleep 1; eval "exec $COMMAND"'`,
+    );
+    const cluster = createClusterRunner(directory, await freeLoopback(), env);
+    try {
+      const up = cluster("up", "1");
+      assert.equal(up.status, 0, up.stdout + up.stderr);
+      assert.match(cluster("down").stdout, /Stopped n1/);
+    } finally {
+      cluster("down");
+      removeDirectory(directory);
+    }
+  });
+
+  it("prints the log of a server that exits during startup", async () => {
+    const directory = createTempDirectory("script");
+    const env = replaceNode(directory, "echo 'No space left on device' >&2; exit 1");
+    try {
+      const up = createClusterRunner(directory, await freeLoopback(), env)("up", "1");
+      assert.match(up.stdout, /^n1 exited during startup; see its log\nNo space left on device\n/);
+      assert.equal(up.status, 1);
+    } finally {
       removeDirectory(directory);
     }
   });

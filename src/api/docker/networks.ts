@@ -202,10 +202,14 @@ async function handleSingleNetwork(
     isExplicitMatch && isPredefined(found)
       ? [found]
       : await filterVisible(context, cluster?.status === 200 ? [found] : []);
-  if (shared === undefined)
-    return isLocal(local) || cluster === undefined || cluster.status !== 200
-      ? forwardToEngine(context, call)
-      : createEngineApiError(404, `network ${text} not found`);
+  if (shared === undefined) {
+    // The engine's 404 is final. A second request could find a copy of a swarm network that the
+    // task runner has created since the lookup.
+    const isMissing = local?.status === 404 || (cluster?.status === 200 && !isLocal(local));
+    return isMissing
+      ? createEngineApiError(404, `network ${text} not found`)
+      : forwardToEngine(context, call);
+  }
   if (isLocal(local)) {
     const [wanted, other] = [rank(getBodyObject(local), text), rank(shared, text)];
     if (wanted > other) return forwardToEngine(context, call);

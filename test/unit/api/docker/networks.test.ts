@@ -170,6 +170,20 @@ describe("a swarm network", () => {
     );
   });
 
+  it("is not found after its removal, even if its local copy appears during the request", async () => {
+    for (const method of ["GET", "DELETE"]) {
+      let exists = false;
+      await using api = await Door.open((request, response) => {
+        response.writeHead(exists ? 200 : 404, { "Content-Type": "application/json" });
+        response.end(JSON.stringify(exists ? ON_ENGINE["app"] : { message: "not found" }));
+        if (request.url?.endsWith("/networks/app")) exists = true;
+      });
+      api.swarm.answers = () => ({ status: 404, body: { message: "not found" } });
+      const { status, json } = await api.send(method, "/v1.41/networks/app");
+      assert.deepEqual([status, json], [404, { message: "network app not found" }], method);
+    }
+  });
+
   it("omits peers and services when no local container is attached to the network", async () => {
     await using api = await startWithNetworks([]);
     const { Peers: _p, Services: _s, ...plain } = OVERLAY;

@@ -109,7 +109,9 @@ class Site implements AsyncDisposable {
     execFileSync("ip", ["-n", namespace, "route", "del", "default"]);
     this.#s3 = new RunningProgram({
       command: PROGRAMS.rclone ?? "",
-      args: ["serve", "s3", `--addr=${address}:9000`, "--dir-cache-time=0", join(store, "s3")],
+      // One step renames files in the store, so the cache must expire. With 0, rclone cleans it in
+      // a busy loop that starves requests.
+      args: ["serve", "s3", `--addr=${address}:9000`, "--dir-cache-time=1s", join(store, "s3")],
       env: { RCLONE_AUTH_KEY: `"${ACCESS_KEY},${SECRET_KEY}"`, RCLONE_CONFIG: "/dev/null" },
       logFile: join(cluster.directory, "s3.log"),
       namespace,

@@ -15,6 +15,7 @@ import {
 } from "../../model/workload/index.ts";
 import { type ActionContext, removePendingCopy, TransferActionRunner } from "./actions.ts";
 import { TRANSFER_RETRY_DELAY_MS, TRANSFER_SYNC_INTERVAL_MS } from "./limits.ts";
+import type { CopyRecord } from "./pending-copies.ts";
 import { WorkerJobError } from "./volume-workers.ts";
 import type { WorkerProgress } from "./worker-jobs.ts";
 
@@ -98,10 +99,12 @@ export class VolumeTransferRunner {
       stop.abort();
       this.#jobs.delete(jobId);
     }
-    for (const volumeId of committed) await this.#commit(volumeId);
-    for (const { volumeId, transferId } of records)
+    for (const record of records) {
+      const { volumeId } = record;
+      if (committed.includes(volumeId) && this.#isCurrent(record)) await this.#commit(volumeId);
       if (abandoned.includes(volumeId) && !this.#queues.has(volumeId))
-        this.#enqueue(volumeId, () => this.#removeCopy(volumeId, transferId));
+        this.#enqueue(volumeId, () => this.#removeCopy(record));
+    }
     for (const [jobId, job] of wanted) {
       if (this.#jobs.has(jobId)) continue;
       const running = { stop: new AbortController(), report: { jobId } };
@@ -110,16 +113,23 @@ export class VolumeTransferRunner {
     }
   }
 
+  /**
+   * Reports whether a copy is unchanged since this record. The leader's decision applies only to
+   * the record that it was sent, and a job can complete or replace the copy during that call.
+   */
+  #isCurrent(record: CopyRecord): boolean {
+    return this.#options.copies.get(record.volumeId) === record;
+  }
+
   async #commit(volumeId: string): Promise<void> {
     if (this.#options.copies.get(volumeId) === undefined) return;
     await this.#options.copies.delete(volumeId);
     void this.#options.refreshInventory();
   }
 
-  async #removeCopy(volumeId: string, transferId: string): Promise<void> {
-    const { copies, logger, clock } = this.#options;
-    const record = copies.get(volumeId);
-    if (record?.transferId !== transferId) return;
+  async #removeCopy(record: CopyRecord): Promise<void> {
+    const { logger, clock } = this.#options;
+    if (!this.#isCurrent(record)) return;
     try {
       await removePendingCopy(this.#options, record);
     } catch (error) {

@@ -147,6 +147,23 @@ describe("a move", () => {
     assert.deepEqual([isKept(id, true), isKept(id, false)], [true, false]);
   });
 
+  it("keeps the only copy if it completed while a report on it was delayed", async () => {
+    await using world = await startDatabase();
+    const [source, target] = [world.machine("n1"), world.machine("n2")];
+    await world.transfers.start(MOVE);
+    await world.runUntil("the copy has begun", () => target.volumes.has("wal"));
+    const writes = source.volumes.get("wal")?.writes ?? assert.fail();
+    target.partition = new Promise((resolve) => world.swarm.clock.after(3_000, resolve));
+    await world.run(1_000);
+    source.volumes.delete("wal");
+    await world.run(100);
+    await world.transfers.cancel({ volume: "wal", reason: "canceled" });
+    await world.run(3_000);
+    assert.equal(target.volumes.get("wal")?.writes, writes);
+    assert.equal(target.agent?.runner.isPendingCopy("wal"), false);
+    assert.equal(target.volumes.has("data"), false);
+  });
+
   it("stops no task if the target cannot get the image", async () => {
     await using world = await startDatabase();
     world.machine("n2").missingImage = "db:1";

@@ -36,6 +36,8 @@ export class Machine {
   missingImage = "";
   /** Whether tasks exit soon after they start, without becoming ready. */
   breaksTasks = false;
+  /** Delays the agent's requests to the leader until it resolves. */
+  partition: Promise<void> | undefined;
   /** The agent's record of pending copies. */
   file: Buffer | undefined;
   agent: { readonly scope: Scope; readonly runner: VolumeTransferRunner } | undefined;
@@ -126,7 +128,10 @@ export class TransferWorld implements AsyncDisposable {
       logger: swarm.context.logger,
       volumes: this.#createEngine(nodeId),
       copies: await PendingCopyStore.open(files, "copies"),
-      sync: async (reports, copies) => this.transfers.sync({ nodeId, reports, copies }),
+      sync: async (reports, copies) => {
+        if (machine.partition !== undefined) await machine.partition;
+        return this.transfers.sync({ nodeId, reports, copies });
+      },
       async prefetch({ task }) {
         const image = task.spec.ContainerSpec?.Image;
         if (image === machine.missingImage)

@@ -242,6 +242,8 @@ function WriteTrace({
 }
 
 const STATUS = ["", "alive", "leaving", "left", "failed"] as const;
+/** The maximum number of members, and of suspicions, that the page lists. */
+const MAX_SHOWN = 100;
 
 function Gossip({ members, suspicions }: Pick<ClusterData, "members" | "suspicions">) {
   const [run, error] = useMutation();
@@ -253,15 +255,18 @@ function Gossip({ members, suspicions }: Pick<ClusterData, "members" | "suspicio
     });
   const sorted = members
     .toSorted((a, b) => b.Status - a.Status || a.Name.localeCompare(b.Name))
-    .slice(0, 200);
+    .slice(0, MAX_SHOWN);
   return (
     <section>
       <h2>{t("members")}</h2>
-      {suspicions.map(({ Node, ForMs, Accusers }) => (
+      {suspicions.slice(0, MAX_SHOWN).map(({ Node, ForMs, Accusers }) => (
         <p key={Node} class="notice">
           <b>{Node}</b> {t("isSuspectedBy", { by: Accusers.join(", ") })} ({formatElapsed(ForMs)})
         </p>
       ))}
+      {suspicions.length > MAX_SHOWN ? (
+        <p class="empty">{t("moreNotShown", { n: suspicions.length - MAX_SHOWN })}</p>
+      ) : null}
       <ErrorMessage text={error} />
       <Table label={t("members")} heads={[t("name"), t("state"), t("address"), t("kind"), ""]}>
         {sorted.map(({ Name, Addr, Status, Tags }) => {

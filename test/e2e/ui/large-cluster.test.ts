@@ -24,7 +24,7 @@ const PAGES: Readonly<Record<string, (page: Page) => Locator>> = {
   "applications/stack/all/summary": (page) => page.getByRole("list", { name: "Services" }),
   nodes: (page) => page.getByRole("list", { name: "Nodes" }),
   "nodes/n7/health-checks": (page) => page.getByRole("figure", { name: "CPU usage" }),
-  cluster: (page) => page.getByRole("heading", { name: "Members" }),
+  cluster: (page) => page.getByText("is suspected of failure").first(),
   "all-tasks": (page) => page.getByRole("list", { name: "Tasks" }),
 };
 
@@ -45,6 +45,13 @@ describe("the web UI with 500 nodes and 10,000 tasks", { timeout: 900_000 }, () 
         Labels: { "com.docker.stack.namespace": "all" },
       });
     await run.waitForAllTasks();
+    // During a partition, an agent can suspect every other member.
+    const json = Array.from({ length: NODES }, (_, at) => ({
+      Node: `n${at}`,
+      ForMs: 1_000,
+      Accusers: ["s1"],
+    }));
+    await page.route("**/v1/agent/suspicions*", (route) => route.fulfill({ json }));
 
     for (const [path, findContent] of Object.entries(PAGES)) {
       const startedAt = performance.now();

@@ -418,6 +418,9 @@ export const RECOGNIZED_SENTENCES = {
   // How a task or container has ended, or how far it has started.
   "ended-complete": "complete",
   "ended-failed": "failed",
+  "ended-shutdown": "shutdown",
+  "ended-rejected": "rejected",
+  "ended-orphaned": "orphaned",
   "ended-failed-with": "failed: {reason}",
   "ended-rejected-with": "rejected: {reason}",
   "task-error": "task: {reason}",

@@ -5,7 +5,12 @@ import {
   quote,
   readError,
 } from "../../model/index.ts";
-import { getTaskView, hasLocalData, type TaskRow } from "../../model/workload/index.ts";
+import {
+  getTaskView,
+  hasLocalData,
+  type TaskRow,
+  type TaskState,
+} from "../../model/workload/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
@@ -118,13 +123,21 @@ function isCompletedJobTask({ jobIteration, status }: TaskRow): boolean {
   return jobIteration !== undefined && status.state === "complete";
 }
 
+const END_STATES: Readonly<Partial<Record<TaskState, Explanation>>> = {
+  complete: explain("ended-complete"),
+  shutdown: explain("ended-shutdown"),
+  failed: explain("ended-failed"),
+  rejected: explain("ended-rejected"),
+  orphaned: explain("ended-orphaned"),
+};
+
 function describeEnd({ status }: TaskRow): Explanation {
   const { state } = status;
   const reason = readError(status);
-  if (reason === undefined)
-    return state === "complete" || state === "failed" ? explain(`ended-${state}`) : quote(state);
+  const what = END_STATES[state] ?? quote(state);
+  if (reason === undefined) return what;
   if (state === "failed" || state === "rejected") return explain(`ended-${state}-with`, { reason });
-  return explain("because", { what: state, reason });
+  return explain("because", { what, reason });
 }
 
 function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { quote } from "../../../../src/model/index.ts";
+import { quote, readMessage } from "../../../../src/model/index.ts";
 import {
   getServiceView,
   type ServiceRow,
@@ -22,6 +22,7 @@ import {
   getRestartDelayMs,
   isRestartAllowed,
 } from "../../../../src/orchestrator/plan/restart-policy.ts";
+import { listUntranslated } from "../support/views.ts";
 
 const NOW = 100_000;
 const UPDATE = { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first" } as const;
@@ -271,6 +272,13 @@ describe("planning after a task has ended", () => {
       ["node is down", "node has left the cluster"],
     );
   });
+
+  for (const state of ["complete", "failed", "rejected", "shutdown", "orphaned"] as const)
+    it(`names the end state ${state} in a translatable sentence`, () => {
+      const reason = readMessage(plan([task(state)]).added?.reason) ?? assert.fail();
+      assert.equal(reason.Text, `follows task t1, ${state}`);
+      assert.deepEqual(listUntranslated(reason), []);
+    });
 
   it("finds no job run in an empty slot", () => assert.deepEqual(splitByJobRun([]), []));
 });

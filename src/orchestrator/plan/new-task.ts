@@ -11,7 +11,7 @@ import type { ServiceDraft } from "./draft.ts";
 import { getSlotKey } from "./service-tasks.ts";
 import { chooseRoles } from "./slots.ts";
 import { shouldTaskRun } from "./states.ts";
-import { chooseRevision } from "./updates/revision-sizes.ts";
+import { chooseRevision, mayGrowEarlierRevision } from "./updates/revision-sizes.ts";
 
 interface NewTask {
   readonly slot: number;
@@ -41,8 +41,10 @@ export function addTask(draft: ServiceDraft, request: NewTask): TaskRow {
   const retained = isUpdated ? undefined : chooseRevision(draft, request, replaced);
   const task = buildTask(draft, request, retained);
   for (const vacancy of roles.vacancies) {
-    // The new task may not be written. An earlier revision holds the slot until the next plan.
-    if (vacancy.id === replaced?.id && draft.isCurrent(vacancy)) draft.releaseSlot(vacancy);
+    // The new task may not be written, so a vacancy that decides its revision holds the slot until
+    // the next plan.
+    const decidesRevision = !draft.isCurrent(vacancy) || mayGrowEarlierRevision(draft);
+    if (vacancy.id === replaced?.id && !decidesRevision) draft.releaseSlot(vacancy);
     else draft.scheduleReplan(draft.context.now);
   }
   const staying = tasks.filter(

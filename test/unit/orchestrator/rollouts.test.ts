@@ -218,6 +218,44 @@ describe("an evicted task", () => {
   });
 });
 
+describe("an evicted replica of a stuck rollout", () => {
+  for (const image of ["app:1", "broken"])
+    it(`returns with ${image} after the quota has refused its replacement`, async () => {
+      await using swarm = createSwarm(2);
+      const UpdateConfig = budget(0, 1);
+      swarm.addService("app", { ...replicas(3), TaskTemplate: template(), UpdateConfig });
+      await swarm.run(1_000);
+      swarm.setImage("app", "broken");
+      await swarm.run(2_000);
+      const listImages = () =>
+        listActive(swarm, "app")
+          .map(({ slot, spec }) => `${slot} ${spec.ContainerSpec?.Image}`)
+          .sort();
+      const before = listImages();
+      let isFull = true;
+      const write: typeof swarm.context.write = async (changes) => {
+        const admitted = changes.filter(({ seen }) => !isFull || seen !== 0);
+        const result = swarm.write(admitted);
+        if (admitted.length < changes.length) throw new KvorumError("quota", "Quota exceeded");
+        return result;
+      };
+      Object.assign(swarm.context, { write });
+      const known = new Set(swarm.tasks("app").map(({ id }) => id));
+      const task = listActive(swarm, "app").find(({ spec }) => spec.ContainerSpec?.Image === image);
+      evict(swarm, task ?? assert.fail());
+      await swarm.run(2_000);
+      assert.equal(listImages().length, 2);
+      isFull = false;
+      await swarm.run(10_000);
+      const added = swarm.tasks("app").filter(({ id }) => !known.has(id));
+      assert.deepEqual(
+        added.map(({ spec, reason }) => [spec.ContainerSpec?.Image, reason?.by]),
+        [[image, "scale"]],
+      );
+      assert.deepEqual(listImages(), before);
+    });
+});
+
 describe("a stop that conflicts with a task's report", () => {
   it("leaves two tasks in the slot of a superseded update, even if the quota refuses a part of the write", async () => {
     await using swarm = createSwarm(1);

@@ -53,9 +53,14 @@ function isRollingOut({ service }: ServiceDraft): boolean {
   return isUpdating(service) || isUpdatePaused(service);
 }
 
+/** Reports whether a new replica can get a revision other than the current one. */
+export function mayGrowEarlierRevision(draft: ServiceDraft): boolean {
+  return draft.isUpdateHeld || (hasRevisionSizes(draft) && isRollingOut(draft));
+}
+
 /** Assigns a new replica to a revision, so that the revisions keep their proportions. */
 function growRevision(draft: ServiceDraft): TaskRow | undefined {
-  if (!draft.isUpdateHeld && !(hasRevisionSizes(draft) && isRollingOut(draft))) return undefined;
+  if (!mayGrowEarlierRevision(draft)) return undefined;
   draft.revisionSizes ??= measureRevisions(draft);
   // This is the Sainte-Laguë method, which rounds each share to the nearest number.
   const getPriority = ({ replicas, added }: RevisionSize): number =>

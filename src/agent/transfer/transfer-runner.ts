@@ -114,8 +114,8 @@ export class VolumeTransferRunner {
   }
 
   /**
-   * Reports whether a copy is unchanged since this record. The leader's decision applies only to
-   * the record that it was sent, and a job can complete or replace the copy during that call.
+   * Reports whether `record` is still the copy's latest record. A job can complete or replace the
+   * copy while `Transfer.Sync` is in flight, which makes the leader's response stale.
    */
   #isCurrent(record: CopyRecord): boolean {
     return this.#options.copies.get(record.volumeId) === record;

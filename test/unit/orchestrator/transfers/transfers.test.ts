@@ -147,7 +147,7 @@ describe("a move", () => {
     assert.deepEqual([isKept(id, true), isKept(id, false)], [true, false]);
   });
 
-  it("keeps the only copy if it completed while a report on it was delayed", async () => {
+  it("ignores a stale decision to delete a copy that has since completed", async () => {
     await using world = await startDatabase();
     const [source, target] = [world.machine("n1"), world.machine("n2")];
     await world.transfers.start(MOVE);

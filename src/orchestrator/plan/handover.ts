@@ -15,10 +15,10 @@ import type { SchedulerNodeInfo } from "./placement/node-loads.ts";
 import { isWithinCapacity } from "./placement/overcommit.ts";
 import { isPendingTaskBlocked, placeBesidePredecessor } from "./placement/place.ts";
 import { getTaskRequirements } from "./placement/task-requirements.ts";
-import { listWanted, outlastsDrain, splitByJobRun } from "./restart.ts";
+import { cancelReplacement, listWanted, outlastsDrain, splitByJobRun } from "./restart.ts";
 import { getRestartDelayEnd } from "./restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
-import { chooseRoles, compareRevisions } from "./slots.ts";
+import { chooseRoles, compareRevisions, findWorkingTask } from "./slots.ts";
 import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { hasRevisionSizes } from "./updates/revision-sizes.ts";
 
@@ -54,30 +54,20 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
   const [candidate, ...older] = chain.filter(shouldTaskRun);
   if (candidate === undefined || isTaskTerminal(candidate)) return;
   let newest = holdBack(draft, candidate);
+  const healthy = findWorkingTask(draft, older);
   // If an outdated task's node is eligible again, drop its replacement to respect the surge limit.
-  const isSurplus =
+  const isSurplus = (): boolean =>
     draft.view.update.kind === "budget" &&
     NODE_CAUSES.includes(newest.reason?.by) &&
     !isTaskReady(newest) &&
-    older.length === 1;
-  const healthy = older.find(
-    (task) =>
-      isRunning(task) &&
-      (draft.isCurrent(task) || (isSurplus && chooseRoles(draft, chain).replicas.length === 1)) &&
-      draft.getFitness(task).kind === "good",
-  );
+    chooseRoles(draft, chain).replicas.length === 1;
   if (
     healthy !== undefined &&
+    (draft.isCurrent(healthy) || isSurplus()) &&
     !(isTaskReady(newest) && draft.isCurrent(newest)) &&
     newest.reason?.by !== "rebalance"
-  ) {
-    return draft.stop(newest, {
-      by: "restart",
-      message: explain("still-works", { task: healthy.id }),
-      remove: !isRunning(newest),
-      yieldsSlot: true,
-    });
-  }
+  )
+    return cancelReplacement(draft, newest, healthy);
   for (const task of older) {
     if (shouldStopOlderTask(draft, task, newest) && !isPostponed(draft, task, newest))
       draft.stop(task, {

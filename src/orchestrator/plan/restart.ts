@@ -8,6 +8,7 @@ import {
 import {
   getTaskView,
   hasLocalData,
+  isTaskReady,
   type TaskRow,
   type TaskState,
 } from "../../model/workload/index.ts";
@@ -26,7 +27,7 @@ import {
   isRestartAllowed,
 } from "./restart-policy.ts";
 import { getSlotKey, type SlotKey, type SlotTaskList } from "./service-tasks.ts";
-import { chooseRoles, compareRevisions } from "./slots.ts";
+import { chooseRoles, compareRevisions, findWorkingTask } from "./slots.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
 
@@ -50,7 +51,7 @@ export function planRestarts(draft: ServiceDraft, replacesEnded = true): void {
       }
       // A global task cannot move to another node, and a sidecar moves only after its owner.
       else if (newest.slot !== 0 && newest.networkTaskId === undefined)
-        relocateTask(draft, newest, draft.getFitness(newest));
+        relocateTask(draft, newest, older);
     }
   }
 }
@@ -178,8 +179,17 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
  * fail. The old task is not stopped until the new one is running. This lets the old task continue
  * if its node returns, and respects start-first order.
  */
-function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacementStatus): void {
+function relocateTask(draft: ServiceDraft, task: TaskRow, predecessors: SlotTaskList): void {
+  const fitness = draft.getFitness(task);
   if (fitness.kind === "good") return;
+  // The replica needs no further task if a predecessor can stay on its node again.
+  const predecessor = findWorkingTask(draft, [task, ...predecessors]);
+  if (predecessor !== undefined) {
+    // A task that already serves traffic completes its handover first, and is relocated afterwards.
+    const isServing = fitness.kind === "moving" && isTaskReady(task);
+    if (!isServing) cancelReplacement(draft, task, predecessor);
+    return;
+  }
   // The task may still be running, so its slot waits until the node returns or is removed.
   if (fitness.kind === "lost" && holdsSlotIdentity(draft, task)) return;
   const { by, message } = getRelocationCause(fitness);
@@ -229,6 +239,16 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
     restarts: staysInRevision(draft, task) ? task.restarts : undefined,
     by,
     message: explain("follows-moved", { task: task.id, reason: message }),
+  });
+}
+
+/** Stops a replacement task, and leaves the slot to its running predecessor. */
+export function cancelReplacement(draft: ServiceDraft, task: TaskRow, predecessor: TaskRow): void {
+  draft.stop(task, {
+    by: "restart",
+    message: explain("still-works", { task: predecessor.id }),
+    remove: !isRunning(task),
+    yieldsSlot: true,
   });
 }
 

@@ -5,7 +5,7 @@ import type { ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
 import { isTaskScheduled } from "./placement/node-loads.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
-import { isTaskTerminal, shouldTaskRun } from "./states.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
 import { haveSameWorkload } from "./updates/spec-changes.ts";
 
@@ -48,6 +48,16 @@ export function compareRevisions(draft: ServiceDraft, a: TaskRow, b: TaskRow): n
   const [isFirstCurrent, isSecondCurrent] = [draft.isCurrent(a), draft.isCurrent(b)];
   if (isFirstCurrent || isSecondCurrent) return Number(isFirstCurrent) - Number(isSecondCurrent);
   return a.specIndex - b.specIndex;
+}
+
+/** Returns a running task that can stay on its node and has the latest revision among `tasks`. */
+export function findWorkingTask(draft: ServiceDraft, tasks: SlotTaskList): TaskRow | undefined {
+  return tasks.find(
+    (task) =>
+      isRunning(task) &&
+      draft.getFitness(task).kind === "good" &&
+      tasks.every((other) => compareRevisions(draft, task, other) >= 0),
+  );
 }
 
 function listVacancies(draft: ServiceDraft, slot: SlotTaskList): SlotTaskList {

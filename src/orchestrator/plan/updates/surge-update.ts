@@ -70,7 +70,7 @@ export function planSurgeRollingUpdate(draft: ServiceDraft, strategy: BudgetStra
     unavailable: maxUnavailable - starting.length,
   };
   // A slot in which a superseded update was surging goes first, because it has an extra task.
-  for (const slot of waiting.toSorted((a, b) => b.outdated.length - a.outdated.length)) {
+  for (const slot of waiting.toSorted((a, b) => countRevisions(b) - countRevisions(a))) {
     if (!startReplacement(draft, slot, budget)) continue;
     surging.push(slot);
     budget.surge -= 1;
@@ -101,6 +101,11 @@ function startReplacement(
   if (!isOccupied && !isBlockedByLowerOrdinal(draft, slot.newest.slot))
     addUpdatedTask(draft, slot.newest, "running");
   return surges;
+}
+
+/** Counts a slot's outdated revisions. A relocated task and its replacement have the same one. */
+function countRevisions({ outdated }: SlotProgress): number {
+  return new Set(outdated.map(({ specIndex }) => specIndex)).size;
 }
 
 function stopRemaining(draft: ServiceDraft, { outdated }: SlotProgress): void {

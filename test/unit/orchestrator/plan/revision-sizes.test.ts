@@ -53,6 +53,28 @@ describe("a budgeted update to a broken version", () => {
       });
 });
 
+it("keeps the surge limit when a stalled rollout is superseded during a failover", async () => {
+  const readyIds = new Set<string>();
+  await using swarm = createSwarm(2, { ready: ({ id }) => readyIds.has(id) });
+  swarm.addService("web", { ...replicas(2), TaskTemplate: template(), UpdateConfig: budget(1, 0) });
+  await swarm.run(500);
+  for (const { id } of listActive(swarm, "web")) readyIds.add(id);
+  swarm.addNode("n3");
+  await swarm.run(500);
+  // The rollout stalls in the second slot, and the first slot loses its node.
+  swarm.setImage("web", "app:2");
+  await swarm.run(500);
+  const lost = listActive(swarm, "web")[0] ?? assert.fail();
+  swarm.setMemberStatus(swarm.view.nodes.get(lost.nodeId)?.agentName ?? assert.fail(), "failed");
+  await swarm.run(3_000);
+  swarm.setImage("web", "app:3");
+  await swarm.run(3_000);
+  const images = listActive(swarm, "web")
+    .filter(({ id }) => id !== lost.id)
+    .map(({ spec }) => spec.ContainerSpec?.Image);
+  assert.deepEqual(images.sort(), ["app:1", "app:1", "app:3"]);
+});
+
 const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
 
 /** Starts three replicas, and then an update to `image`. The image `exits` fails at once. */

@@ -41,8 +41,8 @@ export function addTask(draft: ServiceDraft, request: NewTask): TaskRow {
   const retained = isUpdated ? undefined : chooseRevision(draft, request, replaced);
   const task = buildTask(draft, request, retained);
   for (const vacancy of roles.vacancies) {
-    // A full store can refuse the new task and still write the release. Keep the stopped task's
-    // hold on the slot if a retry would need it to choose the same revision.
+    // A full store can refuse the new task but accept the write that frees the slot. Keep the
+    // stopped task's hold on the slot if a retry would need it to choose the same revision.
     const decidesRevision = !draft.isCurrent(vacancy) || mayGrowEarlierRevision(draft);
     if (vacancy.id === replaced?.id && !decidesRevision) draft.releaseSlot(vacancy);
     else draft.scheduleReplan(draft.context.now);

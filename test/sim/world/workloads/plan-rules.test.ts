@@ -1,8 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { TaskRow, WorkloadChange } from "../../../../src/model/workload/index.ts";
+import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "../../../unit/orchestrator/support/fake-swarm.ts";
-import { createSwarm, replicas, template } from "../../../unit/orchestrator/support/workloads.ts";
+import {
+  budget,
+  countReady,
+  createSwarm,
+  evict,
+  listActive,
+  listImagesBySlot,
+  replicas,
+  SECOND,
+  template,
+} from "../../../unit/orchestrator/support/workloads.ts";
 import { PlanRules } from "./plan-rules.ts";
 import { RollbackRule } from "./rollback-rule.ts";
 import { StoreHistory } from "./store-history.ts";
@@ -19,8 +30,16 @@ const BUGS: readonly (readonly [string, Bug, RegExp])[] = [
   ["a skipped ordinal", (task) => [task, { ...task, id: `${task.id}x`, slot: 2 }], /out of order/],
 ];
 
-async function listViolations(bug: Bug): Promise<string> {
+/** Returns a list to which the violations of the planner's invariants are appended. */
+function watchViolations(swarm: FakeSwarm): readonly string[] {
   const violations: string[] = [];
+  const history: StoreHistory = new StoreHistory((step) => violations.push(...rules.check(step)));
+  const rules = new PlanRules(history);
+  history.observe(swarm.store);
+  return violations;
+}
+
+async function listViolations(bug: Bug): Promise<string> {
   const corrupt = (change: WorkloadChange): readonly WorkloadChange[] => {
     if (change.table !== "tasks" || !("put" in change) || violations.length > 0) return [change];
     const task = change.put as TaskRow;
@@ -29,9 +48,7 @@ async function listViolations(bug: Bug): Promise<string> {
       : [change];
   };
   await using swarm = new FakeSwarm({ tamper: (changes) => changes.flatMap(corrupt) });
-  const history: StoreHistory = new StoreHistory((step) => violations.push(...rules.check(step)));
-  const rules = new PlanRules(history);
-  history.observe(swarm.store);
+  const violations = watchViolations(swarm);
   for (const disk of ["ssd", "hdd"]) {
     swarm.addNode(disk);
     swarm.setNode(disk, { Labels: { disk } });
@@ -77,4 +94,78 @@ describe("the planner's invariants", () => {
 
   for (const [name, bug, message] of BUGS)
     it(`detect ${name}`, async () => assert.match(await listViolations(bug), message));
+});
+
+describe("the invariant of availability, after the clock has jumped back", () => {
+  /** Starts a broken update of three replicas, of which the first became ready before the jump. */
+  async function startUpdate(swarm: FakeSwarm): Promise<void> {
+    swarm.clock.wallOffsetMs = 480_000;
+    swarm.addService("web", { UpdateConfig: { ...budget(0, 1), MinReady: SECOND } });
+    await swarm.run(2_000);
+    swarm.clock.wallOffsetMs = 0;
+    swarm.setService("web", replicas(3));
+    await swarm.run(2_500);
+    swarm.setImage("web", "broken");
+    await swarm.run(500);
+  }
+
+  it("accepts a stop within the budget", async () => {
+    await using swarm = createSwarm(1);
+    const violations = watchViolations(swarm);
+    await startUpdate(swarm);
+    assert.equal(countReady(swarm, "web"), 2);
+    assert.deepEqual(violations, []);
+  });
+
+  it("detects a further stop of a task that became ready before the jump", async () => {
+    await using swarm = createSwarm(1);
+    await startUpdate(swarm);
+    const violations = watchViolations(swarm);
+    const task = listActive(swarm, "web")[0] ?? assert.fail();
+    const stop = swarm.tasks("web").find(({ reason }) => reason?.kind === "stopped")?.reason;
+    const reason = { ...(stop ?? assert.fail()), index: swarm.view.index };
+    const put = omitStoreMetadata({ ...task, desiredState: "shutdown", reason } as const);
+    swarm.write([{ table: "tasks", seen: task.modifyIndex, put }]);
+    assert.match(violations.join(), /beyond the budget/);
+  });
+});
+
+describe("the invariant of revisions, for a restarted replica that awaits a node", () => {
+  async function restartReplica(swarm: FakeSwarm): Promise<void> {
+    swarm.addService("db");
+    swarm.addService("web", {
+      Owner: { FrontEnd: "compose", Kind: "project", Name: "shop" },
+      DependsOn: [{ Service: "db", Condition: "started" }],
+      TaskTemplate: template({ ContainerSpec: { Image: "broken" } }),
+    });
+    await swarm.run(2_000);
+    swarm.setNode("n1", { Availability: "pause" });
+    evict(swarm, listActive(swarm, "web")[0]);
+    await swarm.run(500);
+  }
+
+  it("accepts a move from a revision that was superseded before it had a node", async () => {
+    await using swarm = createSwarm(1);
+    const violations = watchViolations(swarm);
+    await restartReplica(swarm);
+    for (const image of ["app:2", "app:3", "app:4"]) {
+      swarm.setImage("web", image);
+      await swarm.run(500);
+      assert.deepEqual(listImagesBySlot(swarm, "web"), [image]);
+    }
+    assert.deepEqual(violations, []);
+  });
+
+  it("detects a move from the revision that the replica ran", async () => {
+    await using swarm = createSwarm(1);
+    const violations = watchViolations(swarm);
+    await restartReplica(swarm);
+    const task = listActive(swarm, "web")[0] ?? assert.fail();
+    swarm.setImage("web", "app:2");
+    const spec = swarm.service("web").spec.TaskTemplate;
+    const reason = { ...(task.reason ?? assert.fail()), index: swarm.view.index };
+    const put = omitStoreMetadata({ ...task, id: "moved", spec, reason });
+    swarm.write([{ table: "tasks", seen: 0, put }]);
+    assert.match(violations.join(), /left the revision/);
+  });
 });

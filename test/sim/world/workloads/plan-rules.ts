@@ -1,5 +1,6 @@
 // The planner's invariants. Each decision is judged by the state that it was based on.
 import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
+import { MAX_CLOCK_SKEW_MS } from "../../../../src/lib/util/wall-time.ts";
 import {
   getTaskReadyTime,
   type NodeRow,
@@ -176,10 +177,28 @@ function* checkRevision({ task, basis, service }: Decision, resumedIndex = 0): V
   const images = listSlot(basis, task).map(({ spec }) => getImage(spec));
   // A stopped service starts with its newest revision, even if a restart had ended its last task.
   const wasStopped = !replicas.some(shouldTaskRun) && resumedIndex > (last?.createIndex ?? 0);
-  if (wasStopped && isPaused !== true) images.push(getImage(service.spec.TaskTemplate));
+  const wanted = listSlot(basis, task).filter(shouldTaskRun);
+  const wasSuperseded =
+    wanted.length > 0 && wanted.every((each) => isSupersededBeforeAssignment(basis, service, each));
+  if ((wasStopped || wasSuperseded) && isPaused !== true)
+    images.push(getImage(service.spec.TaskTemplate));
   if (isReplacement) countRevision();
   if (isReplacement && !images.includes(getImage(task.spec)))
     yield "left the revision of its replica";
+}
+
+/** Reports whether a dependent service superseded a task's revision before any task had a node. */
+function isSupersededBeforeAssignment(
+  view: WorkloadStateView,
+  service: ServiceRow,
+  task: TaskRow,
+): boolean {
+  const { DependsOn = [] } = service.spec;
+  if (DependsOn.length === 0 || task.specIndex === service.specIndex) return false;
+  const revision = view
+    .tasksOfService(service.id)
+    .filter((each) => each.specIndex === task.specIndex);
+  return revision.every(({ status }) => ["new", "pending"].includes(status.state));
 }
 
 /** A task's node accepts it, has its memory and host ports free, and runs no task that repels it. */
@@ -266,9 +285,11 @@ function* checkAvailability({ task, basis, service, after }: Decision): Violatio
   if (budget === undefined || replicas === undefined || !isStoppedByUpdate(task)) return;
   countBudget();
   const minReadyMs = (service.spec.UpdateConfig?.MinReady ?? 0) / 1e6;
-  const isAvailable = (each: TaskRow): boolean =>
-    isServing(basis, each) &&
-    (minReadyMs === 0 || (getTaskReadyTime(each) ?? 0) + minReadyMs <= (task.reason?.at ?? 0));
+  const isAvailable = (each: TaskRow): boolean => {
+    const readyMs = (task.reason?.at ?? 0) - (getTaskReadyTime(each) ?? 0);
+    const hasWaited = minReadyMs === 0 || readyMs >= minReadyMs || readyMs < -MAX_CLOCK_SKEW_MS;
+    return isServing(basis, each) && hasWaited;
+  };
   const serving = basis.tasksOfService(service.id).filter(isAvailable);
   const remaining = serving.filter(
     (each) => !canStay(basis, each) || !isStoppedByUpdate(after.tasks.get(each.id)),

@@ -63,7 +63,7 @@ export function addTask(draft: ServiceDraft, request: NewTask): TaskRow {
 /** Builds a task of the same revision as `retained`, or else of the current revision. */
 function buildTask(
   draft: ServiceDraft,
-  { slot, nodeId = "", desiredState, notBefore, restarts, by, message }: NewTask,
+  { slot, nodeId = "", desiredState, notBefore, restarts, replaces, by, message }: NewTask,
   retained: TaskRow | undefined,
 ): TaskRow {
   const { context, service } = draft;
@@ -97,7 +97,8 @@ function buildTask(
     networks: [],
     ports: retained?.ports ?? listTaskPorts(service),
     genericResources: [],
-    jobIteration: service.job?.iteration,
+    // A replacement belongs to the run of its predecessor, even if a later run has started.
+    jobIteration: replaces?.jobIteration ?? service.job?.iteration,
     notBefore,
     reason: { kind: "pending", at: now, index, by, ...encodeMessage(message) },
     ...(context.recordsRollouts && service.job === undefined && { holdsSlot: true }),

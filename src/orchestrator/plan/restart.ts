@@ -42,7 +42,7 @@ export function planRestarts(draft: ServiceDraft, replacesEnded = true): void {
       continue;
     for (const chain of splitByReplica(draft, draft.slot(key))) {
       const [newest, ...older] = listWanted(draft, chain);
-      if (newest === undefined || chain.some(isCompletedJobTask)) continue;
+      if (newest === undefined || stopRedundantJobTasks(draft, chain)) continue;
       for (const task of older)
         if (isTaskTerminal(task))
           draft.stop(task, { by: "restart", message: explain("followed"), yieldsSlot: true });
@@ -119,9 +119,22 @@ export function splitByJobRun(slot: SlotTaskList): readonly SlotTaskList[] {
   return runs.map((run) => slot.filter(({ jobIteration }) => jobIteration === run));
 }
 
-/** Returns whether this is a completed job task, which needs no replacement. */
-function isCompletedJobTask({ jobIteration, status }: TaskRow): boolean {
-  return jobIteration !== undefined && status.state === "complete";
+/**
+ * Stops the other tasks of a job's run in a slot once one has completed, whether they precede or
+ * replace it. Returns whether one has completed.
+ */
+function stopRedundantJobTasks(draft: ServiceDraft, run: SlotTaskList): boolean {
+  const completed = run.find(isCompletedJobTask);
+  if (completed === undefined) return false;
+  for (const task of listWanted(draft, run))
+    if (!isCompletedJobTask(task))
+      draft.stop(task, { by: "restart", message: explain("replaced-by", { task: completed.id }) });
+  return true;
+}
+
+/** Reports whether a task counts as a completion of its job. A removed task does not. */
+function isCompletedJobTask({ jobIteration, status, desiredState }: TaskRow): boolean {
+  return jobIteration !== undefined && status.state === "complete" && desiredState !== "remove";
 }
 
 const END_STATES: Readonly<Partial<Record<TaskState, Explanation>>> = {

@@ -197,10 +197,10 @@ describe("planning after a task has ended", () => {
       "stop by restart",
     ],
     [
-      "does not repeat a completed job run",
+      "only stops it if its job run has completed",
       [task("failed", { jobIteration: 1 }), task("complete", { jobIteration: 1 })],
       {},
-      "",
+      "stop by restart",
     ],
     [
       "treats each job run separately",

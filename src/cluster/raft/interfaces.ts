@@ -68,8 +68,11 @@ export interface RaftLog extends AsyncDisposable {
    * Writes a batch atomically and resolves once it is synced. Rejects with code `disk` on failure.
    */
   write(batch: LogWriteBatch): Promise<void>;
-  /** Discards entries up to and including `upTo`. Does not need to sync. */
-  compact(upTo: LogIndex): Promise<void>;
+  /**
+   * Discards entries up to and including `upTo`. Does not need to sync. Calls `onProgress` between
+   * writes if it needs several.
+   */
+  compact(upTo: LogIndex, onProgress?: () => void): Promise<void>;
 }
 
 /** A snapshot being written. It is not visible until `commit` resolves. */

@@ -50,7 +50,7 @@ export class LogWriteQueue {
     this.#options = options;
   }
 
-  /** Start time of the write or compaction in progress. */
+  /** Start time of the write or compaction batch in progress. */
   get startedAt(): MonotonicMs | undefined {
     return this.#startedAt;
   }
@@ -83,7 +83,12 @@ export class LogWriteQueue {
   }
 
   compact(upTo: LogIndex): void {
-    this.enqueue(() => this.#options.log.compact(upTo));
+    const { clock, log } = this.#options;
+    // Time each batch separately, because a disk that completes them is not stalled.
+    const restartTiming = (): void => {
+      this.#startedAt = clock.now();
+    };
+    this.enqueue(() => log.compact(upTo, restartTiming));
   }
 
   /** Runs `run` after the writes that are queued now. If it rejects, the queue fails. */

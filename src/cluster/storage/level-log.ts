@@ -131,9 +131,8 @@ export class LevelDbRaftLog implements RaftLog {
     return this.#exclusive(() => this.#append(batch));
   }
 
-  async compact(upTo: LogIndex): Promise<void> {
-    for (let done = false; !done; )
-      done = await this.#exclusive(() => this.#deleteOldestSegments(upTo));
+  async compact(upTo: LogIndex, onProgress?: () => void): Promise<void> {
+    while (!(await this.#exclusive(() => this.#deleteOldestSegments(upTo)))) onProgress?.();
     this.#reclaim();
   }
 

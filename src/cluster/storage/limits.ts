@@ -9,7 +9,7 @@ export const LOG_SEGMENT_TARGET_BYTES = 256 * 1024;
 
 /**
  * Maximum number of log segments deleted per batch. A full batch has about 60 KB of keys and takes
- * about 1 ms, so it does not noticeably delay appends.
+ * about 1 ms plus a sync. Raft appends nothing until the last batch is written.
  */
 export const SEGMENTS_PER_COMPACTION_BATCH = 2048;
 

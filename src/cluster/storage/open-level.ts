@@ -140,8 +140,8 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
         return stored;
       },
       write: guard.wrapWrite((batch) => levelLog.write(batch)),
-      compact: async (upTo) => {
-        await levelLog.compact(upTo);
+      compact: async (upTo, onProgress) => {
+        await levelLog.compact(upTo, onProgress);
         snapshots.discardBefore(upTo);
       },
       [Symbol.asyncDispose]: close,

@@ -104,7 +104,7 @@ function createDamagedStorage(options: LevelDbStorageOptions, damage: StorageDam
         fresh = await replacing;
         fresh.scrubber?.onDamage(onDamage);
       },
-      compact: async (upTo) => (await getFresh()).log.compact(upTo),
+      compact: async (upTo, onProgress) => (await getFresh()).log.compact(upTo, onProgress),
       [Symbol.asyncDispose]: close,
     },
     snapshots: {

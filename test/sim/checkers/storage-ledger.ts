@@ -64,8 +64,8 @@ export class StorageLedger {
           this.#hardState = batch.hardState ?? this.#hardState;
           for (const entry of batch.entries) this.#append(entry);
         },
-        compact: async (upTo) => {
-          await log.compact(upTo);
+        compact: async (upTo, onProgress) => {
+          await log.compact(upTo, onProgress);
           this.entries = this.entries.filter(({ index }) => index > upTo);
         },
       },

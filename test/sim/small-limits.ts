@@ -64,7 +64,8 @@ export const SMALL_LIMITS: Readonly<Record<string, LimitValues>> = {
     },
     "server/state/limits.ts": { SNAPSHOT_CHUNK_BYTES: [64, 1_024] },
     "server/limits.ts": {
-      RESTORE_CHUNK_BYTES: [1_000, 8_192],
+      // With smaller chunks, restoring a full store outlasts the intervals between partitions.
+      RESTORE_CHUNK_BYTES: [4_000, 8_192],
       MAX_RESTORE_CHUNKS_IN_FLIGHT: [2, 4],
       MAX_READ_CACHE_ENTRIES: [1, 2],
     },

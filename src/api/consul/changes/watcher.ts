@@ -1,4 +1,4 @@
-import { runPageStep } from "../../../lib/platform/index.ts";
+import { runPageStep, waitForTimeSlice } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import type { ChangePage, ResetReason, StreamPosition } from "../../../model/index.ts";
 import type { EventStreamWriter } from "../responses/route-response.ts";
@@ -136,10 +136,13 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
   }
 
   async #sendListing(reason: ResetReason, page: ChangePage): Promise<void> {
-    const { source, format } = this.#options;
+    const { clock, source, format } = this.#options;
     this.#reset = undefined;
     this.#options.registry.resets.add(1);
-    await this.#send(() => formatResetEvent(reason));
+    // This event does not wait for a time slice. If the first event is late, the client assumes
+    // that a proxy buffers the stream, and falls back to blocking queries.
+    await this.#write(Buffer.from(formatResetEvent(reason)));
+    await waitForTimeSlice(clock);
     if (this.#isInterrupted) return;
     const listing = await source.list(page.index, (cancel) => {
       this.#cancelListing = cancel;
@@ -173,9 +176,11 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
   /** Encodes events in the shared time slice, and waits until the client has accepted them. */
   async #send(format: () => string): Promise<void> {
     if (this.#isInterrupted) return;
-    const { clock } = this.#options;
-    const bytes = await runPageStep(clock, () => Buffer.from(format()));
+    await this.#write(await runPageStep(this.#options.clock, () => Buffer.from(format())));
+  }
+
+  async #write(bytes: Buffer): Promise<void> {
     if (this.#isInterrupted) return;
-    await this.#sink.writeAndWait(bytes, clock).catch(() => this.#sink.abort());
+    await this.#sink.writeAndWait(bytes, this.#options.clock).catch(() => this.#sink.abort());
   }
 }

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { startHttpServer } from "../../../../src/api/consul/index.ts";
 import { runCli } from "../../../../src/cli/main.ts";
+import { getSharedBudget } from "../../../../src/lib/platform/index.ts";
+import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { ChangeMirror } from "../../../support/change-mirror.ts";
@@ -50,6 +52,21 @@ describe("/v1/changes [slow]", () => {
     assert.deepEqual(live.list, await (await send("kv/a/?recurse")).json());
     const resumed = await follow(t, "kv/a/", index);
     assert.deepEqual([resumed.resets, resumed.changes], [[], live.changes]);
+  });
+
+  it("sends the first event while long work is paused", async (t) => {
+    const budget = getSharedBudget(realClock);
+    const deferred: (() => void)[] = [];
+    const { mock } = t.mock.method(budget, "defer", (run: () => void) => deferred.push(run));
+    const mirror = new ChangeMirror("kv/paused/");
+    t.after(() => {
+      mirror.disconnect();
+      mock.restore();
+      for (const run of deferred) run();
+    });
+    void mirror.connect({ host: "127.0.0.1", port });
+    await waitFor(() => mirror.resets.length > 0);
+    assert.deepEqual([mirror.resets, mirror.isSynced], [["start"], false]);
   });
 
   it("keeps one query open for all watchers of a service, until the last one leaves", async (t) => {
@@ -184,7 +201,12 @@ describe("/v1/changes [slow]", () => {
     const lines = await watch("kv watch -previous ex/", 4, () =>
       put("kv/ex/a?expires-after=1ms", "1"),
     );
-    assert.equal(lines[3], 'N delete ex/a "1" (expiry)');
+    assert.deepEqual(lines, [
+      "listing (start)",
+      "N synced",
+      'N set ex/a "1"',
+      'N delete ex/a "1" (expiry)',
+    ]);
   });
 
   it("serves catalog watch", async () => {

@@ -97,7 +97,7 @@ function buildTask(
     networks: [],
     ports: retained?.ports ?? listTaskPorts(service),
     genericResources: [],
-    // A replacement belongs to the run of its predecessor, even if a later run has started.
+    // A replacement belongs to its predecessor's job run, even if a later run has started.
     jobIteration: replaces?.jobIteration ?? service.job?.iteration,
     notBefore,
     reason: { kind: "pending", at: now, index, by, ...encodeMessage(message) },

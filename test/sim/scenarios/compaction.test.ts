@@ -20,7 +20,10 @@ async function countStalls(latencyMs: number): Promise<number> {
       // The first snapshot can leave the whole log in place, as its trailing entries.
       while (lines.filter(isSnapshot).length < 2) await write();
       agent.disk.slowMs = latencyMs;
-      await world.scheduler.sleep(5_000);
+      // A write completes only after the compaction.
+      const startedMs = world.scheduler.now;
+      await write();
+      assert.ok(world.scheduler.now - startedMs > 2_000, "the compaction was too short");
     });
   });
   return lines.filter((line) => line.includes("Disk write is stalled")).length;

@@ -156,7 +156,7 @@ describe("the invariant of revisions, for a restarted replica that awaits a node
     assert.deepEqual(violations, []);
   });
 
-  it("detects a move from the revision that the replica ran", async () => {
+  it("detects a change of revision outside a rollout", async () => {
     await using swarm = createSwarm(1);
     const violations = watchViolations(swarm);
     await restartReplica(swarm);

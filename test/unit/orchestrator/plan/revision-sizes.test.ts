@@ -262,3 +262,21 @@ it("a slot that loses both revisions of a paused update returns to the one that 
   await swarm.run(2_000);
   assert.equal(countReady(swarm, "web"), 2);
 });
+
+it("never starts a revision that was superseded while it waited for a dependency", async () => {
+  await using swarm = createSwarm(1);
+  const DependsOn = [{ Service: "db", Condition: "started" }] as const;
+  swarm.addService("web", { ...replicas(2), Owner, DependsOn, TaskTemplate: template() });
+  await swarm.run(500);
+  swarm.setImage("web", "app:2");
+  const assignedImages = new Set<string | undefined>();
+  const recordImages = () => {
+    for (const { nodeId, spec } of swarm.tasks("web"))
+      if (nodeId !== "") assignedImages.add(spec.ContainerSpec?.Image);
+  };
+  await swarm.run(500, recordImages);
+  swarm.addService("db");
+  await swarm.run(3_000, recordImages);
+  assert.deepEqual([...assignedImages], ["app:2"]);
+  assert.equal(countReady(swarm, "web"), 2);
+});

@@ -335,6 +335,14 @@ export interface JobRun {
   readonly completions?: number;
   /** The time at which the run exceeded `MaxFailures`. After that, the run starts no more tasks. */
   readonly failedAt?: number;
+  /** Earlier runs that overlap with this one and have completions left to start, oldest first. */
+  readonly earlierRuns?: readonly JobRunSize[];
+}
+
+export interface JobRunSize {
+  readonly iteration: number;
+  /** The number of completions that the run requires. */
+  readonly completions: number;
 }
 
 /** The ports and virtual IPs that the allocator assigned to a service. */

@@ -3,6 +3,7 @@ import type { TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { listEligibleNodes } from "./global.ts";
 import { isSlotOccupied } from "./identity.ts";
+import { hasWaitingCompletions, listRunTasks, withEarlierRuns } from "./job-runs.ts";
 import { MAX_NEW_TASKS_PER_PLAN } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { needsScheduling } from "./placement/place.ts";
@@ -43,6 +44,7 @@ export function planJob(draft: ServiceDraft, mayStart: boolean): void {
         draft.stop(task, getRelocationCause(fitness));
     }
   }
+  planEarlierRuns(draft, mayStart);
   // A scheduled job first runs when it is due, not when it is created.
   if (!mayStart || (scheduled && job.iteration === 0) || job.completions === 0) return;
   const { mode } = draft.view;
@@ -51,6 +53,22 @@ export function planJob(draft: ServiceDraft, mayStart: boolean): void {
     const completions = workers ?? job.completions ?? mode.completions;
     planCompletions(draft, job.iteration, completions, mode.maxConcurrent ?? completions);
   } else if (!scheduled || !hasFinished(draft, job.iteration)) planGlobalJob(draft, job.iteration);
+}
+
+/** Starts the waiting completions of earlier runs, and stops tracking the runs that have none. */
+function planEarlierRuns(draft: ServiceDraft, mayStart: boolean): void {
+  const { job } = draft.service;
+  const { mode, options } = draft.view;
+  if (job?.earlierRuns === undefined || mode.kind !== "replicated-job") return;
+  const tasks = draft.slots().flatMap(([, slot]) => slot);
+  const waiting = job.earlierRuns.filter(
+    (run) => options.overlap === "allow" && hasWaitingCompletions(run, tasks),
+  );
+  if (waiting.length < job.earlierRuns.length)
+    draft.changeService({ job: withEarlierRuns(job, waiting) });
+  if (!mayStart) return;
+  for (const { iteration, completions } of waiting)
+    planCompletions(draft, iteration, completions, mode.maxConcurrent ?? completions);
 }
 
 function planCompletions(
@@ -77,6 +95,7 @@ function planCompletions(
     if (!draft.mayFillSlot(slot)) return;
     addTask(draft, {
       slot,
+      jobIteration: iteration,
       desiredState: "running",
       by: "scale",
       message: explain("wants-completions", { n: completions }),
@@ -109,11 +128,19 @@ function hasFinished(draft: ServiceDraft, iteration: number): boolean {
   return states.includes("done") && !states.includes("active");
 }
 
+/** Returns the tasks that record a slot as done in these runs. Without them, it would run again. */
+export function listRunResults(slot: SlotTaskList, iterations: readonly number[]): SlotTaskList {
+  return iterations.flatMap((iteration) => {
+    const own = listRunTasks(slot, iteration);
+    return own.filter(
+      (task, at) => isCompleted(task) || (at === 0 && hasSlotExhaustedRestarts(own)),
+    );
+  });
+}
+
 /** Returns a slot's progress in a run. `done` means completed or permanently failed. */
 function getRunState(slot: SlotTaskList, iteration: number): "none" | "active" | "done" {
-  const own = slot.filter(
-    (task) => task.jobIteration === iteration && task.desiredState !== "remove",
-  );
+  const own = listRunTasks(slot, iteration);
   if (own.length === 0) return "none";
   if (own.some(isCompleted) || hasSlotExhaustedRestarts(own)) return "done";
   return own.some(shouldTaskRun) ? "active" : "none";

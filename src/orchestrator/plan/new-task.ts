@@ -24,6 +24,8 @@ interface NewTask {
   readonly replaces?: TaskRow;
   /** Gives the task the current revision, as a step of a rollout. */
   readonly isUpdated?: boolean;
+  /** The job run that the task belongs to. Defaults to that of `replaces`, or else the latest. */
+  readonly jobIteration?: number;
   /** The reason for creating the task. The `why` command shows it. */
   readonly by: TaskDecisionSource;
   readonly message: Explanation;
@@ -61,11 +63,8 @@ export function addTask(draft: ServiceDraft, request: NewTask): TaskRow {
 }
 
 /** Builds a task of the same revision as `retained`, or else of the current revision. */
-function buildTask(
-  draft: ServiceDraft,
-  { slot, nodeId = "", desiredState, notBefore, restarts, replaces, by, message }: NewTask,
-  retained: TaskRow | undefined,
-): TaskRow {
+function buildTask(draft: ServiceDraft, request: NewTask, retained: TaskRow | undefined): TaskRow {
+  const { slot, nodeId = "", desiredState, notBefore, restarts, replaces, by, message } = request;
   const { context, service } = draft;
   const { now, index } = context;
   const spec = retained?.spec ?? draft.view.taskSpec;
@@ -98,7 +97,7 @@ function buildTask(
     ports: retained?.ports ?? listTaskPorts(service),
     genericResources: [],
     // A replacement belongs to its predecessor's job run, even if a later run has started.
-    jobIteration: replaces?.jobIteration ?? service.job?.iteration,
+    jobIteration: request.jobIteration ?? replaces?.jobIteration ?? service.job?.iteration,
     notBefore,
     reason: { kind: "pending", at: now, index, by, ...encodeMessage(message) },
     ...(context.recordsRollouts && service.job === undefined && { holdsSlot: true }),

@@ -6,7 +6,8 @@ import { planGlobalService, stopDisplacedTasks } from "./global.ts";
 import { planTaskHandover } from "./handover.ts";
 import { holdsSlotIdentity, stopTasksInSlots } from "./identity.ts";
 import { enforceFailureLimit, getFailureLimit, mayStartJobTasks } from "./job-failures.ts";
-import { planJob } from "./jobs.ts";
+import { listOpenRuns } from "./job-runs.ts";
+import { listRunResults, planJob } from "./jobs.ts";
 import { planEndpoint } from "./network/endpoint.ts";
 import { replaceOrphanedSidecars } from "./network/shared-network.ts";
 import { placeTasks } from "./placement/place.ts";
@@ -55,6 +56,8 @@ const ASSIGNED = getTaskStateRank("assigned");
  */
 export function* planService(draft: ServiceDraft): Generator<void, void> {
   const { isJob, isSuspended } = draft.view;
+  // Read the stored runs, because this plan's change to them can conflict with another write.
+  const openRuns = listOpenRuns(draft.service.job);
   recordImageVolumes(draft);
   adoptTaskVolumes(draft);
   const hasNewVolumes = yield* recordVolumes(draft);
@@ -76,7 +79,7 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
   recordSearchedPaths(draft);
   // Do not delete old tasks until new volume bindings are stored. If the write conflicts, the
   // bindings must be derived from those tasks again.
-  if (!hasNewBindings && !hasNewVolumes) reapTasks(draft);
+  if (!hasNewBindings && !hasNewVolumes) reapTasks(draft, openRuns);
 }
 
 /** Runs a task that its controller has released, until it must leave its node. */
@@ -111,9 +114,9 @@ function planServiceTasks(draft: ServiceDraft): void {
 
 /**
  * Deletes finished tasks that are marked for removal, and the oldest tasks beyond the history
- * limit.
+ * limit. Keeps the results of a job's `openRuns`.
  */
-function reapTasks(draft: ServiceDraft): void {
+function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
   const { now } = draft.context;
   const limit = historyLimit(draft);
   const iteration = draft.service.job?.iteration;
@@ -127,6 +130,7 @@ function reapTasks(draft: ServiceDraft): void {
     const last = hasSlotExhaustedRestarts(slot)
       ? slot.find(({ desiredState }) => desiredState !== "remove")
       : undefined;
+    const results = listRunResults(slot, openRuns);
     const resumed = findResumedTask(draft, slot);
     // A full store admits a replacement only if the slot has one task, so delete its history.
     const needsRoom = isRefused && slot.some(({ modifyIndex }) => modifyIndex === 0);
@@ -142,6 +146,7 @@ function reapTasks(draft: ServiceDraft): void {
         continue;
       if (!isFinal(draft, task, now) || holdsEarlierRevision(draft, task, slot)) continue;
       retained += 1;
+      if (results.includes(task)) continue;
       if (
         (needsRoom && !isOfRun && task !== predecessor) ||
         task.desiredState === "remove" ||

@@ -167,6 +167,8 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareRequired(7, SERVICE_SPECS, ["ReleasedBy"]),
   "services/successors": [9, "reject"],
   "services/job.failedAt": [3, "keep"],
+  // An older leader prunes the completed tasks of these runs, which would then be repeated.
+  "services/job.earlierRuns": [9, "omit"],
   "services/lastAutoscale": [3, "keep"],
   ...declareRequired(4, ["services/"], ["imageVolumes", "adoptedVolumes", "searchedPaths"]),
   ...declareRequired(3, PORT_CONFIGS, ["HostIp"]),

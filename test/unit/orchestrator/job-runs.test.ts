@@ -8,6 +8,7 @@ import { listActive, template } from "./support/workloads.ts";
 
 const NODES = ["n1", "n2", "n3"];
 const DAY_MS = 86_400_000;
+const SEQUENTIAL = { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 3 } };
 
 /** A cluster with one scheduled job, whose runs start and whose tasks end on request. */
 class JobSwarm extends FakeSwarm {
@@ -40,13 +41,28 @@ class JobSwarm extends FakeSwarm {
   /** Makes the next run due, by dating the last one back. */
   async triggerSchedule(): Promise<void> {
     const row = this.service("job");
+    const { skippedAt: _, ...job } = row.job ?? { iteration: 0 };
     const startedAt = this.clock.wall() - DAY_MS;
-    this.putService({ ...row, job: { iteration: row.job?.iteration ?? 0, startedAt } });
+    this.putService({ ...row, job: { ...job, startedAt } });
     await this.run(500);
   }
 
   endTask(task: TaskRow | undefined, state: "complete" | "failed"): void {
     this.#ends.set((task ?? assert.fail()).id, state);
+  }
+
+  /** Ends tasks until none is active, and returns them as sorted `RUN.SLOT` names. */
+  async finishRuns(state: "complete" | "failed" = "complete"): Promise<readonly string[]> {
+    const ended: string[] = [];
+    while (this.active.length > 0) {
+      assert.ok(ended.length < 100, "the planner keeps creating tasks");
+      for (const task of this.active) {
+        ended.push(`${task.jobIteration}.${task.slot}`);
+        this.endTask(task, state);
+      }
+      await this.run(1_000);
+    }
+    return ended.sort();
   }
 
   setConnected(nodeId: string, isConnected: boolean): void {
@@ -100,6 +116,47 @@ describe("a scheduled job", () => {
     assert.deepEqual(swarm.activeRuns, []);
   });
 
+  for (const state of ["complete", "failed"] as const)
+    it(`runs each slot of overlapping runs once, if their tasks end as ${state}`, async () => {
+      const TaskTemplate = template({ RestartPolicy: { Condition: "none", MaxAttempts: 0 } });
+      await using swarm = new JobSwarm("allow", { Mode: SEQUENTIAL, TaskTemplate }, 0);
+      await swarm.triggerSchedule();
+      await swarm.triggerSchedule();
+      assert.deepEqual(swarm.activeRuns, [1, 2]);
+      assert.deepEqual(await swarm.finishRuns(state), ["1.1", "1.2", "1.3", "2.1", "2.2", "2.3"]);
+      assert.equal(swarm.service("job").job?.earlierRuns, undefined);
+    });
+
+  it("finishes a run at its own size if an edit forces an overlapping one", async () => {
+    await using swarm = new JobSwarm("allow", { Mode: SEQUENTIAL });
+    await swarm.triggerSchedule();
+    swarm.setService("job", {
+      Mode: { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } },
+      TaskTemplate: { ...swarm.service("job").spec.TaskTemplate, ForceUpdate: 1 },
+    });
+    await swarm.run(500);
+    assert.deepEqual(await swarm.finishRuns(), ["1.1", "1.2", "1.3", "2.1"]);
+  });
+
+  it("cancels its earlier runs once they may no longer overlap", async () => {
+    await using swarm = new JobSwarm("allow", { Mode: SEQUENTIAL });
+    await swarm.triggerSchedule();
+    await swarm.triggerSchedule();
+    swarm.setService("job", { Labels: { "kvorum.schedule": "0 0 * * *" } });
+    await swarm.run(500);
+    assert.deepEqual(await swarm.finishRuns(), ["2.1", "2.2", "2.3"]);
+  });
+
+  it("skips a run that is due between two completions of the previous one", async () => {
+    await using swarm = new JobSwarm("forbid", { Mode: SEQUENTIAL });
+    await swarm.triggerSchedule();
+    const first = swarm.active[0] ?? assert.fail();
+    const put: TaskRow = { ...first, status: { ...first.status, state: "complete" } };
+    swarm.write([{ table: "tasks", seen: first.modifyIndex, put }]);
+    await swarm.triggerSchedule();
+    assert.deepEqual(await swarm.finishRuns(), ["1.2", "1.3"]);
+  });
+
   for (let seed = 1; seed <= 30; seed++)
     it(`completes its runs without repeating one, under the faults of seed ${seed} [slow]`, () =>
       runFaults(new SimRandom(seed)));
@@ -110,6 +167,7 @@ async function runFaults(random: SimRandom): Promise<void> {
   const Mode = random.pick([
     { ReplicatedJob: {} },
     { ReplicatedJob: { MaxConcurrent: 2, TotalCompletions: 2 } },
+    SEQUENTIAL,
     { GlobalJob: {} },
   ]);
   await using swarm = new JobSwarm(overlap, { Mode }, random.pick([0, 1, 5]));
@@ -162,8 +220,10 @@ async function runFaults(random: SimRandom): Promise<void> {
     keys,
     [...new Set(keys)].filter((key) => !completed.has(key)),
   );
-  for (const task of swarm.active) swarm.endTask(task, "complete");
-  await swarm.run(1_000);
-  assert.deepEqual(swarm.activeRuns, []);
+  const remaining = await swarm.finishRuns();
+  assert.deepEqual([...repeated], []);
+  if (Mode !== SEQUENTIAL) assert.equal(remaining.length, keys.length);
+  else if (overlap !== "replace")
+    assert.equal(completed.size, 3 * (swarm.service("job").job?.iteration ?? 0));
   if (overlap === "allow") assert.deepEqual([...unfinished], []);
 }

@@ -1,6 +1,7 @@
 import { getScheduleBaseTime } from "../../../lib/util/wall-time.ts";
 import { getServiceView, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
+import { buildNextRun, listWaitingRuns } from "../job-runs.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
 
 /**
@@ -40,17 +41,17 @@ export function planScheduledJobRun(draft: ServiceDraft): void {
     shouldTaskRun(task) &&
     !isTaskTerminal(task) &&
     !(task.slot === 0 && draft.getFitness(task).kind === "lost");
-  const runs = new Set(
-    draft
-      .slots()
-      .flatMap(([, slot]) => slot.filter(isActive).map(({ jobIteration }) => jobIteration)),
-  );
+  const tasks = draft.slots().flatMap(([, slot]) => slot);
+  const runs = new Set([
+    ...tasks.filter(isActive).map(({ jobIteration }) => jobIteration),
+    ...listWaitingRuns(draft.service, tasks).map(({ iteration }) => iteration),
+  ]);
   const skip =
     schedule.overlap === "allow"
       ? runs.size >= MAX_CONCURRENT_JOB_RUNS
       : schedule.overlap === "forbid" && runs.size > 0;
   draft.changeService({
-    job: skip ? { ...job, skippedAt: now } : { iteration: job.iteration + 1, startedAt: now },
+    job: skip ? { ...job, skippedAt: now } : buildNextRun(draft.service, tasks, now),
   });
   draft.scheduleReplan(draft.context.nextRun(schedule, now) ?? Number.POSITIVE_INFINITY);
 }

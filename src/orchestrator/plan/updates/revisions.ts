@@ -11,6 +11,7 @@ import {
   type TaskRow,
   type UpdateStatus,
 } from "../../../model/workload/index.ts";
+import { buildNextRun } from "../job-runs.ts";
 import type { NodeLookup } from "../placement/node-loads.ts";
 import { getJobSchedule } from "../placement/schedule.ts";
 import { isTaskLive } from "../states.ts";
@@ -90,7 +91,7 @@ export function applyServiceSpecUpdate(
     ...(isStillPromoted ? { promotedIndex: specIndex } : {}),
     versions: isScaledOnly ? service.versions : addVersion(readHistory(service, context)),
     updateStatus: statusAfterEdit(service, spec, change),
-    job: jobAfterEdit(service, spec, context.at, isUpdateForced(service.spec, spec)),
+    job: jobAfterEdit(service, spec, context, isUpdateForced(service.spec, spec)),
   };
 }
 
@@ -126,7 +127,7 @@ export function rollBackService(
     ...target,
     ...asPrevious(service),
     updateStatus,
-    job: jobAfterEdit(service, target.spec, context.at, false),
+    job: jobAfterEdit(service, target.spec, context, false),
   };
 }
 
@@ -220,7 +221,7 @@ function getPauseRules(spec: ServiceSpec): readonly unknown[] {
 function jobAfterEdit(
   service: ServiceRow,
   spec: ServiceSpec,
-  at: number,
+  context: RevisionContext,
   isForced: boolean,
 ): JobRun | undefined {
   const { job, spec: before } = service;
@@ -229,12 +230,12 @@ function jobAfterEdit(
   const isResized = getCompletions(before) !== getCompletions(spec);
   const isChanged = isResized || !haveSameJobWorkload(before, spec);
   if (isForced || (isChanged && !schedule.scheduled))
-    return { iteration: job.iteration + 1, startedAt: at };
+    return buildNextRun(service, context.listTasks(), context.at);
   let next = job;
   // If the schedule changed, record the time so that earlier occurrences do not count as missed
   // runs.
   if (schedule.expression !== oldSchedule.expression || schedule.timeZone !== oldSchedule.timeZone)
-    next = { ...next, skippedAt: at };
+    next = { ...next, skippedAt: context.at };
   if (oldSchedule.scheduled && !schedule.scheduled && job.iteration === 0)
     return { ...next, completions: 0 };
   return isResized ? { ...next, completions: job.completions ?? getCompletions(before) } : next;

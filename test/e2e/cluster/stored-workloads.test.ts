@@ -13,6 +13,7 @@ import { until } from "../../support/until.ts";
 import { cli, withLogs } from "./upgrade-support.ts";
 
 const FIXTURES = join(ROOT, "test", "fixtures", "stored");
+const FORMATS = ["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec", "10", "10-job-runs"];
 /** The address in the stored certificates and Raft configuration. */
 const ADDRESS = "10.77.0.1";
 const SHOP = "/apis/apps/v1/namespaces/shop";
@@ -66,12 +67,13 @@ async function withArchive(
   format: string,
   member: string,
   body: (server: ServerProcess, expected: Expected) => Promise<void>,
+  settings: object = {},
 ): Promise<void> {
   const directory = createTempDirectory("stored");
   const archive = join(FIXTURES, `format-${format}.tar.gz`);
   execFileSync("tar", ["-xzf", archive, "-C", directory, "expected.json", member]);
   const expected = JSON.parse(readFileSync(join(directory, "expected.json"), "utf8")) as Expected;
-  const config = { server: undefined, engine: "none" };
+  const config = { server: undefined, engine: "none", ...settings };
   const options = { program: PROGRAM, name: "keeper", address: ADDRESS, directory, config };
   const server = new ServerProcess(options);
   try {
@@ -144,13 +146,28 @@ async function checkClusterRecords(
   assert.match(report, RegExp(`keeper +ok .* of epoch ${epoch}`, "s"));
 }
 
+/** Lets the job `overlapping` start. Each of its two runs needs two completions, one at a time. */
+async function checkJobRuns(server: ServerProcess, expected: Expected): Promise<void> {
+  server.api.token = expected.managementToken;
+  await until("the node has the job's label", () =>
+    cli(PROGRAM, server, "node", "update", "--label-add", "batch=true", "keeper"),
+  );
+  const filters = encodeURIComponent(JSON.stringify({ service: ["overlapping"] }));
+  await until("all four tasks have completed", async () => {
+    const tasks = await server.api.json("GET", `/v1/engine/tasks?filters=${filters}`);
+    const states = (tasks as { Status: { State: string } }[]).map(({ Status }) => Status.State);
+    assert.deepEqual(states, ["complete", "complete", "complete", "complete"]);
+    return true;
+  });
+}
+
 inNamespace(
   "opens the workloads stored in data formats 4 to 10",
   { file: import.meta.url, tools: [] },
   () => {
     before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
 
-    for (const format of ["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec", "10"]) {
+    for (const format of FORMATS) {
       it(`loads a data directory of format ${format}, and migrates only its volumes`, () =>
         withArchive(format, "data", async (server, expected) => {
           await checkWorkloads(server, expected);
@@ -165,5 +182,8 @@ inNamespace(
           await checkWorkloads(server, expected, omitInheritance);
         }));
     }
+
+    it("finishes both stored runs of a job once a node is eligible", () =>
+      withArchive("10-job-runs", "data", checkJobRuns, { enable_process_tasks: true }));
   },
 );

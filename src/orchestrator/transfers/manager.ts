@@ -6,9 +6,6 @@ import {
   formatVolumeReference,
   getTransferJobId,
   getVolumeDisplayName,
-  isAbsentFromNode,
-  isTransferActive,
-  type PendingCopy,
   type StartedTransfers,
   type TransferJob,
   type TransferRequest,
@@ -16,13 +13,13 @@ import {
   type TransferSync,
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createNotFoundError, createPreconditionError } from "../control/errors.ts";
 import { loadBackups } from "../control/handlers.ts";
 import { runTransaction } from "../control/transaction.ts";
 import { findVolumeCopy } from "../control/volumes/references.ts";
 import { PLANNER_RETRY_DELAY_MS } from "../limits.ts";
 import { JobTracker, listJobs } from "./jobs.ts";
+import { type CopyFate, decideCopyFate } from "./pending-copies.ts";
 import { listArrivingTasks } from "./replicas.ts";
 import { startTransfers } from "./requests.ts";
 import {
@@ -140,9 +137,10 @@ export class VolumeTransferManager {
       }
     }
     const view = this.#context.view();
+    const now = this.#context.platform.clock.wall();
     const select = (wanted: CopyFate): string[] =>
       copies
-        .filter((copy) => getFate(view, copy, nodeId) === wanted)
+        .filter((copy) => decideCopyFate(view, copy, nodeId, now) === wanted)
         .map(({ volumeId }) => volumeId);
     return { jobs, committed: select("committed"), abandoned: select("abandoned") };
   }
@@ -165,22 +163,4 @@ export class VolumeTransferManager {
   #listActive(): readonly ActiveTransfer[] {
     return groupActiveTransfers(this.#context.view().volumesInTransfer());
   }
-}
-
-type CopyFate = "pending" | "committed" | "abandoned";
-
-function getFate(view: WorkloadStateView, copy: PendingCopy, nodeId: string): CopyFate {
-  const row = view.volumes.get(copy.volumeId);
-  // Without its source, a complete copy may be all that is left of the data.
-  const withoutSource = copy.isComplete === true ? "committed" : "abandoned";
-  if (row === undefined) return withoutSource;
-  if (row.binding?.nodeId === nodeId) return "committed";
-  if (isTransferActive(row) && row.transfer?.id === copy.transferId) return "pending";
-  const isStaleCopy =
-    (row.generation ?? 0) > copy.generation &&
-    row.staleCopies?.some((stale) => stale.nodeId === nodeId) === true;
-  if (isStaleCopy) return "committed";
-  const source = view.nodes.get(row.binding?.nodeId ?? "");
-  const isSourceGone = source === undefined || isAbsentFromNode(row, source);
-  return isSourceGone && row.removing !== true ? withoutSource : "abandoned";
 }

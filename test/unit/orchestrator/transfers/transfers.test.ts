@@ -7,6 +7,7 @@ import {
   type VolumeRow,
 } from "../../../../src/model/workload/index.ts";
 import { runTransaction } from "../../../../src/orchestrator/control/transaction.ts";
+import { adoptVolumes } from "../../../../src/orchestrator/control/volumes/adopt.ts";
 import { rebindVolumes } from "../../../../src/orchestrator/control/volumes/rebind.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { seeded } from "../support/fake-swarm.ts";
@@ -57,6 +58,11 @@ const reachPhase = (world: TransferWorld, phase: string): Promise<void> =>
   world.runUntil(`the phase is ${phase}`, () => world.row("data").transfer?.phase === phase);
 const takeSnapshot = ({ swarm }: TransferWorld): Buffer =>
   Buffer.concat([...swarm.store.snapshot().chunks()]);
+
+async function skipTwoMinutes(world: TransferWorld): Promise<void> {
+  world.swarm.clock.wallOffsetMs += 120_000;
+  await world.run(1_000);
+}
 
 describe("a move", () => {
   function changeWal(world: TransferWorld, fields: Partial<VolumeRow>): void {
@@ -135,7 +141,7 @@ describe("a move", () => {
     assert.equal(await settle(world), "n1");
   });
 
-  it("keeps the copy of a failed move only if it is complete and its source is gone", async () => {
+  it("keeps the complete copy of a failed move if its source is gone, but not if it is in use", async () => {
     await using world = await startDatabase();
     const isKept = (volumeId: string, isComplete: boolean) => {
       const copies = [{ transferId: "failed", volumeId, generation: 1, isComplete }];
@@ -145,6 +151,82 @@ describe("a move", () => {
     assert.deepEqual([isKept(id, true), isKept("forgotten", true)], [false, true]);
     changeWal(world, { binding: { ...(binding ?? assert.fail()), nodeId: "n3" } });
     assert.deepEqual([isKept(id, true), isKept(id, false)], [true, false]);
+  });
+
+  describe("that fails with a complete copy of an unused volume", () => {
+    async function failMove(): Promise<TransferWorld> {
+      const world = await startDatabase();
+      world.swarm.setService("db", { Suspended: true });
+      await world.transfers.start(MOVE);
+      const target = world.machine("n2");
+      await world.runUntil("the copy has begun", () => target.volumes.has("wal"));
+      target.partition = new Promise((resolve) => world.swarm.clock.after(2_000, resolve));
+      await world.run(1_000);
+      await world.transfers.cancel({ volume: "wal", reason: "canceled" });
+      await world.run(3_000);
+      assert.ok(hasCopy(world), "the copy was deleted before the source could report a loss");
+      return world;
+    }
+
+    const hasCopy = (world: TransferWorld): boolean => world.machine("n2").volumes.has("wal");
+
+    const OUTAGES: Record<string, (world: TransferWorld, isDown: boolean) => void> = {
+      node: ({ swarm }, isDown) => {
+        (swarm.nodes.get("n1") ?? assert.fail()).connected = !isDown;
+        swarm.setMemberStatus("n1", isDown ? "failed" : "alive");
+      },
+      engine: ({ swarm }, isDown) => {
+        const node = swarm.view.nodes.get("n1") ?? assert.fail();
+        const { EngineOutage: _, ...healthy } = node.description ?? assert.fail();
+        const description = isDown ? { ...healthy, EngineOutage: "lost" as const } : healthy;
+        const put = { ...omitStoreMetadata(node), description };
+        swarm.write([{ table: "nodes", seen: undefined, put }]);
+      },
+    };
+
+    for (const [part, setDown] of Object.entries(OUTAGES))
+      it(`deletes the copy only after the source's ${part} has been up for a while`, async () => {
+        await using world = await failMove();
+        setDown(world, true);
+        await world.run(3_000);
+        await skipTwoMinutes(world);
+        setDown(world, false);
+        await world.run(3_000);
+        assert.equal(hasCopy(world), true);
+        await skipTwoMinutes(world);
+        assert.equal(hasCopy(world), false);
+      });
+
+    const LOSSES: Record<string, (world: TransferWorld) => unknown> = {
+      "is pruned": (world) => world.machine("n1").volumes.clear(),
+      "loses its node": async (world) => {
+        await world.killAgent("n1");
+        OUTAGES["node"]?.(world, true);
+        await world.run(3_000);
+        world.swarm.write([{ table: "nodes", seen: undefined, delete: "n1" }]);
+      },
+    };
+
+    for (const [loss, lose] of Object.entries(LOSSES))
+      it(`lets an operator adopt the copy if the source then ${loss}`, async () => {
+        await using world = await failMove();
+        await lose(world);
+        await world.run(500);
+        await skipTwoMinutes(world);
+        await runTransaction(world.swarm.context, undefined, (tx) =>
+          adoptVolumes(tx, { targets: ["data", "wal"], node: "n2" }),
+        );
+        world.swarm.setService("db", { Suspended: false });
+        await world.runUntil("db runs on n2", () => world.swarm.running("db").join() === "1@n2");
+      });
+
+    it("can be repeated at once", async () => {
+      await using world = await failMove();
+      await world.transfers.start(MOVE);
+      await reachPhase(world, "done");
+      world.swarm.setService("db", { Suspended: false });
+      assert.equal(await settle(world), "n2");
+    });
   });
 
   it("ignores a stale decision to delete a copy that has since completed", async () => {
@@ -159,6 +241,7 @@ describe("a move", () => {
     await world.run(100);
     await world.transfers.cancel({ volume: "wal", reason: "canceled" });
     await world.run(3_000);
+    await skipTwoMinutes(world);
     assert.equal(target.volumes.get("wal")?.writes, writes);
     assert.equal(target.agent?.runner.isPendingCopy("wal"), false);
     assert.equal(target.volumes.has("data"), false);

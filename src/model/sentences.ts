@@ -666,6 +666,10 @@ export const RECOGNIZED_SENTENCES = {
     text: "waiting for the removed service {service} to stop using {volume}",
     wait: "brief",
   },
+  "awaits-previous-pod": {
+    text: "waiting for the previous pod {name} to stop on node {node}",
+    wait: "brief",
+  },
   "data-not-shared":
     "service {service} writes to the same data; remove one of the two, or deploy a file that defines both",
   "volumes-split": "its volumes are on different nodes: {first} and {second}",

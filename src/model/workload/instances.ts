@@ -29,6 +29,12 @@ export function getInstanceName(task: Pick<TaskRow, "id" | "slot" | "spec">): st
   return `${instance.Prefix}-${suffix}`;
 }
 
+/** Returns `NAMESPACE/NAME` for a StatefulSet's pod, whose replacements take the same name. */
+export function getStableInstanceName(task: TaskRow): string | undefined {
+  const { Instance, Namespace } = task.spec;
+  return Instance?.Suffix === "ordinal" ? `${Namespace}/${getInstanceName(task)}` : undefined;
+}
+
 /** Returns the host name that a task has because of its position among the replicas, if any. */
 export function getOrdinalHostname(task: Pick<TaskRow, "slot" | "spec">): string | undefined {
   const prefix = task.spec.Instance?.HostnamePrefix;

@@ -30,11 +30,17 @@ export function findService(pass: ReconcileContext, workload: KubeObject): Servi
     .find(({ spec }) => spec.Owner?.Uid === workload.metadata.uid);
 }
 
-/**
- * Removes the service of a deleted workload, unless it still runs orphaned pods, another workload
- * is about to take it over, or its standalone pod is held by a finalizer.
- */
 export function* removeUnusedServices(pass: ReconcileContext): Steps {
+  for (const { id, modifyIndex } of yield* listUnusedServices(pass))
+    pass.write({ table: "services", seen: modifyIndex, delete: id });
+}
+
+/**
+ * Lists the services of deleted workloads of this name. A service is still in use if it runs orphaned
+ * pods, another workload is about to take it over, or its standalone pod is held by a finalizer.
+ */
+export function* listUnusedServices(pass: ReconcileContext): Steps<readonly ServiceRow[]> {
+  const unused: ServiceRow[] = [];
   for (const service of pass.listOwned("services")) {
     const owner = findOwner(pass, service);
     const { finalizers } = owner?.metadata ?? {};
@@ -45,9 +51,9 @@ export function* removeUnusedServices(pass: ReconcileContext): Steps {
       findController(pod) === undefined ||
       isAwaitingRelease(pass, pod) ||
       isAwaitingAdoption(pass, pod);
-    if (yield* hasPod(pass, service, isKept)) continue;
-    pass.write({ table: "services", seen: service.modifyIndex, delete: service.id });
+    if (!(yield* hasPod(pass, service, isKept))) unused.push(service);
   }
+  return unused;
 }
 
 /**

@@ -1,5 +1,7 @@
+import { SetMap } from "../../lib/util/collections/set-map.ts";
 import {
   getServiceView,
+  getStableInstanceName,
   getTaskView,
   listTaskWrittenData,
   type NodeRow,
@@ -43,6 +45,8 @@ export class PlanState {
   readonly #writers = new Map<string, TaskRow>();
   /** Caches those of `#writers` whose service has been removed. */
   #removedWriters: readonly TaskRow[] | undefined;
+  /** The unfinished, scheduled tasks that have a stable instance name, by that name. */
+  readonly #namedTasks = new SetMap<string, TaskRow>();
   readonly #services = new Map<string, ServiceRow>();
   /** The services that join another one's network, by ID. */
   readonly #sidecars = new Map<string, ServiceRow>();
@@ -83,6 +87,7 @@ export class PlanState {
     else this.#writers.delete(id);
     if ([before, after].some((one) => one && !this.#services.has(one.serviceId)))
       this.#removedWriters = undefined;
+    this.#indexName(before, after);
     this.nodeLoads.change(before, after);
     this.#recovering += countStarting(after, "node-down") - countStarting(before, "node-down");
     this.#rebalancing += countStarting(after, "rebalance") - countStarting(before, "rebalance");
@@ -91,6 +96,20 @@ export class PlanState {
       this.networks.mark(networkId, addresses, false);
     for (const { networkId, addresses } of after?.networks ?? [])
       this.networks.mark(networkId, addresses, true);
+  }
+
+  #indexName(before: TaskRow | undefined, after: TaskRow | undefined): void {
+    const oldName = before && getStableInstanceName(before);
+    if (before && oldName) this.#namedTasks.delete(oldName, before);
+    const name = after && getStableInstanceName(after);
+    if (after?.nodeId && name) this.#namedTasks.add(name, after);
+  }
+
+  /** Finds a removed service's task that may still run under this task's stable instance name. */
+  findRemovedInstance(task: TaskRow): TaskRow | undefined {
+    const name = getStableInstanceName(task);
+    if (name === undefined) return undefined;
+    return [...this.#namedTasks.get(name)].find(({ serviceId }) => !this.#services.has(serviceId));
   }
 
   /** Lists the unfinished tasks of removed services on a node, if the node is ready. */

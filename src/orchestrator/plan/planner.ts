@@ -4,6 +4,7 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { WriteLabel } from "../../model/index.ts";
 import {
   getServiceView,
+  getStableInstanceName,
   getTaskView,
   type NetworkRow,
   type NodeRow,
@@ -210,7 +211,8 @@ export class Planner {
       ) {
         if (old.nodeId !== "" || old.networks.length > 0) woken.add(this.#awaitingCapacity);
         const hasStorage = old.volumes !== undefined || getTaskView(old.spec).storage.length > 0;
-        if (hasStorage && view.services.get(old.serviceId) === undefined) woken.add(this.#waiting);
+        const isAwaited = hasStorage || getStableInstanceName(old) !== undefined;
+        if (isAwaited && view.services.get(old.serviceId) === undefined) woken.add(this.#waiting);
         // Replan the service, because a user may have force-deleted a task that could not be
         // stopped.
         if (after === undefined && isTaskScheduled(old)) this.#queue.add(old.serviceId);

@@ -1219,6 +1219,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "ожидает, пока удалённый сервис {service} освободит {volume}",
     zh: "等待已移除的服务 {service} 停止使用 {volume}",
   },
+  "awaits-previous-pod": {
+    ru: "ожидает остановки предыдущего пода {name} на узле {node}",
+    zh: "等待先前的 Pod {name} 在节点 {node} 上停止",
+  },
   "data-not-shared": {
     ru: "сервис {service} пишет в те же данные; удалите один из двух или разверните файл, в котором описаны оба",
     zh: "服务 {service} 写入相同的数据；请移除其中一个，或部署同时定义两者的文件",

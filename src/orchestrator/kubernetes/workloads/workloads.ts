@@ -24,7 +24,7 @@ import { admitTemplate, reviewNewPods } from "../admitted-templates.ts";
 import { recordCreationFailure, recordEvent, reportQuotaRefusal } from "../events.ts";
 import { MAX_LABEL_LENGTH } from "../limits.ts";
 import { hashValue, toCanonicalJson, toObjectOwner } from "../objects.ts";
-import { findOrphanedService, findService } from "../orphans.ts";
+import { findOrphanedService, findService, listUnusedServices } from "../orphans.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
 import { restoreServiceLinks } from "../translate/service-links.ts";
@@ -63,6 +63,8 @@ export function* syncService(
 ): Steps<readonly TaskRow[]> {
   const row =
     findService(pass, workload.object) ?? (yield* findOrphanedService(pass, workload.object));
+  // This pass removes the service of a deleted predecessor. The next pass can then reuse its name.
+  if (row === undefined && (yield* listUnusedServices(pass)).length > 0) return [];
   const tasks = row === undefined ? [] : pass.listTasks(row.id);
   const spec = yield* buildServiceSpec(pass, workload, row);
   if (row !== undefined) yield* admitTasks(pass, workload, row, tasks);

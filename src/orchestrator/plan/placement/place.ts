@@ -9,6 +9,7 @@ import {
 } from "../../../model/index.ts";
 import {
   getDriverCapability,
+  getInstanceName,
   getTaskView,
   hasComposeStorage,
   listTaskGates,
@@ -127,6 +128,11 @@ function* placeOneByOne(
 function findUnmetPrerequisite(draft: ServiceDraft, task: TaskRow): Explanation | undefined {
   const gate = listTaskGates(task).find((each) => each !== "readiness");
   if (gate !== undefined) return explain(`task-gate-${gate}`);
+  const previous = draft.planState.findRemovedInstance(task);
+  if (previous !== undefined) {
+    const node = draft.findNode(previous.nodeId)?.agentName ?? previous.nodeId;
+    return explain("awaits-previous-pod", { name: getInstanceName(task) ?? task.id, node });
+  }
   return draft.unmetDependency && draft.isCurrent(task) ? draft.unmetDependency : undefined;
 }
 

@@ -36,8 +36,9 @@ export function* removeUnusedServices(pass: ReconcileContext): Steps {
 }
 
 /**
- * Lists the services of deleted workloads of this name. A service is still in use if it runs orphaned
- * pods, another workload is about to take it over, or its standalone pod is held by a finalizer.
+ * Lists the services of deleted workloads that had the reconciled object's name. Omits a service if
+ * it runs orphaned pods, another workload is about to take it over, or its standalone pod is held
+ * by a finalizer.
  */
 export function* listUnusedServices(pass: ReconcileContext): Steps<readonly ServiceRow[]> {
   const unused: ServiceRow[] = [];

@@ -6,17 +6,17 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 
-/** Returns the tasks that count toward a run. A removed task does not. */
+/** Returns the tasks of one job run, except those that are marked for removal. */
 export function listRunTasks(tasks: readonly TaskRow[], iteration: number): readonly TaskRow[] {
   return tasks.filter((task) => task.jobIteration === iteration && task.desiredState !== "remove");
 }
 
-/** Returns the numbers of the runs in which the planner may still fill slots. */
+/** Returns the iteration numbers of the job runs for which the planner may still create tasks. */
 export function listOpenRuns(job: JobRun | undefined): readonly number[] {
   return job === undefined ? [] : [...(job.earlierRuns ?? []), job].map((run) => run.iteration);
 }
 
-/** Reports whether some of a run's completions have not had a task yet. */
+/** Reports whether a job run has tasks in fewer slots than the completions that it requires. */
 export function hasWaitingCompletions(run: JobRunSize, tasks: readonly TaskRow[]): boolean {
   const started = listRunTasks(tasks, run.iteration);
   return new Set(started.map(({ slot }) => slot)).size < run.completions;
@@ -35,7 +35,10 @@ export function listWaitingRuns(
   return [...earlierRuns, ...latest].filter((run) => hasWaitingCompletions(run, tasks));
 }
 
-/** Returns a job's next run. If runs may overlap, it records the earlier ones that must continue. */
+/**
+ * Builds the state of a job's next run. With the overlap policy `allow`, the result lists the
+ * earlier runs that still have tasks to create.
+ */
 export function buildNextRun(service: ServiceRow, tasks: readonly TaskRow[], at: number): JobRun {
   const mayOverlap = getServiceView(service.spec).options.overlap === "allow";
   const run = { iteration: (service.job?.iteration ?? 0) + 1, startedAt: at };

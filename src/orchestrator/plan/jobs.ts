@@ -128,7 +128,10 @@ function hasFinished(draft: ServiceDraft, iteration: number): boolean {
   return states.includes("done") && !states.includes("active");
 }
 
-/** Returns the tasks that record a slot as done in these runs. Without them, it would run again. */
+/**
+ * Returns a slot's completed or permanently failed tasks in the given job runs. If these tasks were
+ * deleted, the planner would repeat their work.
+ */
 export function listRunResults(slot: SlotTaskList, iterations: readonly number[]): SlotTaskList {
   return iterations.flatMap((iteration) => {
     const own = listRunTasks(slot, iteration);

@@ -45,7 +45,7 @@ export class PlanState {
   readonly #writers = new Map<string, TaskRow>();
   /** Caches those of `#writers` whose service has been removed. */
   #removedWriters: readonly TaskRow[] | undefined;
-  /** The unfinished, scheduled tasks that have a stable instance name, by that name. */
+  /** The unfinished, scheduled tasks of StatefulSets, keyed by the pod's `NAMESPACE/NAME`. */
   readonly #namedTasks = new SetMap<string, TaskRow>();
   readonly #services = new Map<string, ServiceRow>();
   /** The services that join another one's network, by ID. */
@@ -105,7 +105,7 @@ export class PlanState {
     if (after?.nodeId && name) this.#namedTasks.add(name, after);
   }
 
-  /** Finds a removed service's task that may still run under this task's stable instance name. */
+  /** Returns an unfinished task of a deleted StatefulSet that has the same pod name as `task`. */
   findRemovedInstance(task: TaskRow): TaskRow | undefined {
     const name = getStableInstanceName(task);
     if (name === undefined) return undefined;

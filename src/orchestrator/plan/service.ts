@@ -56,7 +56,8 @@ const ASSIGNED = getTaskStateRank("assigned");
  */
 export function* planService(draft: ServiceDraft): Generator<void, void> {
   const { isJob, isSuspended } = draft.view;
-  // Read the stored runs, because this plan's change to them can conflict with another write.
+  // List the job runs before this plan changes them. If the service's compare-and-swap fails, the
+  // stored runs still need their finished tasks.
   const openRuns = listOpenRuns(draft.service.job);
   recordImageVolumes(draft);
   adoptTaskVolumes(draft);

@@ -7,13 +7,17 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { listVolumeTasks } from "../control/volumes/references.ts";
+import { isRunning } from "../plan/index.ts";
 
 /** Time that the leader needs to learn that a node, its engine or one of its volumes is gone. */
 const SOURCE_LOSS_DETECTION_MS = 60_000;
 
 export type CopyFate = "pending" | "committed" | "abandoned";
 
-/** Decides whether a node keeps the volume that a move created there, deletes it, or asks again. */
+/**
+ * Decides whether a move's target node must keep its copy of the volume (`committed`), delete it
+ * (`abandoned`), or keep it and poll again (`pending`).
+ */
 export function decideCopyFate(
   view: WorkloadStateView,
   copy: PendingCopy,
@@ -47,7 +51,7 @@ function hasSourceSurvived(
 ): boolean {
   if (source.status.state !== "ready" || source.description?.EngineOutage !== undefined)
     return false;
-  if (listVolumeTasks(view, row).some(({ status }) => status.state === "running")) return true;
+  if (listVolumeTasks(view, row).some(isRunning)) return true;
   const changedAt = Math.max(row.updatedAt, source.updatedAt);
   return !isTransferActive(row) && now - changedAt > SOURCE_LOSS_DETECTION_MS;
 }

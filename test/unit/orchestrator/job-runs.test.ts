@@ -138,7 +138,7 @@ describe("a scheduled job", () => {
     assert.deepEqual(await swarm.finishRuns(), ["1.1", "1.2", "1.3", "2.1"]);
   });
 
-  it("cancels its earlier runs once they may no longer overlap", async () => {
+  it("cancels its earlier runs when the overlap policy changes to forbid", async () => {
     await using swarm = new JobSwarm("allow", { Mode: SEQUENTIAL });
     await swarm.triggerSchedule();
     await swarm.triggerSchedule();

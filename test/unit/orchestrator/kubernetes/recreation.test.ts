@@ -78,7 +78,7 @@ describe("the pod of a recreated StatefulSet", () => {
       assertRunsNewImage(swarm);
     });
 
-  it("does not wait for a pod of another namespace", async () => {
+  it("does not wait for a stopping pod of the same name in another namespace", async () => {
     await using swarm = await startDatabase();
     swarm.delete("StatefulSet", "db");
     swarm.apply("Namespace", "shop", {});

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { Icon } from "./icons.tsx";
 import type { LiveQueryState } from "./live.ts";
 import { LoginForm } from "./login.tsx";
@@ -47,7 +47,7 @@ export const isTyping = ({ target }: KeyboardEvent): boolean =>
 export function FilterInput({ placeholder: about }: { readonly placeholder: string }) {
   const [filter, setFilter] = useQueryParam("filter");
   const field = useRef<HTMLInputElement>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       if (event.key !== "/" || isTyping(event)) return;
       event.preventDefault();

@@ -1,4 +1,4 @@
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 
 /**
  * Reads a `<meta>` value that the server put in the page, such as the UI path or the datacenter.
@@ -77,7 +77,7 @@ export function navigate(href: string, how: "push" | "replace" = "push"): void {
 
 export function useRoute(): Route {
   const [route, setRoute] = useState(parseRoute(location));
-  useEffect(() => {
+  useLayoutEffect(() => {
     const refresh = (): void => setRoute(parseRoute(location));
     addEventListener("popstate", refresh);
     addEventListener(NAVIGATION_EVENT, refresh);

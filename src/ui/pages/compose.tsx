@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ResponseError, sendJson, useMutation } from "../api.ts";
 import { ErrorMessage, PageTitle } from "../components.tsx";
 import { CodeEditor } from "../editor/editor.tsx";
@@ -169,7 +169,7 @@ interface ResultProps {
 function ResultView({ result, isBusy, onDeploy, onSelectLine }: ResultProps) {
   const { state, form, diagnostics, objects = [], project: name = "" } = result;
   const section = useRef<HTMLDivElement>(null);
-  useEffect(() => section.current?.focus(), [result]);
+  useLayoutEffect(() => section.current?.focus(), [result]);
   const isDeployed = state === "deployed";
   const hasChanges = objects.some(({ action }) => action !== "unchanged");
   const list = { diagnostics, source: form.compose, onSelectLine };

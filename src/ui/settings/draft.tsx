@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type {
   AppliedObject,
   ApplyResult,
@@ -180,7 +180,7 @@ interface PlanViewProps {
 
 function PlanView({ plan, before, after, isBusy, onDeploy }: PlanViewProps) {
   const section = useRef<HTMLDivElement>(null);
-  useEffect(() => section.current?.focus(), [plan]);
+  useLayoutEffect(() => section.current?.focus(), [plan]);
   const changed = plan.objects.filter(({ action }) => action !== "unchanged");
   // The leader's list of changes may contain passwords, so the diff takes its place.
   const objects = changed.map(({ changes = [], warnings, ...object }) => {

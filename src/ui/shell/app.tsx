@@ -1,4 +1,4 @@
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { getToken } from "../api.ts";
 import { PageTitle } from "../components.tsx";
 import { Dialog } from "../dialog.tsx";
@@ -35,7 +35,7 @@ const AREAS_WITH_ITEMS = ["applications", "services", "nodes", "kv", "tasks", "a
 export function App() {
   const { segments, datacenter } = useRoute();
   const path = segments.join("/");
-  useEffect(() => {
+  useLayoutEffect(() => {
     document.title = `${segments.filter((part) => part !== "").join(" / ") || "overview"} – ${datacenter} – Kvorum`;
     document.querySelector("h1")?.focus({ preventScroll: true });
     resetConnectionStatus();

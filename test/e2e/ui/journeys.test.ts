@@ -193,6 +193,22 @@ describe("the web UI", { timeout: 600_000 }, () => {
     await until("the value is written", async () => (await value("motd")) === "new");
   });
 
+  it("accepts typing on a page that the browser has not painted yet", async (t) => {
+    const at = await open(t, "");
+    if (at === undefined) return;
+    await put("kv/banner", "hello");
+    await at.getByRole("heading", { name: "Overview" }).waitFor();
+    // Pausing timers and animation frames delays the effects that Preact runs after painting.
+    await at.clock.install();
+    await at.clock.pauseAt(Date.now() + 60_000);
+    await at.keyboard.type("gk");
+    await at.getByRole("heading", { name: "Keys" }).waitFor();
+    await at.keyboard.type("/banner");
+    assert.equal(await at.getByRole("searchbox").inputValue(), "banner");
+    await at.clock.resume();
+    await at.getByRole("heading", { name: "Keys 1" }).waitFor();
+  });
+
   it("passes accessibility checks in both themes, on a phone-sized screen and in Russian", async (t) => {
     const pages = [
       "overview",

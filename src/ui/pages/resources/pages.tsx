@@ -1,4 +1,4 @@
-import { useEffect } from "preact/hooks";
+import { useLayoutEffect } from "preact/hooks";
 import { VolumesPage } from "../volumes/list.tsx";
 import { VolumePage } from "../volumes/page.tsx";
 import { KubernetesObjectPage, KubernetesPage } from "./kubernetes.tsx";
@@ -7,7 +7,7 @@ import { SharedObjectPage, SharedObjectsPage } from "./shared-objects.tsx";
 
 export function Page({ segments: [area, ...path] }: { readonly segments: readonly string[] }) {
   // The shell moves the focus before this module has loaded.
-  useEffect(() => document.querySelector("h1")?.focus({ preventScroll: true }), []);
+  useLayoutEffect(() => document.querySelector("h1")?.focus({ preventScroll: true }), []);
   const name = path.join("/");
   switch (area) {
     case "volumes":

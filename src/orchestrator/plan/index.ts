@@ -16,7 +16,7 @@ export { findMissingCapability, POLICY_REQUIREMENTS } from "./placement/capabili
 export { compileConstraints, compilePlacement, parseConstraint } from "./placement/constraint.ts";
 export { isTaskScheduled } from "./placement/node-loads.ts";
 export { needsScheduling } from "./placement/place.ts";
-export { getJobSchedule } from "./placement/schedule.ts";
+export { getJobSchedule, MAX_CONCURRENT_JOB_RUNS } from "./placement/schedule.ts";
 export { includeRequestedNetworks } from "./placement/task-requirements.ts";
 export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";

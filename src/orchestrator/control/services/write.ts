@@ -4,6 +4,7 @@ import {
   generateSwarmId,
   getServiceView,
   listContainers,
+  SERVICE_OPTION_LABELS,
   type ServiceRow,
   type ServiceSpec,
 } from "../../../model/workload/index.ts";
@@ -11,9 +12,11 @@ import type { WorkloadStateView } from "../../../server/state/index.ts";
 import {
   buildNewService,
   compilePlacement,
+  MAX_CONCURRENT_JOB_RUNS,
   omitStoreMetadata,
   type RevisionContext,
 } from "../../plan/index.ts";
+import { createPreconditionError } from "../errors.ts";
 import { checkOwner } from "../ownership.ts";
 import { getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
@@ -116,9 +119,20 @@ export function applyServiceUpdate(
     listTasks: () => tx.base.tasksOfService(row.id),
     findNode: (id) => tx.base.nodes.get(id),
   });
+  checkJobRunLimit(next);
   tx.put("services", { ...omitStoreMetadata(next), changedOn: row.modifyIndex });
   releaseExemptSlots(tx, next);
   return next;
+}
+
+/** Rejects an update that would leave too many overlapping runs with completions to start. */
+function checkJobRunLimit({ job, spec }: ServiceRow): void {
+  const waiting = job?.earlierRuns?.length ?? 0;
+  if (waiting < MAX_CONCURRENT_JOB_RUNS) return;
+  throw createPreconditionError(
+    `job ${spec.Name} already has ${waiting} unfinished runs; wait for one to finish, or set ` +
+      `${SERVICE_OPTION_LABELS.overlap}=replace to cancel them`,
+  );
 }
 
 export function deleteService(tx: Transaction, row: ServiceRow): void {

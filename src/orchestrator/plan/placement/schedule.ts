@@ -8,7 +8,7 @@ import { isTaskTerminal, shouldTaskRun } from "../states.ts";
  * Maximum concurrent runs of a scheduled job that allows overlap, so that a hung job cannot fill
  * the cluster.
  */
-const MAX_CONCURRENT_JOB_RUNS = 10;
+export const MAX_CONCURRENT_JOB_RUNS = 10;
 
 interface Schedule {
   readonly scheduled: boolean;

@@ -62,6 +62,29 @@ describe("the API", () => {
       assert.match(await swarm.requestError(line, body), /^400 labels and options take/, line);
   });
 
+  it("rejects a forced job run while ten runs wait, unless it replaces them", async () => {
+    await using swarm = new ApiSwarm();
+    const buildJob = (ForceUpdate: number, overlap = "allow") =>
+      minimalService("job", {
+        Mode: { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 2 } },
+        TaskTemplate: { ContainerSpec: { Image: "idle:1" }, ForceUpdate },
+        Labels: { "kvorum.schedule": "0 3 * * *", "kvorum.schedule.overlap": overlap },
+      });
+    const { ID } = await swarm.requestOk("POST /services/create", buildJob(0));
+    const getRow = () => swarm.view.services.get(String(ID)) ?? assert.fail();
+    const getUpdatePath = () => `POST /services/job/update?version=${getRow().modifyIndex}`;
+    for (let run = 1; run <= 10; run++) await swarm.requestOk(getUpdatePath(), buildJob(run));
+
+    const error = await swarm.requestError(getUpdatePath(), buildJob(11));
+    assert.match(error, /^400 .*job job already has 10 unfinished runs/);
+    assert.equal(getRow().job?.iteration, 10);
+
+    await swarm.requestOk(getUpdatePath(), buildJob(10, "replace"));
+    await swarm.requestOk(getUpdatePath(), buildJob(11, "replace"));
+    assert.equal(getRow().job?.iteration, 11);
+    assert.equal(getRow().job?.earlierRuns, undefined);
+  });
+
   it("warns about a schedule that never triggers", async () => {
     await using swarm = new ApiSwarm();
     const job = minimalService("job", {

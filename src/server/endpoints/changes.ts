@@ -108,7 +108,8 @@ function getSubjectIndex(state: StateStore, subject: ChangeSubject, watch?: Watc
       ? state.kv.list(subject.prefix, watch, undefined, noRows)
       : state.health.serviceNodes({ service: subject.service, ...unfiltered }, watch, noRows);
   // Earlier versions forget the indexes of deletions.
-  return state.clusterVersion < TOMBSTONE_COMPACTION_LOG_VERSION ? state.lastIndex : index;
+  if (state.clusterVersion < TOMBSTONE_COMPACTION_LOG_VERSION) return state.lastIndex;
+  return Math.max(index, state.maxRestoreIndex);
 }
 
 /**

@@ -26,7 +26,6 @@ import type { LeaderForwarder } from "../forward.ts";
 import type { LeadershipTracker } from "../leadership.ts";
 import type { ServerMetrics } from "../metrics.ts";
 import {
-  getRestoreIndex,
   type IndexedResult,
   type PagePosition,
   PageScan,
@@ -500,7 +499,7 @@ export class ReadRouter {
   /** Returns `ReadMeta.dataIndex`, raised to the last restore's index if the rows are older. */
   #getDataIndex(result: IndexedResult<unknown>): number | undefined {
     const { dataIndex } = result;
-    const restoreIndex = getRestoreIndex(this.#deps.state.tables);
+    const restoreIndex = this.#deps.state.maxRestoreIndex;
     return restoreIndex > (dataIndex ?? getReportedIndex(result)) ? restoreIndex : dataIndex;
   }
 

@@ -27,7 +27,11 @@ import {
   toRejectedOutcome,
 } from "./outcome.ts";
 import type { TableReadContext } from "./read-context.ts";
-import { RESTORE_RECORD_LOG_VERSION, recordRestore } from "./restore/discarded-indexes.ts";
+import {
+  getRestoreIndex,
+  RESTORE_RECORD_LOG_VERSION,
+  recordRestore,
+} from "./restore/discarded-indexes.ts";
 import { wouldInvalidateCredentials } from "./restore/membership.ts";
 import { applyRestoreRules } from "./restore/rules.ts";
 import type { RestoreStep } from "./restore/step.ts";
@@ -106,6 +110,7 @@ export class StateStore implements TableReadContext {
   #lastIndex = 0;
   #catalogIndex = 0;
   #compactionIndex = 0;
+  #maxRestoreIndex = 0;
   #appliedBytes = 0;
   /** Size of the command that is being applied. */
   #commandBytes = 0;
@@ -184,6 +189,14 @@ export class StateStore implements TableReadContext {
     return this.#compactionIndex;
   }
 
+  /**
+   * An upper bound on the index of the last restore. Log versions before 6 do not record restores,
+   * so any Raft snapshot of such a version may contain one.
+   */
+  get maxRestoreIndex(): number {
+    return this.#maxRestoreIndex;
+  }
+
   /** Estimated memory of everything but history, which the quota treats separately. */
   get sizeBytes(): number {
     // Every proposal reads the size, which is a sum over all trees.
@@ -227,6 +240,7 @@ export class StateStore implements TableReadContext {
     view.#lastIndex = this.#lastIndex;
     view.#catalogIndex = this.#catalogIndex;
     view.#compactionIndex = this.#compactionIndex;
+    view.#maxRestoreIndex = this.#maxRestoreIndex;
     view.#generation = this.#generation;
     view.#recordedVersion = this.#recordedVersion;
     view.#epoch = this.#epoch;
@@ -405,6 +419,8 @@ export class StateStore implements TableReadContext {
     this.#generation += 1;
     this.#catalogIndex = this.#lastIndex;
     this.#compactionIndex = tables.prefixIndexes.rows.size > 0 ? this.#lastIndex : 0;
+    const recordsRestores = this.clusterVersion >= RESTORE_RECORD_LOG_VERSION;
+    this.#maxRestoreIndex = recordsRestores ? getRestoreIndex(tables) : this.#lastIndex;
     this.hub.invalidateAll();
     this.#options.onEvents?.([{ kind: "restored" }]);
   }

@@ -304,18 +304,18 @@ export class TestCluster implements AsyncDisposable {
   readonly nodes: RunningServer[] = [];
   /** Logged warnings, each prefixed with the server's name. */
   readonly warnings: string[] = [];
-  readonly #orchestrator: NodeOptions["orchestrator"];
+  readonly #options: Pick<NodeOptions, "orchestrator" | "logVersion">;
   #clock: TickingClock | undefined;
 
-  constructor({ orchestrator }: Pick<NodeOptions, "orchestrator"> = {}) {
-    this.#orchestrator = orchestrator;
+  constructor(options: Pick<NodeOptions, "orchestrator" | "logVersion"> = {}) {
+    this.#options = options;
   }
 
   /** Starts a cluster of `count` voters. */
   static async start(
     count: number,
     changes: Partial<RuntimeConfig> = {},
-    more: Pick<NodeOptions, "orchestrator"> = {},
+    more: Pick<NodeOptions, "orchestrator" | "logVersion"> = {},
   ): Promise<TestCluster> {
     const cluster = new TestCluster(more);
     if (count > 1) {
@@ -356,7 +356,7 @@ export class TestCluster implements AsyncDisposable {
     const node = await startServerAgent({
       config,
       platform: { ...world, clock: this.#clock ?? world.clock },
-      orchestrator: this.#orchestrator,
+      ...this.#options,
       openStorage: config.dataDir === "" ? openMemoryStorage : openNodeStorage,
     });
     this.nodes.push(node);

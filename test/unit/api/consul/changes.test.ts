@@ -6,6 +6,8 @@ import { getSharedBudget } from "../../../../src/lib/platform/index.ts";
 import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import { LOG_VERSION } from "../../../../src/server/state/index.ts";
+import { RESTORE_RECORD_LOG_VERSION } from "../../../../src/server/state/restore/discarded-indexes.ts";
 import { ChangeMirror } from "../../../support/change-mirror.ts";
 import { until } from "../../../support/until.ts";
 import { TestCluster } from "../../server/cluster.ts";
@@ -137,27 +139,41 @@ describe("/v1/changes [slow]", () => {
       assert.deepEqual((await follow(t, "kv/r/", from)).resets, ["restored"]);
   });
 
-  it("does not report restored keys at a position from before the restore", async (t) => {
-    const { backend, state } = cluster.leader;
-    const archive = new Uint8Array(await (await send("snapshot")).arrayBuffer());
-    await put("kv/s/lost");
-    const call = backend.call.bind(backend);
-    let restored: Promise<void> | undefined;
-    let isFeedDelayed = true;
-    t.mock.method(backend, "call", async (...args: Parameters<typeof call>) => {
-      const [method, request] = args;
-      if (method === "KV.List") {
-        restored ??= put("snapshot", archive);
-        await restored;
-      }
-      // Only the feed's blocking query names the permissions.
-      if ("permissions" in request) await waitFor(() => !isFeedDelayed);
-      return call(...args);
+  for (const logVersion of [LOG_VERSION, RESTORE_RECORD_LOG_VERSION - 1])
+    it(`reports no restored keys at an earlier index, at log version ${logVersion}`, async (t) => {
+      const { backend, state } = scope.use(await TestCluster.start(1, {}, { logVersion })).leader;
+      await waitFor(() => state.clusterVersion === logVersion);
+      const options = { ...testOptions(backend), listenAddresses: ["127.0.0.1:0"] };
+      const sharedPort = port;
+      port = Number(
+        scope
+          .use(await startHttpServer(options))
+          .addresses[0]?.split(":")
+          .at(-1),
+      );
+      t.after(() => {
+        port = sharedPort;
+      });
+      const archive = new Uint8Array(await (await send("snapshot")).arrayBuffer());
+      await put("kv/s/lost");
+      const call = backend.call.bind(backend);
+      let restored: Promise<void> | undefined;
+      let isFeedDelayed = true;
+      t.mock.method(backend, "call", async (...args: Parameters<typeof call>) => {
+        const [method, request] = args;
+        if (method === "KV.List") {
+          restored ??= put("snapshot", archive);
+          await restored;
+        }
+        // Only the feed's blocking query names the permissions.
+        if ("permissions" in request) await waitFor(() => !isFeedDelayed);
+        return call(...args);
+      });
+      const { list, epoch = "", index } = await follow(t, "kv/s/");
+      isFeedDelayed = false;
+      assert.deepEqual([list, epoch], [[], state.epoch]);
+      assert.ok(index >= state.changes.floor, `index ${index} precedes the restore`);
     });
-    const { list, epoch } = await follow(t, "kv/s/");
-    isFeedDelayed = false;
-    assert.deepEqual([list, epoch], [[], state.epoch]);
-  });
 
   /** Runs a command until it has printed `count` lines. Returns them without their indexes. */
   async function watch(

@@ -7,14 +7,15 @@ import {
   MAX_CHANGE_LOG_BYTES,
   MAX_CHANGE_LOG_LENGTH,
 } from "../../../../src/server/state/limits.ts";
+import { RESTORE_RECORD_LOG_VERSION } from "../../../../src/server/state/restore/discarded-indexes.ts";
 import { NO_STAMP } from "../../../../src/server/state/write-stamp.ts";
 import { READ } from "../cluster.ts";
 import { key, StoreHarness } from "./harness.ts";
 
 /** Returns a store in which `a/1` was written at index 2. */
-function createStore() {
+function createStore(version = LOG_VERSION) {
   const harness = new StoreHarness();
-  harness.run("version.raise", { version: LOG_VERSION });
+  harness.run("version.raise", { version });
   harness.set("a/1");
   const subject = { kind: "kv", prefix: key("a/") } as const;
   const read = (after: number, watch?: WatchSet) =>
@@ -53,6 +54,26 @@ describe("the change log", () => {
     harness.remove("a/1");
     assert.deepEqual([read(2).value.reset, read(3).value.events.length], ["too-old", 1]);
   });
+
+  for (const source of ["log", "snapshot"])
+    it(`rejects an index after an upgrade if an older ${source} contains a restore`, async () => {
+      const { harness, read } = createStore(RESTORE_RECORD_LOG_VERSION - 1);
+      const { store } = harness;
+      const bytes = Buffer.concat([...store.snapshot().chunks()]);
+      harness.set("a/lost");
+      const lostIndex = store.lastIndex;
+      harness.run("restore", { step: "begin", id: "r" });
+      harness.run("restore", { step: "chunk", id: "r", number: 0, bytes });
+      harness.run("restore", { step: "commit", id: "r", chunks: 1 });
+      const restoreIndex = store.lastIndex;
+      if (source === "snapshot") {
+        const chunks = [...store.snapshot().chunks()];
+        await store.restore(async () => chunks.shift() ?? new Uint8Array());
+      }
+      harness.run("version.raise", { version: LOG_VERSION });
+      assert.equal(read(lostIndex).value.reset, "too-old");
+      assert.equal(read(restoreIndex).value.reset, undefined);
+    });
 
   it("never serves part of a command that exceeds its length", () => {
     const { log, read } = createStore();

@@ -205,6 +205,7 @@ const nodeReport = record<NodeReport>({
     }),
   ),
   volumeSizes: optional(list(record({ localName: stringSchema, bytes: finiteNumberSchema }))),
+  restartsRestoredTasks: optional(booleanSchema),
   // The schema accepts any string as the task state, because the handler validates it.
   statuses: list(
     record({

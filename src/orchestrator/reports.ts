@@ -18,6 +18,7 @@ import {
   getNodeStatusCode,
   getTaskStateRank,
   omitStoreMetadata,
+  shouldTaskRun,
 } from "./plan/index.ts";
 
 /**
@@ -94,7 +95,7 @@ export class StatusReportBatcher {
     const now = this.#context.platform.clock.wall();
     for (const waiting of batch) {
       for (const { taskId, status } of waiting.report.statuses) {
-        const update = toTaskReport(view, waiting.report.nodeId, taskId, status, now);
+        const update = toTaskReport(view, waiting.report, taskId, status, now);
         if (update === undefined) continue;
         reports.push(update);
         owners.push(waiting);
@@ -214,18 +215,21 @@ function getStatusAfterReport(
 }
 
 /**
- * Returns the status update to write, or `undefined` if the status does not advance or the task is
- * on another node.
+ * Returns the status update to write, or `undefined` if the status is outdated or the task is on
+ * another node.
  */
 function toTaskReport(
   view: WorkloadStateView,
-  nodeId: string,
+  { nodeId, restartsRestoredTasks = false }: NodeReport,
   taskId: string,
   status: TaskStatus,
   now: number,
 ): TaskReport | undefined {
   const task = view.tasks.get(taskId);
   if (task === undefined || task.nodeId !== nodeId || !movesForward(task, status)) return undefined;
+  // An agent shuts a task down only on request. If a restore has canceled the request, the task
+  // may be running again, so its slot must not appear free.
+  if (restartsRestoredTasks && status.state === "shutdown" && shouldTaskRun(task)) return undefined;
   return {
     taskId,
     seen: task.modifyIndex,

@@ -84,6 +84,7 @@ export class TaskStatusReporter {
         await port.report({
           nodeId,
           description,
+          restartsRestoredTasks: true,
           statuses: statuses.map(([taskId, status]) => ({ taskId, status })),
         });
         if (this.#description === description) this.#description = undefined;

@@ -162,6 +162,8 @@ export interface NodeReport {
   readonly volumeSizes?:
     | readonly { readonly localName: string; readonly bytes: number }[]
     | undefined;
+  /** Whether the agent starts a stopped task again if a restore cancels the request to stop it. */
+  readonly restartsRestoredTasks?: boolean | undefined;
   readonly statuses: readonly { readonly taskId: string; readonly status: TaskStatus }[];
 }
 

@@ -122,6 +122,16 @@ describe("tasks after a restore", { timeout: 600_000 }, () => {
   beforeEach(setUp);
   afterEach(tearDown);
 
+  it("declares in its report of a shutdown that it starts restored tasks again", async () => {
+    const row = await run(task({ Image: "a" }));
+    servers.assign({ ...row, desiredState: "shutdown" });
+    await servers.reached(row.id, "shutdown");
+    const report = servers.reports.find(({ statuses }) =>
+      statuses.some(({ status }) => status.state === "shutdown"),
+    );
+    assert.equal(report?.restartsRestoredTasks, true);
+  });
+
   it("starts a task again that is restored while the node is still removing it [slow]", async () => {
     const row = await run(task(SLEEP));
     let release: (() => void) | undefined;

@@ -4,6 +4,8 @@ import type { WorkloadStateView } from "../server/state/index.ts";
 import { MAX_ENTRY_CHANGES, MAX_ENTRY_SPEC_BYTES } from "./limits.ts";
 import { isTaskTerminal, shouldTaskRun } from "./plan/index.ts";
 
+type TaskWrite = Extract<WorkloadChange, { readonly table: "tasks"; readonly put: unknown }>;
+
 /** The changes for one log entry. */
 export interface PlanBatch {
   readonly changes: readonly WorkloadChange[];
@@ -19,8 +21,14 @@ export function splitPlan(changes: readonly WorkloadChange[]): readonly PlanBatc
   if (!changes.some(({ table }) => table === "volumes"))
     return chunks.map((chunk) => ({ changes: chunk, isAtomic: false }));
   if (chunks.length === 1) return [{ changes, isAtomic: true }];
-  const others = splitPlan(changes.filter((change) => !isPartOfBinding(change)));
-  return [{ changes: changes.filter(isPartOfBinding), isAtomic: true }, ...others];
+  const filledSlots = new Set(
+    changes.filter((change) => change.seen === 0 && isPartOfBinding(change)).map(getSlotId),
+  );
+  // The atomic batch is written first, so it also contains the stops that its new tasks depend on.
+  const isInAtomicBatch = (change: WorkloadChange): boolean =>
+    isPartOfBinding(change) || (isStop(change) && filledSlots.has(getSlotId(change)));
+  const others = splitPlan(changes.filter((change) => !isInAtomicBatch(change)));
+  return [{ changes: changes.filter(isInAtomicBatch), isAtomic: true }, ...others];
 }
 
 /**
@@ -30,11 +38,8 @@ export function splitPlan(changes: readonly WorkloadChange[]): readonly PlanBatc
  */
 export function deferReplacements(batch: PlanBatch, view: WorkloadStateView): readonly PlanBatch[] {
   const startingSlots = new Set(batch.changes.filter(addsStartingTask).map(getSlotId));
-  const stops = batch.changes.filter((change) => {
-    if (change.table !== "tasks" || !("put" in change)) return false;
-    const { desiredState, serviceId } = change.put;
-    if (desiredState !== "shutdown") return false;
-    if (view.services.get(serviceId)?.spec.UpdateConfig?.Budget) return true;
+  const stops = batch.changes.filter(isStop).filter((change) => {
+    if (view.services.get(change.put.serviceId)?.spec.UpdateConfig?.Budget) return true;
     return !isTaskTerminal(change.put) && startingSlots.has(getSlotId(change));
   });
   const { added, others } = separateNewTasks(batch.changes, stops);
@@ -58,11 +63,15 @@ export function listMissedStops(
   changes: readonly WorkloadChange[],
   view: WorkloadStateView,
 ): readonly WorkloadChange[] {
-  return changes.filter((change) => {
-    if (change.table !== "tasks" || !("put" in change) || shouldTaskRun(change.put)) return false;
+  return changes.filter(isStop).filter((change) => {
     const stored = view.tasks.get(change.put.id);
     return stored !== undefined && shouldTaskRun(stored);
   });
+}
+
+/** Reports whether a change writes a task with the desired state `shutdown` or `remove`. */
+function isStop(change: WorkloadChange): change is TaskWrite {
+  return change.table === "tasks" && "put" in change && !shouldTaskRun(change.put);
 }
 
 function addsStartingTask(change: WorkloadChange): boolean {

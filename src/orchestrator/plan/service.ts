@@ -133,8 +133,9 @@ function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
       : undefined;
     const results = listRunResults(slot, openRuns);
     const resumed = findResumedTask(draft, slot);
+    const hasNewTask = slot.some(({ modifyIndex }) => modifyIndex === 0);
     // A full store admits a replacement only if the slot has one task, so delete its history.
-    const needsRoom = isRefused && slot.some(({ modifyIndex }) => modifyIndex === 0);
+    const needsRoom = isRefused && hasNewTask;
     const predecessor = slot.find(({ modifyIndex }) => modifyIndex !== 0);
     // A slot's active tasks count toward the history limit. This does not apply to jobs, which have
     // one task per run.
@@ -146,6 +147,9 @@ function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
       if (shouldTaskRun(task) && !(isTaskTerminal(task) && task.jobIteration !== iteration))
         continue;
       if (!isFinal(draft, task, now) || holdsEarlierRevision(draft, task, slot)) continue;
+      // A replacement is written after the stop of its predecessor, and is dropped if that stop
+      // conflicts. Deleting the predecessor now would remove the stop from the plan.
+      if (hasNewTask && isLiveInStore(draft, task)) continue;
       retained += 1;
       if (results.includes(task)) continue;
       if (
@@ -158,6 +162,12 @@ function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
         draft.delete(task);
     }
   }
+}
+
+/** Reports whether a task's stored row is wanted and has not ended. */
+function isLiveInStore({ context }: ServiceDraft, { id }: TaskRow): boolean {
+  const stored = context.view.tasks.get(id);
+  return stored !== undefined && isTaskLive(stored);
 }
 
 /** Reports whether a stopped or drained slot will return to the earlier revision of this task. */

@@ -219,7 +219,11 @@ export class ControllerManager {
         // Do not write after the term has ended: if this server was re-elected meanwhile, Raft
         // would accept the outdated plan.
         if (signal.aborted) return;
-        const { added: dropped, others: changes } = separateNewTasks(planned, rejected);
+        const { added: dropped, others: changes } = separateNewTasks(
+          planned,
+          rejected,
+          this.#context.view(),
+        );
         const { conflicts } = await this.#context.write(changes, { atomic: isAtomic, label });
         if (isAtomic && conflicts.length > 0) return;
         const conflicting = conflicts.flatMap(({ at }) => changes[at] ?? []);
@@ -256,9 +260,10 @@ export class ControllerManager {
     let unconfirmed = listChanges(0, isAtomic ? refusedAt : refusedAt + 1);
     for (const batch of remaining) {
       if (signal.aborted) return;
+      const view = this.#context.view();
       // A refused write applies the changes that fit, but does not report their conflicts.
-      const missed = listMissedStops(unconfirmed, this.#context.view());
-      const { others: changes } = separateNewTasks(batch.changes, missed);
+      const missed = listMissedStops(unconfirmed, view);
+      const { others: changes } = separateNewTasks(batch.changes, missed, view);
       unconfirmed = [...missed, ...changes];
       await this.#context.write(changes, { atomic: false, label }).catch((error: unknown) => {
         if (!isQuotaError(error)) throw error;

@@ -2,7 +2,7 @@ import { estimateSize } from "../lib/util/estimate-size.ts";
 import type { WorkloadChange } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { MAX_ENTRY_CHANGES, MAX_ENTRY_SPEC_BYTES } from "./limits.ts";
-import { isTaskTerminal, shouldTaskRun } from "./plan/index.ts";
+import { isTaskLive, isTaskTerminal, shouldTaskRun } from "./plan/index.ts";
 
 type TaskWrite = Extract<WorkloadChange, { readonly table: "tasks"; readonly put: unknown }>;
 
@@ -21,9 +21,7 @@ export function splitPlan(changes: readonly WorkloadChange[]): readonly PlanBatc
   if (!changes.some(({ table }) => table === "volumes"))
     return chunks.map((chunk) => ({ changes: chunk, isAtomic: false }));
   if (chunks.length === 1) return [{ changes, isAtomic: true }];
-  const filledSlots = new Set(
-    changes.filter((change) => change.seen === 0 && isPartOfBinding(change)).map(getSlotId),
-  );
+  const filledSlots = new Set(changes.filter(addsTask).filter(isPartOfBinding).map(getSlotId));
   // The atomic batch is written first, so it also contains the stops that its new tasks depend on.
   const isInAtomicBatch = (change: WorkloadChange): boolean =>
     isPartOfBinding(change) || (isStop(change) && filledSlots.has(getSlotId(change)));
@@ -39,23 +37,39 @@ export function splitPlan(changes: readonly WorkloadChange[]): readonly PlanBatc
 export function deferReplacements(batch: PlanBatch, view: WorkloadStateView): readonly PlanBatch[] {
   const startingSlots = new Set(batch.changes.filter(addsStartingTask).map(getSlotId));
   const stops = batch.changes.filter(isStop).filter((change) => {
-    if (view.services.get(change.put.serviceId)?.spec.UpdateConfig?.Budget) return true;
+    if (hasSurgeLimit(view, change.put.serviceId)) return true;
     return !isTaskTerminal(change.put) && startingSlots.has(getSlotId(change));
   });
-  const { added, others } = separateNewTasks(batch.changes, stops);
+  const { added, others } = separateNewTasks(batch.changes, stops, view);
   if (batch.isAtomic || added.length === 0) return [batch];
   return [others, added].map((changes) => ({ changes, isAtomic: false }));
 }
 
-/** Separates the changes that add a task to a slot in which `related` changes another one. */
+/**
+ * Separates the new tasks that depend on a `related` change. A new task depends on the changes in
+ * its slot. A surge limit applies to the whole service, so a task that joins a live one under such
+ * a limit also depends on the stops in the service's other slots.
+ */
 export function separateNewTasks(
   changes: readonly WorkloadChange[],
   related: readonly WorkloadChange[],
+  view: WorkloadStateView,
 ): Readonly<Record<"added" | "others", readonly WorkloadChange[]>> {
-  const slots = new Set(related.flatMap((change) => getSlotId(change) ?? []));
+  if (related.length === 0 || !changes.some(addsTask)) return { added: [], others: changes };
+  const slots = new Set(related.map(getSlotId));
+  const liveStops = related.filter(isStop).filter(({ put }) => !isTaskTerminal(put));
+  for (const serviceId of new Set(liveStops.map(({ put }) => put.serviceId))) {
+    if (!hasSurgeLimit(view, serviceId)) continue;
+    for (const task of view.tasksOfService(serviceId).filter(isTaskLive))
+      slots.add(formatSlotId(task));
+  }
   const isAdded = (change: WorkloadChange): boolean =>
-    slots.size > 0 && change.seen === 0 && slots.has(getSlotId(change) ?? "");
+    addsTask(change) && slots.has(getSlotId(change));
   return { added: changes.filter(isAdded), others: changes.filter((change) => !isAdded(change)) };
+}
+
+function hasSurgeLimit(view: WorkloadStateView, serviceId: string): boolean {
+  return view.services.get(serviceId)?.spec.UpdateConfig?.Budget !== undefined;
 }
 
 /** Returns the changes that stop a task which is still wanted in `view`. */
@@ -69,19 +83,28 @@ export function listMissedStops(
   });
 }
 
+function isTaskWrite(change: WorkloadChange): change is TaskWrite {
+  return change.table === "tasks" && "put" in change;
+}
+
 /** Reports whether a change writes a task with the desired state `shutdown` or `remove`. */
 function isStop(change: WorkloadChange): change is TaskWrite {
-  return change.table === "tasks" && "put" in change && !shouldTaskRun(change.put);
+  return isTaskWrite(change) && !shouldTaskRun(change.put);
+}
+
+function addsTask(change: WorkloadChange): change is TaskWrite {
+  return isTaskWrite(change) && change.seen === 0;
 }
 
 function addsStartingTask(change: WorkloadChange): boolean {
-  if (change.table !== "tasks" || !("put" in change)) return false;
-  return change.seen === 0 && change.put.desiredState === "running";
+  return addsTask(change) && change.put.desiredState === "running";
 }
 
 function getSlotId(change: WorkloadChange): string | undefined {
-  if (change.table !== "tasks" || !("put" in change)) return undefined;
-  const { serviceId, slot, nodeId } = change.put;
+  return isTaskWrite(change) ? formatSlotId(change.put) : undefined;
+}
+
+function formatSlotId({ serviceId, slot, nodeId }: TaskWrite["put"]): string {
   return `${serviceId}.${slot || nodeId}`;
 }
 

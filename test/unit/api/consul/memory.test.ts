@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { type IncomingMessage, request } from "node:http";
+import { type IncomingMessage, request, ServerResponse } from "node:http";
 import { createInterface } from "node:readline";
 import { describe, it } from "node:test";
 import { createGunzip } from "node:zlib";
@@ -104,18 +104,15 @@ async function startBusy(): Promise<{ port: number; reads: () => number }> {
 for (const encoding of ENCODINGS) {
   describe(`streams with ${encoding} encoding`, { timeout: 120_000 }, () => {
     for (const path of ["/v1/watch?on=kv/big", "/v1/agent/journal?follow&key=big&values"]) {
-      it(`${path} closes the stream with an error message when the client stops reading [slow]`, async () => {
+      it(`${path} closes the stream with an error message when the client stops reading [slow]`, async (t) => {
         const { port, reads } = await startBusy();
+        // A pause in the reads does not prove that the stream has ended, because the server also
+        // waits for the compressor.
+        const { mock: ends } = t.mock.method(ServerResponse.prototype, "end");
         const response = await open(port, path, encoding);
-        await untilSteady(reads);
+        await until("the stream ends", () => ends.callCount() > 0 || reads() >= MAX_EVENTS);
         assert.ok(reads() < MAX_EVENTS, "the server keeps producing for a stalled client");
-        // On a busy machine, the server may have paused without closing the stream. Keep reading,
-        // but more slowly than the server writes.
-        let tail = "";
-        for await (const chunk of encoding === "gzip" ? response.pipe(createGunzip()) : response) {
-          tail = (tail + String(chunk)).slice(-200);
-          await turns(20);
-        }
+        const tail = (await read(response)).slice(-200);
         assert.match(tail, /event: end\ndata: "The client is reading too slowly/);
       });
     }

@@ -47,8 +47,8 @@ export function deferReplacements(batch: PlanBatch, view: WorkloadStateView): re
 
 /**
  * Separates the new tasks that depend on a `related` change. A new task depends on the changes in
- * its slot. A surge limit applies to the whole service, so a task that joins a live one under such
- * a limit also depends on the stops in the service's other slots.
+ * its slot. A surge limit applies to the whole service, so a new task in an occupied slot also
+ * depends on the writes that stop the service's other tasks.
  */
 export function separateNewTasks(
   changes: readonly WorkloadChange[],

@@ -164,7 +164,7 @@ function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
   }
 }
 
-/** Reports whether a task's stored row is wanted and has not ended. */
+/** Reports whether a task, as stored before this plan, should run and has not ended. */
 function isLiveInStore({ context }: ServiceDraft, { id }: TaskRow): boolean {
   const stored = context.view.tasks.get(id);
   return stored !== undefined && isTaskLive(stored);

@@ -122,7 +122,7 @@ describe("tasks after a restore", { timeout: 600_000 }, () => {
   beforeEach(setUp);
   afterEach(tearDown);
 
-  it("declares in its report of a shutdown that it starts restored tasks again", async () => {
+  it("sets restartsRestoredTasks when it reports that a task has shut down", async () => {
     const row = await run(task({ Image: "a" }));
     servers.assign({ ...row, desiredState: "shutdown" });
     await servers.reached(row.id, "shutdown");

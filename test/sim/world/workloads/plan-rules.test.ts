@@ -169,3 +169,39 @@ describe("the invariant of revisions, for a restarted replica that awaits a node
     assert.match(violations.join(), /left the revision/);
   });
 });
+
+describe("the invariant of revisions, for the slot of an evicted task", () => {
+  async function evictReplica(swarm: FakeSwarm): Promise<TaskRow> {
+    const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
+    swarm.addService("web", { Owner, TaskTemplate: template() });
+    await swarm.run(1_000);
+    const task = listActive(swarm, "web")[0] ?? assert.fail();
+    evict(swarm, task);
+    return task;
+  }
+
+  it("accepts the current revision after a scale-down and a scale-up", async () => {
+    await using swarm = createSwarm(1);
+    const violations = watchViolations(swarm);
+    await evictReplica(swarm);
+    swarm.setService("web", replicas(0));
+    await swarm.run(500);
+    swarm.setImage("web", "app:2");
+    swarm.setService("web", replicas(1));
+    await swarm.run(500);
+    assert.deepEqual(listImagesBySlot(swarm, "web"), ["app:2"]);
+    assert.deepEqual(violations, []);
+  });
+
+  it("detects a replacement that has another revision", async () => {
+    await using swarm = createSwarm(1);
+    const violations = watchViolations(swarm);
+    const task = await evictReplica(swarm);
+    swarm.setImage("web", "app:2");
+    const spec = swarm.service("web").spec.TaskTemplate;
+    const reason = { ...(task.reason ?? assert.fail()), index: swarm.view.index };
+    const put = omitStoreMetadata({ ...task, id: "moved", spec, reason });
+    swarm.write([{ table: "tasks", seen: 0, put }]);
+    assert.match(violations.join(), /left the revision/);
+  });
+});

@@ -53,6 +53,8 @@ export class PlanRules {
   readonly #origins = new Map<string, number>();
   /** The index at which each service was last started after a stop, by ID. */
   readonly #resumptions = new Map<string, number>();
+  /** The IDs of evicted tasks whose slot was empty while their service had all of its replicas. */
+  readonly #surplusEvictions = new Set<string>();
 
   constructor(history: StoreHistory) {
     this.#history = history;
@@ -65,8 +67,10 @@ export class PlanRules {
     for (const { old, row } of listWrites(before.services, after.services)) {
       if (!deepEqual(old?.spec, row.spec)) this.#changes.set(row.id, after.index);
       if (old?.spec.Suspended && !row.spec.Suspended) this.#resumptions.set(row.id, after.index);
+      this.#recordSurplusEvictions(before, row.id);
     }
     for (const { old, row: task } of listWrites(before.tasks, after.tasks)) {
+      this.#recordSurplusEvictions(before, task.serviceId);
       const basis = this.#history.findView(task.reason?.index);
       const service = basis?.services.get(task.serviceId);
       if (basis === undefined || service === undefined) continue;
@@ -78,10 +82,20 @@ export class PlanRules {
     }
   }
 
+  #recordSurplusEvictions(view: WorkloadStateView, serviceId: string): void {
+    const replicas = view.services.get(serviceId)?.spec.Mode.Replicated?.Replicas;
+    const tasks = view.tasksOfService(serviceId);
+    const usedSlots = new Set(tasks.filter(shouldTaskRun).map(({ slot }) => slot));
+    if (replicas === undefined || usedSlots.size < replicas) return;
+    for (const { id, slot, reason } of tasks)
+      if (reason?.by === "user" && !usedSlots.has(slot)) this.#surplusEvictions.add(id);
+  }
+
   *#checkDecision(decision: Decision, old: TaskRow | undefined): Violations {
     const { task } = decision;
     if (old === undefined) yield* checkCreation(decision);
-    if (old === undefined) yield* checkRevision(decision, this.#resumptions.get(task.serviceId));
+    if (old === undefined)
+      yield* checkRevision(decision, this.#surplusEvictions, this.#resumptions.get(task.serviceId));
     if (isPlaced(task) && (old === undefined || !isPlaced(old))) {
       yield* checkPlacement(decision);
       yield* this.#checkSlotSize(decision);
@@ -162,7 +176,11 @@ function* checkCreation({ task, basis, service, after }: Decision): Violations {
 }
 
 /** In a Compose service or a Deployment, only a running rollout gives a replica another revision. */
-function* checkRevision({ task, basis, service }: Decision, resumedIndex = 0): Violations {
+function* checkRevision(
+  { task, basis, service }: Decision,
+  surplusEvictions: ReadonlySet<string>,
+  resumedIndex = 0,
+): Violations {
   const { Owner, UpdateConfig } = service.spec;
   const hasSizes = Owner?.FrontEnd === "compose" || Owner?.Kind === "Deployment";
   if (!hasSizes || service.job !== undefined || UpdateConfig?.Recreate === true) return;
@@ -173,7 +191,8 @@ function* checkRevision({ task, basis, service }: Decision, resumedIndex = 0): V
   }
   const replicas = listSlot(basis, task).filter(({ nodeId }) => nodeId !== "");
   const last = replicas.toSorted((a, b) => b.createIndex - a.createIndex)[0];
-  const isReplacement = replicas.some(shouldTaskRun) || last?.reason?.by === "user";
+  const replacesEvicted = last?.reason?.by === "user" && !surplusEvictions.has(last.id);
+  const isReplacement = replicas.some(shouldTaskRun) || replacesEvicted;
   const images = listSlot(basis, task).map(({ spec }) => getImage(spec));
   // A stopped service starts with its newest revision, even if a restart had ended its last task.
   const wasStopped = !replicas.some(shouldTaskRun) && resumedIndex > (last?.createIndex ?? 0);

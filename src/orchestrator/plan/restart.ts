@@ -29,7 +29,7 @@ import {
 import { getSlotKey, type SlotKey, type SlotTaskList } from "./service-tasks.ts";
 import { chooseRoles, compareRevisions, findWorkingTask } from "./slots.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
-import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
+import { hasRevisionSizes, isRollingOut, staysInRevision } from "./updates/revision-sizes.ts";
 
 /**
  * Replaces tasks that have ended or cannot stay on their node, as far as the restart policy allows.
@@ -90,6 +90,19 @@ function resolveVacancies(draft: ServiceDraft, key: SlotKey): void {
     else if (
       wanted.some((other) => other.createIndex > 0 && draft.getFitness(other).kind === "good")
     )
+      draft.releaseSlot(task);
+  }
+}
+
+/**
+ * Releases the slots of evicted tasks that got no replacement, for example after a scale-down.
+ * Otherwise, filling such a slot later could start a revision that a finished rollout has replaced.
+ */
+export function releaseUnfilledSlots(draft: ServiceDraft): void {
+  if (!hasRevisionSizes(draft) || isRollingOut(draft)) return;
+  for (const [, slot] of draft.openSlots()) {
+    if (slot.some(shouldTaskRun)) continue;
+    for (const task of chooseRoles(draft, slot).vacancies.filter(isEvicted))
       draft.releaseSlot(task);
   }
 }

@@ -15,7 +15,7 @@ import { planRebalancing } from "./placement/rebalance.ts";
 import { planScheduledJobRun } from "./placement/schedule.ts";
 import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
-import { planRestarts } from "./restart.ts";
+import { planRestarts, releaseUnfilledSlots } from "./restart.ts";
 import { findResumedTask } from "./resume.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { chooseRoles } from "./slots.ts";
@@ -110,6 +110,7 @@ function planServiceTasks(draft: ServiceDraft): void {
   const strategy = getCurrentStrategy(draft.service);
   if (strategy.kind === "budget") planSurgeRollingUpdate(draft, strategy);
   else planUpdate(draft, strategy);
+  releaseUnfilledSlots(draft);
   planRebalancing(draft);
 }
 

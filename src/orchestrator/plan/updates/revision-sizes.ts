@@ -49,7 +49,8 @@ export function chooseRevision(
   return sample === undefined || draft.isCurrent(sample) ? undefined : sample;
 }
 
-function isRollingOut({ service }: ServiceDraft): boolean {
+/** Reports whether an update or a rollback is running or paused. */
+export function isRollingOut({ service }: ServiceDraft): boolean {
   return isUpdating(service) || isUpdatePaused(service);
 }
 

@@ -7,7 +7,12 @@ import { isTaskScheduled } from "./placement/node-loads.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
-import { haveSameWorkload } from "./updates/spec-changes.ts";
+import {
+  haveSameCredentials,
+  haveSamePlacement,
+  haveSameTaskPorts,
+  haveSameWorkload,
+} from "./updates/spec-changes.ts";
 
 interface SlotRoles {
   /** The task that keeps running if another one is added, unless none is worth keeping. */
@@ -47,7 +52,18 @@ export function chooseRoles(draft: ServiceDraft, slot: SlotTaskList): SlotRoles 
 export function compareRevisions(draft: ServiceDraft, a: TaskRow, b: TaskRow): number {
   const [isFirstCurrent, isSecondCurrent] = [draft.isCurrent(a), draft.isCurrent(b)];
   if (isFirstCurrent || isSecondCurrent) return Number(isFirstCurrent) - Number(isSecondCurrent);
-  return a.specIndex - b.specIndex;
+  return haveSameRevision(a, b) ? 0 : a.specIndex - b.specIndex;
+}
+
+/** Reports whether two tasks have the same spec. A reverted update gives a spec a second index. */
+export function haveSameRevision(a: TaskRow, b: TaskRow): boolean {
+  if (a.specIndex === b.specIndex) return true;
+  return (
+    haveSameWorkload(a.spec, b.spec) &&
+    haveSamePlacement(a.spec, b.spec) &&
+    haveSameCredentials(a.spec, b.spec) &&
+    haveSameTaskPorts(a.ports, b.ports)
+  );
 }
 
 /** Returns a running task that can stay on its node and has the latest revision among `tasks`. */

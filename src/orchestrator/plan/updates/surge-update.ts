@@ -6,7 +6,7 @@ import { mayBeRunning } from "../liveness.ts";
 import { isNodeSchedulable } from "../placement/filters.ts";
 import { addUpdatedTask, stopOutdatedTask } from "../replace-task.ts";
 import { getSlotKey, type SlotKey, type SlotTaskList } from "../service-tasks.ts";
-import { chooseRoles } from "../slots.ts";
+import { chooseRoles, haveSameRevision } from "../slots.ts";
 import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { getCurrentStrategy, isExemptFromUpdate } from "./update-config.ts";
 import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
@@ -105,7 +105,9 @@ function startReplacement(
 
 /** Counts a slot's outdated revisions. A relocated task and its replacement have the same one. */
 function countRevisions({ outdated }: SlotProgress): number {
-  return new Set(outdated.map(({ specIndex }) => specIndex)).size;
+  const isFirstOfRevision = (task: TaskRow): boolean =>
+    outdated.find((other) => haveSameRevision(task, other)) === task;
+  return outdated.filter(isFirstOfRevision).length;
 }
 
 function stopRemaining(draft: ServiceDraft, { outdated }: SlotProgress): void {

@@ -75,6 +75,26 @@ it("keeps the surge limit when a stalled rollout is superseded during a failover
   assert.deepEqual(images.sort(), ["app:1", "app:1", "app:3"]);
 });
 
+it("keeps the surge limit when a drain is canceled after a reverted update", async () => {
+  const readyIds = new Set<string>();
+  await using swarm = createSwarm(1, { ready: ({ id }) => readyIds.has(id) });
+  swarm.addService("web", { ...replicas(2), TaskTemplate: template(), UpdateConfig: budget(1, 0) });
+  await swarm.run(500);
+  for (const { id } of listActive(swarm, "web")) readyIds.add(id);
+  // Reverting gives the same spec a new index, which the drain's replacements get.
+  swarm.setImage("web", "broken");
+  swarm.setImage("web", "app:1");
+  swarm.addNode("n2");
+  await swarm.run(500);
+  swarm.setNode("n1", { Availability: "drain" });
+  await swarm.run(500);
+  swarm.setImage("web", "app:2");
+  swarm.setNode("n1", { Availability: "active" });
+  await swarm.run(3_000);
+  assert.deepEqual(listImagesBySlot(swarm, "web").toSorted(), ["app:1", "app:1", "app:2"]);
+  assert.equal(countReady(swarm, "web"), 2);
+});
+
 const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
 
 /** Starts three replicas, and then an update to `image`. The image `exits` fails at once. */

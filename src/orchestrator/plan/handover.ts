@@ -66,8 +66,12 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
     (draft.isCurrent(healthy) || isSurplus()) &&
     !(isTaskReady(newest) && draft.isCurrent(newest)) &&
     newest.reason?.by !== "rebalance"
-  )
-    return cancelReplacement(draft, newest, healthy);
+  ) {
+    cancelReplacement(draft, newest, healthy);
+    // If two nodes have returned, the slot still has an extra task, which could exceed `maxSurge`.
+    const staying = older.filter((task) => draft.getFitness(task).kind === "good");
+    return handOver(draft, staying);
+  }
   for (const task of older) {
     if (shouldStopOlderTask(draft, task, newest) && !isPostponed(draft, task, newest))
       draft.stop(task, {

@@ -8,6 +8,8 @@ import {
   countReady,
   createSwarm,
   listActive,
+  listImagesBySlot,
+  replicas,
   SECOND,
   template,
   updateConfig,
@@ -93,4 +95,24 @@ it("keeps a ready replacement on a drained node if its predecessor is not ready"
   await swarm.run(6_000);
   assert.deepEqual(listTaskIds(swarm, "n2"), []);
   assert.equal(countReady(swarm, "web"), 1);
+});
+
+it("keeps the surge limit when two nodes of a replica return as an update starts", async () => {
+  await using swarm = await startReplica({ ...DEPLOYMENT, ...replicas(2) });
+  swarm.addNode("n2");
+  for (const node of ["n1", "n2"]) {
+    swarm.setNode(node, { Availability: "drain" });
+    await swarm.run(1_000);
+  }
+  assert.equal(listActive(swarm, "web").length, 6);
+  const idsOnN2 = listTaskIds(swarm, "n2");
+  for (const node of ["n1", "n2"]) swarm.setNode(node, { Availability: "active" });
+  swarm.setImage("web", "app:2");
+  await swarm.run(1_000);
+  assert.deepEqual(listImagesBySlot(swarm, "web").toSorted(), ["app:1", "app:1", "app:2"]);
+  const surgeIndex = Math.max(...listActive(swarm, "web").map(({ createIndex }) => createIndex));
+  const stoppedOnN2 = swarm.tasks("web").filter(({ id }) => idsOnN2.includes(id));
+  assert.equal(stoppedOnN2.length, 2);
+  for (const { reason } of stoppedOnN2)
+    assert.ok((reason?.index ?? assert.fail()) < surgeIndex, "stopped after the surge began");
 });

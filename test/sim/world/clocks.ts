@@ -3,7 +3,7 @@ import type { Feature, World } from "./interfaces.ts";
 
 /**
  * Agents differ by up to 10% (guarantees.md#writes), and a lock's holder differs from each by less
- * than 5% (guarantees.md#locks). No clock is fast, so "never early" holds in simulation time.
+ * than 5% (guarantees.md#locks). No clock is fast, so no timer fires early in simulation time.
  */
 export const MIN_CLOCK_RATE = 0.91;
 const HOLDER_CLOCK_RATE = 0.954;

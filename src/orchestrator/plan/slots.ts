@@ -55,7 +55,7 @@ export function compareRevisions(draft: ServiceDraft, a: TaskRow, b: TaskRow): n
   return haveSameRevision(a, b) ? 0 : a.specIndex - b.specIndex;
 }
 
-/** Reports whether two tasks have the same spec. A reverted update gives a spec a second index. */
+/** Reports whether two tasks have the same spec. A revert gives a spec a second `specIndex`. */
 export function haveSameRevision(a: TaskRow, b: TaskRow): boolean {
   if (a.specIndex === b.specIndex) return true;
   return (

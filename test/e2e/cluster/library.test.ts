@@ -27,29 +27,6 @@ describe("the library's helpers", { concurrency: 2 }, () => {
     assert.equal(leadership.lost.aborted, false);
   });
 
-  it("work with an older server, directly and through a current agent", async (t) => {
-    const program = await oldProgram(t, "format-6");
-    if (program === undefined) return;
-    await using cluster = await Cluster.form({ servers: 1, program });
-    const { address } = await cluster.leader();
-    const settings = { server: false, node_name: "current", retry_join: [`${address}:8301`] };
-    await using agent = await startAgent({ config: await loadConfig({ dev: true, settings }) });
-    await agent.waitForJoin();
-    const agents = { older: `${address}:8500`, current: agent.httpAddress };
-    for (const [name, httpAddress] of Object.entries(agents)) {
-      using client = new Client({ address: httpAddress });
-      await using mirror = await client.mirror(name);
-      await using resolver = await client.resolve(name);
-      const watch = client.watchPrefix(name);
-      assert.deepEqual((await watch.next()).value, []);
-      await using _registration = await client.register({ Name: name });
-      await using _leadership = await client.elect(name);
-      assert.deepEqual((await watch.next()).value, (await client.kv.list(name)).value);
-      await watch.return();
-      await until("both are current", () => mirror.size === 1 && resolver.instances.length === 1);
-    }
-  });
-
   it("resolve a service without a quorum", async () => {
     await using cluster = await Cluster.form({ servers: 2 });
     const server = await cluster.leader();
@@ -97,5 +74,31 @@ describe("the library's helpers", { concurrency: 2 }, () => {
     server.freeze();
     await until("leadership is reported as lost", () => leadership.lost.aborted);
     server.thaw();
+  });
+});
+
+// Loading the embedded agent blocks this process, so a concurrent test's requests would time out.
+describe("the library's helpers across versions", () => {
+  it("work with an older server, directly and through a current agent", async (t) => {
+    const program = await oldProgram(t, "format-6");
+    if (program === undefined) return;
+    await using cluster = await Cluster.form({ servers: 1, program });
+    const { address } = await cluster.leader();
+    const settings = { server: false, node_name: "current", retry_join: [`${address}:8301`] };
+    await using agent = await startAgent({ config: await loadConfig({ dev: true, settings }) });
+    await agent.waitForJoin();
+    const agents = { older: `${address}:8500`, current: agent.httpAddress };
+    for (const [name, httpAddress] of Object.entries(agents)) {
+      using client = new Client({ address: httpAddress });
+      await using mirror = await client.mirror(name);
+      await using resolver = await client.resolve(name);
+      const watch = client.watchPrefix(name);
+      assert.deepEqual((await watch.next()).value, []);
+      await using _registration = await client.register({ Name: name });
+      await using _leadership = await client.elect(name);
+      assert.deepEqual((await watch.next()).value, (await client.kv.list(name)).value);
+      await watch.return();
+      await until("both are current", () => mirror.size === 1 && resolver.instances.length === 1);
+    }
   });
 });

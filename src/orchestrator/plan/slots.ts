@@ -55,7 +55,10 @@ export function compareRevisions(draft: ServiceDraft, a: TaskRow, b: TaskRow): n
   return haveSameRevision(a, b) ? 0 : a.specIndex - b.specIndex;
 }
 
-/** Reports whether two tasks have the same spec. A revert gives a spec a second `specIndex`. */
+/**
+ * Reports whether two tasks have the same spec. Comparing `specIndex` is not enough, because
+ * reverting an update stores the earlier spec again under a new `specIndex`.
+ */
 export function haveSameRevision(a: TaskRow, b: TaskRow): boolean {
   if (a.specIndex === b.specIndex) return true;
   return (

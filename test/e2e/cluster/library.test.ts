@@ -77,9 +77,10 @@ describe("the library's helpers", { concurrency: 2 }, () => {
   });
 });
 
-// Loading the embedded agent blocks this process, so a concurrent test's requests would time out.
+// This suite runs alone. Loading the embedded agent blocks the event loop, which would make the
+// requests of a concurrent test time out.
 describe("the library's helpers across versions", () => {
-  it("work with an older server, directly and through a current agent", async (t) => {
+  it("observe changes on an older server, directly or through an upgraded agent", async (t) => {
     const program = await oldProgram(t, "format-6");
     if (program === undefined) return;
     await using cluster = await Cluster.form({ servers: 1, program });

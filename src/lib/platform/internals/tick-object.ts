@@ -3,9 +3,9 @@ import { executionAsyncResource } from "node:async_hooks";
 const retainedObjects: object[] = [];
 
 /**
- * Keeps one of the objects that `process.nextTick` queues alive. Otherwise, a full collection frees
- * their hidden class, and V8 creates all later ones on a slow path. Sockets queue one for most reads
- * and writes. Call this once, before the first full collection.
+ * Retains one entry of the `process.nextTick` queue for the life of the process. If no entry is
+ * alive, a full garbage collection frees the entries' hidden class, and V8 creates later entries
+ * on a slow path. This slows socket I/O. Call this once, before the first full garbage collection.
  */
 export function retainTickObject(): void {
   process.nextTick(() => retainedObjects.push(executionAsyncResource()));

@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { transformSync } from "esbuild";
 import { ROOT } from "../../../../architecture/files.ts";
 
-/** Queues ticks around a full collection, and prints the state of V8's inline caches. */
+/** Queues ticks around a full garbage collection, and prints the state of V8's inline caches. */
 const SCRIPT = `
 retainTickObject();
 for (let round = 0; round < 2; round++) {
@@ -18,8 +18,8 @@ for (let round = 0; round < 2; round++) {
 `;
 
 describe("retainTickObject", () => {
-  it("keeps process.nextTick on V8's fast path after a full collection [slow]", () => {
-    // A loader in the child process could cause a collection before the script starts.
+  it("keeps process.nextTick on V8's fast path after a full garbage collection [slow]", () => {
+    // Compile here, because tsx in the child could trigger garbage collection before the script.
     const source = readFileSync(join(ROOT, "src/lib/platform/internals/tick-object.ts"), "utf8");
     const input = transformSync(source, { loader: "ts" }).code + SCRIPT;
     const flags = ["--expose-gc", "--allow-natives-syntax", "--input-type=module"];

@@ -1,6 +1,7 @@
 // Prepares a checkout to run: installs packages that are missing or differ from the lock file, and
 // rebuilds dist if it is stale. Uses only Node built-ins, since nothing may be installed yet.
 // Concurrent runs are serialized by a lock. `--no-build` only installs the packages.
+// `--allow-windows` is for the client package, which is the only part that works there.
 import { spawnSync } from "node:child_process";
 import {
   existsSync,
@@ -26,7 +27,7 @@ const POLL_INTERVAL_MS = 200;
 
 const needsBuild = !process.argv.includes("--no-build");
 
-if (needsBuild) exitOnWindows();
+if (!process.argv.includes("--allow-windows")) exitOnWindows();
 checkNode();
 if (!packagesMatch() || (needsBuild && !buildIsFresh())) {
   takeLock();

@@ -2,6 +2,7 @@
 //
 //   npm test         [-- [--name PATTERN] [--slowest N] [WORD …]]
 //   npm run test:e2e [-- [--name PATTERN] [--slowest N] [--pass NAME …] [WORD …]]
+import { spawnSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -9,6 +10,7 @@ import { parseArgs } from "node:util";
 import { buildOldRelease } from "../test/support/old-builds.ts";
 import { writeBundles } from "./test/bundle.ts";
 import { formatDuration, readDurations } from "./test/durations.ts";
+import { explainEmptyRun } from "./test/empty-run.ts";
 import { findTestFiles, planJobs, planPass } from "./test/jobs.ts";
 import { REQUIRED_BUILDS, resolvePasses } from "./test/passes.ts";
 import { runPool } from "./test/pool.ts";
@@ -16,6 +18,8 @@ import { type JobResult, type RunOptions, runJob, type TestResult } from "./test
 
 const ROOT = dirname(import.meta.dirname);
 const MAX_JOBS = 8;
+/** A bundled test that needs dist/ imports this file, directly or through a helper. */
+const PROGRAMS_MODULE = join(ROOT, "test/support/programs.ts");
 
 const { values: options, positionals: words } = parseArgs({
   options: {
@@ -37,9 +41,9 @@ const passes = resolvePasses(options.pass ?? []);
 const files = findTestFiles(ROOT).filter((file) => words.every((word) => file.includes(word)));
 const plannedJobs =
   passes.length === 0 ? planJobs(files, suite) : passes.flatMap((pass) => planPass(files, pass));
-if (plannedJobs.length === 0 || !(minJobs >= 1)) {
-  const problem = `No ${suite} test file has all of these in its path: ${words.join(" ")}`;
-  console.error(plannedJobs.length === 0 ? problem : "--jobs must be a positive number");
+if (plannedJobs.length === 0) failEmptyRun();
+if (!(minJobs >= 1)) {
+  console.error("--jobs must be a positive number");
   process.exit(2);
 }
 
@@ -53,7 +57,8 @@ const bundleDirectory = realpathSync(mkdtempSync(join(tmpdir(), "kvorum-bundles-
 process.on("exit", () => rmSync(bundleDirectory, { recursive: true }));
 process.on("SIGINT", () => process.exit(130));
 const bundledJobs = plannedJobs.filter(({ isBundled }) => isBundled);
-await writeBundles(ROOT, bundledJobs, bundleDirectory);
+const sources = await writeBundles(ROOT, bundledJobs, bundleDirectory);
+if (bundledJobs.length < plannedJobs.length || sources.has(PROGRAMS_MODULE)) ensureBuilt();
 
 const runOptions: RunOptions = { root: ROOT, bundleDirectory, namePattern: options.name };
 const results: JobResult[] = [];
@@ -62,8 +67,19 @@ await runPool(plannedJobs, { cores, minJobs, maxJobs, durations: readDurations()
   results.push(result);
   printJob(result, `[${results.length}/${plannedJobs.length}]`);
 });
+if (results.every(({ tests }) => tests.length === 0)) failEmptyRun();
 if (options.slowest !== undefined) printSlowestTests(Number(options.slowest));
 process.exitCode = printSummary() ? 0 : 1;
+
+function failEmptyRun(): never {
+  console.error(explainEmptyRun(ROOT, files, { suite, words, namePattern: options.name }));
+  process.exit(2);
+}
+
+function ensureBuilt(): void {
+  const script = join(ROOT, "scripts/ensure-installed.mjs");
+  if (spawnSync(process.execPath, [script], { stdio: "inherit" }).status !== 0) process.exit(1);
+}
 
 async function buildOldReleases(): Promise<void> {
   const queue = new Set(passes.flatMap((pass) => REQUIRED_BUILDS[pass] ?? [])).values();

@@ -17,12 +17,16 @@ export function getBundlePath(directory: string, job: Job): string {
   return join(directory, `${job.name}.bundle.mjs`);
 }
 
-/** Writes one module for each job to `directory`, and the chunks that they share. */
+/**
+ * Writes one module for each job to `directory`, and the chunks that they share. Returns the
+ * absolute paths of the bundled TypeScript files.
+ */
 export async function writeBundles(
   root: string,
   jobs: readonly Job[],
   directory: string,
-): Promise<void> {
+): Promise<ReadonlySet<string>> {
+  const sources = new Set<string>();
   await build({
     absWorkingDir: root,
     entryPoints: jobs.map(({ name }) => ({ in: `job:${name}`, out: name })),
@@ -38,8 +42,9 @@ export async function writeBundles(
     sourcemap: "external",
     sourcesContent: false,
     logLevel: "error",
-    plugins: [createPlugin(root, jobs)],
+    plugins: [createPlugin(root, jobs, sources)],
   });
+  return sources;
 }
 
 /** Replaces the bundle locations in a stack trace with source locations. */
@@ -55,7 +60,7 @@ export function mapLocations(text: string): string {
   });
 }
 
-function createPlugin(root: string, jobs: readonly Job[]): Plugin {
+function createPlugin(root: string, jobs: readonly Job[], sources: Set<string>): Plugin {
   return {
     name: "tests",
     setup({ onResolve, onLoad }) {
@@ -76,6 +81,7 @@ function createPlugin(root: string, jobs: readonly Job[]): Plugin {
       });
       // Code finds fixtures and programs relative to its source file.
       onLoad({ filter: /\.ts$/ }, ({ path }) => {
+        sources.add(path);
         const source = readFileSync(path, "utf8");
         if (!source.includes("import.meta")) return undefined;
         const meta = { url: pathToFileURL(path), dirname: dirname(path), filename: path };

@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { findPass, OTHER_NODE_VERSIONS, type Pass, SMOKE_TESTS } from "./passes.ts";
 
-type Suite = "unit" | "e2e";
+export type Suite = "unit" | "e2e";
 
 export interface Job {
   /** Identifies the job in the output and in the record of durations. */

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { formatDuration, parseLoggedDurations } from "../../scripts/test/durations.ts";
 import { hasRoomFor, runPool } from "../../scripts/test/pool.ts";
+import { ROOT } from "./files.ts";
 
 describe("the test runner", () => {
   const [light, heavy, unknown] = [{ name: "light" }, { name: "heavy" }, { name: "unknown" }];
@@ -30,4 +32,17 @@ describe("the test runner", () => {
     const log = `12:00:00Z ok   [1/2] a@node20 ${details}\r\nFAIL [2/2] b ${details}\n`;
     assert.deepEqual([...parseLoggedDurations(log)], [["a@node20", duration]]);
   });
+
+  for (const [filter, hint] of [
+    ["no-such-file", /No file in test\/ has all of these in its path: no-such-file/],
+    ["package/laptop", /laptop.test.ts\n.*npm run test:e2e -- package\/laptop/],
+    ["architecture/passes --e2e", /passes.test.ts\n.*npm test -- architecture\/passes/],
+    ["architecture/passes --name no-such-title", /No title matches .* in:\n.*passes.test.ts/],
+  ] as const)
+    it(`fails and says where the tests are if "${filter}" runs none [slow]`, () => {
+      const args = ["--import=tsx", "scripts/test.ts", ...filter.split(" ")];
+      const { status, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: "utf8" });
+      assert.match(stderr, hint);
+      assert.equal(status, 2);
+    });
 });

@@ -1,3 +1,4 @@
+// Locates the programs that tests run. The runner builds dist/ for tests that import this file.
 import { existsSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join } from "node:path";

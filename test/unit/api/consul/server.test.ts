@@ -14,6 +14,8 @@ import {
   openIdleConnection,
   sendRaw,
 } from "./wire-client.ts";
+// The web UI is served from dist/, which this import makes the runner build.
+import "../../../support/programs.ts";
 
 describe("startHttpServer", () => {
   it("reports its bound addresses and releases them on close", async () => {

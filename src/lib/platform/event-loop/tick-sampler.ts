@@ -146,6 +146,8 @@ export class TickSampler implements Disposable {
     else this.#updateCpuBaseline(busyMs);
     this.#sampledAt = this.#markedAt = now;
     this.#idleAtSampleMs = this.#idleAtMarkMs = idleMs;
+    // Leave the parked mode first, because a mark makes a parked sampler take another sample.
+    if (this.#mode === "parked") this.#mode = "tick";
     markActivity("unknown", "");
     if (this.#activityMs.size > 0) this.#activityMs.clear();
     this.#scheduleSample(now, busyMs);

@@ -3,6 +3,7 @@ import { describe, it, type TestContext } from "node:test";
 import { setImmediate as nextTick } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { TickSampler } from "../../../../src/lib/platform/event-loop/tick-sampler.ts";
 import {
   createRealPlatform,
   createStallLogger,
@@ -11,7 +12,7 @@ import {
   type RealPlatform,
 } from "../../../../src/lib/platform/index.ts";
 import { STALL_LOG_INTERVAL_MS } from "../../../../src/lib/platform/limits.ts";
-import { markActivity } from "../../../../src/lib/util/activity.ts";
+import { getCurrentActivity, markActivity } from "../../../../src/lib/util/activity.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { until } from "../../../support/until.ts";
@@ -63,6 +64,25 @@ describe("an event-loop stall", () => {
       while (performance.now() - start < 150) collectGarbage();
     });
     assert.ok(stall.gcMs > stall.workMs, JSON.stringify(stall));
+  });
+});
+
+describe("the tick sampler", () => {
+  it("keeps sampling after the process pauses while an activity wakes it", async (t) => {
+    let now = performance.now();
+    t.mock.method(performance, "now", () => {
+      now += 300;
+      return now;
+    });
+    using sampler = new TickSampler(
+      () => {},
+      () => {},
+    );
+    await nextTick();
+    markActivity("job", "paused");
+    sampler.poll();
+    await nextTick();
+    assert.equal(getCurrentActivity().kind, "unknown");
   });
 });
 

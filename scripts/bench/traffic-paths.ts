@@ -17,12 +17,7 @@ export const PORT = 8500;
 export const BULK_PORT = 8501;
 export const PARTS = fileURLToPath(new URL("./traffic-parts.ts", import.meta.url));
 /** Same Node options as the agent uses. */
-export const NODE_OPTIONS = [
-  "--max-semi-space-size=4",
-  "--no-parallel-scavenge",
-  "--import",
-  "tsx",
-];
+export const NODE_OPTIONS = ["--max-semi-space-size=4", "--import", "tsx"];
 const HAPROXY = "/usr/sbin/haproxy";
 const HOSTS = 5;
 

@@ -24,7 +24,6 @@ import {
   dumpMetricsOnSignal,
   getCurrentProcessInfo,
   releaseMemoryWhenIdle,
-  retainTickObject,
   tuneGarbageCollector,
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
@@ -95,7 +94,6 @@ interface ServeOptions {
 }
 
 async function serve({ config, read, terminal, deadline }: ServeOptions): Promise<number> {
-  retainTickObject();
   terminal.print("==> Starting Kvorum agent...");
   await using scope = new Scope((name, error) =>
     terminal.error(`==> ${name}: ${getErrorMessage(error)}`),

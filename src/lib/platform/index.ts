@@ -52,7 +52,6 @@ export {
 } from "./internals/http.ts";
 export { detachConnectionHandler, replaceSecureContext } from "./internals/server.ts";
 export { enableSharedReadBuffer } from "./internals/shared-read-buffer.ts";
-export { retainTickObject } from "./internals/tick-object.ts";
 export {
   encodeJsonList,
   gzipJsonStream,

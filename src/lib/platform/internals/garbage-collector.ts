@@ -2,13 +2,13 @@ import { setFlagsFromString } from "node:v8";
 
 const IS_NODE_20 = process.versions.node.startsWith("20.");
 
-export const GARBAGE_COLLECTOR_FLAGS: readonly string[] = [
-  // A parallel scavenge stalls on a busy machine while it waits for the helper threads.
-  "--no-parallel-scavenge",
-  // In Node 20, only the marking task enforces the deadline. Without it, the helper threads do most
-  // of the marking. Later versions keep the deadline regardless of this flag.
-  ...(IS_NODE_20 ? ["--no-incremental-marking-task"] : []),
-];
+/**
+ * In Node 20, only the marking task enforces the deadline. Without it, the helper threads do most
+ * of the marking. Later versions keep the deadline regardless of this flag.
+ */
+export const GARBAGE_COLLECTOR_FLAGS: readonly string[] = IS_NODE_20
+  ? ["--no-incremental-marking-task"]
+  : [];
 
 /** A client agent keeps almost nothing that it allocates, and its heap is small. */
 export const CLIENT_GARBAGE_COLLECTOR_FLAGS: readonly string[] = [

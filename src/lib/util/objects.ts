@@ -50,3 +50,9 @@ export function omitEmpty<const T extends object>(fields: T): Present<T> {
     Object.entries(fields).filter(([, value]) => !isEmpty(value)),
   ) as Present<T>;
 }
+
+/**
+ * `T` if `Handled` names all of its fields, including the optional ones, and otherwise `never`. Code
+ * that must handle every field uses it, so that it stops compiling when `T` gains one.
+ */
+export type Exhaustive<T, Handled extends keyof T> = keyof T extends Handled ? T : never;

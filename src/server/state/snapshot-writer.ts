@@ -1,7 +1,6 @@
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
-import type { KvEntry } from "../../model/index.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
-import { KV_HEADER_BYTES, KV_LIFETIME_BYTES } from "./tables/kv-record.ts";
+import { KV_HEADER_BYTES, KV_LIFETIME_BYTES, type KvRecord } from "./tables/kv-record.ts";
 
 /**
  * A record header is a one-byte type and a four-byte big-endian length. The body is MessagePack,
@@ -45,7 +44,7 @@ export class SnapshotChunkWriter {
     }
   }
 
-  addKv(record: number, entry: KvEntry): void {
+  addKv(record: number, entry: KvRecord): void {
     const { key, value, session, expiresAfterMs } = entry;
     const size = KV_HEADER_BYTES + key.length + value.length + session.length;
     const head = this.#begin(record, size + (expiresAfterMs === undefined ? 0 : KV_LIFETIME_BYTES));

@@ -1,7 +1,9 @@
 // The hashes by which servers compare their replicas. Servers of different versions must agree on
 // them, so the form of a row's text never changes.
+
 import { createHash, type Hash } from "node:crypto";
 import type { CowTree } from "../../lib/util/collections/cow-tree.ts";
+import type { Exhaustive } from "../../lib/util/objects.ts";
 import type { KvEntry } from "../../model/index.ts";
 import type { StateTables } from "../state/index.ts";
 
@@ -45,8 +47,21 @@ function* addRows<Row>(
   hash.update(text);
 }
 
+/** The fields that the hash covers. The caller of `formatKvEntry` adds the key. */
+type HashedKvEntry = Exhaustive<
+  KvEntry,
+  | "key"
+  | "value"
+  | "flags"
+  | "lockIndex"
+  | "session"
+  | "createIndex"
+  | "modifyIndex"
+  | "expiresAfterMs"
+>;
+
 /** Formats a key's entry without listing and sorting its fields, because there can be millions. */
-function formatKvEntry(entry: KvEntry): string {
+function formatKvEntry(entry: HashedKvEntry): string {
   const { value, flags, session, lockIndex, createIndex, modifyIndex, expiresAfterMs = "" } = entry;
   const numbers = `${flags},${lockIndex},${createIndex},${modifyIndex},${expiresAfterMs};`;
   return formatString(value) + formatString(session) + numbers;

@@ -1,7 +1,21 @@
 import type { ByteString } from "../../../lib/util/byte-string.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
+import type { Exhaustive } from "../../../lib/util/objects.ts";
 import { integerSchema } from "../../../lib/util/schema.ts";
 import type { KvEntry } from "../../../model/index.ts";
+
+/** The fields that `addKv` of the snapshot writer encodes, and `decodeKvRecord` decodes. */
+export type KvRecord = Exhaustive<
+  KvEntry,
+  | "key"
+  | "value"
+  | "flags"
+  | "lockIndex"
+  | "session"
+  | "createIndex"
+  | "modifyIndex"
+  | "expiresAfterMs"
+>;
 
 /**
  * Size of a KV record's fixed header: the key, value and session lengths (4 bytes each), then
@@ -29,7 +43,7 @@ export function decodeKvRecord(body: Uint8Array): KvEntry {
       "Cannot read snapshot: the field lengths of a KV record do not match its size",
     );
   const flags = row.readBigUInt64BE(12);
-  const entry: KvEntry = {
+  const entry: KvRecord = {
     key: row.toString("latin1", KV_HEADER_BYTES, keyEnd) as ByteString,
     value: row.toString("latin1", keyEnd, valueEnd) as ByteString,
     // Share one `0n` instance among all entries.

@@ -99,7 +99,7 @@ const selection = { key: byteStringSchema, recurse: booleanSchema };
 export const keySelectionSchema: Schema<KeySelection> = record<KeySelection>(selection);
 const point = record<HistoryPoint>({ kind: oneOf("index", "time", "age"), value: integerSchema });
 
-/** An older server rejects these methods, whereas it would ignore a new field of `KV.Get`. */
+/** The RPC methods that read and manage the history of keys. */
 export const KEY_HISTORY_METHODS = {
   /** Lists changes, newest first, and then the start of the history. A `limit` of 0 lists all. */
   "History.Versions": defineMethod(

@@ -22,7 +22,7 @@ export interface KubeletEndpoint {
   readonly ticket: string;
 }
 
-/** The RPC methods behind a node's kubelet port. Older servers reject them with `not-found`. */
+/** The RPC methods behind a node's kubelet port. */
 export const KUBELET_METHODS = {
   /** Reports whether the Kubernetes API is turned on. The index is 1 until then. */
   "Kubelet.Enabled": defineMethod(KUBELET_READ, {}, returns<boolean>()),

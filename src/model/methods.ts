@@ -279,7 +279,7 @@ export const RPC_METHODS = {
 
   /**
    * Returns the changes after an index. A caller that follows them passes the `permissions` of the
-   * previous page. Older servers reject this method with `not-found`.
+   * previous page.
    */
   "Changes.Read": defineMethod(
     { ...KV_READ, readFloor: "changes" },
@@ -632,7 +632,6 @@ export const RPC_METHODS = {
   ...KEY_HISTORY_METHODS,
   /** Succeeds if the caller may read the whole backup repository, which the agent then opens. */
   "Backup.Authorize": defineMethod(LEADER_QUERY, {}, returns<void>()),
-  /** Older servers reject this method with `not-found`. */
   "Network.List": defineMethod(
     { ...SWARM_LIST, readFloor: "networks" },
     {},
@@ -675,15 +674,9 @@ export const RPC_METHODS = {
   "Swarm.JoinVersion": defineMethod(SWARM_READ, { nodeId: stringSchema }, returns<string>()),
   /** Returns the CA certificates that agents trust, with the signing CA first. */
   "Swarm.Authorities": defineMethod(SWARM_READ, {}, returns<readonly string[]>()),
-  /**
-   * Returns whether the cluster uses the orchestrator, so that agents must register as nodes. Older
-   * servers reject this method with `not-found`.
-   */
+  /** Returns whether the cluster uses the orchestrator, so that agents must register as nodes. */
   "Swarm.Active": defineMethod(SWARM_READ, {}, returns<boolean>()),
-  /**
-   * Returns whether cluster administration is restricted. Older servers reject this method with
-   * `not-found`.
-   */
+  /** Returns whether cluster administration is restricted. */
   "Swarm.Restricted": defineMethod(SWARM_READ, {}, returns<boolean>()),
   /**
    * Issues a new ACL token for a node's agent. The caller's token remains valid until it is revoked
@@ -826,9 +819,7 @@ export const RPC_METHODS = {
    * Returns the `ip:port` of the leader's RPC listener, or an empty string if no leader is known.
    */
   "Status.Leader": defineMethod(RAFT_STATUS, { datacenter: stringSchema }, returns<string>()),
-  /**
-   * Returns the log version that all servers support. Older servers reject with code `not-found`.
-   */
+  /** Returns the log version that all servers support. */
   "Status.LogVersion": defineMethod(WRITE, {}, returns<number>()),
   "Status.Peers": defineMethod(
     RAFT_STATUS,

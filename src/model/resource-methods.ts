@@ -87,7 +87,7 @@ const deleteOptions = record<ResourceDeleteOptions>({
   resourceVersion: optional(stringSchema),
 });
 
-/** The RPC methods behind the Kubernetes API. Older servers reject them with `not-found`. */
+/** The RPC methods behind the Kubernetes API. */
 export const RESOURCE_METHODS = {
   /**
    * Enables the Kubernetes API and returns the administrator's bearer token. If ACLs deny by

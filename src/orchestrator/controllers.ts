@@ -42,10 +42,6 @@ const MAX_PLAN_CHANGES = 500;
  */
 const MAX_RANDOM_TASK_IDS_PER_BATCH = 20;
 const TASK_ID_BATCH_PREFIX_LENGTH = 3;
-/** A leader of an earlier log version would copy the records of rollouts without updating them. */
-const ROLLOUT_RECORDS_LOG_VERSION = 9;
-/** How often the planner checks whether the last server of an older version has been upgraded. */
-const LOG_VERSION_POLL_INTERVAL_MS = 2_000;
 
 /**
  * Reconciles nodes, services and tasks with their desired state while this server is the leader.
@@ -94,12 +90,7 @@ export class ControllerManager {
           wake.call();
         }
         await wake.sleep(
-          Math.min(
-            planner.due - platform.clock.wall(),
-            nodePlanner.due - platform.clock.now(),
-            // Raising the log version changes no table, so it does not wake this loop.
-            planner.tracksVolumes ? Number.POSITIVE_INFINITY : LOG_VERSION_POLL_INTERVAL_MS,
-          ),
+          Math.min(planner.due - platform.clock.wall(), nodePlanner.due - platform.clock.now()),
         );
       }
     });
@@ -185,7 +176,7 @@ export class ControllerManager {
     // Write node and network changes first, so that services are planned against the updated state.
     if (changes.length > 0) return changes;
     const now = clock.wall();
-    const volumeChanges = yield* planner.volumes(now, this.#context.logVersion());
+    const volumeChanges = yield* planner.volumes(now);
     if (volumeChanges.length > 0) return volumeChanges;
     this.#ids.beginBatch();
     while (changes.length < MAX_PLAN_CHANGES) {
@@ -193,7 +184,6 @@ export class ControllerManager {
         now,
         quotaWaits: this.quotaWaits,
         hasRoom: this.#context.hasRoom,
-        recordsRollouts: this.#context.logVersion() >= ROLLOUT_RECORDS_LOG_VERSION,
       });
       if (planned === undefined) break;
       for (const change of planned) changes.push(change);

@@ -123,8 +123,6 @@ export interface OrchestratorContext {
   readonly usage: TaskUsageSource;
   /** Whether new nodes keep the IDs under which a store-only cluster lists their agents. */
   readonly derivesNodeIds?: boolean;
-  /** Returns the newest log version that this server may write. */
-  logVersion(): number;
   /** Returns the current state of all swarm objects. */
   view(): WorkloadStateView;
   /** Reports whether workloads, volumes or node credentials depend on the orchestrator. */

@@ -35,7 +35,6 @@ export function createOrchestratorContext(
     datacenter: settings.datacenter,
     agentId: settings.id,
     usage: context.usage,
-    logVersion: () => logVersions.common,
     view: () => state.workloads.view(),
     stateGeneration: () => state.generation,
     onceChanged: (changed, tables = PLANNED_TABLES) => {

@@ -31,7 +31,7 @@ export function setLanguage(code: string): void {
 /** Returns a translated message in the current language. */
 export const t = (name: MessageKey, values?: MessageValues): string =>
   formatMessage(language, name, values);
-/** Translates an explanation. `english` is the text of an older server, which sends no codes. */
+/** Translates an explanation. `english` is the text to show if there is none. */
 export const explain = (explanation: Explanation | undefined, english = ""): string =>
   explanation === undefined ? english : formatExplanation(language, explanation);
 export const formatElapsed = (ms: number): string => formatDuration(language, ms);

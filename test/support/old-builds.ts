@@ -22,13 +22,14 @@ const COMMITS = {
   "format-7": "2fee36ae",
   "format-8": "733f0922",
   "format-9": "a09e5dec",
+  "format-10": "f55b5a88",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
 /** All earlier builds, oldest first. */
 export const OLD_BUILDS = Object.keys(COMMITS) as readonly OldBuild[];
 /** The last build of the previous release. */
-export const PREVIOUS_BUILD: OldBuild = "format-9";
+export const PREVIOUS_BUILD: OldBuild = "format-10";
 /** The earlier builds that include an orchestrator. */
 export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [
   "format-2",

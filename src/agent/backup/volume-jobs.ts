@@ -176,7 +176,7 @@ export function restoreVolume(
     // Prefer this cluster's backups for missing data. A forced restore may be a migration.
     const stored = exists || job.backupId ? all : omitOtherClusters(all, clusterId);
     const { backup: newest, alternatives } = chooseBackup(stored, volume, job.backupId);
-    const { companions = [], supportsRecovery } = await lease.renew({ listsCompanions: true });
+    const { companions = [] } = await lease.renew({ listsCompanions: true });
     const backup = job.backupId ? newest : chooseMatchingBackup(stored, newest, companions);
     // The newest backup has the data that a volume has lost. But a user who replaces existing data,
     // or takes another volume's, may well want the data from before it started over.
@@ -197,11 +197,6 @@ export function restoreVolume(
         "the backup is from another namespace that had this name; an operator can use it with --earlier-namespace",
       );
     const isDirectory = volume.spec.HostPath !== undefined;
-    if (!supportsRecovery && (backup.restoreHook !== undefined || isDirectory))
-      throw new KvorumError(
-        "conflict",
-        "upgrade all servers to restore a bind mount or run a hook",
-      );
     await volumes.prepare();
     if (exists) await checkRoom(context, localName, backup, signal);
     // Hold first, because waiting tasks start as soon as the engine has the volume.
@@ -217,11 +212,11 @@ export function restoreVolume(
     const staged = await volumes.stageArchive(localName, archive, staging);
     const recovery = planRecovery(backup, volume, staged.isConsistent);
     const isOldDump = hasUnknownConsistency(backup) && volume.spec.Labels[BACKUP_LABELS.hook];
-    const doubt = recovery ? !supportsRecovery && recovery.error : isOldDump && UNKNOWN_CONSISTENCY;
+    const isDoubtful = isOldDump && !recovery;
     await lease.beginCommit((recovery ?? volume.backup?.recovery) !== undefined);
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
     const warnings = [
-      ...(doubt ? [quote(`Check the data, because ${doubt}.`)] : []),
+      ...(isDoubtful ? [quote(`Check the data, because ${UNKNOWN_CONSISTENCY}.`)] : []),
       ...(job.backupId ? [] : listClusterWarnings(all, backup, clusterId).map(quote)),
       ...(job.backupId ? [] : listSuccessorWarnings(stored, volume, notBefore)),
       ...listSetWarnings(stored, { backup, newest }, companions).map(quote),
@@ -229,7 +224,7 @@ export function restoreVolume(
     ];
     const finish = (...first: Explanation[]): BackupResult => ({
       backupId: backup.id,
-      ...(supportsRecovery && recovery && { recovery }),
+      ...(recovery && { recovery }),
       ...encodeWarnings([...first, ...warnings]),
     });
     if (alternatives.length > 0)

@@ -210,7 +210,7 @@ class UsageReporter {
     } catch (error) {
       crashOnBug(error);
       this.#leaderHasGap = true;
-      // This is expected during an election, and while the leader runs an older version.
+      // This is expected during an election.
       logger.debug("Failed to report resource usage", { error });
     } finally {
       this.#isSending = false;

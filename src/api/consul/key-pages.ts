@@ -56,11 +56,9 @@ function cutRange<Row>(
       lastKey === undefined ? rows : rows.filter((row) => getKey(row) <= lastKey);
     return { value, more: mapPages(more, cut), meta };
   }
-  // Older servers ignore the range and return all rows.
-  const rest = value.filter((row) => getKey(row) > range.after);
-  const rows = range.limit === 0 ? rest : rest.slice(0, range.limit - 1);
+  const rows = range.limit === 0 ? value : value.slice(0, range.limit - 1);
   const last = rows.at(-1);
-  const isComplete = last === undefined || rows.length === rest.length;
+  const isComplete = last === undefined || rows.length === value.length;
   return { value: rows, meta: isComplete ? meta : { ...meta, penultimateKey: getKey(last) } };
 }
 

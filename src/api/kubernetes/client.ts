@@ -6,7 +6,6 @@ import {
   type PageStream,
   prependPages,
 } from "../../lib/util/page-stream.ts";
-import { splitBySize } from "../../lib/util/split-by-size.ts";
 import {
   DEFAULT_READ_OPTIONS,
   type KubeletEndpoint,
@@ -88,10 +87,9 @@ export class ResourceClient {
     const { value, more } = await explainDenial(target, "read", async () =>
       this.#backend.call("Kubernetes.List", { target, after, options }),
     );
-    // An older leader sends even a large list in one piece, and ignores `after`.
     const stored =
       more === undefined
-        ? streamPages(clock, splitBySize(value.rows))
+        ? streamPages(clock, [value.rows].values())
         : prependPages(
             [value.rows],
             mapPages(more, ({ rows }) => rows),
@@ -191,14 +189,8 @@ export class ResourceClient {
   /** Returns the spec of a TokenRequest as the webhooks and policies have admitted it. */
   async admitToken(target: ResourceTarget, spec: UnstructuredObject): Promise<unknown> {
     const options = { datacenter: this.#options.datacenter, token: this.token };
-    try {
-      const result = await this.#backend.call("Kubernetes.AdmitToken", { target, spec, options });
-      return this.#toOutcome(result).object["spec"];
-    } catch (error) {
-      // An older leader lacks the method, and tokens must stay available during an upgrade.
-      if (error instanceof KvorumError && error.code === "not-found") return spec;
-      throw error;
-    }
+    const result = await this.#backend.call("Kubernetes.AdmitToken", { target, spec, options });
+    return this.#toOutcome(result).object["spec"];
   }
 
   /** Converts objects with their definition's webhook, which only the leader can call. */

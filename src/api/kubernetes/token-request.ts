@@ -37,7 +37,7 @@ export async function requestToken(request: TokenRequest): Promise<object> {
   const spec = toObjectOrEmpty(await client.admitToken(target, wanted));
   const { key, state } = authority;
   if (key === undefined)
-    throw new KvorumError("unavailable", "Tokens require all servers to be upgraded");
+    throw new KvorumError("unavailable", "The key that signs tokens does not exist yet; try again");
   const account = getResource(state.resources.rows, "ServiceAccount", namespace, name)?.object;
   if (account === undefined) throw createNotFoundError(target);
   const lifetimeSeconds = Number(spec["expirationSeconds"] ?? DEFAULT_SECONDS);

@@ -138,7 +138,7 @@ async function findStart(
   // report it as expired.
   if (version > index) throw createResourceExpiredError(version);
   if (version <= 1) return { objects: undefined, index: version || index, repeated: [] };
-  // A leader of an earlier version writes several objects of a kind in one log entry. Their events
+  // A replayed log entry of an earlier release can hold several objects of a kind. Their events
   // share a version, so send them all again.
   const { changes = [] } = await client.waitForChanges(selection.target, version - 1, signal, {
     maxWaitMs: 1,

@@ -153,8 +153,6 @@ async function pollServers(agent: RunningClient, clock: Clock, signal: AbortSign
       }
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      // A server that lacks the method runs an earlier version, which is always active.
-      if (error.code === "not-found") return;
     }
     await sleepUnlessAborted(clock, ADMISSION_RETRY_MS, signal);
   }

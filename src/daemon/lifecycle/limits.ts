@@ -65,8 +65,6 @@ export const CATCH_UP_POLL_INTERVAL_MS = 10;
 export const ACTIVATION_TIMEOUT_MS = 10_000;
 /** Interval at which that request checks the nodes. Each check reads all members and nodes. */
 export const ACTIVATION_POLL_INTERVAL_MS = 50;
-/** How long a node waits before it asks a server of an earlier version about Kubernetes again. */
-export const KUBELET_UPGRADE_RETRY_MS = 30_000;
 /** How long an agent that is not a node runs its usage monitor: long enough for one sample. */
 export const REQUESTED_SAMPLING_MS = 4_000;
 

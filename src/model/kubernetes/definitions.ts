@@ -4,8 +4,6 @@ import type { WebhookClientConfig } from "./webhooks.ts";
 
 /** Keeps a deleted definition until its objects are gone. */
 export const DEFINITION_FINALIZER = "customresourcecleanup.apiextensions.k8s.io";
-/** The log version from which every server knows custom resources and calls webhooks. */
-export const EXTENSIONS_LOG_VERSION = 5;
 
 export interface CustomResourceDefinition extends KubeObject<"CustomResourceDefinition"> {
   readonly spec: {

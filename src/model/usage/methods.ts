@@ -110,7 +110,6 @@ const backfill = record<UsageBackfill>({
 
 /**
  * The RPC methods for resource usage. They use only the leader's memory and never write to the log.
- * Older servers reject them with `not-found`.
  */
 export const USAGE_METHODS = {
   /**

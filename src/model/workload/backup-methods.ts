@@ -113,9 +113,9 @@ export interface BackupCompanion
 export interface BackupRenewal {
   /** True if the job holds the volume, and no task uses it. */
   readonly isQuiet: boolean;
-  /** Set with `listsCompanions`, except by older leaders. */
+  /** Set with `listsCompanions`. */
   readonly companions?: readonly BackupCompanion[];
-  /** True if all servers can store a recovery. */
+  /** Always true. Agents before 0.6.0 restore no bind mount and run no hook without it. */
   readonly supportsRecovery?: boolean;
 }
 

@@ -10,9 +10,6 @@ import { listSlotStorage } from "./slot-storage.ts";
 import type { Labels } from "./spec.ts";
 import { formatVolumeReference, isEngineManagedVolume } from "./volumes.ts";
 
-/** The log version from which a restored volume can wait for its hook or the operator. */
-export const RECOVERY_LOG_VERSION = 7;
-
 export const UNSUPPORTED_BACKUP_MESSAGE =
   "a volume with a device or a plugin cannot be backed up or restored";
 

@@ -145,10 +145,7 @@ export interface NodeReport {
    * on other nodes.
    */
   readonly leaving?: boolean | undefined;
-  /**
-   * True if the agent is about to shut down and leave its tasks running. Older leaders ignore this
-   * field.
-   */
+  /** True if the agent is about to shut down and leave its tasks running. */
   readonly stopping?: boolean | undefined;
   /** IDs of the volumes marked `removing` whose data the node has deleted. */
   readonly removedVolumes?: readonly string[] | undefined;
@@ -181,15 +178,15 @@ export const REMOVAL_FAILURE_TTL_MS = 40_000;
 export type UnhealthyVerdict = "spare" | "confirm" | "replace";
 
 export interface NodeReportResult {
-  /** The verdict on `unhealthyTask`. Older leaders omit it, which means `replace`. */
+  /** The verdict on `unhealthyTask`. */
   readonly verdict?: UnhealthyVerdict;
   /** False if the node is not in the cluster. */
   readonly known: boolean;
-  /** The reported `images` that no version of any service has. Older leaders omit this field. */
+  /** The reported `images` that no version of any service has. */
   readonly unusedImages?: readonly string[];
-  /** True if the reported inventory is stored. Older leaders ignore it. */
+  /** True if the reported inventory is stored. */
   readonly hasInventory?: boolean;
-  /** The answer to `volumeRequest`. Older leaders omit it, and record a volume after its use. */
+  /** The answer to `volumeRequest`. */
   readonly volumeVerdict?: VolumeVerdict;
 }
 

@@ -56,8 +56,7 @@ const dataUpdate = {
 
 /**
  * The RPC methods that the Docker, Compose and Kubernetes APIs use to change workloads. `target` is
- * an ID, a name or an ID prefix. `version` is the `modifyIndex` that an update is based on. Older
- * servers reject these methods with `not-found`.
+ * an ID, a name or an ID prefix. `version` is the `modifyIndex` that an update is based on.
  */
 export const CONTROL_METHODS = {
   /** Creates, updates and removes objects in one transaction. */

@@ -8,7 +8,6 @@ import type { KeyAccess } from "./spec.ts";
 
 /** The labels of a service or container, which are also the annotations of a pod. */
 export const KEY_ACCESS_LABELS: readonly string[] = ["kvorum.keys.read", "kvorum.keys.write"];
-export const KEY_ACCESS_LOG_VERSION = 9;
 export const STORE_ADDRESS_VARIABLE = "CONSUL_HTTP_ADDR";
 export const STORE_TOKEN_VARIABLE = "CONSUL_HTTP_TOKEN";
 

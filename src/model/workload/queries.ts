@@ -151,7 +151,6 @@ const yields = <T>() => returns<ControlResult<T>>();
 
 /**
  * The reads that the leader derives from the workloads. `target` is an ID, a name or an ID prefix.
- * Older servers reject these methods with `not-found`.
  */
 export const QUERY_METHODS = {
   "Application.List": defineMethod(

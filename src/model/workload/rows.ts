@@ -313,7 +313,7 @@ export interface VolumeBinding {
 }
 
 /** The volume bindings of a removed service, which a new service with the same name inherits. */
-export interface RetainedVolumeBindings {
+interface RetainedVolumeBindings {
   readonly serviceName: string;
   readonly volumes: readonly string[];
   readonly bindings: Readonly<Record<string, VolumeBinding>>;

@@ -1,4 +1,4 @@
-// The options of a tmpfs mount are stored in a container label, so that older servers keep them.
+// The options of a tmpfs mount are stored in a container label.
 import type { ContainerSpec, Mount } from "./spec.ts";
 
 /** The options that the Swarm API accepts for a tmpfs mount. The default is `noexec`. */

@@ -102,7 +102,7 @@ export interface PendingCopy {
   readonly transferId: string;
   readonly volumeId: string;
   readonly generation: number;
-  /** Whether the data is verified and on disk. An older server that forwards the call drops this. */
+  /** Whether the data is verified and on disk. */
   readonly isComplete?: boolean;
 }
 

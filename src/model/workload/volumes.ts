@@ -2,9 +2,6 @@ import type { FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import type { EngineVolume, NodeRow, StaleVolumeCopy, VolumeNodeRef, VolumeRow } from "./rows.ts";
 import type { Labels } from "./spec.ts";
 
-/** The log version from which every volume has a row, and nodes report their volumes. */
-export const VOLUME_TRACKING_LOG_VERSION = 4;
-
 /** Maximum volumes in a node's inventory, which is part of its row. About 200 KB at most. */
 export const MAX_REPORTED_VOLUMES = 1_000;
 /** Maximum length of a label's value in an inventory. A claim's qualified name is the longest. */

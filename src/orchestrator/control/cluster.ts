@@ -9,7 +9,6 @@ import {
   generateSwarmId,
   getAgentCa,
   ISOLATION_FEATURE_LEVEL,
-  ISOLATION_LOG_VERSION,
   isMultiHostNetwork,
   type NodeRow,
   type SwarmSpec,
@@ -95,18 +94,16 @@ async function rotateCa(cluster: ClusterRow, now: number): Promise<ClusterRow> {
 }
 
 /**
- * Rejects a spec that turns on the encryption of all overlay networks while a server would ignore
- * the setting, or a node that cannot encrypt is on such a network and would be cut off.
+ * Rejects a spec that turns on the encryption of all overlay networks while a node that cannot
+ * encrypt is on such a network and would be cut off.
  */
-function checkOverlayEncryption({ view, context }: Transaction, spec: SwarmSpec): void {
+function checkOverlayEncryption({ view }: Transaction, spec: SwarmSpec): void {
   const value = spec.Labels[ENCRYPT_OVERLAYS_LABEL] ?? "false";
   if (value !== "true" && value !== "false")
     throw createBadRequestError(
       `invalid value "${value}" of label ${ENCRYPT_OVERLAYS_LABEL}: use true or false`,
     );
   if (!encryptsAllOverlays(spec) || encryptsAllOverlays(view.cluster?.spec)) return;
-  if (context.logVersion() < ISOLATION_LOG_VERSION)
-    throw createPreconditionError("cannot encrypt all overlay networks: upgrade all servers first");
   const networks = [...view.networks.entries()].map(([, row]) => row).filter(isMultiHostNetwork);
   const networkIds = new Set(networks.map(({ id }) => id));
   const attached = new Set(

@@ -185,7 +185,6 @@ export class KubernetesController {
     const startedAt = clock.now();
     const pass = new ReconcileContext(batch, this.#index, this.#reviews, id);
     pass.wasOverQuota = this.#quotaWaits.delete(id);
-    pass.logVersion = this.#context.logVersion();
     pass.quotaWaits = this.#quotaWaits;
     if (batch.get(id) === undefined) {
       this.#reviews.templates.forget(id);

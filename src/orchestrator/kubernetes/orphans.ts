@@ -13,8 +13,6 @@ import { findPodTask, isPodOfTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
 
-const RELEASE_LOG_VERSION = 7;
-
 /** The kinds of workloads that can take over the service of a deleted workload. */
 const ADOPTING_KINDS = [
   "DaemonSet",
@@ -91,16 +89,12 @@ export function isDeploymentRevision(object: KubeObject): boolean {
 /** Reports whether a pod of a deleted workload has another owner, and so gets its own service. */
 function isAwaitingRelease(pass: ReconcileContext, pod: Pod): boolean {
   const task = findPodTask(pass, pod);
-  return (
-    (pod.metadata.ownerReferences?.length ?? 0) > 1 && task !== undefined && canRelease(pass, task)
-  );
+  return (pod.metadata.ownerReferences?.length ?? 0) > 1 && task !== undefined && canRelease(task);
 }
 
 /** A StatefulSet releases no pod, because the replacement would have the same name and volumes. */
-export function canRelease({ logVersion }: ReconcileContext, task: TaskRow): boolean {
-  return (
-    logVersion >= RELEASE_LOG_VERSION && task.spec.Instance?.Suffix === "id" && isTaskLive(task)
-  );
+export function canRelease(task: TaskRow): boolean {
+  return task.spec.Instance?.Suffix === "id" && isTaskLive(task);
 }
 
 /** Reports whether a pod belongs to a workload that has no service yet. */

@@ -58,8 +58,6 @@ export class ReconcileContext extends ObjectEditor {
   creationFailure: string | undefined;
   /** Whether the quota refused a part of the batch that held the object's previous changes. */
   wasOverQuota = false;
-  /** The log version that all servers can read. */
-  logVersion = 0;
   /** The services whose tasks wait for room. A change queues the owner of the service. */
   quotaWaits: Pick<QuotaWaits, "isWaiting"> | undefined;
   readonly #initialSize: number;

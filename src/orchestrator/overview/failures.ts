@@ -236,7 +236,7 @@ function isCrashLoop(
   return Math.max(countFailedTasks(current), earlyExits) >= CRASH_LOOP_FAILURE_THRESHOLD;
 }
 
-/** Counts a slot's current series of exits. Older leaders record only the tasks themselves. */
+/** Counts a slot's current series of exits. Earlier releases recorded only the tasks themselves. */
 function countRecordedExits(slot: readonly TaskRow[]): number {
   const { exits, inRow = 0 } = slot.find(shouldTaskRun)?.restarts ?? {};
   return (

@@ -35,8 +35,6 @@ export interface PlanContext {
     WorkloadStateView,
     "nodes" | "tasksOfNode" | "services" | "tasks" | "resources" | "idOf" | "tasksOfService"
   >;
-  /** Whether every server maintains `TaskRow.holdsSlot` and `ServiceRow.health` when it leads. */
-  readonly recordsRollouts?: boolean | undefined;
   readonly quotaWaits?: QuotaWaits | undefined;
   /** Reports whether the quota has room for `count` changes like this one. */
   readonly hasRoom?:

@@ -100,7 +100,7 @@ function buildTask(draft: ServiceDraft, request: NewTask, retained: TaskRow | un
     jobIteration: request.jobIteration ?? replaces?.jobIteration ?? service.job?.iteration,
     notBefore,
     reason: { kind: "pending", at: now, index, by, ...encodeMessage(message) },
-    ...(context.recordsRollouts && service.job === undefined && { holdsSlot: true }),
+    ...(service.job === undefined && { holdsSlot: true }),
     ...(restarts === undefined ? {} : { restarts }),
     ...(needsAdmission(draft, spec) && { needsAdmission: true }),
     ...(isRestrictedBy("ResourceQuota", draft) && { gates: ["quota"] }),

@@ -11,8 +11,6 @@ import {
   type ServiceRow,
   type ServiceView,
   type TaskRow,
-  VOLUME_RECORD_LOG_VERSION,
-  VOLUME_TRACKING_LOG_VERSION,
   type VolumeRow,
   type WorkloadChange,
 } from "../../model/workload/index.ts";
@@ -306,10 +304,6 @@ export class Planner {
     else this.#tasks.set(serviceId, tasks);
   }
 
-  get tracksVolumes(): boolean {
-    return this.#planState.volumes.recordsSlots;
-  }
-
   get addresses(): NetworkAllocator {
     return this.#planState.networks;
   }
@@ -340,19 +334,10 @@ export class Planner {
    * Returns the changes that follow volumes to the nodes that replace theirs. Call this before
    * planning services.
    */
-  *volumes(now: number, logVersion: number): Generator<void, readonly WorkloadChange[]> {
+  *volumes(now: number): Generator<void, readonly WorkloadChange[]> {
     const { volumes } = this.#planState;
     const view = this.#view;
-    if (view === undefined || logVersion < VOLUME_TRACKING_LOG_VERSION) return [];
-    const recordsSlots = logVersion >= VOLUME_RECORD_LOG_VERSION;
-    const isUpgraded = !volumes.isTracking || recordsSlots !== volumes.recordsSlots;
-    for (const [id] of isUpgraded ? view.services.entries() : []) {
-      this.#queue.add(id);
-      yield;
-    }
-    volumes.isTracking = true;
-    volumes.recordsSlots = recordsSlots;
-    if (!this.#needsUpkeep) return [];
+    if (view === undefined || !this.#needsUpkeep) return [];
     this.#needsUpkeep = !(yield* planVolumeUpkeep(this.#planState, { now, index: view.index }));
     return volumes.takeChanges();
   }
@@ -365,8 +350,7 @@ export class Planner {
     now,
     quotaWaits,
     hasRoom,
-    recordsRollouts,
-  }: Pick<PlanContext, "now" | "quotaWaits" | "hasRoom" | "recordsRollouts">): Generator<
+  }: Pick<PlanContext, "now" | "quotaWaits" | "hasRoom">): Generator<
     void,
     readonly WorkloadChange[] | undefined
   > {
@@ -404,7 +388,6 @@ export class Planner {
         now,
         quotaWaits,
         hasRoom,
-        recordsRollouts,
         index: view.index,
         view,
         taskHistory,

@@ -54,7 +54,7 @@ export function hasSlotExhaustedRestarts(slot: readonly TaskRow[]): boolean {
   return last !== undefined && !shouldTaskRun(last) && last.reason?.by === "policy";
 }
 
-/** Reports whether a task waits for webhooks. A leader of an earlier release schedules it at once. */
+/** Reports whether a task waits for webhooks. */
 export function awaitsAdmission({ needsAdmission, status }: TaskRow): boolean {
   return needsAdmission === true && status.state === "new";
 }

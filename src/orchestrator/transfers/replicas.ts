@@ -33,8 +33,6 @@ const MOVE_REPORT_TIMEOUT_MS = 60_000;
 /** A move returns once a replica has failed this often on the new node. */
 const MAX_MOVE_START_FAILURES = 3;
 
-const MOVE_ORIGIN_LOG_VERSION = 7;
-
 /** Lists the running tasks for which a node must prepare, because a transfer restarts them there. */
 export function listArrivingTasks(
   view: WorkloadStateView,
@@ -58,11 +56,11 @@ function listNetworkGroup(view: WorkloadStateView, task: TaskRow): readonly Task
 
 /** Returns the node and the working replicas of volumes whose move is about to stop their tasks. */
 export function recordOrigin(
-  { view, context }: Transaction,
+  { view }: Transaction,
   rows: readonly VolumeRow[],
 ): Pick<VolumeTransfer, "origin"> {
   const node = view.nodes.get(rows[0]?.binding?.nodeId ?? "");
-  if (node === undefined || context.logVersion() < MOVE_ORIGIN_LOG_VERSION) return {};
+  if (node === undefined) return {};
   const replicas = [...new Set(rows.flatMap((row) => listVolumeTasks(view, row)))]
     .filter((task) => isTaskServing(task) && task.jobIteration === undefined)
     .map(({ serviceId, slot }) => ({ serviceId, slot }));

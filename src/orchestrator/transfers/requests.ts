@@ -14,7 +14,6 @@ import {
   type StaleVolumeCopy,
   type TransferRequest,
   toVolumeNodeRef,
-  VOLUME_TRACKING_LOG_VERSION,
   type VolumeRow,
   type VolumeTransfer,
 } from "../../model/workload/index.ts";
@@ -43,8 +42,6 @@ export function startTransfers(
   tx: Transaction,
   request: TransferRequest,
 ): { readonly volumeIds: readonly string[]; readonly warnings: readonly Explanation[] } {
-  if (tx.context.logVersion() < VOLUME_TRACKING_LOG_VERSION)
-    throw createPreconditionError("upgrade all servers before you move, export or import a volume");
   if (request.kind === "drain") return startDrain(tx, findNode(tx.view, request.node));
   const { row, copy } =
     request.kind === "export"

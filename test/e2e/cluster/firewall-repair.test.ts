@@ -86,7 +86,7 @@ inNamespace(
       const log: string[] = [];
       let scope = new Scope();
       let isMember = true;
-      let nodes: readonly string[] | undefined = ["10.9.1.1", "10.9.2.2", "fd00::2"];
+      let nodes = ["10.9.1.1", "10.9.2.2", "fd00::2"];
       after(() => scope[Symbol.asyncDispose]());
       before(() => {
         for (const [name, prefix] of [
@@ -146,8 +146,8 @@ inNamespace(
           await new Promise((resolve) => setTimeout(resolve, 20));
           if (!isMember) throw new Error("permission denied");
           responses++;
-          const digest = nodes?.join() ?? "";
-          const listed = nodes &&
+          const digest = nodes.join();
+          const listed =
             nodesDigest !== undefined && {
               nodes: digest === nodesDigest ? { digest } : { digest, addresses: nodes },
             };
@@ -269,10 +269,6 @@ inNamespace(
         await until("the other node's port is open", () => connects("client", "10.9.2.2", 40000));
       });
 
-      it("does not restrict task ports if an older leader sends no node list", async () => {
-        nodes = undefined;
-        await until("the rules are gone", () => !rules().includes("KVORUM"));
-      });
 
       it("removes all rules when the node leaves its cluster", async () => {
         nodes = ["10.9.1.1"];

@@ -41,6 +41,7 @@ const UNCHANGED_FORMATS = {
   "format-7": 7,
   "format-8": 8,
   "format-9": 9,
+  "format-10": 10,
 };
 const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
 

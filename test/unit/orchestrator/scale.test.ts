@@ -150,7 +150,7 @@ describe("the orchestrator with many applications [slow]", () => {
     const planner = new Planner({} as ConstructorParameters<typeof Planner>[0]);
     const countChecks = () => {
       runAllSteps(planner.applyView(swarm.view));
-      return [...planner.volumes(0, 9)].length;
+      return [...planner.volumes(0)].length;
     };
     countChecks();
     swarm.setNode("n1", { Labels: { zone: "b" } });

@@ -519,18 +519,17 @@ describe("the search for a new service's data", () => {
   });
 });
 
-for (const logVersion of [8, 9])
-  it(`a restore keeps the node of a volume that was bound again (log version ${logVersion})`, async () => {
-    await using swarm = await VolumeSwarm.create({}, logVersion);
-    swarm.hasImages = false;
-    await deploy(swarm, { ...SHOP, constraints: ["node.hostname==h1"] });
-    const snapshot = swarm.save();
-    await swarm.composeDown("shop", false);
-    await swarm.run(500);
-    swarm.disk("h1").clear();
-    await swarm.run(500);
-    swarm.hasImages = true;
-    assert.equal(await deploy(swarm, { ...SHOP, constraints: ["node.hostname==h2"] }), "h2");
-    swarm.restore(snapshot);
-    assert.equal(listRows(swarm.view.volumes)[0]?.binding?.hostname, "h2");
-  });
+it("a restore keeps the node of a volume that was bound again", async () => {
+  await using swarm = await VolumeSwarm.create();
+  swarm.hasImages = false;
+  await deploy(swarm, { ...SHOP, constraints: ["node.hostname==h1"] });
+  const snapshot = swarm.save();
+  await swarm.composeDown("shop", false);
+  await swarm.run(500);
+  swarm.disk("h1").clear();
+  await swarm.run(500);
+  swarm.hasImages = true;
+  assert.equal(await deploy(swarm, { ...SHOP, constraints: ["node.hostname==h2"] }), "h2");
+  swarm.restore(snapshot);
+  assert.equal(listRows(swarm.view.volumes)[0]?.binding?.hostname, "h2");
+});

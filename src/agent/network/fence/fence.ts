@@ -14,7 +14,6 @@ import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
-  isUnknownMethodError,
   listTaskPortKeys,
   type NodeNetworks,
   type StaleNodesResponse,
@@ -166,8 +165,6 @@ export class StaleNodeFence {
       return await raceWithAbortSignal(this.#options.fetch(awaited), this.#scope.signal);
     } catch (error) {
       if (!this.#scope.signal.aborted) crashOnBug(error);
-      // A leader of an older release could never lift a fence.
-      if (isUnknownMethodError(error)) return { nodes: [], inUse: [] };
       throw new KvorumError(
         "unavailable",
         `Cannot check for nodes with outdated routes: ${getErrorMessage(error)}`,

@@ -11,12 +11,7 @@ import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import {
-  isUnknownMethodError,
-  type PolicyUpdate,
-  type PolicyUpdateRequest,
-  type TaskRow,
-} from "../../../model/workload/index.ts";
+import type { PolicyUpdate, PolicyUpdateRequest, TaskRow } from "../../../model/workload/index.ts";
 import {
   EMPTY_IPTABLES_RULE_SET,
   Firewall,
@@ -160,7 +155,6 @@ export class NetworkPolicyEnforcer {
       }
     } catch (error) {
       crashOnBug(error);
-      if (isUnknownMethodError(error)) return;
       // Without a leader, a container may restart on a node that has never isolated a pod.
       if (task.status.state === "running" && !(await this.#hasRules())) return;
       throw createUnenforcedError(getErrorMessage(error));

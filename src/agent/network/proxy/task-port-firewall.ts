@@ -79,10 +79,8 @@ export class TaskPortFirewall implements AsyncDisposable {
   #unrestrictedTargets: ReadonlySet<string> | undefined;
   /** The backend ports on other nodes by task ID, or `undefined` until the leader has responded. */
   #remotePorts: Map<string, TaskBackendPorts> | undefined;
-  /**
-   * The cluster's node addresses, or `unsupported` if the leader's version does not provide them.
-   */
-  #nodes: Required<NodeAddresses> | "unsupported" | undefined;
+  /** The cluster's node addresses, or `undefined` until the leader has responded. */
+  #nodes: Required<NodeAddresses> | undefined;
   #rules: "unknown" | "absent" | "present" = "unknown";
   #needsNodes = false;
 
@@ -143,11 +141,8 @@ export class TaskPortFirewall implements AsyncDisposable {
 
   /** Updates the allowed node addresses from the leader's response. */
   async setNodes(nodes: NodeAddresses | undefined): Promise<void> {
-    if (nodes === undefined ? this.#nodes === "unsupported" : nodes.addresses === undefined) return;
-    this.#nodes =
-      nodes?.addresses === undefined
-        ? "unsupported"
-        : { digest: nodes.digest, addresses: nodes.addresses };
+    if (nodes?.addresses === undefined) return;
+ this.#nodes = { digest: nodes.digest, addresses: nodes.addresses };
     await this.#reconciler.request();
   }
 
@@ -166,7 +161,7 @@ export class TaskPortFirewall implements AsyncDisposable {
     const nodes = this.#nodes;
     const remote = this.#remotePorts;
     if (ports === undefined || remote === undefined) return false;
-    if (!this.#hasPorts || nodes === "unsupported") {
+    if (!this.#hasPorts) {
       // Ignore failures: an agent without access to the firewall cannot have left rules there.
       if (this.#rules === "unknown") await this.#remove().catch(ignoreCommandFailure);
       if (this.#rules === "present") await this.#remove();

@@ -233,7 +233,7 @@ function isUseRecorded({ task }: TaskAssignment, row: VolumeRow): boolean {
   if (row.data !== "required" || row.binding?.nodeId !== task.nodeId) return false;
   const isDeclared = task.volumes?.some(({ name, volumeId }) => name && volumeId === row.id);
   const slot = isDeclared ? undefined : getVolumeSlot(task);
-  // Records list no slots while the cluster has an older server.
+  // A record from before 0.5.0 lists no slots until the planner adds them.
   return slot === undefined || (row.slots?.includes(slot) ?? true);
 }
 

@@ -27,15 +27,6 @@ export interface EventFormat {
   readonly translatesAddresses: boolean;
 }
 
-export const OLD_SERVERS_STATUS = 501;
-export const OLD_SERVERS_MESSAGE =
-  "Cannot stream changes: a server runs an older version. Upgrade all servers, or use a blocking query";
-
-/** Reports whether a server does not know the method that reads changes. */
-export function isFromOldServer(error: unknown): boolean {
-  return error instanceof KvorumError && error.code === "not-found";
-}
-
 /** The ID 0 makes a client that reconnects during the listing start over. */
 export function formatResetEvent(reason: ResetReason): string {
   return `event: reset\nid: 0\ndata: {"Reason":"${reason}"}\n\n`;
@@ -69,9 +60,7 @@ export function formatPage(page: ChangePage, after: number, format: EventFormat)
 
 export function formatEndEvent(error: unknown): string {
   const code = error instanceof KvorumError ? error.code : "internal";
-  const data = isFromOldServer(error)
-    ? { Status: OLD_SERVERS_STATUS, Message: OLD_SERVERS_MESSAGE }
-    : { Status: HTTP_STATUS_BY_ERROR_CODE[code], Message: getErrorMessage(error) };
+  const data = { Status: HTTP_STATUS_BY_ERROR_CODE[code], Message: getErrorMessage(error) };
   return `event: end\ndata: ${JSON.stringify(data)}\n\n`;
 }
 

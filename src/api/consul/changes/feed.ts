@@ -4,7 +4,7 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import type { ChangePage, StreamPosition } from "../../../model/index.ts";
 import { createSharedChunk } from "../responses/event-stream.ts";
 import type { SharedChunk } from "../responses/route-response.ts";
-import { type EventFormat, formatPage, isFromOldServer } from "./events.ts";
+import { type EventFormat, formatPage } from "./events.ts";
 import type { StreamRegistry } from "./registry.ts";
 import type { ChangeSource } from "./source.ts";
 
@@ -109,10 +109,7 @@ export class ChangeFeed {
           if (signal.aborted) cancel();
         });
       } catch (error) {
-        const isFinal =
-          !(error instanceof KvorumError) ||
-          error.code === "permission-denied" ||
-          isFromOldServer(error);
+        const isFinal = !(error instanceof KvorumError) || error.code === "permission-denied";
         if (isFinal || (attempt > 1 && clock.now() >= deadline)) throw error;
         await sleepUnlessAborted(clock, RETRY_DELAY_MS, signal);
         if (signal.aborted) throw error;

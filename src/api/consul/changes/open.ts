@@ -13,16 +13,9 @@ import {
   bytesResponse,
   type EventStreamBody,
   type RouteResponse,
-  textResponse,
 } from "../responses/route-response.ts";
 import type { RouteContext } from "../route.ts";
-import {
-  type EventFormat,
-  formatEndEvent,
-  isFromOldServer,
-  OLD_SERVERS_MESSAGE,
-  OLD_SERVERS_STATUS,
-} from "./events.ts";
+import { type EventFormat, formatEndEvent } from "./events.ts";
 import type { ChangeFeed } from "./feed.ts";
 import { getStreamRegistry } from "./registry.ts";
 import { ChangeSource } from "./source.ts";
@@ -52,7 +45,6 @@ export async function openChangeStream(
     if (call.source.response) clientLimits.admitStream(call.source.response);
     head = await source.read({ index: 0 });
   } catch (error) {
-    if (isFromOldServer(error)) return textResponse(OLD_SERVERS_STATUS, OLD_SERVERS_MESSAGE);
     // An `EventSource` reconnects after a stream has ended, but never after an error status.
     const isEventSource = call.header("accept") === "text/event-stream";
     if (!isEventSource || !isTransient(error)) throw error;

@@ -161,9 +161,7 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
     // A listing has no epoch, so rows that are newer than `page` can be from a later restore.
     if (listing.dataIndex > page.index && !this.#isInterrupted) {
       const next = await source.read(page, listing.dataIndex);
-      // Before log version 6, servers report a restore only as a gap in their change log.
-      const mayBeRestored = next.reset !== undefined && listing.dataIndex > listing.index;
-      if (next.reset === "restored" || mayBeRestored) return this.#sendPage(next);
+      if (next.reset === "restored") return this.#sendPage(next);
     }
     await this.#send(() => formatSyncedEvent(this.#position, format, missingPermission));
   }

@@ -1,9 +1,4 @@
-import { KvorumError } from "../../../lib/util/errors.ts";
-import {
-  CONDITION_STATUSES,
-  isUnknownMethodError,
-  unwrapControlResult,
-} from "../../../model/workload/index.ts";
+import { CONDITION_STATUSES, unwrapControlResult } from "../../../model/workload/index.ts";
 import { parseWriteOptions } from "../reads.ts";
 import { readWorkloadsActive } from "./objects.ts";
 import { forEachRow, type UiListHandler } from "./row.ts";
@@ -13,9 +8,7 @@ export const listApplicationRows: UiListHandler = async (call, context, add) => 
   const { value: isActive, meta } = await readWorkloadsActive(call, context);
   if (!isActive) return meta;
   const options = { ...parseWriteOptions(call, context), acceptsPages: true };
-  const result = await queryApplications(async () =>
-    context.backend.call("Application.List", { options }, call.onGone),
-  );
+  const result = await context.backend.call("Application.List", { options }, call.onGone);
   await forEachRow(context, { value: unwrapControlResult(result), more: result.more }, (row) => {
     const { ID, Condition, Examples } = row;
     add({
@@ -27,14 +20,3 @@ export const listApplicationRows: UiListHandler = async (call, context, add) => 
   });
   return meta;
 };
-
-/** Runs a query about applications. Asks for an upgrade if the leader is older. */
-export function queryApplications<T>(query: () => Promise<T>): Promise<T> {
-  return query().catch((error: unknown) => {
-    if (!isUnknownMethodError(error)) throw error;
-    throw new KvorumError(
-      "unavailable",
-      "Applications are available once the servers are upgraded",
-    );
-  });
-}

@@ -1,8 +1,5 @@
-// The lists of volumes, routes, secrets, configs and networks.
-import { KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
 import {
-  isUnknownMethodError,
   type ObjectSummary,
   unwrapControlResult,
   type VolumeDetails,
@@ -38,17 +35,12 @@ export async function readSummaries(
   query: WorkloadQuery<"Workload.Summarize">,
 ): Promise<ListRows<ObjectSummary>> {
   const options = { ...parseWriteOptions(call, context), acceptsPages: true };
-  try {
-    const result = await context.backend.call(
-      "Workload.Summarize",
-      { ...query, options },
-      call.onGone,
-    );
-    return { value: unwrapControlResult(result), more: result.more };
-  } catch (error) {
-    if (!isUnknownMethodError(error)) throw error;
-    throw new KvorumError("unavailable", "This list is available once the servers are upgraded");
-  }
+  const result = await context.backend.call(
+    "Workload.Summarize",
+    { ...query, options },
+    call.onGone,
+  );
+  return { value: unwrapControlResult(result), more: result.more };
 }
 
 export const listVolumeRows: UiListHandler = async (call, context, add) => {

@@ -28,7 +28,7 @@ const WORKLOAD_WAIT_MS = 1_200;
 
 /** An orchestrator service and its most severe problem. */
 interface Workload extends ServiceReplicaCount {
-  /** Older servers report no condition. */
+  /** Absent for a service that is newer than the overview. */
   readonly condition: ServiceCondition | undefined;
   readonly problem: ClusterProblem | undefined;
 }

@@ -31,7 +31,7 @@ export interface ListFormat<Row> extends JsonListFormat<Row> {
 
 /**
  * Responds with a JSON list. A small list is encoded at once. A large one is streamed, also if it
- * came in one piece from the agent's cache or from an older server.
+ * came in one piece from the agent's cache.
  */
 export function respondWithList<Row>(
   { platform: { clock } }: RouteContext,

@@ -20,7 +20,7 @@ const filters = new FilterCache();
 
 /**
  * Lists the services that have an instance matching the filter, with the tags of those instances.
- * The agent evaluates the filter, because older servers would ignore it.
+ * The agent evaluates the filter, because `Catalog.Services` ignores it.
  */
 export async function readFilteredServices(
   call: HttpApiRequest,

@@ -23,7 +23,6 @@ import {
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { parseCacheControl } from "../cache-control.ts";
 import { buildCacheHeaders, CACHE_PARAMETERS, readThroughCache } from "../cached.ts";
-import { requireUpgradedServers } from "../connections/upgrade.ts";
 import { MAX_WHOLE_LIST_ROWS } from "../limits.ts";
 import { addLiveAgentWarning, getNodeRemovalHeaders } from "../live-agent.ts";
 import {
@@ -135,8 +134,6 @@ export const catalogRoutes: readonly Route[] = [
         node: { ...input.registration.node, datacenter: datacenter || context.config.datacenter },
       };
       const options = { datacenter, token: input.token || call.token };
-      if (registration.service?.ports !== undefined)
-        await requireUpgradedServers(call, context, "Ports");
       await context.writes.run(call, datacenter, () =>
         context.backend.call("Catalog.Register", { registration, options }),
       );

@@ -3,7 +3,6 @@ import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { writeJson } from "../../../lib/util/json.ts";
 import { CONFIG_ENTRY_KINDS, decodeConfigEntry, writeConfigEntry } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import { requireUpgradedServers } from "../connections/upgrade.ts";
 import { parseUint } from "../numbers.ts";
 import {
   callBackend,
@@ -39,7 +38,6 @@ export const configEntryRoutes: readonly Route[] = [
         decodeConfigEntry,
         "Request decoding failed: ",
       );
-      await requireUpgradedServers(call, context, "config entries");
       const applied = await callBackend(call, context, "ConfigEntry.Apply", {
         entry: { kind, name, fields: writeJson(fields) },
         cas: parseCas(call),

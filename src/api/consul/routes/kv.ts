@@ -14,7 +14,6 @@ import {
   writeKvKeyList,
   writeSingleKvEntryList,
 } from "../../../model/index.ts";
-import { requireKeyExpiry } from "../connections/upgrade.ts";
 import { type KeyListFormat, parseKeyRange, respondWithKeys } from "../key-pages.ts";
 import { KV_LIST_CACHE_MAX_BYTES, MAX_WHOLE_KEY_LIST_ROWS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
@@ -198,7 +197,6 @@ const kvLifetimeRoute: Route = {
   responses: { 200: "ExpiresAfter and RemainingMs, or null if the key is missing or permanent" },
   async handle(call, context) {
     const request = { key: requireKey(call.rest), options: parseWriteOptions(call, context) };
-    await requireKeyExpiry(call, context);
     const lifetime = await context.backend.call("KV.Lifetime", request);
     if (lifetime === undefined) return jsonResponse("null");
     const ExpiresAfter = formatDurationMs(lifetime.expiresAfterMs);
@@ -247,7 +245,6 @@ const kvPutRoute: Route = {
     if (!context.config.disableUnprintableCharFilter) rejectControlCharacters(key);
     rejectConflictingParams(call, ["acquire", "cas", "release"]);
     const write = addLifetime(parseKvWrite(key, call), call);
-    if ("expiresAfterMs" in write) await requireKeyExpiry(call, context);
     const options = parseWriteOptions(call, context);
     const done = await context.writes.run(call, options.datacenter, () =>
       context.backend.call("KV.Apply", { write, wantsIndex: true, options }),

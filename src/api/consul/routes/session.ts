@@ -31,7 +31,7 @@ const SESSION = pathParam("session", "The session's id");
 const LEASE = queryParam(
   "lease",
   "presence",
-  "Expire one LockDelay after the last renewal, and then free the locks at once. Ignored until all servers are upgraded",
+  "Expire one LockDelay after the last renewal, and then free the locks at once",
 );
 const NODE_CHECK = "serfHealth";
 /** The JSON to decode if the request has an empty body. */

@@ -10,7 +10,6 @@ import {
   writeTxnResult,
 } from "../../../model/index.ts";
 import { decodeBody } from "../body.ts";
-import { requireKeyExpiry, requireUpgradedServers } from "../connections/upgrade.ts";
 import { addLiveAgentWarning } from "../live-agent.ts";
 import {
   parseReadOptions,
@@ -61,10 +60,6 @@ const txnRoute: Route = {
         `Transaction contains too many operations (${request.requestedCount} > ${MAX_OPS})`,
       );
     for (const op of request.ops) rejectLargeValue(op, context);
-    const feature = request.ops.map(getNewerFeature).find((name) => name !== undefined);
-    if (feature !== undefined) await requireUpgradedServers(call, context, feature);
-    if (request.ops.some((op) => op.kind === "kv" && "expiresAfterMs" in op.op))
-      await requireKeyExpiry(call, context);
     if (request.writes) {
       const options = parseWriteOptions(call, context);
       const paged = { datacenter: options.datacenter, token: options.token, acceptsPages: true };
@@ -105,12 +100,6 @@ const expiringTxnRoute: Route = {
 };
 
 export const txnRoutes: readonly Route[] = [txnRoute, expiringTxnRoute];
-
-/** If an operation uses a feature that older servers do not support, returns the feature's name. */
-function getNewerFeature(op: TxnOp): string | undefined {
-  if (op.kind === "kv" && op.op.verb === "get-or-empty") return op.op.verb;
-  return op.kind === "service" && op.service.ports !== undefined ? "Ports" : undefined;
-}
 
 /** Returns the names of the nodes that the operations write to. */
 function writtenNodes(ops: readonly TxnOp[]): ReadonlySet<string> {

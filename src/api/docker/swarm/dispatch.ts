@@ -11,19 +11,13 @@ import {
   type ControlResult,
   type EngineRequest,
   type EngineResponse,
-  isUnknownMethodError,
   unwrapControlResult,
   type WorkloadQueryMethod,
 } from "../../../model/workload/index.ts";
 import { type EngineAdapterFactory, handleQuery } from "../../../orchestrator/index.ts";
 import { toDockerErrorResponse } from "./errors.ts";
 import { listNetworks } from "./networks/read.ts";
-import { buildResponse } from "./request-context.ts";
 import { findRoute, hasRoute, QUERY_ROUTES, READ_ROUTES, WRITE_ROUTES } from "./routes.ts";
-import { requiresNewerApiVersion } from "./services/input.ts";
-
-const UPGRADE_REQUIRED =
-  "The service uses options that older managers would ignore: upgrade all managers first";
 
 /**
  * Serves a cluster request on an agent. The agent decodes a request that has a typed method, and
@@ -37,7 +31,6 @@ export async function sendSwarmRequest(
   clock: Clock,
   onCancel?: (cancel: () => void) => void,
 ): Promise<EngineResponse> {
-  const isRead = request.method === "GET";
   // The casts are needed because TypeScript cannot match the types of a request and its response
   // when the method name is generic.
   const call = async (method: ControlMethod | WorkloadQueryMethod, fields: object) =>
@@ -49,7 +42,7 @@ export async function sendSwarmRequest(
       )) as ControlResult<never>,
     );
   try {
-    if (!isRead) {
+    if (request.method !== "GET") {
       const { handler, ...route } = findRoute(WRITE_ROUTES, request);
       return await handler({ ...route, control: call });
     }
@@ -65,11 +58,9 @@ export async function sendSwarmRequest(
       return await listNetworks({ context: { platform: { clock } }, request, query }, value);
     }
   } catch (error) {
-    if (!isUnknownMethodError(error)) return toDockerErrorResponse(error);
-    if (!isRead && requiresNewerApiVersion(request))
-      return buildResponse(503, { message: UPGRADE_REQUIRED });
+    return toDockerErrorResponse(error);
   }
-  const acceptsPages = isRead && request.acceptsBytes === true;
+  const acceptsPages = request.acceptsBytes === true;
   return backend.call(
     "Swarm.Request",
     { request, options: { ...options, acceptsPages } },

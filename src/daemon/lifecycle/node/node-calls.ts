@@ -5,12 +5,11 @@ import {
   type ReadResponse,
   type RpcBackend,
 } from "../../../model/index.ts";
-import {
-  isUnknownMethodError,
-  type NodeAssignments,
-  type NodeNetworks,
-  type NodeReport,
-  type NodeReportResult,
+import type {
+  NodeAssignments,
+  NodeNetworks,
+  NodeReport,
+  NodeReportResult,
 } from "../../../model/workload/index.ts";
 
 /** Maximum staleness of a server that serves a node's assignments. */
@@ -98,16 +97,10 @@ export async function checkWorkloadsActive(
   backend: RpcBackend,
   signal: AbortSignal,
 ): Promise<boolean> {
-  try {
-    const { value } = await runBlockingQuery({ minIndex: 0, signal }, (options, onCancel) =>
-      backend.call("Swarm.Active", { options }, onCancel),
-    );
-    return value;
-  } catch (error) {
-    // A server that lacks the method runs an earlier version, which is always active.
-    if (isUnknownMethodError(error)) return true;
-    throw error;
-  }
+  const { value } = await runBlockingQuery({ minIndex: 0, signal }, (options, onCancel) =>
+    backend.call("Swarm.Active", { options }, onCancel),
+  );
+  return value;
 }
 
 /** Blocks until a feature is on or the query times out, and returns whether it is on. */

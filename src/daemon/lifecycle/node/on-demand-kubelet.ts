@@ -4,7 +4,7 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { RpcBackend } from "../../../model/index.ts";
 import type { RunningClient, RunningServer } from "../../roles/index.ts";
-import { ADMISSION_RETRY_MS, KUBELET_UPGRADE_RETRY_MS } from "../limits.ts";
+import { ADMISSION_RETRY_MS } from "../limits.ts";
 import { fetchIsEnabled } from "./node-calls.ts";
 
 export interface OnDemandKubeletOptions
@@ -47,8 +47,7 @@ async function waitForKubernetes(
       if (await fetchIsEnabled(backend, "Kubelet.Enabled", signal)) return;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      const delayMs = error.code === "not-found" ? KUBELET_UPGRADE_RETRY_MS : ADMISSION_RETRY_MS;
-      await sleepUnlessAborted(clock, delayMs, signal);
+      await sleepUnlessAborted(clock, ADMISSION_RETRY_MS, signal);
     }
   }
 }

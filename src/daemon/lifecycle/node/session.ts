@@ -102,8 +102,6 @@ export class NodeSession implements AsyncDisposable {
     const nodeId = this.#nodeId;
     if (nodeId === undefined) return;
     try {
-      // A leader that runs an older version rejects this request if the node's token has been
-      // revoked.
       this.#isUnknown ||=
         (await fetchAssignments(agent.ownBackend, { nodeId, minIndex: 0, signal })).value.node ===
         undefined;

@@ -17,8 +17,6 @@ export async function fetchRestrictedModeStatus(backend: RpcBackend): Promise<bo
     return (await backend.call("Swarm.Restricted", { options: DEFAULT_READ_OPTIONS })).value;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    // A leader that lacks this RPC method runs a version that cannot limit requests to
-    // administrators.
-    return error.code === "not-found" ? false : undefined;
+    return undefined;
   }
 }

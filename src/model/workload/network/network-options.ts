@@ -35,9 +35,6 @@ export function isPredefinedNetwork({
   return spec.Labels["com.docker.swarm.predefined"] === "true";
 }
 
-/** The log version at which every server obeys the cluster's network isolation settings. */
-export const ISOLATION_LOG_VERSION = 4;
-
 /** The cluster label that encrypts all overlay networks if it is `true`. */
 export const ENCRYPT_OVERLAYS_LABEL = "kvorum.encrypt-overlays";
 

@@ -22,7 +22,7 @@ export interface ServiceRoutingInfo {
   readonly tasks: readonly TaskRoutingInfo[];
   /** The names of a Compose service on each network. They resolve even if it has no task. */
   readonly aliases?: readonly { readonly networkId: string; readonly names: readonly string[] }[];
-  /** The Compose project or stack. Older leaders omit this field. */
+  /** The Compose project or stack. */
   readonly project?: string;
   /** Set for a sidecar, whose name and aliases resolve like the name of `Service`. */
   readonly networkOwner?: TaskSpec["NetworkOwner"];
@@ -188,7 +188,6 @@ export interface NodeAddresses {
 /** The ports that a task has opened on its node as backends of published ports and routes. */
 export interface TaskBackendPorts {
   readonly taskId: string;
-  /** Older leaders omit this field. */
   readonly serviceId?: string;
   readonly nodeId: string;
   /** The node's address. */
@@ -206,15 +205,9 @@ export interface RoutingTableUpdate {
   readonly services: readonly ServiceRoutingInfo[];
   /** IDs of services that no longer have any ports or names. */
   readonly removed: readonly string[];
-  /**
-   * The addresses of the cluster's nodes, if the request set `nodesDigest`. Older leaders omit this
-   * field.
-   */
+  /** The addresses of the cluster's nodes, if the request set `nodesDigest`. */
   readonly nodes?: NodeAddresses;
-  /**
-   * The changed backend ports, also of tasks that are not ready or are stopping. Older leaders omit
-   * this field.
-   */
+  /** The changed backend ports, also of tasks that are not ready or are stopping. */
   readonly taskPorts?: readonly TaskBackendPorts[];
   /**
    * The ingress configuration, which is present only if it has changed. If a full snapshot omits

@@ -45,8 +45,6 @@ import {
 import { applyService, checkAppliedServices } from "./services.ts";
 import { checkUnseenWriters, separateOrphanedWriters } from "./shared-volumes.ts";
 
-const SUCCESSORS_LOG_VERSION = 9;
-
 interface Remover<Row> {
   /**
    * Returns a message that describes what still uses the object and prevents its removal, or
@@ -202,8 +200,8 @@ function deferRemoval(
   { kind, name }: ObjectRemovalRequest,
   { owner, services = [] }: ApplyRequest,
 ): AppliedObject | undefined {
-  const isSupported = owner !== undefined && tx.context.logVersion() >= SUCCESSORS_LOG_VERSION;
-  const row = isSupported && kind === "service" ? findByName(tx.view, kind, name) : undefined;
+  const row =
+    owner !== undefined && kind === "service" ? findByName(tx.view, kind, name) : undefined;
   const successors = row === undefined ? [] : listAwaitedSuccessors(tx.view, row, services);
   if (row === undefined || successors.length === 0) return undefined;
   checkOwner(kind, row.spec, owner);

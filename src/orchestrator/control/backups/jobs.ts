@@ -33,7 +33,6 @@ import {
   isHeldAfterFailedRestore,
   isVolumeHeld,
   parseBackupPolicy,
-  RECOVERY_LOG_VERSION,
   RESTORE_HOLD_REASONS,
   type ServiceRow,
   supportsBackups,
@@ -158,11 +157,9 @@ export function renewBackupJob(
       },
     });
   }
-  const supportsRecovery = tx.context.logVersion() >= RECOVERY_LOG_VERSION;
-  if (request.marksUnusable && supportsRecovery)
-    putRecovery(tx, requireVolume(tx.view, row.id), { id: job.id });
+  if (request.marksUnusable) putRecovery(tx, requireVolume(tx.view, row.id), { id: job.id });
   return {
-    supportsRecovery,
+    supportsRecovery: true,
     isQuiet: job.holds === true && listVolumeTasks(view, row).length === 0,
     ...(request.listsCompanions && { companions: describeCompanions(tx, row) }),
   };

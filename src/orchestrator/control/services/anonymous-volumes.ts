@@ -9,7 +9,6 @@ import {
   parseVolumeRenewal,
   type ServiceRow,
   type ServiceSpec,
-  VOLUME_TRACKING_LOG_VERSION,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
@@ -71,10 +70,8 @@ export function warnAboutAnonymousVolumes(tx: Transaction, service: ServiceRow):
     .flatMap(({ nodeId }) => tx.view.nodes.get(nodeId) ?? []);
   const old = nodes.find(({ description }) => description?.ReportsVolumes !== true);
   const effect = "new tasks do not get the data in anonymous volumes, such as an image's VOLUME";
-  if (old !== undefined)
-    return [
-      `${effect}, until the agent on ${getNodeHostname(old)} is upgraded. It deletes that data with the old task; to save it, use docker cp on that node`,
-    ];
-  if (nodes.length === 0 || tx.context.logVersion() >= VOLUME_TRACKING_LOG_VERSION) return [];
-  return [`${effect}, until all servers are upgraded. The data stays in its node's Docker Engine`];
+  if (old === undefined) return [];
+  return [
+    `${effect}, until the agent on ${getNodeHostname(old)} is upgraded. It deletes that data with the old task; to save it, use docker cp on that node`,
+  ];
 }

@@ -4,14 +4,13 @@ import {
   haveSameKeyDeclaration,
   isProcessImage,
   KEY_ACCESS_LABELS,
-  KEY_ACCESS_LOG_VERSION,
   type Labels,
   parseKeyAccess,
   type ServiceSpec,
   warnAboutUnknownKeyLabels,
 } from "../../../model/workload/index.ts";
 import { generateTaskKey } from "../../../server/index.ts";
-import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
 import { createBadRequestError } from "../errors.ts";
 import type { Transaction } from "../transaction.ts";
@@ -28,8 +27,6 @@ export function withKeyAccess(
   const parsed = isUnchanged ? { value: stored.TaskTemplate.KeyAccess } : parseKeyAccess(labels);
   if ("error" in parsed) throw createBadRequestError(`label ${parsed.error}`);
   if (parsed.value === undefined) return { ...spec, TaskTemplate: task };
-  if (tx.context.logVersion() < KEY_ACCESS_LOG_VERSION)
-    throw createUpgradeRequiredError("a workload's access to keys");
   if (!canReachAgent(tx.view, spec))
     throw createBadRequestError(
       "a container with access to keys must be on an overlay network or the host's network",

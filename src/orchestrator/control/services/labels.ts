@@ -8,20 +8,17 @@ import {
   KEY_ACCESS_LABELS,
   type Labels,
   parseOptionLabel,
-  parseRouteOptionLabel,
   parseRoutesFromLabels,
   ROUTE_SECRET_LABELS,
   ROUTE_TLS_LABEL,
   SERVICE_OPTION_LABELS,
   type ServiceSpec,
 } from "../../../model/workload/index.ts";
-import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { getJobSchedule } from "../../plan/index.ts";
 import { createBadRequestError } from "../errors.ts";
 
 const LABEL_PREFIX = "kvorum.";
-/** The first log version whose leaders enforce route options. */
-const ROUTE_OPTIONS_LOG_VERSION = 4;
 
 /**
  * Rejects invalid values of Kvorum labels and returns a warning for each label that has no effect.
@@ -74,18 +71,6 @@ export function warnAboutMissingRouteSecrets(
     const effect = label === ROUTE_TLS_LABEL ? "use another certificate" : "stay closed";
     return `Secret ${name} of label ${label} does not exist; the routes ${effect} until you create it`;
   });
-}
-
-/** Rejects a new route option while a server that would ignore it can become the leader. */
-export function checkRouteOptionSupport(
-  labels: Labels,
-  logVersion: number,
-  before: Labels = {},
-): void {
-  if (logVersion >= ROUTE_OPTIONS_LOG_VERSION) return;
-  for (const [name, value] of Object.entries(labels))
-    if (before[name] !== value && parseRouteOptionLabel(name, value) !== undefined)
-      throw createUpgradeRequiredError(`the label ${name}`);
 }
 
 /**

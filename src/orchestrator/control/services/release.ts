@@ -8,12 +8,10 @@ import {
   type ServiceRow,
   type TaskRow,
   toVolumeNodeRef,
-  VOLUME_TRACKING_LOG_VERSION,
   type VolumeBinding,
   type VolumeReleaseResponse,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
-import { createUpgradeRequiredError } from "../../../server/state/index.ts";
 import {
   findSlotVolumeNode,
   groupBySlot,
@@ -102,8 +100,6 @@ function releaseDeclaredVolumes(
   node: NodeRow | undefined,
 ): void {
   if (rows.length === 0) return;
-  if (tx.context.logVersion() < VOLUME_TRACKING_LOG_VERSION)
-    throw createUpgradeRequiredError("service release for a project's volumes");
   for (const row of rows) checkVolumeIsIdle(row, tx.now);
   const moving = rows.filter(({ binding }) => binding?.nodeId !== node?.id);
   if (node !== undefined) rebindVolumes(tx, moving, node);

@@ -40,7 +40,7 @@ import {
   mapContainers,
 } from "./dependencies.ts";
 import { warnAboutUncheckedKeyLabels } from "./key-access.ts";
-import { checkLabels, checkRouteOptionSupport, warnAboutMissingRouteSecrets } from "./labels.ts";
+import { checkLabels, warnAboutMissingRouteSecrets } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 
 /** Maximum number of containers that one request warns of. */
@@ -66,7 +66,6 @@ export function validateService(
     ...warnAboutForeignWriters(view, spec, stored?.spec),
     ...(stored === undefined ? warnAboutDeletedVolumes(view, spec) : []),
   ];
-  checkRouteOptionSupport(spec.Labels, tx.context.logVersion(), stored?.spec.Labels);
   checkServiceSizeLimits(view, spec);
   rejectIngressNetworkAttachment(view, spec);
   return warnings;

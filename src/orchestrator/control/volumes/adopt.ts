@@ -15,12 +15,11 @@ import {
   type NodeRow,
   protectStaleCopies,
   toVolumeNodeRef,
-  VOLUME_TRACKING_LOG_VERSION,
   type VolumeChange,
   type VolumeNodeRef,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
-import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { needsScheduling, omitStoreMetadata } from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { findNode, getNodeHostname, listRows } from "../references.ts";
@@ -34,8 +33,6 @@ type AdoptRequest = ControlRequest<"Volume.Adopt">;
 
 /** Chooses the node whose copy of each volume is live. No data is copied or deleted. */
 export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly VolumeChange[] {
-  if (tx.context.logVersion() < VOLUME_TRACKING_LOG_VERSION)
-    throw createUpgradeRequiredError("volume adopt");
   if (request.targets.length === 0) throw createBadRequestError("name the volume to adopt");
   if (request.from !== undefined && (request.targets.length !== 1 || request.empty === true))
     throw createBadRequestError("--from needs exactly one volume, and excludes --empty");

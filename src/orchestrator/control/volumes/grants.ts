@@ -18,8 +18,6 @@ import {
   type SlotStorage,
   type TaskRow,
   toVolumeNodeRef,
-  VOLUME_RECORD_LOG_VERSION,
-  VOLUME_TRACKING_LOG_VERSION,
   type VolumeRequest,
   type VolumeRow,
   type VolumeVerdict,
@@ -51,7 +49,6 @@ export async function judgeVolumeRequest(
   nodeId: string,
   request: VolumeRequest,
 ): Promise<VolumeVerdict> {
-  if (context.logVersion() < VOLUME_TRACKING_LOG_VERSION) return GRANTED;
   return runTransaction(context, undefined, (tx): VolumeVerdict => {
     tx.isForClient = false;
     tx.label = ({ seen, table }) => (seen === 0 ? labelUpkeep("workloads", table) : NEUTRAL_WRITE);
@@ -119,7 +116,6 @@ function recordUse(
   row: VolumeRow | undefined,
 ): void {
   if (row === undefined || !isRequiredAfterUse(row, task)) return;
-  const listsSlot = storage !== undefined && tx.context.logVersion() >= VOLUME_RECORD_LOG_VERSION;
-  const used = listsSlot ? addVolumeSlot(row, getVolumeSlot(task)) : row;
+  const used = storage === undefined ? row : addVolumeSlot(row, getVolumeSlot(task));
   tx.put("volumes", { ...omitStoreMetadata(used), data: "required" });
 }

@@ -12,7 +12,6 @@ import {
   type ServiceRow,
   type ServiceSpec,
   toVolumeNodeRef,
-  VOLUME_TRACKING_LOG_VERSION,
   type VolumeChange,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
@@ -187,8 +186,7 @@ export function deleteVolume(tx: Transaction, row: VolumeRow): void {
  * service is removed. The rows of its directories are dropped, because the nodes are asked again.
  */
 export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): void {
-  const isTracking = tx.context.logVersion() >= VOLUME_TRACKING_LOG_VERSION;
-  if (!isTracking || !usesVolumes(service, { slot: 1, spec: service.spec.TaskTemplate })) return;
+  if (!usesVolumes(service, { slot: 1, spec: service.spec.TaskTemplate })) return;
   const used = [
     ...tx.view.volumesOfService(service.spec.Name),
     ...iterateServiceVolumes(tx.view, service),

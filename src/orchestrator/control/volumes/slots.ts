@@ -2,29 +2,20 @@
 import {
   formatVolumeSlot,
   getVolumeLocalName,
-  isOneOff,
   listSlotStorage,
   listSlotStorageTemplates,
   listVolumeSlots,
   type NodeRow,
-  type RetainedVolumeBindings,
   SERVICE_OPTION_LABELS,
   type ServiceRow,
   type ServiceSpec,
   type StorageService,
-  VOLUME_RECORD_LOG_VERSION,
   type VolumeBinding,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { compileConstraints, isStateful, omitStoreMetadata } from "../../plan/index.ts";
 import type { Transaction } from "../transaction.ts";
-
-/**
- * Maximum number of slot-to-node bindings retained for removed services. Each takes about 150 bytes
- * in the cluster row.
- */
-const MAX_RETAINED_VOLUME_BINDINGS = 1_000;
 
 /** Removes a service's slots from the records that list them, so that they may start elsewhere. */
 export function releaseRecordedSlots(
@@ -98,38 +89,16 @@ function findEarlierBindings(
 
 /**
  * Lets a recreated service find the data of this one, which is being removed, except on removed
- * nodes. Until all servers let records list their slots, the cluster's row saves the bindings.
+ * nodes. Drops the bindings that a release before 0.5.0 saved for its name in the cluster's row.
  */
 export function retainVolumeBindings(tx: Transaction, service: ServiceRow): void {
   const { cluster, nodes } = tx.view;
   if (cluster === undefined || service.volumeBindings === undefined) return;
-  if (tx.context.logVersion() >= VOLUME_RECORD_LOG_VERSION) {
-    releaseRecordedSlots(tx, service, (_, { binding }) => !nodes.get(binding?.nodeId ?? ""));
-    const { retainedBindings: saved = [] } = cluster;
-    const retainedBindings = saved.filter(({ serviceName }) => serviceName !== service.spec.Name);
-    if (retainedBindings.length < saved.length)
-      tx.put("clusters", { ...omitStoreMetadata(cluster), retainedBindings });
-    return;
-  }
-  if (listNamedVolumes(service.spec).length === 0 || isOneOff(service.spec)) return;
-  const { Name } = service.spec;
-  const newest = {
-    serviceName: Name,
-    volumes: listNamedVolumes(service.spec),
-    bindings: service.volumeBindings,
-  };
-  const retainedBindings: RetainedVolumeBindings[] = [];
-  let capacity = MAX_RETAINED_VOLUME_BINDINGS;
-  for (const entry of [
-    newest,
-    ...(cluster.retainedBindings ?? []).filter(({ serviceName }) => serviceName !== Name),
-  ]) {
-    const size = Object.keys(entry.bindings).length;
-    if (size > capacity) continue;
-    capacity -= size;
-    retainedBindings.push(entry);
-  }
-  tx.put("clusters", { ...omitStoreMetadata(cluster), retainedBindings });
+  releaseRecordedSlots(tx, service, (_, { binding }) => !nodes.get(binding?.nodeId ?? ""));
+  const { retainedBindings: saved = [] } = cluster;
+  const retainedBindings = saved.filter(({ serviceName }) => serviceName !== service.spec.Name);
+  if (retainedBindings.length < saved.length)
+    tx.put("clusters", { ...omitStoreMetadata(cluster), retainedBindings });
 }
 
 /**

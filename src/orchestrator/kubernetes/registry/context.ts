@@ -20,7 +20,7 @@ import { labelClientChange } from "../write-labels.ts";
  */
 const MAX_WRITE_ATTEMPTS = 16;
 
-export type RegistryContext = WebhookContext & Pick<OrchestratorContext, "write" | "logVersion">;
+export type RegistryContext = WebhookContext & Pick<OrchestratorContext, "write">;
 
 /**
  * The changes to commit for a request. If `changes` is empty, nothing is written and the object

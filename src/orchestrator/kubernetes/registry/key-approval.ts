@@ -11,7 +11,6 @@ import {
 import {
   haveSameKeyDeclaration,
   KEY_ACCESS_LABELS,
-  KEY_ACCESS_LOG_VERSION,
   type Labels,
   parseKeyAccess,
   type WorkloadChange,
@@ -23,7 +22,7 @@ import {
   KEY_APPROVAL_ANNOTATION,
   signKeyApproval,
 } from "../../../server/index.ts";
-import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
 import type { RegistryContext } from "./context.ts";
 
@@ -47,7 +46,7 @@ interface ObjectWrite {
  * Throws `StatusError` if the caller adds or edits a pod without having its access to keys.
  */
 export function approveKeyAccess(
-  context: Pick<RegistryContext, "logVersion" | "platform">,
+  context: Pick<RegistryContext, "platform">,
   view: WorkloadStateView,
   { object, before, privileges }: ObjectWrite,
 ): { readonly object: AnyKubeObject; readonly changes: readonly WorkloadChange[] } {
@@ -66,8 +65,6 @@ export function approveKeyAccess(
   const parsed = parseKeyAccess(annotations);
   if ("error" in parsed) throw createBadRequestError(`annotation ${parsed.error}`);
   if (parsed.value === undefined) return unchanged;
-  if (context.logVersion() < KEY_ACCESS_LOG_VERSION)
-    throw createUpgradeRequiredError("a workload's access to keys");
 
   const taskKey = cluster.taskKey ?? generateTaskKey(context.platform.random);
   const approval = signKeyApproval(taskKey, namespace, parsed.value);

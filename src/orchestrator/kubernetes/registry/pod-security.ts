@@ -21,27 +21,20 @@ import {
   SELF_IMPOSED_ANNOTATION,
 } from "../pod-security/policy.ts";
 import { describeViolations, formatOffenders } from "../pod-security/standards.ts";
-import type { RegistryContext } from "./context.ts";
 
-const POD_SECURITY_LOG_VERSION = 5;
 /** Limits how long a change of level occupies the leader's event loop. */
 const MAX_CHECKED_PODS = 300;
 
-/**
- * Marks a namespace whose `enforce` label restricts pods, unless a server that would ignore the
- * label could become leader. Removes the mark from any other namespace.
- */
+/** Marks a namespace whose `enforce` label restricts pods, and unmarks any other namespace. */
 export function withPodSecurityMark(
-  context: RegistryContext,
   object: AnyKubeObject,
   before: AnyKubeObject | undefined,
   { isOperator }: { readonly isOperator: boolean },
 ): AnyKubeObject {
   if (object.kind !== "Namespace") return object;
   const hasPolicy = readPolicy(object, "enforce") !== undefined;
-  const isEnforced = hasPolicy && context.logVersion() >= POD_SECURITY_LOG_VERSION;
   const belongsToTenant = hasPolicy && isSelfImposed(object, before, isOperator);
-  const marked = withMark(object, ENFORCED_ANNOTATION, isEnforced);
+  const marked = withMark(object, ENFORCED_ANNOTATION, hasPolicy);
   return withMark(marked, SELF_IMPOSED_ANNOTATION, belongsToTenant);
 }
 

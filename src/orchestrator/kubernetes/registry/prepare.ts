@@ -17,7 +17,6 @@ import {
   getSchemaForKind,
   omitFields,
 } from "../../../model/kubernetes/schema/index.ts";
-import { ISOLATION_LOG_VERSION } from "../../../model/workload/index.ts";
 import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withForeignDefaultClass } from "../network/ingress-classes.ts";
@@ -143,10 +142,10 @@ export function bumpGenerationIfSpecChanged(
   return withMetadata(object, { generation });
 }
 
-/** Marks a policy, quota or limit as enforced, once all servers know the mark. */
-export function markPolicyEnforced(context: RegistryContext, object: AnyKubeObject): AnyKubeObject {
+/** Marks a policy, quota or limit as enforced. */
+export function markPolicyEnforced(object: AnyKubeObject): AnyKubeObject {
   const isPolicy = ["LimitRange", "NetworkPolicy", "ResourceQuota"].includes(object.kind);
-  if (!isPolicy || context.logVersion() < ISOLATION_LOG_VERSION) return object;
+  if (!isPolicy) return object;
   return withAnnotation(object, POLICY_ENFORCED_ANNOTATION, "true");
 }
 

@@ -8,7 +8,6 @@ import {
 } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
-  EXTENSIONS_LOG_VERSION,
   findHostAccessSetting,
   findPodSpec,
   isCustomKind,
@@ -23,7 +22,7 @@ import {
   getSchemaForKind,
   normalizeObject,
 } from "../../../model/kubernetes/schema/index.ts";
-import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { listClassWarnings } from "../network/known-classes.ts";
 import { isControllerCreatedPod } from "../pod-tasks.ts";
 import { hasApiAccess } from "../translate/api-access.ts";
@@ -44,15 +43,6 @@ import {
 } from "./write.ts";
 
 const EXTENSION_KINDS: readonly Kind[] = ["CustomResourceDefinition", ...CONFIGURATION_KINDS];
-/** The log versions that introduced kinds. An older leader would neither serve nor enforce them. */
-const KIND_LOG_VERSIONS: Partial<Record<Kind, number>> = {
-  CSIDriver: 8,
-  CSINode: 8,
-  CSIStorageCapacity: 8,
-  RuntimeClass: 8,
-  ValidatingAdmissionPolicy: 8,
-  ValidatingAdmissionPolicyBinding: 8,
-};
 
 /** Shows webhooks the `Eviction` for a pod. */
 const EVICTION_CODEC: ReviewCodec = {
@@ -75,9 +65,6 @@ export async function writeObject(
 ): Promise<ResourceWriteResult> {
   const { target, seen, status, scale, finalize, fieldManager, isNameGenerated, dryRun } = request;
   const isExtension = EXTENSION_KINDS.includes(target.kind);
-  const baseVersion = isExtension || isCustomKind(target.kind) ? EXTENSIONS_LOG_VERSION : 0;
-  if (context.logVersion() < (KIND_LOG_VERSIONS[target.kind] ?? baseVersion))
-    throw createUpgradeRequiredError(target.kind);
   const view = context.view();
   const row = getResource(view.resources, target.kind, target.namespace, target.name);
   let warnings: string[] = [];

@@ -117,8 +117,8 @@ export function planWrite(
   if (denial !== undefined) throw createForbiddenError(target, denial);
   const trusted = withAddressTrust(allocated, before, privileges);
   const named = withNameSuffixMark(trusted, before, privileges);
-  const marked = markPolicyEnforced(context, withOptInMark(view, named, before, privileges));
-  const withMark = withPodSecurityMark(context, marked, before, privileges);
+  const marked = markPolicyEnforced(withOptInMark(view, named, before, privileges));
+  const withMark = withPodSecurityMark(marked, before, privileges);
   const object = bumpGenerationIfSpecChanged(withLimitOwner(withMark, before, privileges), before);
   const definition = asDefinition(object);
   const now = context.platform.clock.wall();

@@ -55,7 +55,7 @@ export function addApiAccess(pass: ReconcileContext, spec: PodSpec, task: TaskSp
   };
 }
 
-/** Plain processes cannot have volumes, and the key exists once all servers are upgraded. */
+/** Plain processes cannot have volumes, and the key exists once a server announces the API. */
 export function hasApiAccess(
   { view }: Pick<ReconcileContext, "view">,
   { containers }: PodSpec,

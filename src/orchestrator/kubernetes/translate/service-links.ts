@@ -46,7 +46,7 @@ export function* translateServiceLinks(pass: ReconcileContext, pod: PodSpec): St
   return { Env: listReferencedLines(pod, variables), EnvSources: [{ Name: "", Data: data }] };
 }
 
-/** Recreates the config that a stored spec reads its links from. An older leader deletes it. */
+/** Recreates the config that a stored spec reads its links from. Earlier releases deleted it. */
 export function* restoreServiceLinks(pass: ReconcileContext, task: TaskSpec): Steps {
   const name = qualifyName(pass.namespace, CONFIG_NAME);
   const isUsed = task.ContainerSpec?.EnvSources?.some(({ Data }) => Data?.Name === name) === true;

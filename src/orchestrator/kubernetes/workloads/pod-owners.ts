@@ -34,7 +34,7 @@ export function releasePod(pass: ReconcileContext, pod: Pod, task: TaskRow): voi
   if (isTerminating(pod)) return;
   const own = findService(pass, pod);
   if (own?.id === task.serviceId) return followFormerController(pass, pod, own);
-  if (!canRelease(pass, task)) return;
+  if (!canRelease(task)) return;
   if (own !== undefined) {
     if (findController(pod)?.kind === "ReplicaSet") recordLoss(pass, task);
     const put = { ...omitStoreMetadata(task), serviceId: own.id, specIndex: own.specIndex };

@@ -21,7 +21,7 @@ export function getDeviceSearchDeadline(
   task: TaskRow,
   needs: TaskRequirements,
 ): number | undefined {
-  if (needs.devices.length === 0 || !planState.volumes.isTracking) return undefined;
+  if (needs.devices.length === 0) return undefined;
   const deadline = getDelayEnd(task.createdAt, DEVICE_SEARCH_TIMEOUT_MS, context.now);
   const isAwaited = [...planState.nodeLoads.hosts()].some(
     (host) =>

@@ -28,7 +28,7 @@ interface HealthEvidence {
 /** Reports whether the planner has yet to record the final health of the current revision. */
 export function awaitsHealth({ service, context }: ServiceDraft): boolean {
   // Kubernetes workloads report their health and roll back through their own objects.
-  if (!context.recordsRollouts || service.spec.Owner?.FrontEnd === "kubernetes") return false;
+  if (service.spec.Owner?.FrontEnd === "kubernetes") return false;
   return !isFinal(getRevisionHealth(service), context.now);
 }
 

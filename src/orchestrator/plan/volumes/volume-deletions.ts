@@ -20,7 +20,7 @@ export function listEmptyStartWarnings(
   node: NodeRow,
 ): readonly Explanation[] {
   const { volumes } = draft.planState;
-  if (!volumes.isTracking || !usesVolumes(draft.service, task)) return [];
+  if (!usesVolumes(draft.service, task)) return [];
   const declared = listPersistentVolumes(task).flatMap(
     ({ volumeName }) => volumes.find(volumeName) ?? [],
   );

@@ -81,10 +81,6 @@ export interface VolumePlace {
 /** Tracks the volume objects, including changes that are planned but not yet written. */
 export class VolumeRegistry {
   readonly inventories = new InventoryIndex();
-  /** Whether all servers support `VOLUME_TRACKING_LOG_VERSION`. */
-  isTracking = false;
-  /** Whether all servers support `VOLUME_RECORD_LOG_VERSION`. */
-  recordsSlots = false;
   /** The task rows whose volumes are known to be recorded, and usable on the task's node. */
   readonly checkedTasks = new WeakSet<TaskRow>();
   readonly #names = new Map<string, string>();

@@ -114,7 +114,6 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
         .flatMap(({ row }) => listAdoptionRemedies(row, dataNode)),
     );
   const bound = own ?? dataNode;
-  if (!volumes.isTracking) return bound === undefined ? ANYWHERE : { kind: "node", node: bound };
   const checkInheritance = task.slot === 0 ? checkPredecessorData : checkInheritedData;
   const doubt =
     own && (checkInheritance(context, task, own) ?? checkLeftBehind(context, task, own));
@@ -137,13 +136,13 @@ export function listTaskVolumeNames(service: ServiceRow, task: TaskRow): readonl
 
 /** Returns the node of a task's slot. The slot follows its data if that is now on another node. */
 function findSlotNode(context: VolumeContext, task: TaskRow): VolumeNodeRef | undefined {
-  const { service, slot, volumes, nodeLoads } = context;
+  const { service, slot, nodeLoads } = context;
   if (!requiresLocalVolumeNode(service, task)) return undefined;
   const recorded = findRecordedNode(context, task);
   if (recorded !== undefined) return recorded;
   const findNode = (id: string): NodeRow | undefined => nodeLoads.host(id)?.node;
   const bound = findSlotVolumeNode(service, task.slot, slot, findNode);
-  if (bound === undefined || !volumes.isTracking) return bound;
+  if (bound === undefined) return undefined;
   const node = resolveVolumeNode(bound, nodeLoads)?.node;
   const followed = followSlotData(context, task, bound);
   if (followed !== undefined) return followed;

@@ -51,9 +51,7 @@ export function attachVolumes(
   node: NodeRow,
 ): Pick<TaskRow, "volumes" | "keepsAnonymousVolumes" | "adoptedVolumes"> {
   const { service, planState } = draft;
-  const { isTracking } = planState.volumes;
   const declared = hasPersistentVolumes(task.spec) ? bindDeclaredVolumes(draft, task, node) : [];
-  if (!isTracking) return declared.length === 0 ? {} : { volumes: declared };
   const isCompose = hasComposeStorage(service);
   const ref = toVolumeNodeRef(node.id, node);
   const keepsAnonymousVolumes =
@@ -99,10 +97,7 @@ function bindDeclaredVolumes(
       continue;
     }
     const copy = listAdoptableCopies(planState, row).find((one) => one.node.id === node.id);
-    // Below log version 9, a restore keeps a volume's new node only if its generation has risen.
-    const nextGeneration =
-      volumes.recordsSlots || row.generation === undefined ? undefined : row.generation + 1;
-    const generation = copy === undefined ? nextGeneration : copy.reported?.generation;
+    const generation = copy?.reported?.generation;
     const LocalName = copy?.reported?.localName;
     const adopted = LocalName && { spec: { ...row.spec, LocalName }, data: "required" as const };
     // The declared volume takes the place of the row that a Swarm service or a restore left.
@@ -193,7 +188,6 @@ export function buildSlotRecord(
  */
 export function* recordVolumes(draft: ServiceDraft): Generator<void, boolean> {
   const { volumes } = draft.planState;
-  if (!volumes.isTracking) return false;
   let hasChanges = false;
   // While an update removes a service's volumes, its settled slots still use them.
   const mayUseVolumes =
@@ -309,7 +303,7 @@ function describeUse(
 /** Stores the paths of the image's volumes, which only the nodes can find out. */
 export function recordImageVolumes(draft: ServiceDraft): void {
   const { service, planState } = draft;
-  if (!planState.volumes.isTracking || !hasComposeStorage(service)) return;
+  if (!hasComposeStorage(service)) return;
   const { imageVolumes: stored = [] } = service;
   const reported = listServiceVolumes({ service, volumes: planState.volumes }).flatMap(
     ({ volume }) => volume.target ?? [],
@@ -330,8 +324,8 @@ export function recordImageVolumes(draft: ServiceDraft): void {
  */
 export function recordSearchedPaths(draft: ServiceDraft): void {
   const { service, planState } = draft;
-  const devices = planState.volumes.isTracking ? listSearchedDevices(draft) : [];
-  const isSearching = planState.volumes.isTracking && hasComposeStorage(service);
+  const devices = listSearchedDevices(draft);
+  const isSearching = hasComposeStorage(service);
   if (!isSearching && devices.length === 0 && service.searchedPaths === undefined) return;
   const tasks = draft
     .openSlots()

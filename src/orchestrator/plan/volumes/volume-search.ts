@@ -99,7 +99,7 @@ export function listUnclaimedCopies(
   { volumes, nodeLoads }: Pick<VolumeContext, "volumes" | "nodeLoads">,
   row: VolumeRow,
 ): readonly DataHolder[] {
-  if (!volumes.isTracking || !mayAdoptData(row)) return [];
+  if (!mayAdoptData(row)) return [];
   const { Name, LocalName } = row.spec;
   const reports = LocalName
     ? volumes.inventories.list("localName", LocalName)

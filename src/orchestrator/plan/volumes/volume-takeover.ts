@@ -73,7 +73,7 @@ export function adoptSubstitutes(draft: ServiceDraft, task: TaskRow, node: NodeR
 /** Adopts the anonymous volumes that Docker has created for the latest task of each slot. */
 export function adoptTaskVolumes(draft: ServiceDraft): void {
   const { service, planState } = draft;
-  if (!planState.volumes.isTracking || !hasComposeStorage(service)) return;
+  if (!hasComposeStorage(service)) return;
   for (const { volume } of planState.volumes.inventories.list("service", service.spec.Name)) {
     const { taskId, slot = 0, target = "" } = volume;
     const latest = taskId === undefined ? undefined : draft.slot(slot).find(hasTaskEverStarted);
@@ -90,8 +90,8 @@ function adopt(draft: ServiceDraft, name: string, { localName }: EngineVolume): 
 
 /** Returns the node of a slot's latest task, if it has yet to report that task's volumes. */
 export function findUnreportedNode(context: VolumeContext): NodeRow | undefined {
-  const { service, slot, volumes, nodeLoads } = context;
-  if (!volumes.isTracking || !hasComposeStorage(service)) return undefined;
+  const { service, slot, nodeLoads } = context;
+  if (!hasComposeStorage(service)) return undefined;
   const latest = slot.find(hasTaskEverStarted);
   if (latest === undefined || latest.keepsAnonymousVolumes === true) return undefined;
   const node = nodeLoads.host(latest.nodeId)?.node;

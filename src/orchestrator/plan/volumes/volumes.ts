@@ -199,7 +199,7 @@ function findCurrentBinding(draft: ServiceDraft, slot: number): VolumeBinding | 
 function addSlotToRecords(draft: ServiceDraft, slot: number, node: VolumeNodeRef): void {
   const { service, planState, context } = draft;
   const { volumes, nodeLoads } = planState;
-  if (!volumes.recordsSlots || isOneOff(service.spec)) return;
+  if (isOneOff(service.spec)) return;
   const task = { slot, spec: draft.view.taskSpec, serviceId: service.id };
   const recorded = listSlotRecords({ service, volumes, nodeLoads }, task).map(getVolumeLocalName);
   for (const { localName } of listSlotStorage(service, task, draft.findNode(node.nodeId))) {

@@ -50,7 +50,6 @@ export class VolumeBindingExplainer {
       yield;
     }
     if (!isNeeded) return;
-    this.#registry.isTracking = true;
     for (const [id, row] of volumes.entries()) yield this.#registry.put(id, row);
     for (const [id, node] of nodes.entries()) yield this.#registry.inventories.put(id, node);
   }

@@ -3,7 +3,7 @@ import type { ServiceDetails, WorkloadExplainResponse } from "../../../model/wor
 import { type LiveQueryState, useLiveQuery } from "../../live.ts";
 import { SiteContext } from "../../site.ts";
 
-/** A service that the orchestrator runs. A leader of an older release provides no details. */
+/** A service that the orchestrator runs. */
 export interface Workload {
   readonly why: WorkloadExplainResponse;
   readonly details: ServiceDetails | undefined;
@@ -18,7 +18,7 @@ const POLL_INTERVAL_MS = 1_000;
 export function useWorkload(name: string): LiveQueryState<Workload | null> {
   const encoded = encodeURIComponent(name);
   const site = useContext(SiteContext);
-  // Only servers of an older release have no overview, and their orchestrator is always active.
+  // If the overview has failed, ask for the service anyway.
   const isActive = site.value?.Orchestrated ?? site.status !== 0;
   const paths = [
     `v1/engine/swarm/why?kind=service&name=${encoded}`,

@@ -7,7 +7,6 @@ import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { LOG_VERSION } from "../../../../src/server/state/index.ts";
-import { RESTORE_RECORD_LOG_VERSION } from "../../../../src/server/state/restore/discarded-indexes.ts";
 import { ChangeMirror } from "../../../support/change-mirror.ts";
 import { until } from "../../../support/until.ts";
 import { TestCluster } from "../../server/cluster.ts";
@@ -139,41 +138,40 @@ describe("/v1/changes [slow]", () => {
       assert.deepEqual((await follow(t, "kv/r/", from)).resets, ["restored"]);
   });
 
-  for (const logVersion of [LOG_VERSION, RESTORE_RECORD_LOG_VERSION - 1])
-    it(`reports no restored keys at an earlier index, at log version ${logVersion}`, async (t) => {
-      const { backend, state } = scope.use(await TestCluster.start(1, {}, { logVersion })).leader;
-      await waitFor(() => state.clusterVersion === logVersion);
-      const options = { ...testOptions(backend), listenAddresses: ["127.0.0.1:0"] };
-      const sharedPort = port;
-      port = Number(
-        scope
-          .use(await startHttpServer(options))
-          .addresses[0]?.split(":")
-          .at(-1),
-      );
-      t.after(() => {
-        port = sharedPort;
-      });
-      const archive = new Uint8Array(await (await send("snapshot")).arrayBuffer());
-      await put("kv/s/lost");
-      const call = backend.call.bind(backend);
-      let restored: Promise<void> | undefined;
-      let isFeedDelayed = true;
-      t.mock.method(backend, "call", async (...args: Parameters<typeof call>) => {
-        const [method, request] = args;
-        if (method === "KV.List") {
-          restored ??= put("snapshot", archive);
-          await restored;
-        }
-        // Only the feed's blocking query names the permissions.
-        if ("permissions" in request) await waitFor(() => !isFeedDelayed);
-        return call(...args);
-      });
-      const { list, epoch = "", index } = await follow(t, "kv/s/");
-      isFeedDelayed = false;
-      assert.deepEqual([list, epoch], [[], state.epoch]);
-      assert.ok(index >= state.changes.floor, `index ${index} precedes the restore`);
+  it("reports no restored keys at an earlier index", async (t) => {
+    const { backend, state } = scope.use(await TestCluster.start(1)).leader;
+    await waitFor(() => state.clusterVersion === LOG_VERSION);
+    const options = { ...testOptions(backend), listenAddresses: ["127.0.0.1:0"] };
+    const sharedPort = port;
+    port = Number(
+      scope
+        .use(await startHttpServer(options))
+        .addresses[0]?.split(":")
+        .at(-1),
+    );
+    t.after(() => {
+      port = sharedPort;
     });
+    const archive = new Uint8Array(await (await send("snapshot")).arrayBuffer());
+    await put("kv/s/lost");
+    const call = backend.call.bind(backend);
+    let restored: Promise<void> | undefined;
+    let isFeedDelayed = true;
+    t.mock.method(backend, "call", async (...args: Parameters<typeof call>) => {
+      const [method, request] = args;
+      if (method === "KV.List") {
+        restored ??= put("snapshot", archive);
+        await restored;
+      }
+      // Only the feed's blocking query names the permissions.
+      if ("permissions" in request) await waitFor(() => !isFeedDelayed);
+      return call(...args);
+    });
+    const { list, epoch = "", index } = await follow(t, "kv/s/");
+    isFeedDelayed = false;
+    assert.deepEqual([list, epoch], [[], state.epoch]);
+    assert.ok(index >= state.changes.floor, `index ${index} precedes the restore`);
+  });
 
   /** Runs a command until it has printed `count` lines. Returns them without their indexes. */
   async function watch(
@@ -259,19 +257,5 @@ describe("/v1/changes [slow]", () => {
     assert.equal((await send("changes/kv/a")).status, 500);
     error = new KvorumError("permission-denied", "ACL not found");
     assert.equal((await send("changes/kv/a", { headers })).status, 403);
-  });
-
-  it("reports status 501 when it meets an older server", async (t) => {
-    const live = await follow(t, "kv/old/");
-    const { backend } = cluster.leader;
-    const call = backend.call.bind(backend);
-    t.mock.method(backend, "call", (...args: Parameters<typeof call>) =>
-      args[0] === "Changes.Read"
-        ? Promise.reject(new KvorumError("not-found", "Unknown method"))
-        : call(...args),
-    );
-    assert.equal((await send("changes/kv/old/")).status, 501);
-    await put("kv/old/1");
-    await waitFor(() => live.status === 501);
   });
 });

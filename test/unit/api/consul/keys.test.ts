@@ -3,8 +3,6 @@ import { describe, it } from "node:test";
 import { Client } from "../../../../src/index.ts";
 import { until } from "../../../support/until.ts";
 import { agent, json, kvorum, ROOT, send, useAclAgent } from "./acl-agent.ts";
-import { put, start } from "./started.ts";
-import { getResponseStatus } from "./wire-client.ts";
 
 const connect = (): Client => new Client({ address: agent.httpAddress, token: ROOT });
 
@@ -87,15 +85,5 @@ describe("lifetimes, indexes and pages of keys [slow]", () => {
       await assert.rejects(kvorum("kv import -", input), /for key/);
       assert.equal((await send("GET kv/v/?keys")).status, 404);
     }
-  });
-});
-
-describe("a lifetime in a cluster with an older server", () => {
-  it("is refused before the write is sent", async () => {
-    const { port, backend } = await start({ "Status.LogVersion": () => 6 });
-    const body = '[{"KV":{"Verb":"set","Key":"a","ExpiresAfter":"1s"}}]';
-    for (const path of ["/v1/kv/a?expires-after=1s", "/v1/txn"])
-      assert.equal(getResponseStatus(await put(port, path, body)), 500);
-    assert.ok(backend.asked.every(({ method }) => method === "Status.LogVersion"));
   });
 });

@@ -85,24 +85,13 @@ describe("web UI lists", () => {
     const Problems = [
       { Code: "unschedulable", Severity: "critical", Service: "gpu", Message: "no node" },
     ];
-    let isServerOld = false;
     const { port } = await start({
       ...script,
       "Internal.Overview": () =>
         ({ Orchestrated: true, Totals: { Services: 3 }, Problems }) as unknown as ClusterOverview,
       "Service.CountReplicas": ({ options }) => {
-        if (isServerOld) throw new KvorumError("not-found", "Unknown method");
         if (options.token !== "") throw new KvorumError("permission-denied", "Permission denied");
         return { value: counts };
-      },
-      "Swarm.Request": ({ options }) => {
-        if (options.token !== "") throw new KvorumError("permission-denied", "Permission denied");
-        assert.ok(isServerOld);
-        const body = counts.map(({ name, running, desired }) => ({
-          Spec: { Name: name },
-          ServiceStatus: { RunningTasks: running, DesiredTasks: desired },
-        }));
-        return { status: 200, body };
       },
     });
     const summarize = async (target: string): Promise<string[]> =>
@@ -110,16 +99,14 @@ describe("web UI lists", () => {
         `${Name} ${Status} ${Reason}`.trim(),
       );
     const [b, c] = ["b critical HTTP: refused", "c warning HTTP"];
-    for (isServerOld of [false, true]) {
-      assert.deepEqual(await summarize("services"), [
-        b,
-        "gpu critical no node",
-        "a warning",
-        c,
-        "off none",
-      ]);
-      assert.deepEqual(await summarize("services?token=app"), [b, c, "a passing"]);
-    }
+    assert.deepEqual(await summarize("services"), [
+      b,
+      "gpu critical no node",
+      "a warning",
+      c,
+      "off none",
+    ]);
+    assert.deepEqual(await summarize("services?token=app"), [b, c, "a passing"]);
   });
 
   it("list the instances of one service", async () => {

@@ -117,9 +117,9 @@ const DEFAULTS: Required<Script> = {
   "KV.Get": ({ key }) => ({ value: { ...ENTRY, key }, meta: META }),
   "KV.List": ({ prefix }) => ({ value: [{ ...ENTRY, key: prefix }], meta: META }),
   "KV.Keys": ({ prefix }) => ({ value: [prefix], meta: META }),
-  // A stream would never end, so respond like an older server.
+  // A stream would never end, so refuse it.
   "Changes.Read": () => {
-    throw new KvorumError("not-found", "Unknown method");
+    throw new KvorumError("permission-denied", "Permission denied");
   },
   "Session.Create": () => SESSION.id,
   "Session.Destroy": () => undefined,

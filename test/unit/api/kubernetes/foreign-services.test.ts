@@ -112,14 +112,6 @@ describe("a Kubernetes workload with the name of another front end's service", (
       value: { Name: "web", Owner: { FrontEnd, Kind: "project", Name: "shop" } },
     });
 
-    it("is read through Swarm.Request if the server lacks the typed method", async () => {
-      const error = await explain(async (method) => {
-        if (method !== "Swarm.Request") throw new KvorumError("not-found", "Unknown method");
-        return { status: 200, body: (await respondWith("compose")()).value };
-      });
-      assert.match(String(error), /managed by Compose project shop/);
-    });
-
     it("names a Compose project, but not another Kubernetes object", async () => {
       assert.match(String(await explain(respondWith("compose"))), /Compose project shop/);
       assert.equal(await explain(respondWith("kubernetes")), notFound);

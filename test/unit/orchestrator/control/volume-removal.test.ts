@@ -202,14 +202,10 @@ describe("removing a volume", () => {
 });
 
 describe("removing a service", () => {
-  async function release(
-    fields: Partial<VolumeRow>,
-    others: string[] = [],
-    logVersion = 4,
-  ): Promise<unknown> {
+  async function release(fields: Partial<VolumeRow>, others: string[] = []): Promise<unknown> {
     const swarm = await createSwarm({ data: "required", ...fields });
     for (const name of ["db", ...others]) swarm.addService(name, CLAIM);
-    const tx = new Transaction({ ...swarm.context, logVersion: () => logVersion });
+    const tx = new Transaction(swarm.context);
     releaseServiceVolumes(tx, swarm.service("db"));
     return tx.view.volumes.get("vol1")?.data;
   }
@@ -219,9 +215,8 @@ describe("removing a service", () => {
     assert.equal(await release({ ...on("full"), ...BIND_MOUNT }), undefined);
   });
 
-  it("keeps requiring a volume that is shared, missing, busy or not tracked", async () => {
+  it("keeps requiring a volume that is shared, missing or busy", async () => {
     assert.equal(await release(on("full"), ["reader"]), "required");
-    assert.equal(await release(on("full"), [], 3), "required");
     for (const fields of [
       BIND_MOUNT,
       on("empty"),

@@ -445,11 +445,6 @@ describe("route options", () => {
     );
   });
 
-  it("are rejected as new labels while a server would ignore them", () => {
-    const labels = { "kvorum.route.allow": "::1" };
-    assert.throws(() => checkRouteOptionSupport(labels, 3), { code: "unavailable" });
-    assert.doesNotThrow(() => checkRouteOptionSupport(labels, 3, labels));
-  });
 
   it("reach only the nodes that know them, and an older node causes an event", async () => {
     await using swarm = await start();

@@ -20,12 +20,12 @@ async function write(
   swarm: KubeSwarm,
   kind: BuiltInKind,
   object: object,
-  { isOperator = true, dryRun = false, logVersion = 5, team = "default" } = {},
+  { isOperator = true, dryRun = false, team = "default" } = {},
 ): Promise<string> {
   const [namespace, name] = kind === "Namespace" ? ["", team] : ["default", "web"];
   const seen = getResource(swarm.view.resources, kind, namespace, name)?.modifyIndex ?? 0;
   const result = await writeObject(
-    { ...swarm.context, logVersion: () => logVersion },
+    swarm.context,
     { target: { kind, namespace, name }, object: { ...object }, seen, status: false, dryRun },
     { isOperator, allowsHost: true, canRegister: () => true },
   );
@@ -154,7 +154,9 @@ describe("Pod Security admission", () => {
   it("only warns about a label from before the upgrade until the namespace is written", async () => {
     await using swarm = await KubeSwarm.start();
     const labels = { [ENFORCE]: "restricted" };
-    assert.match(await setLabels(swarm, labels, { logVersion: 4 }), /not restricted/);
+    const row = getResource(swarm.view.resources, "Namespace", "", "default") ?? assert.fail();
+    const object = { ...row.object, metadata: { ...row.object.metadata, labels } };
+    swarm.write([{ table: "resources", seen: undefined, put: { id: row.id, object } }]);
     assert.match(await write(swarm, "Deployment", buildWorkload("web:1")), /not restricted/);
     await swarm.run(1000);
     assert.equal(swarm.names("Pod").length, 1);

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isTaskReady, type ServiceSpec } from "../../../../src/model/workload/index.ts";
-import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "../support/fake-swarm.ts";
 import { summarize } from "../support/views.ts";
 import {
@@ -98,13 +97,12 @@ it("keeps the surge limit when a drain is canceled after a reverted update", asy
 const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
 
 /** Starts three replicas, and then an update to `image`. The image `exits` fails at once. */
-async function startUpdate(spec: Partial<ServiceSpec>, image: string, logVersion = 9) {
+async function startUpdate(spec: Partial<ServiceSpec>, image: string) {
   const crashed = new Set<string>();
   const swarm = createSwarm(1, {
     ends: (task) =>
       crashed.has(task.id) || task.spec.ContainerSpec?.Image === "exits" ? "failed" : undefined,
   });
-  swarm.logVersion = logVersion;
   swarm.addService("web", { ...replicas(3), TaskTemplate: template(), ...spec });
   await swarm.run(6_000);
   swarm.addNode("n2");
@@ -185,16 +183,11 @@ for (const version of [undefined, 1])
     assert.deepEqual(listImagesBySlot(swarm, "web"), Array(3).fill("app:1"));
   });
 
-for (const [taskHistory, logVersion] of [
-  [5, 9],
-  [0, 9],
-  [5, 8],
-] as const)
-  it(`a node that is drained during a rollout returns with the revision that served (history ${taskHistory}, log version ${logVersion})`, async () => {
+for (const taskHistory of [5, 0])
+  it(`a node that is drained during a rollout returns with the revision that served (history ${taskHistory})`, async () => {
     await using swarm = new FakeSwarm({
       behaviour: { ready: ({ spec }) => spec.ContainerSpec?.Image !== "broken" },
     });
-    swarm.logVersion = logVersion;
     swarm.addCluster({ TaskHistoryRetentionLimit: taskHistory });
     for (const node of ["n1", "n2"]) swarm.addNode(node);
     const UpdateConfig = updateConfig({ Order: "start-first", Parallelism: 2 });
@@ -244,13 +237,10 @@ it("a paused rollout from before log version 9 keeps its tasks and their revisio
   await using swarm = await startUpdate(
     { Owner, UpdateConfig: updateConfig({ Order: "start-first" }) },
     "exits",
-    8,
   );
   assert.equal(swarm.service("web").updateStatus?.state, "paused");
-  for (const { holdsSlot: _holdsSlot, ...task } of swarm.tasks("web"))
-    swarm.write([{ table: "tasks", seen: undefined, put: omitStoreMetadata(task) }]);
+  swarm.dropRolloutRecords("web");
   const before = swarm.tasks("web");
-  swarm.logVersion = 9;
   swarm.electLeader();
   await swarm.run(1_000);
   assert.deepEqual(swarm.tasks("web"), before);

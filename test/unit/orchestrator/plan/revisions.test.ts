@@ -6,10 +6,9 @@ import type { FakeSwarm } from "../support/fake-swarm.ts";
 import { createSwarm, listActive, SECOND, template, updateConfig } from "../support/workloads.ts";
 
 /** Deploys each image for a second, which is long enough for its task to become ready. */
-async function deploy(images: readonly string[], logVersion = 9) {
+async function deploy(images: readonly string[]) {
   const crashed = new Set<string>();
   const swarm = createSwarm(1, { ends: ({ id }) => (crashed.has(id) ? "failed" : undefined) });
-  swarm.logVersion = logVersion;
   const UpdateConfig = updateConfig({ Order: "start-first", Monitor: 5 * SECOND });
   swarm.addService("web", { TaskTemplate: template(), UpdateConfig });
   await swarm.run(1_000);
@@ -33,19 +32,21 @@ function getHealth(swarm: FakeSwarm): string | undefined {
 }
 
 describe("a rollback", () => {
-  for (const version of [8, 9]) {
-    it(`returns to a version that was ready for less than its monitor period (log version ${version})`, async () => {
-      await using swarm = await deploy([], version);
+  for (const isRecorded of [true, false]) {
+    it(`returns to a version that was ready for less than its monitor period (health recorded: ${isRecorded})`, async () => {
+      await using swarm = await deploy([]);
       await swarm.run(5_000);
       for (const image of ["app:2", "app:3"]) {
         swarm.setImage("web", image);
         await swarm.run(1_000);
       }
+      if (!isRecorded) swarm.dropRolloutRecords("web");
       assert.equal(rollBack(swarm), "app:2");
     });
 
-    it(`skips a version that never became ready (log version ${version})`, async () => {
-      await using swarm = await deploy(["broken", "app:3"], version);
+    it(`skips a version that never became ready (health recorded: ${isRecorded})`, async () => {
+      await using swarm = await deploy(["broken", "app:3"]);
+      if (!isRecorded) swarm.dropRolloutRecords("web");
       assert.equal(rollBack(swarm), "app:1");
     });
   }
@@ -96,18 +97,12 @@ describe("the health of a revision", () => {
     }
     assert.deepEqual(states, ["healthy", "failing", "healthy", "healthy"]);
   });
-
-  it("is not recorded while a leader could leave the record outdated", async () => {
-    await using swarm = await deploy(["app:2"], 8);
-    assert.equal(swarm.service("web").health, undefined);
-  });
 });
 
 describe("a global service's update whose new task has not started", () => {
   async function startUpdate() {
     let canStart = true;
     const swarm = createSwarm(1, { starts: () => canStart });
-    swarm.logVersion = 9;
     swarm.addService("web", { TaskTemplate: template(), Mode: { Global: {} } });
     await swarm.run(10_000);
     canStart = false;

@@ -62,8 +62,6 @@ export class FakeSwarm implements AsyncDisposable {
   readonly #random: { int(below: number): number };
   /** The context passed to the leader's components. */
   readonly context: OrchestratorContext;
-  /** The log version that the controllers see. */
-  logVersion: number = LOG_VERSION;
   /** The current leader's controllers. */
   controllers!: ControllerManager;
   readonly #reports: StatusReportBatcher;
@@ -86,8 +84,16 @@ export class FakeSwarm implements AsyncDisposable {
   }
 
   /** Records in the log that all servers have the current version. */
-  raiseVersion(version: number = LOG_VERSION): void {
-    this.#apply(encodeCommand({ type: "version.raise", body: { version } }));
+  raiseVersion(): void {
+    this.#apply(encodeCommand({ type: "version.raise", body: { version: LOG_VERSION } }));
+  }
+
+  /** Rewrites a service and its tasks as a release before 0.5.0 stored them. */
+  dropRolloutRecords(name: string): void {
+    const { health: _health, ...service } = this.service(name);
+    this.write([{ table: "services", seen: undefined, put: omitStoreMetadata(service) }]);
+    for (const { holdsSlot: _holdsSlot, ...task } of this.tasks(name))
+      this.write([{ table: "tasks", seen: undefined, put: omitStoreMetadata(task) }]);
   }
 
   /** Simulates a leader change. */
@@ -379,7 +385,6 @@ export class FakeSwarm implements AsyncDisposable {
         this.#listeners.add(listener);
         return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
       },
-      logVersion: () => this.logVersion,
       fireEvent: () => undefined,
       unresponsiveServers: () => this.silent,
       removeServer: async () => undefined,

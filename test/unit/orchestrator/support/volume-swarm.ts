@@ -66,7 +66,7 @@ export class VolumeSwarm extends KubeSwarm {
   /** While false, new tasks stay in the state `preparing`. */
   hasImages = true;
 
-  static async create(options: FakeSwarmOptions = {}, logVersion?: number): Promise<VolumeSwarm> {
+  static async create(options: FakeSwarmOptions = {}): Promise<VolumeSwarm> {
     const behaviour = {
       startMs: 50,
       stopMs: options.behaviour?.stopMs ?? 50,
@@ -76,8 +76,7 @@ export class VolumeSwarm extends KubeSwarm {
       ends: (task: TaskRow) => swarm.#count(task),
     };
     const swarm: VolumeSwarm = new VolumeSwarm({ ...options, behaviour });
-    swarm.logVersion = logVersion ?? swarm.logVersion;
-    swarm.raiseVersion(logVersion);
+    swarm.raiseVersion();
     swarm.addCluster({ TaskHistoryRetentionLimit: 1 });
     swarm.write(createDefaultNetworks(swarm.context.platform.random));
     for (const host of ["h1", "h2", "h3"]) swarm.join(host);

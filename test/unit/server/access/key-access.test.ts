@@ -151,10 +151,8 @@ describe("a service's access to keys", () => {
     assert.deepEqual([getGrant(swarm), swarm.view.cluster?.taskKey], [undefined, undefined]);
   });
 
-  it("is refused with an older server, or without a network that leads to the agent", async () => {
+  it("is refused without a network that leads to the agent", async () => {
     await using swarm = createSwarm();
-    const older = { context: { ...swarm.context, logVersion: () => 8 } };
-    await assert.rejects(call(older, "Service.Create", { spec: buildSpec(LABELS) }), /upgrade/i);
     const spec = buildSpec(LABELS, { ContainerSpec: { Image: "idle:1" } });
     await assert.rejects(call(swarm, "Service.Create", { spec }), /overlay network/);
   });

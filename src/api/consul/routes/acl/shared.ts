@@ -11,7 +11,6 @@ import type {
   ReadMeta,
 } from "../../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
-import { requireUpgradedServers } from "../../connections/upgrade.ts";
 import { createBadRequestError } from "../../errors.ts";
 import {
   callBackend,
@@ -202,17 +201,10 @@ export function createAclWriteRoute<T extends AclTable, Input>(
     },
     async handle(call, context) {
       const input = toAclWrite(decodeAclBody(call, codec.decode, codec.errorPrefix), call);
-      if (hasTemplatedPolicies(input))
-        await requireUpgradedServers(call, context, "templated policies");
       const found = await callBackend(call, context, "Acl.Write", { input });
       return respondWithFirstAclRow(found, codec.table, codec.write);
     },
   });
-}
-
-function hasTemplatedPolicies(write: AclWriteRequest): boolean {
-  if (write.kind === "token") return write.token.templatedPolicies !== undefined;
-  return write.kind === "role" && write.role.templatedPolicies !== undefined;
 }
 
 export function decodeAclBody<Input>(

@@ -14,7 +14,6 @@ import {
   writeToken,
 } from "../../../../model/index.ts";
 import { createJsonBodyRule } from "../../body.ts";
-import { requireUpgradedServers } from "../../connections/upgrade.ts";
 import { createBadRequestError, MethodNotAllowedError } from "../../errors.ts";
 import { parseBool } from "../../numbers.ts";
 import {
@@ -75,7 +74,6 @@ export const tokenRoutes: readonly Route[] = [
         call.body.length === 0
           ? ""
           : decodeAclBody(call, decodeBootstrapSecret, "Request decode failed: ");
-      if (secretId !== "") await requireUpgradedServers(call, context, "BootstrapSecret");
       const created = await callBackend(call, context, "Acl.Bootstrap", { secretId });
       return respondWithFirstAclRow(created, "aclTokens", writeBootstrapToken);
     },

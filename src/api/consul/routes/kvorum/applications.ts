@@ -8,7 +8,6 @@ import {
   unwrapControlResult,
 } from "../../../../model/workload/index.ts";
 import { ROWS_PER_LIST_PAGE } from "../../limits.ts";
-import { queryApplications } from "../../lists/applications.ts";
 import { callBackend, parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
@@ -81,9 +80,7 @@ async function readApplication(
 ): Promise<ApplicationDetails> {
   const options = { ...parseWriteOptions(call, context), acceptsPages: true };
   const request = { target: call.name, includesObjects, options };
-  const result = await queryApplications(async () =>
-    context.backend.call("Application.Describe", request, call.onGone),
-  );
+  const result = await context.backend.call("Application.Describe", request, call.onGone);
   return unwrapControlResult(await gatherPages("Application.Describe", result));
 }
 

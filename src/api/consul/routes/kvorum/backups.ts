@@ -1,10 +1,9 @@
 import { KvorumError } from "../../../../lib/util/errors.ts";
-import { type WriteOptions, withExplanations } from "../../../../model/index.ts";
+import type { WriteOptions } from "../../../../model/index.ts";
 import {
   type ControlRequest,
   listVolumeBackups,
   unwrapControlResult,
-  type VolumeBackupStatus,
 } from "../../../../model/workload/index.ts";
 import type { BackupStore } from "../../interfaces.ts";
 import type { HttpApiRequest } from "../../request.ts";
@@ -131,10 +130,7 @@ async function listStatuses(call: HttpApiRequest, context: RouteContext): Promis
   const target = call.query.get("volume");
   const result = await context.backend.call("Backup.Status", { target, options }, call.onGone);
   const rows = { value: unwrapControlResult(result), more: result.more };
-  // An older leader sends no explanations.
-  const writeRow = ({ outcome, ...status }: VolumeBackupStatus): string =>
-    JSON.stringify({ ...status, outcome: outcome && target ? withExplanations(outcome) : outcome });
-  return respondWithList(context, rows, { writeRow }, []);
+  return respondWithList(context, rows, { writeRow: (status) => JSON.stringify(status) }, []);
 }
 
 async function requestJob(

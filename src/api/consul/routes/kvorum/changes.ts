@@ -40,7 +40,6 @@ const RESPONSES = {
   200: "Server-sent events: `reset` and `list` for the current state, `synced`, then a `change` for each transaction, `progress` while nothing changes, and `end` with an error",
   400: "A parameter is invalid",
   429: "The client's address has too many streams",
-  501: "A server is too old to stream changes",
 };
 
 export const changeRoutes: readonly Route[] = [

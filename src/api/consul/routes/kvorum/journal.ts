@@ -9,7 +9,6 @@ import { getErrorMessage } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import {
   type CodedMessage,
-  isEventAboutService,
   JOURNAL_EVENT_KINDS,
   type JournalEvent,
   type JournalPage,
@@ -87,7 +86,7 @@ export const journalRoutes: readonly Route[] = [
       const resumes = follows && (request.journal !== "" || request.after > 0);
       const limit = resumes ? JOURNAL_FOLLOW_PAGE_SIZE : request.limit;
       const { first, workloads } = await withWorkloadAccess(call, context, async (workloads) => ({
-        first: await readPage(context, { ...request, limit, workloads }),
+        first: await context.backend.call("Journal.Read", { ...request, limit, workloads }),
         workloads,
       }));
       if (!follows)
@@ -102,16 +101,6 @@ export const journalRoutes: readonly Route[] = [
     },
   },
 ];
-
-/**
- * Reads a page. Applies the service filter again, because servers of earlier versions ignore it.
- */
-async function readPage({ backend }: RouteContext, request: JournalRequest): Promise<JournalPage> {
-  const { service } = request;
-  const page = await backend.call("Journal.Read", request);
-  if (service === undefined) return page;
-  return { ...page, events: page.events.filter(({ what }) => isEventAboutService(what, service)) };
-}
 
 function parseJournalRequest(call: HttpApiRequest, context: RouteContext): JournalRequest {
   const { query } = call;
@@ -172,7 +161,7 @@ function streamJournal(
             limit: JOURNAL_FOLLOW_PAGE_SIZE,
             waitMs: STREAM_HEARTBEAT_MS,
           };
-          page = await readPage(context, { ...request, ...next });
+          page = await context.backend.call("Journal.Read", { ...request, ...next });
         }
       };
       follow().catch((error: unknown) => {

@@ -208,16 +208,7 @@ async function callLeader<M extends keyof typeof KEY_HISTORY_METHODS>(
   fields: Omit<MethodRequest<M>, "options">,
 ): Promise<MethodResponse<M>> {
   const options = { ...parseWriteOptions(call, context), acceptsPages: true };
-  try {
-    return await context.backend.call(
-      method,
-      { ...fields, options } as MethodRequest<M>,
-      call.onGone,
-    );
-  } catch (error) {
-    if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
-    throw new KvorumError("conflict", "Key history is available once the servers are upgraded");
-  }
+  return context.backend.call(method, { ...fields, options } as MethodRequest<M>, call.onGone);
 }
 
 function parseSelection({ rest: key, query }: HttpApiRequest): KeySelection {

@@ -1,5 +1,5 @@
 import { durationToMs, requireDuration } from "../../../../lib/util/duration.ts";
-import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
+import { BadRequestError } from "../../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
 import {
   booleanSchema,
@@ -127,22 +127,8 @@ async function forward<M extends keyof typeof NOTIFICATION_METHODS>(
   fields: Omit<MethodRequest<M>, "options">,
 ): Promise<RouteResponse> {
   const request = { ...fields, options: parseWriteOptions(call, context) } as MethodRequest<M>;
-  try {
-    const result: MethodResponse<M> = await context.backend.call(method, request);
-    return jsonResponse(JSON.stringify(result ?? true));
-  } catch (error) {
-    // An older server names the method that it does not know.
-    if (
-      error instanceof KvorumError &&
-      error.code === "not-found" &&
-      error.message.includes(`method "${method}"`)
-    )
-      throw new KvorumError(
-        "unavailable",
-        "Notifications are available once the servers are upgraded",
-      );
-    throw error;
-  }
+  const result: MethodResponse<M> = await context.backend.call(method, request);
+  return jsonResponse(JSON.stringify(result ?? true));
 }
 
 function parseReceiver(call: HttpApiRequest, { config }: RouteContext): ReceiverSpec {

@@ -4,7 +4,6 @@ import {
   ANONYMOUS_SECRET,
   type ClusterOverview,
   describeProblem,
-  getProblemId,
 } from "../../../../model/index.ts";
 import { parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
@@ -84,13 +83,10 @@ function readOverview(
     return { ...overview, Partial: true };
   };
   return withWorkloadAccess(call, context, async (workloads) =>
-    completeOverview(
-      await context.backend.call("Internal.Overview", { ...request, workloads }, call.onGone),
-      workloads,
-    ),
+    context.backend.call("Internal.Overview", { ...request, workloads }, call.onGone),
   )
     .catch(readPublicView)
-    .then(markUncheckedNodes, explainOlderServer);
+    .then(markUncheckedNodes);
 }
 
 function markUncheckedNodes(overview: ClusterOverview): ClusterOverview {
@@ -98,26 +94,4 @@ function markUncheckedNodes(overview: ClusterOverview): ClusterOverview {
     node.Condition === "unchecked" ? { ...node, Status: node.Condition } : node,
   );
   return { ...overview, Nodes };
-}
-
-/** Adds the fields that an older server omits. */
-function completeOverview(overview: ClusterOverview, hasWorkloadAccess: boolean): ClusterOverview {
-  if (Object.hasOwn(overview, "Partial")) return overview;
-  const { Now, Problems, Nodes, Totals } = overview;
-  return {
-    ...overview,
-    // Every cluster has a node, so a caller who sees none lacks permission.
-    Partial: !hasWorkloadAccess || Totals.Nodes === 0,
-    Problems: Problems.map((each) => ({ ...each, ID: getProblemId(each), Since: each.At ?? Now })),
-    Nodes: Nodes.map((node) => ({ ...node, Condition: node.Status })),
-  };
-}
-
-/**
- * Converts the `not-found` error of an older server that lacks this RPC method into an error that
- * asks for an upgrade. Rethrows other errors.
- */
-function explainOlderServer(error: unknown): never {
-  if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
-  throw new KvorumError("unavailable", "The overview is available once the servers are upgraded");
 }

@@ -101,7 +101,7 @@ export const volumeTransferRoutes: readonly Route[] = [
     async handle(call, context) {
       const request = { volume: call.name, options: parseWriteOptions(call, context) };
       const { endpoint: _, ...status } = await context.backend.call("Transfer.Get", request);
-      return jsonResponse(JSON.stringify(withExplanations(status)));
+      return jsonResponse(JSON.stringify(status));
     },
   },
   {

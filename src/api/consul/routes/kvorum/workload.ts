@@ -1,5 +1,5 @@
 import { type Clock, type JsonStream, runPageStep } from "../../../../lib/platform/index.ts";
-import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
+import { BadRequestError } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import { type PageStream, prependPages } from "../../../../lib/util/page-stream.ts";
 import { type Schema, SchemaError } from "../../../../lib/util/schema.ts";
@@ -70,11 +70,8 @@ export const workloadRoutes: readonly Route[] = [
       const { Stored } = unwrapControlResult(
         await context.backend.call("Service.Describe", request, call.onGone),
       );
-      if (Stored !== undefined) return jsonResponse(toJson(Stored));
-      throw new KvorumError(
-        "unavailable",
-        "Cannot read the spec: the leader runs an older version of Kvorum. Upgrade it first",
-      );
+      if (Stored === undefined) throw new KvorumError("internal", "The leader sent no spec");
+      return jsonResponse(toJson(Stored));
     },
   },
   {

@@ -1,10 +1,6 @@
-import { deepEqual } from "../../../../lib/util/deep-equal.ts";
-import type { JsonValue } from "../../../../lib/util/json.ts";
-import type { EngineRequest, ServiceSpec } from "../../../../model/workload/index.ts";
+import type { ServiceSpec } from "../../../../model/workload/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
-import { decodeGoJson, selectKnownFields } from "../schemas/go-schema.ts";
 import type { ServiceSpecInput } from "../schemas/service.ts";
-import { serviceSpecGoSchema } from "../schemas/service.ts";
 
 /** Removes fields that did not exist in the client's API version. */
 export function restrictToApiVersion(version: string, input: ServiceSpecInput): ServiceSpecInput {
@@ -68,16 +64,6 @@ export function addRegistryAuth(spec: ServiceSpec, registryAuth: string | undefi
       ContainerSpec: { ...ContainerSpec, PullOptions: { RegistryAuth: registryAuth } },
     },
   };
-}
-
-/** Reports whether a valid request sets a service field that was added after API 1.41. */
-export function requiresNewerApiVersion({ method, path, body }: EngineRequest): boolean {
-  if (method !== "POST" || !/^\/services\/(create|.+\/update)$/.test(path)) return false;
-  const { value } = decodeGoJson(serviceSpecGoSchema, body as JsonValue);
-  return !deepEqual(
-    selectKnownFields(serviceSpecGoSchema, value, () => true),
-    value,
-  );
 }
 
 /**

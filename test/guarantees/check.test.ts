@@ -93,7 +93,6 @@ const EXAMPLES: Record<RuleName, { readonly rejects: Examples; readonly accepts:
     accepts: {
       "a changed result with a higher index": (h) => deleteOlderKey(h).read({ k: 2 }, { index: 3 }),
       "a lower index after a restore": (h) => showTwoVersions(h).restore().read({ k: 1 }),
-      "a missed delete before an upgrade": (h) => deleteOlderKey(h).upgrade().read({ k: 2 }),
     },
   },
   "watches/wake": {
@@ -162,15 +161,11 @@ const EXAMPLES: Record<RuleName, { readonly rejects: Examples; readonly accepts:
     rejects: {
       "overlapping commands": (h) => h.command(0, 20).command(19, 30),
       "an overlap after a loss": (h) => h.command(0, 20, 15).command(19, 30),
-      "a start under a held lock, although a loss and an upgrade follow": (h) =>
-        h.command(0, 20).command(10, 30, 25).upgrade(),
-      "an overlap without a loss before an upgrade": (h) =>
-        h.command(0, 20).command(19, 30).upgrade(),
+      "a start under a held lock, although a loss follows": (h) =>
+        h.command(0, 20).command(10, 30, 25),
     },
     accepts: {
       "consecutive commands": (h) => h.command(0, 20).command(20, 30),
-      "an overlap after a loss before an upgrade": (h) =>
-        h.command(0, 20, 15).command(19, 30).upgrade(),
     },
   },
   "locks/kept": {

@@ -20,7 +20,6 @@ export class ExampleHistory {
   conditions: Conditions = {
     restores: [],
     calm: [{ fromMs: 0, toMs: Number.POSITIVE_INFINITY }],
-    mixedVersionsUntilMs: 0,
     wakeWithinMs: 100,
   };
   readonly #sessionCalls = new Map<string, SessionCall[]>();
@@ -117,10 +116,6 @@ export class ExampleHistory {
   /** Starts a fault that never ends. */
   fault(): this {
     return this.#assume({ calm: [{ fromMs: 0, toMs: this.#nowMs }] });
-  }
-
-  upgrade(): this {
-    return this.#assume({ mixedVersionsUntilMs: this.#call().toMs });
   }
 
   #assume(conditions: Partial<Conditions>): this {

@@ -132,8 +132,6 @@ export interface Conditions {
   readonly restores: readonly Restore[];
   /** Periods without faults or their aftermath. */
   readonly calm: readonly Period[];
-  /** Until when a server from before 0.4.0 was in the cluster, or 0 (guarantees.md#upgrades). */
-  readonly mixedVersionsUntilMs: number;
   /** How long a calm cluster may take to wake a watcher. */
   readonly wakeWithinMs: number;
 }

@@ -147,10 +147,9 @@ inNamespace(
           if (!isMember) throw new Error("permission denied");
           responses++;
           const digest = nodes.join();
-          const listed =
-            nodesDigest !== undefined && {
-              nodes: digest === nodesDigest ? { digest } : { digest, addresses: nodes },
-            };
+          const listed = nodesDigest !== undefined && {
+            nodes: digest === nodesDigest ? { digest } : { digest, addresses: nodes },
+          };
           return {
             seen: "1",
             whole: seen === "",
@@ -268,7 +267,6 @@ inNamespace(
         shell("iptables -w -A DOCKER-USER -j ACCEPT");
         await until("the other node's port is open", () => connects("client", "10.9.2.2", 40000));
       });
-
 
       it("removes all rules when the node leaves its cluster", async () => {
         nodes = ["10.9.1.1"];

@@ -51,7 +51,6 @@ describe("three servers and two clients with ACLs and a nearly full quota", () =
         { fromMs: 0, toMs: calmUntilMs },
         { fromMs: calmAgainMs, toMs: Number.POSITIVE_INFINITY },
       ],
-      mixedVersionsUntilMs: 0,
       wakeWithinMs: WAKE_WITHIN_MS,
     });
     t.diagnostic(`${history.calls.length} requests; cases: ${formatCaseCounts(results)}`);

@@ -18,14 +18,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 /** Checks that the commands of one lock never overlap. */
 export function* checkCommandsAreExclusive(evidence: Evidence): Findings {
-  // A command that has lost its lock relies on the lock delay (guarantees.md#upgrades).
-  const covered = evidence.history.commands.map((command) => {
-    const { fromMs, lostMs } = command;
-    const mayLackDelay = lostMs !== undefined && fromMs < evidence.conditions.mixedVersionsUntilMs;
-    // Even then, it must not start while another command holds the lock.
-    return mayLackDelay ? { ...command, toMs: fromMs } : command;
-  });
-  for (const commands of groupBy(covered, ({ lock }) => lock))
+  for (const commands of groupBy(evidence.history.commands, ({ lock }) => lock))
     for (const [at, command] of commands.entries()) {
       if (at === 0) continue;
       const other = commands.slice(0, at).find((each) => overlaps(each, command));
@@ -113,15 +106,13 @@ function getReservation(
   const restores = conditions.restores.filter(({ toMs }) => toMs > grant.fromMs);
   const restoredMs = Math.min(...restores.map(({ fromMs }) => fromMs));
   const endedMs = Math.min(getFirstMs("destroy"), getExpiryMs(session, restoredMs), restoredMs);
-  // The snapshots of earlier versions omit lock delays (guarantees.md#upgrades).
-  const delayMs = endedMs < conditions.mixedVersionsUntilMs ? 0 : session.lockDelayMs;
   // A restore can return the lock to an earlier holder, which may then use or release it.
   const returning = restores.filter(({ savedMs, fromMs }) =>
     rivals.some((rival) => mayResumeLock(rival, savedMs, fromMs)),
   );
   const toMs = Math.min(
     getFirstMs("release"),
-    endedMs + delayMs,
+    endedMs + session.lockDelayMs,
     ...returning.map(({ fromMs }) => fromMs),
   );
   return { fromMs: grant.toMs, toMs };

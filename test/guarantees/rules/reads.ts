@@ -118,8 +118,6 @@ function* checkIndexOrder(evidence: Evidence, allReads: readonly Read[]): Findin
       if (earlier?.index === undefined || read.index === undefined) continue;
       const sinceMs = evidence.getFreshnessMs(earlier);
       if (evidence.mayHaveRestored(sinceMs, read.toMs)) continue;
-      const dependsOnDeletes = read.view === "prefix" || read.entries.length === 0;
-      if (dependsOnDeletes && sinceMs < evidence.conditions.mixedVersionsUntilMs) continue;
       const hasChanged = formatResult(read) !== formatResult(earlier);
       const isOrdered = hasChanged ? read.index > earlier.index : read.index >= earlier.index;
       yield isOrdered ? undefined : `a ${describeRead(earlier)}, and then a ${describeRead(read)}`;

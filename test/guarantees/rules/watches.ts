@@ -22,7 +22,6 @@ export function* checkWatchersEndCurrent(evidence: Evidence): Findings {
       yield `a watcher of ${current.key} never got a result`;
       continue;
     }
-    if (delivered.toMs < evidence.conditions.mixedVersionsUntilMs) continue;
     const isCurrent = formatResult(delivered) === formatResult(current);
     yield isCurrent
       ? undefined
@@ -32,14 +31,13 @@ export function* checkWatchersEndCurrent(evidence: Evidence): Findings {
 
 /** Checks that a change in a calm cluster promptly ends the queries that wait for it. */
 export function* checkWatchersWake(evidence: Evidence): Findings {
-  const { wakeWithinMs, mixedVersionsUntilMs } = evidence.conditions;
+  const { wakeWithinMs } = evidence.conditions;
   for (const read of evidence.history.reads) {
     if (read.blocking === undefined) continue;
     const { entries } = read.blocking.previous;
-    const tracksDeletes = read.fromMs >= mixedVersionsUntilMs;
     const altersResult = (change: Change): boolean =>
       isDelete(change)
-        ? tracksDeletes && entries.some(({ key }) => changesKey(change, key))
+        ? entries.some(({ key }) => changesKey(change, key))
         : readsKey(read, change.key);
     const write = evidence.writes.find(
       (each) =>
@@ -73,7 +71,6 @@ function isNeedlessReturn(evidence: Evidence, read: Read): boolean {
   const sinceMs = evidence.getFreshnessMs(previous);
   if (evidence.mayHaveRestored(sinceMs, read.toMs)) return false;
   if (read.index === previous.index) return true;
-  if (sinceMs < evidence.conditions.mixedVersionsUntilMs) return false;
   const isOwnData = (change: Change): boolean =>
     readsKey(read, change.key) || changesKey(change, read.key);
   return !evidence.mayHaveChanged(sinceMs, read.toMs, isOwnData);

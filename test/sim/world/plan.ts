@@ -103,9 +103,6 @@ export function createPlan(options: PlanOptions, features: readonly Feature[]): 
   // The workloads of both features, with their history and events, do not fit in the smaller quota.
   const minQuotaKiB = chosen.has("volumes") && chosen.has("front-ends") ? 512 : 256;
   const quotaBytes = random.pick([minQuotaKiB, 512]) * KIB * (workloads ? 4 : 1);
-  // The front ends need log version 5, and the newer ACL objects need version 3.
-  const oldest = workloads ? 5 : 3;
-  const oldLogVersion = oldest + random.int(LOG_VERSION - oldest);
   return {
     seed,
     servers: countServers(options, listChoices(features)),
@@ -114,7 +111,9 @@ export function createPlan(options: PlanOptions, features: readonly Feature[]): 
     swarm: chosen.has("swarm"),
     acls: chosen.has("acls"),
     quotaBytes: chosen.has("quota") ? quotaBytes : undefined,
-    oldLogVersion: chosen.has("old-version") ? oldLogVersion : undefined,
+    oldLogVersion: chosen.has("old-version")
+      ? Math.max(LOG_VERSION - 1, workloads ? 9 : 0)
+      : undefined,
     restores: chosen.has("restores"),
     membershipChanges: chosen.has("membership-changes"),
     faults: chosen.has("faults") ? chooseFaults(seed, chosen) : NO_FAULTS,

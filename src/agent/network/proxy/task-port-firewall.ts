@@ -101,7 +101,7 @@ export class TaskPortFirewall implements AsyncDisposable {
    */
   get digest(): string | undefined {
     if (!this.#needsNodes) return undefined;
-    return typeof this.#nodes === "object" ? this.#nodes.digest : "";
+    return this.#nodes?.digest ?? "";
   }
 
   async setTasks(tasks: readonly GuardedTask[]): Promise<void> {
@@ -142,7 +142,7 @@ export class TaskPortFirewall implements AsyncDisposable {
   /** Updates the allowed node addresses from the leader's response. */
   async setNodes(nodes: NodeAddresses | undefined): Promise<void> {
     if (nodes?.addresses === undefined) return;
- this.#nodes = { digest: nodes.digest, addresses: nodes.addresses };
+    this.#nodes = { digest: nodes.digest, addresses: nodes.addresses };
     await this.#reconciler.request();
   }
 

@@ -19,9 +19,6 @@ const WAKE_WITHIN_MS = 500;
 const AFTERMATH_MS = 60_000;
 const PACES_MS = [100, 200, 200, 400] as const;
 
-/** That of 0.4.0, from which snapshots keep lock delays and deletes keep their indexes. */
-export const GUARANTEES_LOG_VERSION = 6;
-
 /** The choices that a rule needs for its cases, and those that leave it none. */
 const NEEDS: Partial<Record<RuleName, { requires?: string[]; excludes?: string[] }>> = {
   "locks/kept": { excludes: ["faults", "restores"] },
@@ -54,18 +51,11 @@ function createStoreRun(world: World, random: SimRandom): FeatureRun {
   const workload = new Workload(recorder);
   const lockUser = random.chance(0.6) ? "command" : "election";
   let stormFromMs = 0;
-  let upgradedMs = 0;
-  const upgraded = new Set<WorldAgent>();
   return {
     settings: () => ({ session_ttl_min: `${SESSION_TTL_MS}ms` }),
     extendPlatform({ agent }) {
       void createFirstSession(recorder, toTargetAgent(agent));
       return {};
-    },
-    onApplied(agent, { clusterVersion }) {
-      if (upgraded.has(agent) || clusterVersion < GUARANTEES_LOG_VERSION) return;
-      upgraded.add(agent);
-      upgradedMs = scheduler.now;
     },
     setUp: () => workload.setUp(),
     async run(signal) {
@@ -76,7 +66,7 @@ function createStoreRun(world: World, random: SimRandom): FeatureRun {
     async check() {
       const storm = { fromMs: stormFromMs, toMs: scheduler.now };
       await workload.finish(WAKE_WITHIN_MS);
-      const results = checkGuarantees(recorder.history, getConditions(world, storm, upgradedMs));
+      const results = checkGuarantees(recorder.history, getConditions(world, storm));
       scheduler.trace(`cases of the guarantees: ${formatCaseCounts(results)}`);
       for (const { rule, cases } of results) CASE_COUNTERS.get(rule)?.(cases);
       for (const { rule, violations } of results)
@@ -106,8 +96,7 @@ function toTargetAgent(agent: WorldAgent): TargetAgent {
 }
 
 /** `storm` lasts from the first possible fault until the cluster has converged. */
-function getConditions(world: World, storm: Period, upgradedMs: number): Conditions {
-  const { oldLogVersion = GUARANTEES_LOG_VERSION } = world.plan;
+function getConditions(world: World, storm: Period): Conditions {
   const restores = world.restores
     .filter(({ outcome }) => outcome !== "refused")
     .map(({ fromMs, toMs, snapshot, outcome }) => ({
@@ -121,7 +110,6 @@ function getConditions(world: World, storm: Period, upgradedMs: number): Conditi
   return {
     restores,
     calm: listCalmPeriods(disturbances, storm.toMs),
-    mixedVersionsUntilMs: oldLogVersion < GUARANTEES_LOG_VERSION ? upgradedMs : 0,
     wakeWithinMs: WAKE_WITHIN_MS,
   };
 }

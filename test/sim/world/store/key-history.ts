@@ -4,7 +4,6 @@ import type { StateStore } from "../../../../src/server/state/index.ts";
 import { Api, mayBeRestoredSince } from "../api.ts";
 import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, WorldAgent } from "../interfaces.ts";
-import { GUARANTEES_LOG_VERSION } from "./feature.ts";
 import { checkKeyRestore } from "./key-restore.ts";
 import { buildReaderRules, KeyWriter } from "./keys.ts";
 import { LatestChangeCheck } from "./latest-change.ts";
@@ -102,11 +101,6 @@ class HistoryRun implements FeatureRun {
     const result = await reader.send("GET", `kv/${PREFIX}?recurse&consistent&expiry`);
     if (result.status !== 200) return;
     const index = Number(result.headers["x-consul-index"]);
-    // With old servers, a delete can give a list an earlier index (guarantees.md#upgrades).
-    const { oldLogVersion = GUARANTEES_LOG_VERSION } = reader.world.plan;
-    const version = reader.world.leader()?.server?.state.clusterVersion ?? oldLogVersion;
-    const isEarlier = this.#observations.some((earlier) => earlier.index > index);
-    if (version < GUARANTEES_LOG_VERSION && isEarlier) return;
     this.#observations.push({ reader, index, entries: result.json(), writtenMs: this.#writtenMs });
   }
 

@@ -8,8 +8,7 @@ import type { Feature, FeatureRun, Settings, World, WorldAgent } from "../interf
 import { describeTask, isPlaced, type Violations } from "../workloads/rows.ts";
 import { checkPreparedStops } from "../workloads/serving-rules.ts";
 import { listWrites, StoreHistory, type StoreStep } from "../workloads/store-history.ts";
-import { DataLedger, readVariable } from "./ledger.ts";
-import { MissingDataPolicy } from "./missing-data.ts";
+import { DataLedger, type DataSet, readVariable } from "./ledger.ts";
 import { type Activity, VolumeOperator } from "./operator.ts";
 import { WorkloadOwner } from "./owner.ts";
 import { VolumeUser } from "./user.ts";
@@ -21,7 +20,6 @@ const countMove = defineCases("volumes/move", ["volumes"]);
 
 const WORKLOADS_PER_SEED = 3;
 const OWNER_PAUSE_MS = 6000;
-const OBSERVER_PAUSE_MS = 200;
 const REDEPLOY_INTERVAL_MS = 40_000;
 
 /** Runs stateful workloads, and checks that each program finds the data that the last one left. */
@@ -43,7 +41,6 @@ class VolumesRun implements FeatureRun {
   });
   readonly #owners: readonly WorkloadOwner[];
   readonly #operator: VolumeOperator;
-  readonly #missingData: MissingDataPolicy;
   readonly #waits: WaitPolicy;
   readonly #protectsIdleVolumes: boolean;
   /** When each workload was last deployed after the faults. */
@@ -58,14 +55,13 @@ class VolumesRun implements FeatureRun {
     while (workloads.length > WORKLOADS_PER_SEED) workloads.splice(random.int(workloads.length), 1);
     const user = new VolumeUser(world, random);
     const ledger = new DataLedger(world.scheduler, engines, workloads, (data) =>
-      this.#missingData.mustWait(data),
+      this.#mustWaitForData(data),
     );
     this.#world = world;
     this.#random = random;
     this.#waits = new WaitPolicy(ledger);
     this.#owners = workloads.map((one) => new WorkloadOwner(one, { user, ledger, random }));
     this.#operator = new VolumeOperator(world, random, user, ledger);
-    this.#missingData = new MissingDataPolicy(world, ledger, this.#owners);
     this.#protectsIdleVolumes = random.chance(0.4);
   }
 
@@ -84,12 +80,17 @@ class VolumesRun implements FeatureRun {
     await this.#operator.saveSnapshot();
   }
 
+  /** Decides whether a task must wait for data that a prune has deleted. */
+  #mustWaitForData({ workload, revision }: DataSet): boolean {
+    const owner = this.#owners.find((one) => one.workload.name === workload);
+    if (owner === undefined || owner.workload.waitsForData === "never") return false;
+    return owner.workload.waitsForData === "always" || owner.removedRevision < revision;
+  }
+
   async run(): Promise<void> {
-    const observe = (): void => this.#missingData.observe(this.#readView());
     const activities: readonly Activity[] = [
       ...this.#owners.map((owner) => ({ meanPauseMs: OWNER_PAUSE_MS, act: () => owner.act() })),
       ...this.#operator.chooseActivities(),
-      { meanPauseMs: OBSERVER_PAUSE_MS, act: observe },
     ];
     await Promise.all(activities.map((activity) => this.#repeat(activity)));
   }

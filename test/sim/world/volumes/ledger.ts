@@ -21,8 +21,6 @@ export interface DataSet {
   readonly volume: SimVolume;
   /** The highest revision that has written to the data. */
   readonly revision: number;
-  /** When the writer started. */
-  readonly startedMs: number;
 }
 
 /**
@@ -110,10 +108,8 @@ export class DataLedger {
     const beginsData = isStart && isWanted && write.volume.contents.length === 0;
     write.volume.contents.push(write.record);
     if (continuesData) {
-      const { startedMs } = isStart ? write : last;
       this.dataSets.set(write.name, {
         ...write,
-        startedMs,
         revision: Math.max(revision, last.revision),
       });
     } else if (beginsData) this.dataSets.set(write.name, write);
@@ -129,7 +125,7 @@ export class DataLedger {
     const suffix = { slot: `.${slot}`, node: `@${engine.name}`, workload: "" }[owner.scope];
     const record = `${owner.name} ${this.#scheduler.stamp()}`;
     const revision = Number(readVariable(writer, "REVISION"));
-    const write = { record, writer, engine, volume, revision, startedMs: this.#scheduler.now };
+    const write = { record, writer, engine, volume, revision };
     return { name: owner.name + suffix, workload: owner.name, ...write };
   }
 

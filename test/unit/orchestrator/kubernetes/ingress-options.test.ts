@@ -7,10 +7,7 @@ import {
   readIngressAnnotations,
   toRouteSpec,
 } from "../../../../src/model/workload/index.ts";
-import {
-  checkLabels,
-  checkRouteOptionSupport,
-} from "../../../../src/orchestrator/control/services/labels.ts";
+import { checkLabels } from "../../../../src/orchestrator/control/services/labels.ts";
 import { translatePath } from "../../../../src/orchestrator/kubernetes/network/ingress-paths.ts";
 import { listClassWarnings } from "../../../../src/orchestrator/kubernetes/network/known-classes.ts";
 import { findPodNetwork } from "../../../../src/orchestrator/network-policy/table.ts";
@@ -444,7 +441,6 @@ describe("route options", () => {
       ["/a Allow", "/b Closed,ClosedCode", "/d Closed,ClosedCode"],
     );
   });
-
 
   it("reach only the nodes that know them, and an older node causes an event", async () => {
     await using swarm = await start();

@@ -1,5 +1,5 @@
 import { type Clock, type JsonStream, runPageStep } from "../../../../lib/platform/index.ts";
-import { BadRequestError } from "../../../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import { type PageStream, prependPages } from "../../../../lib/util/page-stream.ts";
 import { type Schema, SchemaError } from "../../../../lib/util/schema.ts";

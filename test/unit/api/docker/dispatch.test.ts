@@ -49,6 +49,7 @@ describe("a Docker read on an agent", () => {
     "/swarm/why?name=web": "Workload.Explain",
     "/swarm/why?port=80": "Workload.ExplainPort",
   };
+  const rejectWithName = (method: string) => Promise.reject(new Error(method));
   const rejectAsMissing = () => ({ error: { code: "not-found", message: "web not found" } });
   const read = async (target: string, respond: (method: string) => unknown) => {
     const methods: string[] = [];
@@ -68,7 +69,7 @@ describe("a Docker read on an agent", () => {
 
   it("calls its typed method", async () => {
     for (const [target, method] of Object.entries(TYPED_READS))
-      assert.deepEqual((await read(target, rejectAsMissing)).methods, [method]);
+      await assert.rejects(read(target, rejectWithName), { message: method });
   });
 
   it("responds with 404 if the object is missing", async () => {

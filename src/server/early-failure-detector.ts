@@ -1,5 +1,6 @@
 import type { Clock } from "../lib/platform/index.ts";
 import { memoizeByObject } from "../lib/util/memoize.ts";
+import { FailureVerifier } from "./failure-verifier.ts";
 import type { Member, MemberSource } from "./interfaces.ts";
 import { MIN_FAILURE_CONFIRMATIONS, SUSPECT_NODE_FAILOVER_DELAY_MS } from "./limits.ts";
 
@@ -7,74 +8,113 @@ import { MIN_FAILURE_CONFIRMATIONS, SUSPECT_NODE_FAILOVER_DELAY_MS } from "./lim
 const SUSPICION_POLL_INTERVAL_MS = 500;
 
 const asFailed = memoizeByObject((member: Member): Member => ({ ...member, status: "failed" }));
+const asAlive = memoizeByObject((member: Member): Member => ({ ...member, status: "alive" }));
 
 /**
- * Treats members as failed once gossip has suspected them for long enough, so that their tasks are
- * rescheduled before gossip declares the members dead. Gossip waits longer, because wrongly
- * declaring a node dead invalidates its sessions. Rescheduling too early does less harm: when the
- * node returns, it simply keeps or stops its tasks.
+ * Decides which members have failed for the orchestrator. The leader must fail to reach a member,
+ * and gossip must have declared it dead or suspected it for long enough. Gossip waits longer,
+ * because wrongly declaring a node dead invalidates its sessions. Rescheduling too early does less
+ * harm: when the node returns, it simply keeps or stops its tasks.
  */
 export class EarlyFailureDetector {
   readonly #pool: MemberSource | undefined;
   readonly #clock: Pick<Clock, "after">;
-  #lastNames = "";
-  /**
-   * Incremented whenever the set of lost members changes, including changes that `markLost`
-   * observes between polls.
-   */
-  #version = 0;
+  readonly #listUpAgentIds: () => readonly string[];
+  readonly #listeners = new Set<() => void>();
+  #detection: Disposable | undefined;
+  #verifier: FailureVerifier | undefined;
+  /** The members that gossip considers lost, and whose status the verifier decides. */
+  #candidates: ReadonlySet<string> = new Set();
 
-  constructor(pool: MemberSource | undefined, clock: Pick<Clock, "after">) {
+  /** `listUpAgentIds` returns the agents whose nodes are not yet recorded as down. */
+  constructor(
+    pool: MemberSource | undefined,
+    clock: Pick<Clock, "after">,
+    listUpAgentIds: () => readonly string[],
+  ) {
     this.#pool = pool;
     this.#clock = clock;
+    this.#listUpAgentIds = listUpAgentIds;
   }
 
-  /** Returns the members, with those presumed lost marked as failed. */
+  /** Returns the members, with only those presumed lost marked as failed. */
   markLost(members: readonly Member[]): readonly Member[] {
-    const lost = new Set(this.#lostNames());
-    return lost.size === 0
-      ? members
-      : members.map((member) =>
-          member.status === "alive" && lost.has(member.name) ? asFailed(member) : member,
-        );
+    const verifier = this.#verifier;
+    if (verifier === undefined) return members;
+    this.#updateCandidates();
+    if (this.#candidates.size === 0) return members;
+    return members.map((member) => {
+      if (!this.#candidates.has(member.name)) return member;
+      if (verifier.isUnreachable(member.name))
+        return member.status === "alive" ? asFailed(member) : member;
+      return member.status === "failed" ? asAlive(member) : member;
+    });
   }
 
-  /** Calls the listener when the members or the set of lost members change. */
+  /**
+   * Calls the listener when members change or are lost. Detection runs only while there are
+   * listeners, so the results of probes do not outlast the leader's term.
+   */
   onChange(listener: () => void): Disposable {
-    let timer: Disposable | undefined;
-    let notified = this.#version;
-    const poll = (): void => {
-      timer = undefined;
-      const lost = this.#lostNames();
-      const hasChanged = this.#version !== notified;
-      notified = this.#version;
-      if (hasChanged) listener();
-      // Keep polling, because no event signals the end of a suspicion.
-      if ((this.#pool?.suspicions?.().length ?? 0) > 0 || lost.length > 0) schedulePoll();
-    };
-    const schedulePoll = (): void => {
-      timer ??= this.#clock.after(SUSPICION_POLL_INTERVAL_MS, poll);
-    };
-    const subscriptions = [this.#pool?.onChange(listener), this.#pool?.onSuspicion?.(schedulePoll)];
-    schedulePoll();
+    this.#listeners.add(listener);
+    this.#detection ??= this.#startDetection(() => {
+      for (const each of [...this.#listeners]) each();
+    });
     return {
       [Symbol.dispose]: () => {
-        timer?.[Symbol.dispose]();
-        for (const subscription of subscriptions) subscription?.[Symbol.dispose]();
+        this.#listeners.delete(listener);
+        if (this.#listeners.size > 0) return;
+        this.#detection?.[Symbol.dispose]();
+        this.#detection = undefined;
       },
     };
   }
 
-  #lostNames(): readonly string[] {
-    const suspicions = this.#pool?.suspicions?.() ?? [];
-    const names = suspicions.flatMap(({ name, forMs, accusers }) =>
-      forMs >= SUSPECT_NODE_FAILOVER_DELAY_MS && accusers >= MIN_FAILURE_CONFIRMATIONS
-        ? [name]
-        : [],
+  #startDetection(listener: () => void): Disposable {
+    let timer: Disposable | undefined;
+    /** The members that the listener may have seen as lost. */
+    let lost: readonly string[] = [];
+    const notify = (): void => {
+      lost = [...this.#candidates].filter((name) => verifier.isUnreachable(name));
+      listener();
+    };
+    const verifier = new FailureVerifier(this.#pool ?? {}, this.#clock, notify);
+    this.#verifier = verifier;
+    const poll = (): void => {
+      timer = undefined;
+      this.#updateCandidates();
+      if (lost.some((name) => !verifier.isUnreachable(name))) notify();
+      // Keep polling, because no event signals the end of a suspicion.
+      if ((this.#pool?.suspicions?.().length ?? 0) > 0) schedulePoll();
+    };
+    const schedulePoll = (): void => {
+      timer ??= this.#clock.after(SUSPICION_POLL_INTERVAL_MS, poll);
+    };
+    const owned = [
+      verifier,
+      this.#pool?.onChange(listener),
+      this.#pool?.onSuspicion?.(schedulePoll),
+    ];
+    schedulePoll();
+    return {
+      [Symbol.dispose]: () => {
+        this.#verifier = undefined;
+        for (const resource of [timer, ...owned]) resource?.[Symbol.dispose]();
+      },
+    };
+  }
+
+  #updateCandidates(): void {
+    const suspects = (this.#pool?.suspicions?.() ?? []).filter(
+      ({ forMs, accusers }) =>
+        forMs >= SUSPECT_NODE_FAILOVER_DELAY_MS && accusers >= MIN_FAILURE_CONFIRMATIONS,
     );
-    const joined = names.join();
-    if (joined !== this.#lastNames) this.#version += 1;
-    this.#lastNames = joined;
-    return names;
+    const failed = (this.#pool?.members() ?? []).filter(({ status }) => status === "failed");
+    const upIds = new Set(failed.length > 0 ? this.#listUpAgentIds() : []);
+    const names = [...suspects, ...failed.filter(({ id }) => upIds.has(id))].map(
+      ({ name }) => name,
+    );
+    this.#candidates = new Set(names);
+    this.#verifier?.track(names);
   }
 }

@@ -48,6 +48,10 @@ export interface MemberSource {
   onEvent?(listener: (event: JournalPayload) => void): Disposable;
   /** Returns whether an agent that is not in the list recently left, or was pruned or reaped. */
   hasDeparted?(name: string): boolean;
+  /** Resolves with whether an agent responds, directly or through other agents. Never rejects. */
+  probe?(name: string): Promise<boolean>;
+  /** Exchanges member lists with an agent. Resolves with whether that succeeded. */
+  exchangeWith?(name: string): Promise<boolean>;
   /** Reports whether this server has left the pool. */
   hasLeft?(): boolean;
   /** Asks the named agents to compare their services with the catalog. Best effort. */

@@ -100,6 +100,15 @@ export class ClusterMemberList {
     return this.#pool?.hasDeparted?.(name) ?? false;
   }
 
+  /** Resolves with false without gossip, because Raft has then already tried to reach the server. */
+  async probe(name: string): Promise<boolean> {
+    return this.#pool?.probe?.(name) ?? false;
+  }
+
+  async exchangeWith(name: string): Promise<boolean> {
+    return this.#pool?.exchangeWith?.(name) ?? true;
+  }
+
   hasLeft(): boolean {
     return this.#pool?.hasLeft?.() ?? false;
   }

@@ -28,7 +28,11 @@ export function createOrchestratorContext(
   pool: MemberSource | undefined,
 ): OrchestratorContext {
   const { platform, raft, logVersions, state, settings, leadership, members } = context;
-  const lost = new EarlyFailureDetector(pool, platform.clock);
+  const lost = new EarlyFailureDetector(pool, platform.clock, () =>
+    [...state.workloads.view().nodes.entries()].flatMap(([, { agentId, status }]) =>
+      status.state === "down" ? [] : [agentId],
+    ),
+  );
   return {
     platform,
     logger: context.logger.named("orchestrator"),

@@ -3,6 +3,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { NetworkCoordinateCache } from "./coordinates.ts";
 import {
   type GossipEffect,
+  type ProbeTarget,
   type RelayMessage,
   type SerfEffect,
   type SerfMessage,
@@ -48,6 +49,8 @@ export class GossipEffectExecutor implements GossipDriverHooks {
   readonly suspicions: EventFeed<Omit<SuspectedMemberInfo, "sinceMs">>;
   /** Callbacks to invoke when each stage of a graceful leave completes. */
   readonly waiting = new Map<"left" | "leave-told", () => void>();
+  /** Callbacks for the results of requested probes. */
+  readonly probes = new Map<ProbeTarget, (isReachable: boolean) => void>();
   readonly #deps: GossipPoolDeps;
   readonly #coordinates: NetworkCoordinateCache;
   readonly #getInternals: () => GossipPoolComponents;
@@ -72,6 +75,8 @@ export class GossipEffectExecutor implements GossipDriverHooks {
     for (const feed of [this.members, this.events, this.incomingQueries, this.suspicions])
       feed.close();
     for (const wake of this.waiting.values()) wake();
+    // A probe that was interrupted is no evidence of a failure.
+    for (const resolve of this.probes.values()) resolve(true);
   }
 
   stalled(ms: number): void {
@@ -126,6 +131,8 @@ export class GossipEffectExecutor implements GossipDriverHooks {
       case "round-trip":
         metrics.probe.observe(effect.rttMs);
         return this.#coordinates.observeAck(effect.name, effect.rttMs, effect.payload);
+      case "probed":
+        return this.probes.get(effect.target)?.(effect.isReachable);
       case "left":
         return this.waiting.get("left")?.();
       case "note":
@@ -214,13 +221,6 @@ export class GossipEffectExecutor implements GossipDriverHooks {
         return rateLog.warn(
           "only-stream",
           "A member answers on TCP but not on UDP: is UDP blocked?",
-          { name },
-        );
-      case "held-back":
-        metrics.suspicionExtended.add(1);
-        return rateLog.warn(
-          "held-back",
-          "Most members appear to have failed at once; delaying because the problem may be local",
           { name },
         );
       case "confirmed":

@@ -46,10 +46,6 @@ export function createGossipMetrics(metrics: Metrics) {
       "memberlist.degraded.probe",
       "Probes that succeeded over TCP but not UDP",
     ),
-    suspicionExtended: metrics.counter(
-      "memberlist.degraded.held_back",
-      "Suspicions extended because the problem appeared to be local",
-    ),
     stalls: metrics.counter("memberlist.degraded.stall", "Event loop stalls"),
     badMessages: metrics.counter("memberlist.msg.bad", "Messages that could not be decoded"),
     oldMessages: metrics.counter(

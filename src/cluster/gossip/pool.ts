@@ -207,6 +207,34 @@ export class GossipPool implements GossipService {
     this.#engine.serfStep({ kind: "force-leave", node: name, prune: options.prune ?? false });
   }
 
+  async probe(name: string): Promise<boolean> {
+    const member = this.#engine.serf.member(name);
+    if (member === undefined) return false;
+    if (this.#stopped) return true;
+    // The copy identifies this probe among others of the same member.
+    const target = { ...member };
+    const isReachable = await new Promise<boolean>((resolve) => {
+      this.#effects.probes.set(target, resolve);
+      this.#engine.step({ kind: "probe", target });
+    });
+    this.#effects.probes.delete(target);
+    if (isReachable) void this.exchangeWith(name);
+    return isReachable;
+  }
+
+  async exchangeWith(name: string): Promise<boolean> {
+    const member = this.#engine.serf.member(name);
+    if (member === undefined || this.#stopped) return false;
+    try {
+      await this.#pushPulls.exchange(member, { join: true, ignoreOld: false });
+      return true;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      this.#deps.log.debug("Push/pull failed", { name, error: error.message });
+      return false;
+    }
+  }
+
   declareDead(name: string): void {
     this.#engine.step({ kind: "declare-dead", name });
   }

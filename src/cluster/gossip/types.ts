@@ -249,6 +249,14 @@ export interface GossipService extends AsyncDisposable {
    * unknown member.
    */
   forceLeave(name: string, options?: { readonly prune?: boolean }): Promise<void>;
+  /**
+   * Pings a member of any status over UDP, over TCP and through relays. Resolves with false if it
+   * is unknown or does not respond within the probe timeout. A response starts `exchangeWith`, so
+   * that the member can refute what this node believes. Never rejects.
+   */
+  probe(name: string): Promise<boolean>;
+  /** Exchanges member lists with a member. Resolves with whether that succeeded. */
+  exchangeWith(name: string): Promise<boolean>;
   /** Marks a member as failed without waiting for probes. A member that is running refutes it. */
   declareDead(name: string): void;
   /**

@@ -18,12 +18,14 @@ import {
   type Session,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
+import { FailureVerifier } from "../failure-verifier.ts";
 import type { Member } from "../interfaces.ts";
 import { MEMBER_RECONCILE_INTERVAL_MS } from "../limits.ts";
 import { isFormerServer } from "../members.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { findCheck, getSessionCheckIds } from "../state/index.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
+import { MemberListSync } from "./member-list-sync.ts";
 import { ReturningMemberTracker } from "./returning-members.ts";
 import { SERF_CHECK_ID, UnlistedNodeTracker } from "./unlisted-nodes.ts";
 
@@ -64,6 +66,8 @@ export class MemberReconciler {
   #running = false;
   #rerun = false;
   #unlisted: UnlistedNodeTracker;
+  #listSync: MemberListSync;
+  #verifier: FailureVerifier | undefined;
   /** Names that were deregistered in this term, oldest first. */
   readonly #deregistered = new Set<string>();
   /** Members that are alive again after being deregistered, and must register their services. */
@@ -76,6 +80,7 @@ export class MemberReconciler {
   constructor(context: ServerContext) {
     this.#context = context;
     this.#unlisted = new UnlistedNodeTracker(context, false);
+    this.#listSync = new MemberListSync(context);
     this.#returning = new ReturningMemberTracker(context);
   }
 
@@ -83,9 +88,14 @@ export class MemberReconciler {
   start(term: Scope, isRestored = false): void {
     const { clock } = this.#context.platform;
     this.#unlisted = new UnlistedNodeTracker(this.#context, isRestored);
+    this.#listSync = new MemberListSync(this.#context);
+    this.#verifier = term.use(
+      new FailureVerifier(this.#context.members, clock, () => this.trigger(term)),
+    );
     let nextFullRun = 0;
     let removed = this.#removedAgents();
     const poll = (): void => {
+      this.#listSync.poll();
       const removedBefore = removed;
       removed = this.#removedAgents();
       const isFullRun = clock.now() >= nextFullRun || removed !== removedBefore;
@@ -200,21 +210,22 @@ export class MemberReconciler {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
     const members = this.#listMembers();
+    const isListSynced = this.#listSync.isComplete || !this.#context.members.pooled;
     this.#seen = members;
     this.#awaitsPeer = false;
     this.#unlisted.observe(members);
-    const waiting = this.#deferFailures(members);
+    const failures = this.#admitFailures(this.#verifyFailures(members), members);
     const pending = members.filter((member) => !this.#registered.has(member));
     for (let first = 0; first < pending.length; first += RECONCILE_BATCH_SIZE) {
       if (term.closed) return;
       const at = clock.now();
       const reconcile = async (member: Member): Promise<void> => {
-        await this.#reconcileMember(member, waiting);
+        await this.#reconcileMember(member, failures, isListSynced);
         this.#context.metrics.reconcileMember.observe(clock.now() - at);
       };
       await Promise.all(pending.slice(first, first + RECONCILE_BATCH_SIZE).map(reconcile));
     }
-    for (const name of this.#findFormerMembers(members))
+    for (const name of isListSynced ? this.#findFormerMembers(members) : [])
       if (!term.closed && !this.#isKeptForSessions(name)) await this.#deregister(name);
     this.#context.metrics.reconcile.observe(clock.now() - startedAt);
   }
@@ -231,15 +242,21 @@ export class MemberReconciler {
       : undefined;
   }
 
-  async #reconcileMember(member: Member, waiting: ReadonlySet<string>): Promise<void> {
+  async #reconcileMember(
+    member: Member,
+    failures: ReadonlySet<string>,
+    isListSynced: boolean,
+  ): Promise<void> {
     if (this.#removedAgents()?.[member.id] !== undefined) return this.#deregister(member.name);
     switch (member.status) {
       case "alive":
         return this.#handleAlive(member);
       case "failed":
-        return waiting.has(member.name) ? undefined : this.#handleFailed(member);
+        return failures.has(member.name) ? this.#handleFailed(member) : undefined;
       case "left":
-        return this.#isKeptForSessions(member.name) ? undefined : this.#deregister(member.name);
+        return isListSynced && !this.#isKeptForSessions(member.name)
+          ? this.#deregister(member.name)
+          : undefined;
       case "leaving":
         return; // Wait until the member has left or failed.
       default:
@@ -298,15 +315,21 @@ export class MemberReconciler {
     await this.#removeFromCatalog(before.node);
   }
 
-  /**
-   * Returns the failed members that the rate limit defers (see `MemberFailureLimiter`). Members
-   * that failed earliest are marked first.
-   */
-  #deferFailures(members: readonly Member[]): ReadonlySet<string> {
-    const { metrics, logger, platform } = this.#context;
+  /** Returns the failed members that are not yet critical, and that this leader cannot reach. */
+  #verifyFailures(members: readonly Member[]): readonly Member[] {
     const failed = members.filter(
       (member) => member.status === "failed" && this.#findNonCriticalNode(member) !== undefined,
     );
+    this.#verifier?.track(failed.map(({ name }) => name));
+    return failed.filter(({ name }) => this.#verifier?.isUnreachable(name));
+  }
+
+  /**
+   * Returns the names of the failed members that the rate limit admits (see
+   * `MemberFailureLimiter`). Members that failed earliest are marked first.
+   */
+  #admitFailures(failed: readonly Member[], members: readonly Member[]): ReadonlySet<string> {
+    const { metrics, logger, platform } = this.#context;
     const now = platform.clock.now();
     const pool = members.filter(({ status }) => status !== "left").length;
     const waiting = failed
@@ -322,7 +345,7 @@ export class MemberReconciler {
         waiting: waiting.length,
       });
     }
-    return this.#deferred;
+    return new Set(failed.map(({ name }) => name).filter((name) => !this.#deferred.has(name)));
   }
 
   /** Returns the member's catalog node if it exists and is not yet critical. */

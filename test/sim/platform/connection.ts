@@ -103,9 +103,10 @@ export class SimConnection implements Connection {
       return this.#buffered < HIGH_WATER_BYTES;
     const now = this.#net.scheduler.now;
     const last = this.#inFlight.at(-1)?.at ?? 0;
+    const latencyMs = this.#net.links.streamLatencyMs([this.#ends.host, this.#ends.peerHost]);
     this.#inFlight.push({
       bytes: Buffer.from(bytes),
-      at: Math.max(last, now + this.#net.links.streamLatencyMs()) + bytes.length / BYTES_PER_MS,
+      at: Math.max(last, now + latencyMs) + bytes.length / BYTES_PER_MS,
     });
     this.#buffered += bytes.length;
     this.flow();

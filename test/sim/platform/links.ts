@@ -4,6 +4,14 @@ import type { FaultField, FaultProfile } from "../fault-profile.ts";
 /** Initial TCP retransmission timeout, doubled on each retry (RFC 6298, with Linux's minimum). */
 const RETRANSMIT_MS = 200;
 
+/** The two ends of a message. */
+type Route = readonly [from: string, to: string];
+
+interface Impairment {
+  readonly lossRate: number;
+  readonly delayMs: number;
+}
+
 /** Models reachability and latency between hosts, which are identified by IP address. */
 export class Links {
   readonly #random: SimRandom;
@@ -12,6 +20,8 @@ export class Links {
   readonly #onHealed: (() => void)[] = [];
   /** The faults that have affected a message. */
   readonly injected = new Set<FaultField>();
+  /** Additional loss and one-way delay for all traffic of a host. */
+  readonly impairments = new Map<string, Impairment>();
   weather: FaultProfile;
 
   constructor(random: SimRandom, weather: FaultProfile) {
@@ -57,11 +67,14 @@ export class Links {
   }
 
   /** Returns a random one-way latency. */
-  latencyMs(): number {
-    return this.#random.between(...this.weather.latencyMs);
+  latencyMs(route?: Route): number {
+    const delayMs = this.#findImpairment(route)?.delayMs ?? 0;
+    return this.#random.between(...this.weather.latencyMs) + delayMs;
   }
 
-  shouldDrop(): boolean {
+  shouldDrop(route?: Route): boolean {
+    const impairment = this.#findImpairment(route);
+    if (impairment !== undefined && this.#random.chance(impairment.lossRate)) return true;
     return this.#draw("lossRate");
   }
 
@@ -73,6 +86,10 @@ export class Links {
     return this.#draw("reorderRate");
   }
 
+  #findImpairment(route: Route | undefined): Impairment | undefined {
+    return route && (this.impairments.get(route[0]) ?? this.impairments.get(route[1]));
+  }
+
   #draw(rate: FaultField): boolean {
     const isHit = this.weather[rate] > 0 && this.#random.chance(this.weather[rate]);
     if (isHit) this.injected.add(rate);
@@ -80,9 +97,9 @@ export class Links {
   }
 
   /** Returns the latency of a TCP segment, including retransmissions. */
-  streamLatencyMs(): number {
-    let ms = this.latencyMs();
-    for (let wait = RETRANSMIT_MS; this.shouldDrop(); wait *= 2) ms += wait;
+  streamLatencyMs(route: Route): number {
+    let ms = this.latencyMs(route);
+    for (let wait = RETRANSMIT_MS; this.shouldDrop(route); wait *= 2) ms += wait;
     return ms;
   }
 }

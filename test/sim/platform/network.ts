@@ -35,6 +35,7 @@ export class SimInternet {
   readonly scheduler: Scheduler;
   readonly links: Links;
   readonly #listeners = new Map<string, TcpListener>();
+  readonly #blockedPorts = new Set<string>();
   readonly #udpBindings = new Map<string, UdpBinding>();
   readonly #open = new Set<SimConnection>();
   #nextPort = FIRST_FREE_PORT;
@@ -128,9 +129,10 @@ export class SimInternet {
     this.#udpBindings.set(address, { process, handlers });
     const { links, scheduler } = this;
     const carry = (bytes: Buffer, to: { readonly host: string; readonly port: number }): void => {
-      scheduler.scheduleGlobal(links.latencyMs() * (links.shouldReorder() ? 3 : 1), () => {
+      const latencyMs = links.latencyMs([host, to.host]) * (links.shouldReorder() ? 3 : 1);
+      scheduler.scheduleGlobal(latencyMs, () => {
         const binding = this.#udpBindings.get(`${to.host}:${to.port}`);
-        if (binding !== undefined && !links.blocked(host, to.host))
+        if (binding !== undefined && !this.#isBlocked(host, to.host, to.port))
           scheduler.schedule(0, "io", binding.process, () =>
             binding.handlers.onMessage(Buffer.from(bytes), own),
           );
@@ -140,13 +142,27 @@ export class SimInternet {
       address,
       send: (bytes, to) => {
         const copy = Buffer.from(bytes);
-        if (!links.shouldDrop()) carry(copy, to);
+        if (!links.shouldDrop([host, to.host])) carry(copy, to);
         if (links.shouldDuplicate()) carry(copy, to);
       },
       [Symbol.asyncDispose]: async () => {
         if (this.#udpBindings.get(address)?.process === process) this.#udpBindings.delete(address);
       },
     };
+  }
+
+  /** Drops datagrams and new connections to `port` that `host` sends or would receive. */
+  blockPort(host: string, port: number): Disposable {
+    const key = `${host}:${port}`;
+    this.#blockedPorts.add(key);
+    return { [Symbol.dispose]: () => void this.#blockedPorts.delete(key) };
+  }
+
+  #isBlocked(from: string, to: string, port: number): boolean {
+    return (
+      this.links.blocked(from, to) ||
+      [from, to].some((host) => this.#blockedPorts.has(`${host}:${port}`))
+    );
   }
 
   #connect(options: {
@@ -157,7 +173,7 @@ export class SimInternet {
     timeoutMs: number;
   }): Promise<Connection> {
     const { process, host, address, handlers } = options;
-    const [ip = ""] = splitAddress(address);
+    const [ip = "", port] = splitAddress(address);
     const { links, scheduler } = this;
     return new Promise((resolve, reject) => {
       let settled = false;
@@ -166,18 +182,18 @@ export class SimInternet {
         settled = true;
       };
       process.schedule(options.timeoutMs, "timer", () => refuse("timed out"));
-      scheduler.scheduleGlobal(links.streamLatencyMs(), () => {
-        if (links.blocked(host, ip)) return;
+      scheduler.scheduleGlobal(links.streamLatencyMs([host, ip]), () => {
+        if (this.#isBlocked(host, ip, Number(port))) return;
         const listener = this.#listeners.get(address);
         if (listener === undefined) {
           if (!links.blocked(ip, host))
-            process.schedule(links.streamLatencyMs(), "io", () => refuse("refused"));
+            process.schedule(links.streamLatencyMs([ip, host]), "io", () => refuse("refused"));
           return;
         }
         if (links.blocked(ip, host)) return;
         const [near, far] = this.#pair({ process, host, door: listener, ip, address });
         scheduler.schedule(0, "io", listener.process, () => far.attach(listener.accept(far)));
-        process.schedule(links.streamLatencyMs(), "io", () => {
+        process.schedule(links.streamLatencyMs([ip, host]), "io", () => {
           if (settled || !near.usable) return settled ? near.destroy() : refuse("reset");
           settled = true;
           near.attach(handlers(near));

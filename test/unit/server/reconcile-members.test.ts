@@ -53,6 +53,7 @@ async function reconcile(
     members: {
       pooled: true,
       members: () => [...others, member(id)],
+      servers: () => [],
       onSync: () => ({ [Symbol.dispose]: noop }),
       onChange: () => ({ [Symbol.dispose]: noop }),
     },

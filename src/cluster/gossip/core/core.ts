@@ -2,6 +2,7 @@ import { assertNever } from "../../../lib/util/assert.ts";
 import { LocalHealthAwareness } from "./awareness.ts";
 import { BroadcastQueue } from "./broadcasts.ts";
 import { BroadcastDisseminator } from "./dissemination.ts";
+import { FinalProber } from "./final-probe.ts";
 import { type MemberRow, MemberTable, toMember } from "./members.ts";
 import { MembershipMessageHandler } from "./membership-handler.ts";
 import type { DatagramMessage, PushPullNode, UserMessage } from "./messages.ts";
@@ -23,6 +24,7 @@ export class GossipCore {
   readonly #pushPullCache = new WeakMap<MemberRow, PushPullNode>();
   readonly #rules: MembershipMessageHandler;
   readonly #prober: Prober;
+  readonly #finalProber: FinalProber;
   readonly #dissemination: BroadcastDisseminator;
   #pushPullAtMs: number;
   #stallCountedMs = Number.NEGATIVE_INFINITY;
@@ -60,6 +62,7 @@ export class GossipCore {
     this.#rules = new MembershipMessageHandler(this.#shared);
     this.#dissemination = new BroadcastDisseminator(this.#shared);
     this.#prober = new Prober(this.#shared, this.#rules, this.#dissemination);
+    this.#finalProber = new FinalProber(this.#shared, this.#rules, this.#prober);
     // Delay the first push/pull by one interval plus jitter to desynchronize agents that start
     // together.
     this.#pushPullAtMs =
@@ -111,10 +114,12 @@ export class GossipCore {
 
   /** The time at which the next `tick` is due. */
   get dueMs(): number {
-    let due = Math.min(this.#prober.dueMs, this.#dissemination.dueMs, this.#pushPullAtMs);
-    for (const { suspicion } of this.#shared.members.suspects)
-      due = Math.min(due, suspicion?.deadlineMs ?? due);
-    return due;
+    return Math.min(
+      this.#prober.dueMs,
+      this.#finalProber.dueMs,
+      this.#dissemination.dueMs,
+      this.#pushPullAtMs,
+    );
   }
 
   /**
@@ -126,7 +131,8 @@ export class GossipCore {
    */
   get quietDueMs(): number {
     const { queue, members } = this.#shared;
-    return queue.size > 0 || members.suspects.size > 0 || this.#prober.isProbing
+    const isProbing = this.#prober.isProbing || this.#finalProber.isProbing;
+    return queue.size > 0 || members.suspects.size > 0 || isProbing
       ? this.dueMs
       : Math.min(this.#prober.dueMs, this.#pushPullAtMs);
   }
@@ -174,7 +180,10 @@ export class GossipCore {
         return this.#datagram(event.from, event.messages);
       case "merge":
         return this.#rules.merge(event.nodes, event.join);
+      case "probe":
+        return this.#finalProber.request(event.target);
       case "stream-ack":
+        this.#finalProber.ack(event.seqNo);
         return this.#prober.streamAck(event.seqNo);
       case "send-failed":
         return this.#prober.sendFailed(event.to);
@@ -196,7 +205,7 @@ export class GossipCore {
   }
 
   #tick(): void {
-    this.#rules.expireSuspicions();
+    this.#finalProber.tick();
     this.#prober.tick();
     this.#dissemination.tick();
     const { nowMs, members, self, options } = this.#shared;
@@ -228,6 +237,7 @@ export class GossipCore {
       case "indirect-ping":
         return this.#prober.indirectPing(from, message);
       case "ack":
+        this.#finalProber.ack(message.seqNo);
         return this.#prober.ack(message);
       case "nack":
         return this.#prober.nack(message);
@@ -254,6 +264,7 @@ export class GossipCore {
       awareness.change(1);
     }
     this.#prober.postpone(ms);
+    this.#finalProber.postpone(ms);
     for (const { suspicion } of this.#shared.members.suspects) suspicion?.postpone(ms);
     this.#shared.effects.push({ kind: "note", note: "degraded", name: this.#shared.self.name });
   }

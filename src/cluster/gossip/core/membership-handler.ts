@@ -4,30 +4,16 @@ import { areBytesEqual, isSameAddress, type MemberRow, toMember } from "./member
 import type { AliveMessage, DeadMessage, PushPullNode, SuspectMessage } from "./messages.ts";
 import type { GossipCoreState } from "./state.ts";
 import { SuspicionTimer } from "./suspicion.ts";
-import { computeMaxSuspicionTimeoutMs } from "./timing.ts";
 import type { GossipOptions } from "./types.ts";
-
-/**
- * Maximum number of times that a suspicion timeout is extended. An unhealthy node extends its
- * unconfirmed suspicions to avoid wrongly declaring most of the pool dead.
- */
-const MAX_SUSPICION_EXTENSIONS = 3;
-/**
- * Minimum pool size at which suspicion timeouts may be extended. In a smaller pool, most members
- * can really fail together, so many suspicions do not imply that this node is unhealthy.
- */
-const SUSPICION_EXTENSION_MIN_MEMBERS = 5;
 
 const NO_BYTES = new Uint8Array();
 
 /**
  * Applies alive, suspect and dead messages to the member table, following SWIM §4.2 and
- * memberlist's precedence rules.
+ * memberlist's precedence rules, except that another node's dead message only raises a suspicion.
  */
 export class MembershipMessageHandler {
   readonly #shared: GossipCoreState;
-  /** Times at which this node recently declared a member dead. */
-  #declaredMs: number[] = [];
 
   constructor(shared: GossipCoreState) {
     this.#shared = shared;
@@ -103,6 +89,7 @@ export class MembershipMessageHandler {
         other: message,
       });
     if (row === self) return this.#handleOwnAlive(message);
+    if (moved && row.state === "suspect") this.declareDead(row.name);
     if (!moved && message.incarnation <= row.incarnation) return void this.#shared.staleMessages++;
     const was = row.state;
     const changed = !areBytesEqual(row.meta, message.meta);
@@ -143,6 +130,17 @@ export class MembershipMessageHandler {
   }
 
   dead(message: DeadMessage): void {
+    const { members, options } = this.#shared;
+    if (message.from === message.node || options.timing.plainSwim === true)
+      return this.#markGone(message);
+    this.suspect({ ...message, kind: "suspect" });
+    const row = members.get(message.node);
+    if (row?.suspicion === undefined || message.incarnation < row.incarnation) return;
+    row.incarnation = message.incarnation;
+    row.suspicion.isReportedDead = true;
+  }
+
+  #markGone(message: DeadMessage): void {
     const { members, self, nowMs } = this.#shared;
     const row = members.get(message.node);
     if (
@@ -163,51 +161,7 @@ export class MembershipMessageHandler {
     const { members, self } = this.#shared;
     const row = members.get(name);
     if (row !== undefined)
-      this.dead({ kind: "dead", incarnation: row.incarnation, node: name, from: self.name });
-  }
-
-  /** Marks a suspect member as dead if its suspicion timeout has expired without a refutation. */
-  expireSuspicions(): void {
-    const { members, nowMs } = this.#shared;
-    const due = [...members.suspects].filter(
-      ({ suspicion }) => suspicion !== undefined && suspicion.deadlineMs <= nowMs,
-    );
-    if (due.length === 0) return;
-    const likelyLocal = this.#isLocalFailureLikely(due.length);
-    for (const row of due) {
-      const { suspicion } = row;
-      // Extend the suspicion timeout only if no other member has confirmed the suspicion and the
-      // extension limit has not been reached.
-      if (
-        likelyLocal &&
-        suspicion !== undefined &&
-        suspicion.accusers.length < 2 &&
-        suspicion.extensions < MAX_SUSPICION_EXTENSIONS
-      ) {
-        suspicion.extend();
-        this.#shared.effects.push({ kind: "note", note: "held-back", name: row.name });
-        continue;
-      }
-      this.#declaredMs.push(nowMs);
-      this.declareDead(row.name);
-    }
-  }
-
-  /**
-   * Returns whether probes are probably failing because this node is unhealthy. That is assumed if
-   * its health score is at the worst level and it is about to declare over half the pool dead
-   * within a short time.
-   */
-  #isLocalFailureLikely(due: number): boolean {
-    const { members, options, awareness, nowMs } = this.#shared;
-    const { timing } = options;
-    if (timing.plainSwim === true || awareness.score < timing.awarenessMax - 1) return false;
-    const windowMs = computeMaxSuspicionTimeoutMs(timing, members.size);
-    this.#declaredMs = this.#declaredMs.filter((ms) => nowMs - ms < windowMs);
-    const others = members.aliveCount - 1 + this.#declaredMs.length;
-    return (
-      others + 1 >= SUSPICION_EXTENSION_MIN_MEMBERS && 2 * (this.#declaredMs.length + due) > others
-    );
+      this.#markGone({ kind: "dead", incarnation: row.incarnation, node: name, from: self.name });
   }
 
   /**
@@ -287,16 +241,15 @@ export class MembershipMessageHandler {
 
   /**
    * Returns whether a node at a new address may take this member's name. This is allowed if the
-   * member has left or has been dead long enough.
+   * member has left, has been dead long enough, or is reported dead. The claim would otherwise be
+   * lost if it arrived during the final probe.
    */
   #canReclaimName(row: MemberRow): boolean {
     const { options, nowMs } = this.#shared;
     if (row.state === "left") return true;
-    return (
-      row.state === "dead" &&
-      options.timing.reclaimMs > 0 &&
-      nowMs - row.sinceMs > options.timing.reclaimMs
-    );
+    if (options.timing.reclaimMs === 0) return false;
+    if (row.suspicion?.isReportedDead) return true;
+    return row.state === "dead" && nowMs - row.sinceMs > options.timing.reclaimMs;
   }
 
   #broadcast(

@@ -3,7 +3,7 @@ import { isSameAddress, type MemberRow } from "./members.ts";
 import type { MembershipMessageHandler } from "./membership-handler.ts";
 import type { AckMessage, IndirectPing, NackMessage, PingMessage } from "./messages.ts";
 import type { GossipCoreState } from "./state.ts";
-import type { GossipAddress } from "./types.ts";
+import type { GossipAddress, ProbeTarget } from "./types.ts";
 
 /** First memberlist protocol versions that support TCP pings and nacks. */
 const STREAM_PING_VERSION = 3;
@@ -109,7 +109,7 @@ export class Prober {
       message.sourceAddr !== undefined && message.sourcePort > 0
         ? { ip: message.sourceAddr, port: message.sourcePort }
         : from;
-    const seqNo = this.#nextSeqNo();
+    const seqNo = this.nextSeqNo();
     this.#forwarded.set(seqNo, {
       to,
       name: message.sourceNode,
@@ -167,7 +167,7 @@ export class Prober {
       () => this.#dropDead(),
     );
     if (row === undefined) return;
-    const seqNo = this.#nextSeqNo();
+    const seqNo = this.nextSeqNo();
     const deadlineMs = nowMs + awareness.scaled(options.timing.probeIntervalMs);
     this.#probe = {
       seqNo,
@@ -180,9 +180,15 @@ export class Prober {
       nacks: 0,
       streamAcked: false,
     };
-    const ping = options.encode(this.#buildPing(seqNo, row.name));
-    if (row.state === "alive" || options.timing.plainSwim === true)
-      return this.#dissemination.send(row, [ping], { name: row.name });
+    this.sendPing(row, seqNo);
+  }
+
+  sendPing(target: ProbeTarget, seqNo: number): void {
+    const { members, self, options } = this.#shared;
+    const row = members.get(target.name);
+    const ping = options.encode(this.#buildPing(seqNo, target.name));
+    if (row?.state !== "suspect" || options.timing.plainSwim === true)
+      return this.#dissemination.send(target, [ping], { name: target.name });
     // Notify the suspect so that it can refute immediately (Lifeguard §IV-C).
     const accusation = options.encode({
       kind: "suspect",
@@ -194,33 +200,43 @@ export class Prober {
   }
 
   #probeIndirectly(probe: Probe): void {
-    const { members, self, options, effects } = this.#shared;
     probe.indirect = true;
+    probe.nacksExpected = this.sendIndirectPings(probe.row, probe.seqNo);
+    this.sendStreamPing(probe.row, probe);
+  }
+
+  /** Asks random members to ping the target. Returns how many of them will report a failure. */
+  sendIndirectPings(target: ProbeTarget, seqNo: number): number {
+    const { members, self, options } = this.#shared;
+    let nacksExpected = 0;
     const source = { sourceAddr: self.ip, sourcePort: self.port, sourceNode: self.name };
     const helpers = members.sample(
       options.timing.indirectChecks,
-      (row) => row !== self && row !== probe.row && row.state === "alive",
+      (row) => row !== self && row.name !== target.name && row.state === "alive",
     );
     for (const helper of helpers) {
       const nack = (helper.versions?.[1] ?? 0) >= NACK_VERSION && options.timing.plainSwim !== true;
-      if (nack) probe.nacksExpected++;
+      if (nack) nacksExpected++;
       const message: IndirectPing = {
         kind: "indirect-ping",
-        seqNo: probe.seqNo,
-        target: probe.row.ip,
-        port: probe.row.port,
-        node: probe.row.name,
+        seqNo,
+        target: target.ip,
+        port: target.port,
+        node: target.name,
         nack,
         ...source,
       };
       this.#dissemination.send(helper, [options.encode(message)], { name: helper.name });
     }
-    if ((probe.row.versions?.[1] ?? 0) < STREAM_PING_VERSION) return;
-    const ping = this.#buildPing(probe.seqNo, probe.row.name);
-    effects.push({
+    return nacksExpected;
+  }
+
+  sendStreamPing(target: ProbeTarget, probe: Pick<Probe, "seqNo" | "deadlineMs">): void {
+    if ((target.versions?.[1] ?? 0) < STREAM_PING_VERSION) return;
+    this.#shared.effects.push({
       kind: "stream-ping",
-      to: { ip: probe.row.ip, port: probe.row.port },
-      ping,
+      to: { ip: target.ip, port: target.port },
+      ping: this.#buildPing(probe.seqNo, target.name),
       deadlineMs: probe.deadlineMs,
     });
   }
@@ -291,7 +307,7 @@ export class Prober {
     };
   }
 
-  #nextSeqNo(): number {
+  nextSeqNo(): number {
     this.#seqNo = this.#seqNo === SEQ_NO_MAX ? 1 : this.#seqNo + 1;
     return this.#seqNo;
   }

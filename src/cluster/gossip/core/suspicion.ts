@@ -14,7 +14,8 @@ export class SuspicionTimer {
   #startedMs: number;
   readonly #accusers: Set<string>;
   #deadlineMs: number;
-  #extensions = 0;
+  /** Whether another member has declared the suspect dead. */
+  isReportedDead = false;
 
   /**
    * Starts a suspicion timer. `n` is the number of known members, including dead and departed ones.
@@ -39,20 +40,6 @@ export class SuspicionTimer {
   /** The members that reported the suspicion, in order. */
   get accusers(): readonly string[] {
     return [...this.#accusers];
-  }
-
-  /** Number of times the suspicion was extended. */
-  get extensions(): number {
-    return this.#extensions;
-  }
-
-  /**
-   * Extends the suspicion by the minimum timeout. This is used when the local node, rather than the
-   * suspect, may be unhealthy.
-   */
-  extend(): void {
-    this.#extensions++;
-    this.postpone(this.#minMs);
   }
 
   /** Extends the deadline, e.g. to compensate for a local stall. */

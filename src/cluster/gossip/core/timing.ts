@@ -42,7 +42,7 @@ export interface GossipTiming {
   readonly reclaimMs: number;
   /**
    * Disables Lifeguard (health score, nacks, dynamic suspicion timeouts and notifying suspects).
-   * This option exists only to compare Lifeguard with plain SWIM.
+   * It also disables final probes. This option exists only for comparisons with plain SWIM.
    */
   readonly plainSwim?: boolean;
 }

@@ -22,6 +22,8 @@ export interface Member extends GossipAddress {
   readonly accusers: readonly string[];
 }
 
+export type ProbeTarget = Pick<Member, "name" | "ip" | "port" | "versions">;
+
 export interface GossipOptions {
   readonly name: string;
   readonly address: GossipAddress;
@@ -94,6 +96,8 @@ export type GossipEvent =
   | { readonly kind: "leave" }
   /** Declare a member dead without waiting for probes. */
   | { readonly kind: "declare-dead"; readonly name: string }
+  /** Probe a member, whatever its state. A `probed` effect with the same target follows. */
+  | { readonly kind: "probe"; readonly target: ProbeTarget }
   /** Remove a dead or departed member. */
   | { readonly kind: "forget"; readonly name: string };
 
@@ -131,6 +135,7 @@ export type GossipEffect =
       readonly rttMs: number;
       readonly payload: Uint8Array | undefined;
     }
+  | { readonly kind: "probed"; readonly target: ProbeTarget; readonly isReachable: boolean }
   | { readonly kind: "left" }
   /** Reports a failure detector event, which is used only for logs and metrics. */
   | {
@@ -141,7 +146,6 @@ export type GossipEffect =
         | "confirmed"
         | "probe-failed"
         | "only-stream-works"
-        | "degraded"
-        | "held-back";
+        | "degraded";
       readonly name: string;
     };

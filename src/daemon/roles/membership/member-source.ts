@@ -128,6 +128,14 @@ export class GossipMemberSource implements MemberSource {
     return this.#pools.lan.hasDeparted(name);
   }
 
+  probe(name: string): Promise<boolean> {
+    return this.#pools.lan.probe(name);
+  }
+
+  exchangeWith(name: string): Promise<boolean> {
+    return this.#pools.lan.exchangeWith(name);
+  }
+
   hasLeft(): boolean {
     return this.#pools.lan.stopped;
   }

@@ -16,7 +16,8 @@ const OTHER_VERSIONS = { versions: Uint8Array.of(1, 5, 3, 2, 5, 4) };
 function createNode(state: PushPullNode["state"], timing: Partial<GossipTiming> = {}): TestNode {
   const node = new TestNode("abc", timing);
   node.nowMs = 100;
-  if (state !== "alive") node.receive({ suspect, dead, left }[state]("a"));
+  if (state === "dead") node.declareDead("a");
+  else if (state !== "alive") node.receive({ suspect, left }[state]("a"));
   node.takeBroadcasts();
   return node;
 }
@@ -27,10 +28,9 @@ describe("gossip precedence (SWIM §4.2)", () => {
     ["alive", "alive", 6, []],
     ["alive", "suspect", 5, ["suspected a"]],
     ["alive", "suspect", 6, ["suspected a"]],
-    ["alive", "dead", 5, ["leave a"]],
     ["alive", "left", 6, ["leave a"]],
     ["suspect", "alive", 6, []],
-    ["suspect", "dead", 5, ["leave a"]],
+    ["suspect", "left", 5, ["leave a"]],
     ["dead", "alive", 6, ["join a"]],
     ["left", "alive", 6, ["join a"]],
   ] as const)
@@ -41,7 +41,7 @@ describe("gossip precedence (SWIM §4.2)", () => {
       assert.equal(node.status("a"), `${kind} ${incarnation}`);
       assert.deepEqual(node.takeBroadcasts(), [message]);
       assert.equal(node.core.suspects().length, kind === "suspect" ? 1 : 0);
-      assert.equal(node.core.aliveCount, kind === "dead" || kind === "left" ? 3 : 4);
+      assert.equal(node.core.aliveCount, kind === "left" ? 3 : 4);
     });
 
   for (const [state, kind, incarnation] of [
@@ -184,6 +184,7 @@ describe("a node's own membership", () => {
 
 describe("a suspicion (Lifeguard §IV-B)", () => {
   function assertDiesAt(node: TestNode, deadlineMs: number): void {
+    node.tick(deadlineMs - 500);
     assert.ok(!node.tick(deadlineMs - 1).includes("leave a"));
     assert.equal(node.core.dueMs, deadlineMs);
     assert.ok(node.tick(deadlineMs).includes("leave a"));
@@ -213,55 +214,66 @@ describe("a suspicion (Lifeguard §IV-B)", () => {
     assertDiesAt(unconfirmed, 25_100);
     assertDiesAt(confirmed, 12_481);
   });
+});
 
-  /** Returns a node with this health score, whose suspicions expire at 24 s. */
-  function createUnhealthy(peers: string, suspects: string, score = 7): TestNode {
-    const node = new TestNode(peers);
-    while (node.core.healthScore < score) node.receive(suspect("s", node.core.incarnation));
-    node.receive(...[...suspects].map((name) => suspect(name)));
-    return node;
+describe("a final probe", () => {
+  /** Returns a node that starts to probe `a` at 100 ms, and the probe's sequence number. */
+  function reportDead(): { node: TestNode; seqNo: number } {
+    const node = createNode("alive");
+    assert.deepEqual(node.receive(dead("a")), ["suspected a"]);
+    assert.deepEqual(node.takeBroadcasts(), [suspect("a")]);
+    assert.deepEqual(node.tick(100).slice(0, 3).sort(), [
+      "indirect-ping to b",
+      "indirect-ping to c",
+      "ping+suspect to a (crc)",
+    ]);
+    const [first] = node.sent;
+    assert.ok(first?.kind === "ping");
+    return { node, seqNo: first.seqNo };
   }
 
-  /** Advances time, and acknowledges no probe but also lets none fail. */
-  function listVerdicts(node: TestNode, nowMs: number): string[] {
-    const verdicts = node.tick(nowMs).filter((line) => /^(leave|held-back)/.test(line));
-    for (const to of node.core.members()) node.step({ kind: "send-failed", to });
-    return verdicts;
-  }
-
-  it("is extended three times if an unhealthy node alone suspects most of the pool", () => {
-    const node = createUnhealthy("abcd", "abc");
-    node.receive(suspect("c", 5, "d"));
-    assert.deepEqual(listVerdicts(node, 24_000), ["held-back a", "held-back b", "leave c"]);
-    assert.deepEqual(listVerdicts(node, 27_999), []);
-    for (const nowMs of [28_000, 32_000])
-      assert.deepEqual(listVerdicts(node, nowMs), ["held-back a", "held-back b"]);
-    assert.deepEqual(listVerdicts(node, 36_000), ["leave a", "leave b"]);
+  it("confirms another node's dead message after the probe timeout", () => {
+    const { node } = reportDead();
+    assert.ok(!node.tick(599).includes("leave a"));
+    assert.ok(node.tick(600).includes("leave a"));
   });
 
-  it("is not extended on a healthier node, in a small pool, or for half of the peers", () => {
-    const plain = new TestNode("abcd", { plainSwim: true, awarenessMax: 1 });
-    plain.receive(suspect("a"), suspect("b"), suspect("c"));
-    for (const node of [
-      createUnhealthy("abcd", "abc", 6),
-      createUnhealthy("abc", "abc"),
-      createUnhealthy("abcd", "ab"),
-      plain,
-    ])
-      assert.equal(listVerdicts(node, 24_000)[0], "leave a");
-  });
-
-  it("counts earlier verdicts toward that majority for one maximum timeout", () => {
-    for (const [nowMs, verdict] of [
-      [47_999, "held-back c"],
-      [48_000, "leave c"],
-    ] as const) {
-      const node = createUnhealthy("abcd", "ab");
-      node.nowMs = 1000;
-      node.receive(suspect("c"));
-      listVerdicts(node, 24_000);
-      assert.deepEqual(listVerdicts(node, nowMs), [verdict]);
+  it("keeps a member that responds or refutes", () => {
+    for (const refutes of [false, true]) {
+      const { node, seqNo } = reportDead();
+      node.receive(refutes ? alive("a", 6) : { kind: "ack", seqNo, payload: undefined });
+      node.tick(600);
+      assert.equal(node.core.member("a")?.state, "alive");
     }
+  });
+
+  it("does not count the time of a local stall", () => {
+    const { node } = reportDead();
+    node.step({ kind: "stalled", ms: 1_000 });
+    assert.ok(!node.tick(1_599).includes("leave a"));
+    assert.ok(node.tick(1_600).includes("leave a"));
+  });
+
+  it("does not start for a dead message about an earlier incarnation", () => {
+    const node = createNode("suspect");
+    node.receive(dead("a", 4));
+    for (const nowMs of [100, 600]) node.tick(nowMs);
+    assert.equal(node.status("a"), "suspect 5");
+  });
+
+  it("lets another machine take the name meanwhile", () => {
+    const { node } = reportDead();
+    assert.deepEqual(node.receive(alive("a", 1, { port: 9 })), ["leave a", "join a"]);
+    assert.ok(!node.tick(600).includes("leave a"));
+  });
+
+  it("also accepts a response over TCP if the caller requested the probe", () => {
+    const node = createNode("dead");
+    const target = node.core.member("a") ?? assert.fail();
+    node.step({ kind: "probe", target });
+    const request = node.effects.find((effect) => effect.kind === "stream-ping") ?? assert.fail();
+    node.step({ kind: "stream-ack", seqNo: request.ping.seqNo });
+    assert.deepEqual(node.effects, [{ kind: "probed", target, isReachable: true }]);
   });
 });
 
@@ -325,14 +337,15 @@ describe("a push/pull", () => {
 
   it("starts once per interval, with a live peer", () => {
     const node = new TestNode("abc", { pushPullIntervalMs: 100 });
-    node.receive(suspect("a"), dead("c"));
+    node.receive(suspect("a"));
+    node.declareDead("c");
     const tick = (nowMs: number): string =>
       node
         .tick(nowMs)
         .filter((line) => line.startsWith("push-pull"))
         .join();
     assert.deepEqual([99, 100, 199, 200].map(tick), ["", "push-pull b", "", "push-pull b"]);
-    node.receive(dead("b"));
+    node.declareDead("b");
     assert.equal(tick(300), "");
   });
 });
@@ -340,7 +353,8 @@ describe("a push/pull", () => {
 describe("the member list", () => {
   it("forgets only dead and departed members", () => {
     const node = new TestNode("abcd");
-    node.receive(dead("a"), left("b"), suspect("c"));
+    node.declareDead("a");
+    node.receive(left("b"), suspect("c"));
     for (const name of "abcdz") node.step({ kind: "forget", name });
     assert.deepEqual(
       node.core

@@ -124,6 +124,11 @@ export class TestNode {
     return this.step({ kind: "datagram", from: addressOf("x"), messages });
   }
 
+  /** Marks a member as dead without a probe. */
+  declareDead(name: string): void {
+    this.step({ kind: "declare-dead", name });
+  }
+
   /** Empties the broadcast queue by requesting an ack that carries it. */
   takeBroadcasts(): DatagramMessage[] {
     this.receive(ping("s"));

@@ -112,6 +112,31 @@ describe("a simulated gossip pool", () => {
     assert.ok([1, 2, 3].every((at) => pool.node(0).core.member(`m${at}`)?.state === "alive"));
   });
 
+  for (const [fault, isDropped] of Object.entries<
+    (from: number, to: number, pool: Pool) => boolean
+  >({
+    "is unplugged": (from, to) => from === 0 || to === 0,
+    "cannot receive": (_from, to) => to === 0,
+    "cannot send": (from) => from === 0,
+    "loses most packets": (from, to, pool) => (from === 0 || to === 0) && pool.random(10) < 8,
+  }))
+    it(`marks no healthy member as dead because of one that ${fault} [slow]`, () => {
+      for (let seed = 1; seed <= 40; seed++) {
+        const pool = new Pool({ seed, size: 3 + (seed % 6), timing: LAN_TIMING, formed: true });
+        for (let outage = 0; outage < 3; outage++) {
+          pool.cut((from, to) => isDropped(from, to, pool));
+          pool.run(5_000 + pool.random(30_000));
+          pool.cut(undefined);
+          pool.run(8_000);
+        }
+        const mistakes = pool.events.filter(
+          ({ change, observer, member }) =>
+            change === "leave:dead" && observer !== "m0" && member !== "m0",
+        );
+        assert.deepEqual(mistakes, [], `seed=${seed}`);
+      }
+    });
+
   it("is deterministic for a seed [slow]", () => {
     const trace = (seed: number): string => {
       const pool = createConvergedPool(20, seed);

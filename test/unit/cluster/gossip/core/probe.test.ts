@@ -46,7 +46,7 @@ describe("a gossip probe (SWIM §4.1)", () => {
 
   it("asks live helpers and tries TCP after the timeout, then suspects the member", () => {
     const node = startProbe("bc");
-    node.receive(dead("c"));
+    node.declareDead("c");
     node.takeBroadcasts();
     assert.deepEqual([node.tick(500), node.core.dueMs], [[], 501]);
     assert.deepEqual(node.tick(501), ["indirect-ping to b", "stream-ping"]);
@@ -106,7 +106,7 @@ describe("a gossip probe (SWIM §4.1)", () => {
   });
 
   it("tells a suspect of the suspicion, and waits longer on an unhealthy node", () => {
-    const node = startProbe();
+    const node = startProbe("", { suspicionMult: 5 });
     node.receive(suspect("a"));
     node.takeBroadcasts();
     assert.equal(node.tick(1001).at(-1), "ping+suspect to a (crc)");
@@ -121,7 +121,8 @@ describe("a gossip probe (SWIM §4.1)", () => {
     assert.deepEqual(node.step({ kind: "stalled", ms: 300 }), []);
     node.tick(501);
     assert.equal(node.sent.find((message) => message.kind === "indirect-ping")?.nack, false);
-    node.receive(suspect("a"), dead("b"));
+    node.receive(suspect("a"));
+    node.declareDead("b");
     node.takeBroadcasts();
     assert.deepEqual([node.tick(1001).at(-1), node.core.healthScore], ["ping to a", 0]);
   });
@@ -164,7 +165,8 @@ describe("a gossip probe (SWIM §4.1)", () => {
     ] as const) {
       const node = new TestNode("ab");
       node.nowMs = 100;
-      node.receive(dead("a"), dead("b", 5, "b"));
+      node.declareDead("a");
+      node.receive(dead("b", 5, "b"));
       node.takeBroadcasts();
       assert.deepEqual(
         [node.tick(nowMs), node.status("a"), node.status("b")],
@@ -225,7 +227,8 @@ describe("gossip dissemination", () => {
     const known = [entry("a", speaking(4)), entry("b"), entry("c"), entry("d")];
     const node = new TestNode("", { gossipNodes: 9, gossipToTheDeadMs: 100 }, { ...BUSY, known });
     node.nowMs = 50;
-    node.receive(suspect("b"), dead("c"), dead("d", 5, "d"));
+    node.declareDead("c");
+    node.receive(suspect("b"), dead("d", 5, "d"));
     node.takeBroadcasts();
     assert.deepEqual(gossip(node, 150), ["user to a", "user to b (crc)", "user to c (crc)"]);
     assert.deepEqual(gossip(node, 349), []);

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LAN_TIMING } from "../../../../../src/cluster/gossip/core/index.ts";
 import { measureDetection, measureFalsePositives, measureSpread } from "./experiments.ts";
-import { Pool } from "./pool.ts";
 
 describe("gossip measurements (see npm run gossip-sim for more)", () => {
   for (const [n, loss] of [
@@ -43,15 +42,5 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
       full.aboutHealthy <= 0.02 * plain.aboutHealthy,
       `${full.aboutHealthy} of ${plain.aboutHealthy}`,
     );
-  });
-
-  it("extends suspicion timeouts for a limited time when a node loses contact with the whole pool", () => {
-    const pool = new Pool({ seed: 5, size: 12, timing: LAN_TIMING, formed: true });
-    pool.run(5_000);
-    const from = pool.nowMs;
-    pool.cut((sender, receiver) => sender === 0 || receiver === 0);
-    assert.ok(pool.run(300_000, () => pool.node(0).core.aliveCount === 1));
-    assert.ok((pool.notes.get("held-back") ?? 0) > 0);
-    assert.ok(pool.nowMs - from < 200_000, `${pool.nowMs - from} ms`);
   });
 });

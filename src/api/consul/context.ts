@@ -12,7 +12,7 @@ import { type HttpEndpoint, RouteTable } from "./table.ts";
 import { WriteQueue } from "./write-queue.ts";
 
 export interface RouteReplacement {
-  /** Returns the routes to serve. They may stream any response, so the fast path is turned off. */
+  /** Returns the routes to serve. */
   readonly replaceRoutes?: ((context: RouteContext) => readonly Route[]) | undefined;
 }
 
@@ -20,7 +20,6 @@ export interface RouteReplacement {
 export interface HttpContext {
   readonly routeContext: RouteContext;
   readonly table: RouteTable;
-  readonly allowsFastPath: boolean;
   readonly gate: RequestAccessPolicy;
   readonly clientLimits: PerClientLimiter;
   readonly timers: RouteLatencyMetrics;
@@ -74,7 +73,6 @@ export function createHttpContext({
   const table = new RouteTable(replaceRoutes?.(routeContext) ?? HTTP_API_ROUTES);
   return {
     routeContext,
-    allowsFastPath: replaceRoutes === undefined,
     table,
     gate: new RequestAccessPolicy(config, clientLimits),
     clientLimits,

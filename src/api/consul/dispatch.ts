@@ -80,7 +80,7 @@ function startBufferedCall(
   if (gate.blocks(call.path))
     return textResponse(403, "Endpoint is blocked by agent configuration");
   if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
-  return handleRoute(route, call, context);
+  return context.writes.runRoute(route.path, call, () => handleRoute(route, call, context));
 }
 
 /**

@@ -65,8 +65,9 @@ export const FAST_PATH_MAX_HEADER_BYTES = 4096;
  * socket copies a string on every write, so a larger response is encoded once and then reused.
  */
 export const MAX_STRING_RESPONSE_BYTES = 1024;
-/** Unsent response bytes above which the fast path stops reading from a connection. */
-export const FAST_PATH_MAX_UNSENT_BYTES = 1024 * 1024;
+
+/** Bytes of pipelined requests that may wait before the server stops reading their connection. */
+export const MAX_PIPELINED_BYTES = 64 * 1024;
 
 /** Interval between heartbeats on an idle stream, which tell the client that the agent is alive. */
 export const STREAM_HEARTBEAT_MS = 5_000;

@@ -69,6 +69,11 @@ export interface Route {
   /** Without a rule, the body is discarded. */
   readonly body?: RequestBodyRule | undefined;
   readonly responses: ResponseDescriptions;
+  /**
+   * Lets simple requests bypass Koa. The handler must not use Node's request or response, and must
+   * stream nothing but large lists.
+   */
+  readonly allowsFastPath?: boolean;
   /** Handles a request. A thrown `KvorumError` is converted to a response by `errors.ts`. */
   readonly handle: (call: HttpApiRequest, context: RouteContext) => MaybeAsync<RouteResponse>;
 }

@@ -4,6 +4,7 @@ import { Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
 import {
   allowHalfClosedClients,
+  attachHttpParser,
   detachConnectionHandler,
   enableTcpKeepAlive,
   formatAddress,
@@ -18,16 +19,18 @@ import {
 import { assert } from "../../lib/util/assert.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { createApp } from "./app.ts";
+import { type ConnectionOptions, HttpConnection } from "./connections/connection.ts";
 import {
   buildServerOptions,
   type ConnectionLimits,
   enforceWriteTimeout,
+  getHeadLimits,
   requiresNodeHttp,
 } from "./connections/connection-limits.ts";
-import { HttpFastPathServer } from "./connections/fast-path.ts";
+import { FastPath } from "./connections/fast-path.ts";
+import { findGeneralExchange } from "./connections/general-path.ts";
 import { applyTlsOptions, type HttpsOptions, toHttpsTlsOptions } from "./connections/https.ts";
 import { OpenConnections } from "./connections/open-connections.ts";
-import { RequestSequencer } from "./connections/pipeline.ts";
 import { handleHttpParseError } from "./connections/protocol-errors.ts";
 import { createHttpContext, type HttpContext, type RouteReplacement } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
@@ -57,12 +60,7 @@ export async function startHttpServer(
     address: string,
     protocol: "http" | "https",
   ): Promise<string> => {
-    const fastPath = installFastPath(server, context);
-    const connections = new OpenConnections();
-    server.on(protocol === "https" ? "secureConnection" : "connection", (socket: Socket) =>
-      connections.add(socket),
-    );
-    servers.push({ server, fastPath, connections });
+    servers.push({ server, connections: acceptConnections(server, context) });
     limits.watch(server);
     if (protocol === "https") limits.excess.watchHandshakes(server);
     server.on("connection", enableTcpKeepAlive);
@@ -109,28 +107,31 @@ export async function startHttpServer(
 
 interface Listener {
   readonly server: Server | SecureServer;
-  readonly fastPath: HttpFastPathServer;
   readonly connections: OpenConnections;
 }
 
-/**
- * Installs the fast path in front of node:http, so that the fast path receives new connections
- * first.
- */
-function installFastPath(server: Server | SecureServer, context: HttpContext): HttpFastPathServer {
+/** Gives each new socket to an `HttpConnection` instead of node:http. */
+function acceptConnections(server: Server | SecureServer, context: HttpContext): OpenConnections {
   const eventName = server instanceof SecureServer ? "secureConnection" : "connection";
-  const handOff = detachConnectionHandler(server, eventName);
-  const bypasses = !context.allowsFastPath || requiresNodeHttp(getConnectionLimits(context));
-  const fastPath = new HttpFastPathServer(context, handOff);
+  const handleConnection = detachConnectionHandler(server, eventName);
+  const limits = getConnectionLimits(context);
+  const options: ConnectionOptions = {
+    context,
+    headLimits: getHeadLimits(limits),
+    fastPath: requiresNodeHttp(limits) ? undefined : new FastPath(context),
+    attachParser: (socket) => attachHttpParser(socket, handleConnection),
+  };
+  const connections = new OpenConnections();
+  // `server.close` calls this method. Node's own would cut off requests on the fast path.
+  server.closeIdleConnections = () => connections.closeWhenIdle();
   server.on(eventName, (socket: Socket) => {
     // Plain HTTP sockets already allow half-open connections. For TLS sockets, this can be enabled
     // only after the handshake.
     socket.allowHalfOpen = true;
     if (socket.destroyed || context.clientLimits.excess.respondIfRefused(socket)) return;
-    if (bypasses) handOff(socket);
-    else fastPath.accept(socket);
+    connections.add(socket, new HttpConnection(socket, options));
   });
-  return fastPath;
+  return connections;
 }
 
 function requestHandler(
@@ -138,11 +139,10 @@ function requestHandler(
 ): (request: IncomingMessage, response: ServerResponse) => void {
   const handle = createApp(context).callback();
   const { clock } = context.routeContext.platform;
-  const pipeline = new RequestSequencer(clock, context.clientLimits.excess);
   const limits = getConnectionLimits(context);
   return (request, response) => {
     enforceWriteTimeout(response, limits, clock);
-    pipeline.enqueue(request, response, () => void handle(request, response));
+    void handle(request, response);
   };
 }
 
@@ -209,13 +209,19 @@ function attachHandlers<S extends Server | SecureServer>(
   const { log } = context.routeContext;
   if (!allowHalfClosedClients(server))
     log.warn("This version of Node may not respond to half-closed HTTP connections");
-  server.on("request", serve);
-  server.on("checkContinue", (request: IncomingMessage, response: ServerResponse) => {
+  const onRequest = (event: string, handle: Serve): void => {
+    server.on(event, (request: IncomingMessage, response: ServerResponse) => {
+      if (findGeneralExchange(request.socket)?.begin(request, response)) handle(request, response);
+      else request.socket.destroy();
+    });
+  };
+  onRequest("request", serve);
+  onRequest("checkContinue", (request, response) => {
     // Disable keep-alive for now. It is enabled again if the route reads the request body.
     setKeptAlive(response, false);
     serve(request, response);
   });
-  server.on("checkExpectation", (request: IncomingMessage, response: ServerResponse) => {
+  onRequest("checkExpectation", (request, response) => {
     // Some clients send an empty `Expect` header to disable the wait for `100 Continue`.
     if (request.headers.expect?.trim() === "") return serve(request, response);
     response.statusCode = 417;
@@ -225,11 +231,12 @@ function attachHandlers<S extends Server | SecureServer>(
     );
     response.end();
   });
-  server.on("clientError", (error, socket) =>
+  server.on("clientError", (error, socket) => {
+    findGeneralExchange(socket)?.reject();
     handleHttpParseError(error, socket, (method, target) =>
       formatUnknownMethodResponse(method, target, context),
-    ),
-  );
+    );
+  });
   server.on("connect", (request: IncomingMessage, socket) =>
     socket.end(
       formatUnknownMethodResponse("CONNECT", request.url ?? "", context) ?? notFound(),
@@ -296,16 +303,12 @@ async function listenAt(server: Server | SecureServer, { host, port }: HostPort)
 async function close(servers: readonly Listener[], { platform }: HttpOptions): Promise<void> {
   await Promise.all(
     servers.map(
-      ({ server, fastPath, connections }) =>
+      ({ server, connections }) =>
         new Promise<void>((done) => {
           server.close(() => done());
-          server.closeIdleConnections();
-          fastPath.closeIdle();
           const graceTimer = platform.clock.after(SHUTDOWN_GRACE_PERIOD_MS, () => {
-            fastPath.closeAll();
-            if (!connections.hasSurvivors) return server.closeAllConnections();
             connections.destroyAllButSurvivors();
-            done();
+            if (connections.hasSurvivors) done();
           });
           server.once("close", () => graceTimer[Symbol.dispose]());
         }),

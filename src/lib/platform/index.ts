@@ -42,9 +42,11 @@ export type * from "./interfaces.ts";
 export { tuneGarbageCollector } from "./internals/garbage-collector.ts";
 export {
   allowHalfClosedClients,
+  attachHttpParser,
   createUpgradeResponse,
   editResponseHead,
   getChunkedSocket,
+  type HttpParserInput,
   isChunked,
   isKeptAlive,
   selectUpgrades,

@@ -1,6 +1,7 @@
 import type { ServerOptions, ServerResponse } from "node:http";
 import type { Clock } from "../../../lib/platform/index.ts";
 import {
+  FAST_PATH_MAX_HEADER_BYTES,
   MAX_REQUEST_HEADER_BYTES,
   READ_HEADER_TIMEOUT_MS,
   REQUEST_TIMEOUT_MS,
@@ -16,21 +17,30 @@ export interface ConnectionLimits {
   readonly idleTimeoutMs?: number;
 }
 
-/**
- * Maximum size of a request on the fast path. The fast path serves only requests that arrive in a
- * single socket read.
- */
-const MAX_FAST_PATH_REQUEST_BYTES = 64 * 1024;
+/** The limits on a request line and its headers. */
+export interface HeadLimits {
+  readonly maxBytes: number;
+  readonly timeoutMs: number;
+}
 
 const orDefault = (value: number | undefined, fallback: number): number =>
   value !== undefined && value > 0 ? Math.ceil(value) : fallback;
 
+export function getHeadLimits(limits: ConnectionLimits): HeadLimits {
+  return {
+    maxBytes: orDefault(limits.maxHeaderBytes, MAX_REQUEST_HEADER_BYTES),
+    timeoutMs: Math.min(
+      orDefault(limits.readTimeoutMs, REQUEST_TIMEOUT_MS),
+      orDefault(limits.readHeaderTimeoutMs, READ_HEADER_TIMEOUT_MS),
+    ),
+  };
+}
+
 export function buildServerOptions(limits: ConnectionLimits): ServerOptions {
   const requestTimeout = orDefault(limits.readTimeoutMs, REQUEST_TIMEOUT_MS);
-  const configuredMs = orDefault(limits.readHeaderTimeoutMs, READ_HEADER_TIMEOUT_MS);
-  const headersTimeout = Math.min(requestTimeout, configuredMs);
+  const { maxBytes: maxHeaderSize, timeoutMs: headersTimeout } = getHeadLimits(limits);
   return {
-    maxHeaderSize: orDefault(limits.maxHeaderBytes, MAX_REQUEST_HEADER_BYTES),
+    maxHeaderSize,
     // Middleware validates the `Host` header instead, so that the error message matches Go's.
     requireHostHeader: false,
     headersTimeout,
@@ -46,10 +56,12 @@ export function buildServerOptions(limits: ConnectionLimits): ServerOptions {
  * Reports whether any configured limit can be enforced only by node:http. If so, the fast path must
  * be disabled.
  */
-export function requiresNodeHttp({ maxHeaderBytes, ...timeouts }: ConnectionLimits): boolean {
+export function requiresNodeHttp(limits: ConnectionLimits): boolean {
+  const { writeTimeoutMs = 0, idleTimeoutMs = 0 } = limits;
   return (
-    orDefault(maxHeaderBytes, MAX_REQUEST_HEADER_BYTES) < MAX_FAST_PATH_REQUEST_BYTES ||
-    Object.values(timeouts).some((ms) => ms > 0)
+    getHeadLimits(limits).maxBytes < FAST_PATH_MAX_HEADER_BYTES ||
+    writeTimeoutMs > 0 ||
+    idleTimeoutMs > 0
   );
 }
 

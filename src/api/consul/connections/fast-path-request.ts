@@ -51,12 +51,14 @@ export class FastPathHeaders {
   }
 }
 
-/** A simple request that arrived complete in a single chunk. */
+/** A simple request that has arrived completely. */
 export interface FastPathRequest {
   readonly method: string;
   readonly target: string;
   readonly headers: FastPathHeaders;
   readonly body: Buffer;
+  /** The size of the head and the body. */
+  readonly totalBytes: number;
 }
 
 const NO_BODY = Buffer.alloc(0);
@@ -67,7 +69,7 @@ const RAW_BYTE = /[\x80-\xff]/g;
 const LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+):[ \t]*([ -~]*?)[ \t]*$/;
 
 /**
- * Parses a chunk as exactly one simple request, or returns `undefined`. The result does not
+ * Parses the simple request at the start of a chunk, or returns `undefined`. The result does not
  * reference the chunk. `previous` holds the headers of the connection's previous request.
  */
 export function parseFastPathRequest(
@@ -82,7 +84,9 @@ export function parseFastPathRequest(
   if (line === null) return undefined;
   const block = text.slice(lineEnd + 2, end);
   const headers = previous?.block === block ? previous : FastPathHeaders.parse(block);
-  if (headers === undefined || chunk.length !== end + 4 + headers.bodyBytes) return undefined;
+  if (headers === undefined) return undefined;
+  const totalBytes = end + 4 + headers.bodyBytes;
+  if (chunk.length < totalBytes) return undefined;
   const [, method = "", raw = ""] = line;
   const target = escapeNonAscii(raw);
   if (headers.bodyBytes > 0 && method !== "PUT") return undefined;
@@ -90,7 +94,8 @@ export function parseFastPathRequest(
     method,
     target,
     headers,
-    body: headers.bodyBytes === 0 ? NO_BODY : Buffer.from(chunk.subarray(end + 4)),
+    body: headers.bodyBytes === 0 ? NO_BODY : Buffer.from(chunk.subarray(end + 4, totalBytes)),
+    totalBytes,
   };
 }
 

@@ -21,20 +21,20 @@ export function probeHalfOpenConnection(
   socket: Socket,
   clock: Clock,
   next: () => string | undefined,
-): void {
+): Disposable {
   let waiting: Disposable | undefined;
   const scheduleProbe = (at: number): void => {
     const ms = HALF_OPEN_PROBE_DELAYS_MS[at];
     if (ms === undefined) return;
     waiting = clock.after(ms, () => {
-      const byte = socket.destroyed ? undefined : next();
+      const byte = socket.writable ? next() : undefined;
       if (byte === undefined) return;
       socket.write(byte);
       scheduleProbe(at + 1);
     });
   };
   scheduleProbe(0);
-  socket.once("close", () => waiting?.[Symbol.dispose]());
+  return { [Symbol.dispose]: () => waiting?.[Symbol.dispose]() };
 }
 
 /** Returns the status line byte at offset `count`, or `undefined` past the common prefix. */

@@ -1,5 +1,3 @@
-import { MAX_REQUEST_HEADER_BYTES } from "../limits.ts";
-
 /** Matches the end of a request head. RFC 9112 §2.2 allows a bare LF as a line terminator. */
 const HEAD_END = /\r?\n\r?\n/;
 const NONSTANDARD_HEAD = /(?<!\r)\n|\n[ \t]|^content-length:[\s\S]*^content-length:/im;
@@ -9,14 +7,13 @@ const REQUEST_PREFIX = /^[\r\n]*[!-~]+(?: [^\r\n]*(?:$|HTTP\/\d\.\d+\r?(?:\n|$))
 
 /**
  * Rewrites a request head that Go accepts but node:http does not: bare LFs, folded headers or a
- * repeated `Content-Length`. A rewritten request gets `Connection: close`, because later requests
- * would bypass this function. Returns `undefined` if the head is incomplete.
+ * repeated `Content-Length`. A rewritten request gets `Connection: close`, because a proxy may
+ * disagree about where it ends. Returns `undefined` if the head is incomplete.
  */
-export function normalizeRequestHeaders(bytes: Buffer): Buffer | undefined {
-  const text = bytes.toString("latin1", 0, MAX_REQUEST_HEADER_BYTES);
+export function normalizeRequestHeaders(bytes: Buffer, maxBytes: number): Buffer | undefined {
+  const text = bytes.toString("latin1", 0, maxBytes);
   const end = HEAD_END.exec(text);
-  if (end === null)
-    return text.length < MAX_REQUEST_HEADER_BYTES && REQUEST_PREFIX.test(text) ? undefined : bytes;
+  if (end === null) return text.length < maxBytes && REQUEST_PREFIX.test(text) ? undefined : bytes;
   const head = text.slice(0, end.index);
   if (end[0] === "\r\n\r\n" && !NONSTANDARD_HEAD.test(head)) return bytes;
   const [line = "", ...lines] = unfoldHeaders(head.split(/\r?\n/));

@@ -7,20 +7,29 @@ export function keepOpenAfterServerClose(socket: Socket): void {
   survivors.add(socket);
 }
 
+interface Closable {
+  closeWhenIdle(): void;
+}
+
 /** The open connections of one server. */
 export class OpenConnections {
-  readonly #sockets = new Set<Socket>();
+  readonly #connections = new Map<Socket, Closable>();
 
-  add(socket: Socket): void {
-    this.#sockets.add(socket);
-    socket.once("close", () => this.#sockets.delete(socket));
+  add(socket: Socket, connection: Closable): void {
+    this.#connections.set(socket, connection);
+    socket.on("close", () => this.#connections.delete(socket));
+  }
+
+  /** Closes idle connections now, and busy ones after their current response. */
+  closeWhenIdle(): void {
+    for (const connection of this.#connections.values()) connection.closeWhenIdle();
   }
 
   get hasSurvivors(): boolean {
-    return [...this.#sockets].some((socket) => survivors.has(socket));
+    return [...this.#connections.keys()].some((socket) => survivors.has(socket));
   }
 
   destroyAllButSurvivors(): void {
-    for (const socket of this.#sockets) if (!survivors.has(socket)) socket.destroy();
+    for (const socket of this.#connections.keys()) if (!survivors.has(socket)) socket.destroy();
   }
 }

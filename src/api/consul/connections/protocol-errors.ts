@@ -34,15 +34,14 @@ interface ParserError extends Error {
  */
 export function handleHttpParseError(
   error: ParserError,
-  socket: Duplex & { readonly bytesRead?: number },
+  socket: Duplex,
   onUnknownMethod: (method: string, target: string) => string | undefined,
 ): void {
-  if (error.code === "ERR_HTTP_REQUEST_TIMEOUT") {
-    // An idle connection that has sent nothing may stay open.
-    if (socket.bytesRead !== 0) socket.destroy();
-    return;
-  }
-  if (!socket.writable || error.code === "ECONNRESET") {
+  if (
+    !socket.writable ||
+    error.code === "ECONNRESET" ||
+    error.code === "ERR_HTTP_REQUEST_TIMEOUT"
+  ) {
     socket.destroy();
     return;
   }
@@ -72,5 +71,4 @@ export function handleHttpParseError(
     return;
   }
   socket.write(response, "latin1");
-  socket.once("data", () => socket.destroy()); // The parser cannot recover from the error.
 }

@@ -1,15 +1,9 @@
 import type { ServerResponse } from "node:http";
 import type { Context } from "koa";
-import {
-  editResponseHead,
-  isKeptAlive,
-  type Logger,
-  setKeptAlive,
-} from "../../../lib/platform/index.ts";
+import { editResponseHead, isKeptAlive, type Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { waitForDrain } from "../../../lib/util/async/drain.ts";
 import { countSentProbeBytes } from "../connections/half-open.ts";
-import { hasPipelinedRequest } from "../connections/pipeline.ts";
 import { encodeHeaderValue } from "../header-value.ts";
 import { createStreamCompressor, sendEventStreamBody } from "./event-stream.ts";
 import { acceptsGzip, compressWithCache } from "./gzip.ts";
@@ -115,8 +109,7 @@ export function appendHeaders(ctx: Context, headers: readonly string[]): void {
  */
 export function writeResponseHeaders(response: ServerResponse, log: Logger): void {
   if (response.headersSent) return;
-  const { socket, httpVersionMinor } = response.req;
-  if (socket.readableEnded && !hasPipelinedRequest(response)) setKeptAlive(response, false);
+  const { httpVersionMinor } = response.req;
   if (httpVersionMinor === 1 && isKeptAlive(response) && !response.hasHeader("Connection"))
     response.removeHeader("Connection");
   response.writeHead(response.statusCode);

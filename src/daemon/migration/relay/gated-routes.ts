@@ -87,6 +87,8 @@ export function createGatedRoutes(
     if (!STORE_ROUTES.some((pattern) => pattern.test(route.path))) return route;
     return {
       ...route,
+      // A relayed response may be a stream.
+      allowsFastPath: false,
       async handle(call, own) {
         if (call.header(FOR_CONSUL_HEADER))
           return {

@@ -1,12 +1,46 @@
 import { IncomingMessage, type Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Writable } from "node:stream";
+import { assert } from "../../util/assert.ts";
 
 /** Makes a server respond to half-closed clients. Returns false if Node lacks the option. */
 export function allowHalfClosedClients(server: Server): boolean {
   if (!("httpAllowHalfOpen" in server)) return false;
   server.httpAllowHalfOpen = true;
   return true;
+}
+
+/** The input of node:http's parser for one connection. */
+export interface HttpParserInput {
+  /**
+   * Parses bytes synchronously, without retaining them. A request must not begin while the socket
+   * needs to drain.
+   */
+  write(bytes: Buffer): void;
+  end(): void;
+}
+
+/**
+ * Lets node:http respond on a socket that the caller continues to read. `handleConnection` is the
+ * result of `detachConnectionHandler`.
+ */
+export function attachHttpParser(
+  socket: Socket,
+  handleConnection: (socket: Socket) => void,
+): HttpParserInput {
+  const ownListeners = [...socket.listeners("data"), ...socket.listeners("end")];
+  handleConnection(socket);
+  // A new `data` listener stops the parser from reading the socket's handle directly.
+  const ignore = (): void => undefined;
+  socket.on("data", ignore).off("data", ignore);
+  const detachListener = (event: "data" | "end"): ((bytes?: Buffer) => void) => {
+    const added = socket.listeners(event).find((each) => !ownListeners.includes(each));
+    assert(added !== undefined, "node:http reads a socket through its events");
+    const listener = added as (bytes?: Buffer) => void;
+    socket.off(event, listener);
+    return listener.bind(socket);
+  };
+  return { write: detachListener("data"), end: detachListener("end") };
 }
 
 /** Reports whether the connection stays open after this response. */

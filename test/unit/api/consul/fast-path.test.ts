@@ -277,7 +277,6 @@ describe("parseFastPathRequest", () => {
 
   const odd: readonly (readonly [what: string, request: string])[] = [
     ["an incomplete head", plain.slice(0, 30)],
-    ["two requests in one chunk", plain + plain],
     ["another version", plain.replace("1.1", "1.0")],
     ["another method", plain.replace("GET", "HEAD")],
     ["a path outside the API", plain.replace("/v1/", "/ui/")],

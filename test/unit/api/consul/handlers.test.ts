@@ -11,9 +11,6 @@ import {
   stripDateHeader,
 } from "./wire-client.ts";
 
-/** The fast path never serves this request, so sending it hands the connection over to Koa. */
-const LEAVE_FAST_PATH = "GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n";
-
 const BODIES: Readonly<Record<string, string>> = {
   "/v1/txn": '[{"KV":{"Verb":"get","Key":"k"}}]',
   "/v1/catalog/register": '{"Node":"n","Address":"10.0.0.1"}',
@@ -22,12 +19,8 @@ const BODIES: Readonly<Record<string, string>> = {
 };
 
 async function sendThroughKoa(port: number, request: string): Promise<string> {
-  const { text } = await sendRaw(
-    port,
-    LEAVE_FAST_PATH + request,
-    (received) => splitResponses(received).length === 2,
-  );
-  return splitResponses(text)[1] ?? "";
+  // The fast path does not support this header.
+  return (await sendRaw(port, request.replace("\r\n", "\r\nTE: trailers\r\n"))).text;
 }
 
 function decodeHeader(response: string, name: string): string {

@@ -143,7 +143,7 @@ describe("a large read [slow]", () => {
   it("has the same bytes on both HTTP paths, indented, compressed and in a watch", async () => {
     const plain = await (await cluster.fetch("session/list")).text();
     for (const port of Object.values(cluster.ports)) {
-      // A long header makes the connection leave the fast path.
+      // A long header keeps the request off the fast path.
       for (const padding of ["", "x".repeat(5_000)]) {
         const headers = { "Accept-Encoding": "gzip", "X-Padding": padding };
         const response = await cluster.fetch("session/list?pretty", { headers }, port);

@@ -6,6 +6,7 @@ import { text } from "node:stream/consumers";
 import { describe, it } from "node:test";
 import {
   allowHalfClosedClients,
+  attachHttpParser,
   createUpgradeResponse,
   detachConnectionHandler,
   editResponseHead,
@@ -29,6 +30,20 @@ describe("the internals of node:http", () => {
     );
     assert.equal(allowHalfClosedClients(server), true);
     assert.match(await exchange(server), /late$/);
+  });
+
+  it("let the owner of a socket supply the parser's input, and reuse its buffer", async () => {
+    const server = createServer(async (request, response) => response.end(await text(request)));
+    const handleConnection = detachConnectionHandler(server, "connection");
+    server.on("connection", (socket) => {
+      const parser = attachHttpParser(socket, handleConnection);
+      socket.once("end", () => {
+        const bytes = Buffer.from("PUT / HTTP/1.0\r\nContent-Length: 3\r\n\r\nown");
+        parser.write(bytes);
+        bytes.fill(0);
+      });
+    });
+    assert.match(await exchange(server), /\r\n\r\nown$/);
   });
 
   it("let a response change its status line", async () => {

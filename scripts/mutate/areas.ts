@@ -91,6 +91,17 @@ export const AREAS: readonly Area[] = [
     ],
   },
   {
+    name: "reads",
+    sources: [
+      "server/reads/decide.ts",
+      "server/reads/condition.ts",
+      "server/reads/local-reads.ts",
+      "server/reads/read-floor.ts",
+      "server/reads/bare-index.ts",
+    ],
+    tests: ["server/reads/", "server/blocking"],
+  },
+  {
     name: "history",
     sources: ["server/history/endpoints.ts", "server/state/history/"],
     tests: ["server/state/history", "cli/kv-history"],

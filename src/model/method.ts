@@ -109,6 +109,7 @@ export const readOptionsSchema = record<ReadOptions>({
   maxStaleMs: optional(finiteNumberSchema),
   minIndex: nonNegativeIntSchema,
   minAppliedIndex: optional(nonNegativeIntSchema),
+  floorEpoch: optional(stringSchema),
   maxWaitMs: finiteNumberSchema,
   filter: stringSchema,
   acceptsPages: optional(booleanSchema),

@@ -21,9 +21,11 @@ export interface ReadOptions {
   readonly minIndex: number;
   /**
    * The index that a server must have applied to serve the read. Agents set it to keep their reads
-   * monotonic. Older servers ignore it.
+   * monotonic.
    */
-  readonly minAppliedIndex?: number;
+  readonly minAppliedIndex?: number | undefined;
+  /** The epoch of `minAppliedIndex`, if known. A 0.5.0 server compares only the index. */
+  readonly floorEpoch?: string | undefined;
   /** Maximum time to block. 0 selects the default of 5 minutes. */
   readonly maxWaitMs: number;
   /** A filter expression, or empty for none. */
@@ -50,10 +52,12 @@ export interface ReadMeta {
   readonly index: number;
   /** The index that the result depends on, if that is above `index`, as for a prepared query. */
   readonly dataIndex?: number;
+  /** The epoch of the indexes. A 0.5.0 server reports none. */
+  readonly epoch?: string | undefined;
   /** Milliseconds since the responding server last heard from the leader, or 0 on the leader. */
   readonly lastContactMs: number;
   readonly knownLeader: boolean;
-  /** Set if ACLs removed rows from the result. Older servers never set it. */
+  /** Set if ACLs removed rows from the result. */
   readonly filteredByAcls?: true;
   /**
    * For a key listing that is sent in pages and reaches its `limit`: the key of the row before the

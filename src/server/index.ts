@@ -24,7 +24,7 @@ export type {
 export { DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
 export type * from "./orchestrator-service.ts";
 export { getStoreRequirements } from "./quota/capacity.ts";
-export { ReadFloor } from "./reads/read-floor.ts";
+export { ReadFloor, type ReadFloors } from "./reads/read-floor.ts";
 export { createServer, type Server } from "./server.ts";
 export { StateEventPublisher } from "./state-events.ts";
 export { generateUuid } from "./uuid.ts";

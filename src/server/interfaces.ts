@@ -16,6 +16,7 @@ import type { ServerAclSettings } from "./access/tokens.ts";
 import type { AuthMethodService, AutoConfigAuthRules } from "./auth-method-service.ts";
 import type { Member } from "./member.ts";
 import type { OrchestratorFactory } from "./orchestrator-service.ts";
+import type { ReadFloors } from "./reads/read-floor.ts";
 import type { StateEventPublisher } from "./state-events.ts";
 
 export type { Member } from "./member.ts";
@@ -152,7 +153,7 @@ export interface ServerOptions {
   readonly raft: RaftNode;
   readonly rpc: RpcTransport;
   readonly hub: StateEventPublisher;
-  readonly readFloors?: Map<string, number> | undefined;
+  readonly readFloors?: ReadFloors | undefined;
   /**
    * Server addresses to dial while no leader is known, in addition to those in the Raft
    * configuration.

@@ -69,6 +69,7 @@ import { PeerDialer } from "./peer-dialer.ts";
 import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
 import { BlockingQueryManager } from "./reads/blocking.ts";
+import type { ReadOrigin } from "./reads/decide.ts";
 import { createLocalStateReader, type LocalStateReader } from "./reads/local-reads.ts";
 import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
@@ -152,19 +153,8 @@ export function createServer(options: ServerOptions): Server {
   // This closes before the leader's tasks, which may be waiting for its version negotiation.
   scope.use(context.logVersions);
   scope.use(registerHealthMetrics(leaderDeps));
-  const reads = new ReadRouter({
-    state: context.state,
-    raft,
-    rpc,
-    clock: platform.clock,
-    leadership: context.leadership,
-    forwarder,
-    blocking,
-    streams,
-    metrics: context.metrics,
-    access: context.access,
-    readFloors: options.readFloors,
-  });
+  const { readFloors } = options;
+  const reads = new ReadRouter(context, { forwarder, blocking, streams, readFloors });
   const executions = new PreparedQueryExecutor(context, reads, options.datacenters);
   const snapshots = new SnapshotEndpoint(leaderDeps, reads, options.spoolDirectory ?? "/tmp");
   const dispatcher = new Dispatcher({
@@ -180,9 +170,9 @@ export function createServer(options: ServerOptions): Server {
   scope.defer(async () => {
     await Promise.all([drainer.drain(), rpc.drainStreams()]);
   });
-  const external = drainer.track(dispatcher.backend(false));
+  const external = drainer.track(dispatcher.backend("agent"));
   rpc.serve(
-    drainer.track(dispatcher.backend(true)),
+    drainer.track(dispatcher.backend("server")),
     memoizeByObject(({ name, datacenter }) =>
       context.load.track(
         external,
@@ -193,8 +183,8 @@ export function createServer(options: ServerOptions): Server {
   scope.use(new PeerDialer(context, options.joins));
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
-    backend: context.load.track(dispatcher.backend(false), settings.nodeName),
-    local: createLocalStateReader(context, reads, executions, () => isAwaitingSnapshot(context)),
+    backend: context.load.track(dispatcher.backend("local"), settings.nodeName),
+    local: createLocalStateReader(context, reads, executions),
     members: () => context.members.members(),
     handOver: () => handOver(context),
     setStoreQuota: (limits) => context.quota.configure(limits),
@@ -320,11 +310,9 @@ class Dispatcher {
     this.#longWork = getSharedBudget(options.leaderDeps.context.platform.clock);
   }
 
-  /**
-   * Returns a backend. Set `forwarded` for calls from other servers of this cluster, which must not
-   * be forwarded again.
-   */
-  backend(forwarded: boolean): RpcBackend {
+  /** Returns a backend. Calls from other servers of this cluster are not forwarded again. */
+  backend(origin: ReadOrigin): RpcBackend {
+    const forwarded = origin === "server";
     const { access, raft } = this.#leaderDeps.context;
     return {
       call: (method, raw, onCancel) => {
@@ -342,12 +330,9 @@ class Dispatcher {
         if (preparation !== undefined) {
           const cancel = new CallCancellation();
           onCancel?.(cancel.fire);
-          return preparation.then(() => this.#call(method, request, cancel.onCancel, forwarded));
+          return preparation.then(() => this.#route(method, request, cancel.onCancel, origin));
         }
-        return (
-          (forwarded ? undefined : this.#tryFastRead(method, request, onCancel)) ??
-          this.#call(method, request, onCancel, forwarded)
-        );
+        return this.#route(method, request, onCancel, origin);
       },
       saveSnapshot: (request, onCancel) => this.#saveSnapshot(request, onCancel, forwarded),
       restoreSnapshot: (request, onCancel) => this.#restoreSnapshot(request, onCancel, forwarded),
@@ -380,27 +365,39 @@ class Dispatcher {
     return steps && new TimeSlicer(platform.clock).drive(steps);
   }
 
+  /** Routes a call. A read of this datacenter needs no promise if it waits for nothing. */
+  #route<M extends MethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel: CancelCallbackRegistrar,
+    origin: ReadOrigin,
+  ): MaybeAsync<MethodResponse<M>> {
+    if (
+      !isReadMethod(method) ||
+      this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined
+    )
+      return this.#call(method, request, onCancel, origin);
+    // The casts are safe because each handler returns its own method's response type.
+    const read = request as MethodRequest<typeof method>;
+    return this.#reads.handleRead(method, read, onCancel, origin) as MaybeAsync<MethodResponse<M>>;
+  }
+
   async #call<M extends MethodName>(
     method: M,
     request: MethodRequest<M>,
     onCancel: CancelCallbackRegistrar,
-    forwarded: boolean,
+    origin: ReadOrigin,
   ): Promise<MethodResponse<M>> {
+    const forwarded = origin === "server";
     const remote = this.#getRemoteBackend(getRequestDatacenter(request));
     if (remote !== undefined) return remote.call(method, request, onCancel);
     // The casts are safe because each handler returns its method's response type. TypeScript cannot
     // narrow the generic method.
-    if (isReadMethod(method))
-      return this.#reads.handleRead(
-        method,
-        request as MethodRequest<typeof method>,
-        onCancel,
-        forwarded,
-      ) as Promise<MethodResponse<M>>;
     if (method === "Query.Execute")
       return this.#executions.execute(
         request as MethodRequest<"Query.Execute">,
         onCancel,
+        origin,
       ) as Promise<MethodResponse<M>>;
     if (isLocalMethod(method))
       return (await this.#callLocal(
@@ -420,23 +417,6 @@ class Dispatcher {
     } finally {
       if (isUrgent) this.#longWork.endUrgentRequest();
     }
-  }
-
-  /** Tries to serve a read without a promise. Returns `undefined` if it must go through `#call`. */
-  #tryFastRead<M extends MethodName>(
-    method: M,
-    request: MethodRequest<M>,
-    onCancel: CancelCallbackRegistrar,
-  ): MaybeAsync<MethodResponse<M>> | undefined {
-    if (
-      !isReadMethod(method) ||
-      this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined
-    )
-      return undefined;
-    // The casts are safe because each handler returns its own method's response type.
-    return this.#reads.tryFastRead(method, request as MethodRequest<typeof method>, onCancel) as
-      | MaybeAsync<MethodResponse<M>>
-      | undefined;
   }
 
   /**
@@ -472,7 +452,7 @@ class Dispatcher {
   async #waitForCatchUp(): Promise<void> {
     const { platform, settings } = this.#leaderDeps.context;
     const deadline = platform.clock.now() + settings.rpcHoldTimeoutMs;
-    while (this.#reads.isReplaying) {
+    while (this.#reads.condition.isReplaying) {
       if (platform.clock.now() >= deadline)
         throw new KvorumError(
           "unavailable",
@@ -517,7 +497,9 @@ class Dispatcher {
 
   #allowsStaleRead(request: object): boolean {
     const { options } = request as { readonly options?: Partial<ReadOptions> };
-    return options?.consistency === "stale" && !this.#reads.needsReplay(options.token ?? "");
+    if (options?.consistency !== "stale") return false;
+    const { condition } = this.#reads;
+    return !condition.isReplaying && !condition.mayReplayToken(options.token ?? "");
   }
 
   async #runAsLeader<M extends LeaderMethodName>(
@@ -530,7 +512,7 @@ class Dispatcher {
     const { access, raft } = this.#leaderDeps.context;
     if (!access.appliesTo(request)) return await this.#runEndpoint(method, request, onCancel);
     // On a new leader, the caller's token may be in the part of the log that is not applied yet.
-    if (!raft.holdsLease()) await this.#reads.confirmLeadership(true);
+    if (!raft.holdsLease()) await this.#reads.confirmLeadership();
     return await access.call(method, request, () => this.#runEndpoint(method, request, onCancel));
   }
 
@@ -557,7 +539,7 @@ class Dispatcher {
     const { fault } = context.raft;
     if (fault?.kind === "replaced") throw createReplacedError();
     const isLocal = request.options.consistency === "stale";
-    if (isLocal && (fault !== undefined || !this.#reads.hasCaughtUp)) {
+    if (isLocal && (fault !== undefined || !this.#reads.condition.hasCaughtUp)) {
       const reason = fault ? "has damaged data" : "has not applied its log since it started";
       const options = { ...request.options, consistency: "default" } as const;
       return this.#saveSnapshot({ ...request, options }, onCancel, forwarded).catch(

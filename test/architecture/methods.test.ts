@@ -20,7 +20,7 @@ const METHOD_SPECIFIC_STEPS = [
   'peer-authorization.ts "Swarm.Admit"',
   'peer-authorization.ts "Swarm.Assignments"',
   'peer-authorization.ts "Swarm.Report"',
-  'reads.ts "Health.Instances"',
+  'readers.ts "Health.Instances"',
   'removal-notifier.ts "Catalog.Deregister"',
   'removal-notifier.ts "Txn.Apply"',
   'server.ts "Query.Execute"',

@@ -28,7 +28,7 @@ export interface DnsLocalReadResult<M extends DnsReadMethod> {
  * `daemon`.
  */
 export interface DnsLocalStateReader {
-  /** Returns `undefined` if the result is too large to read at once, so that it needs an RPC. */
+  /** Returns `undefined` if the read needs an RPC, for example because its result is large. */
   read<M extends DnsReadMethod>(
     method: M,
     request: MethodRequest<M>,
@@ -49,8 +49,8 @@ export interface DnsLocalStateReader {
    * code `not-found`.
    */
   execute(request: MethodRequest<"Query.Execute">): LocalPreparedQueryResult | undefined;
-  /** Returns true if the server has returned catalog data that its own state still lacks. */
-  isCatalogBehind?(): boolean;
+  /** Reports whether the server may answer from its state, or from a cache of it, right now. */
+  canServeCatalog(maxStaleMs: number): boolean;
   /** Whether ACLs filter the results. Defaults to false. */
   readonly isGuarded?: boolean;
 }

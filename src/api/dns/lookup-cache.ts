@@ -16,8 +16,8 @@ interface Entry extends CachedLookup {
 }
 
 /**
- * Caches lookup results until the data changes. Entries expire after at most one second, so that
- * the staleness of the local state is checked again.
+ * Caches lookup results until the data changes. Entries expire after at most one second, because
+ * a change of permissions triggers no watch.
  */
 export class LookupCache {
   readonly #entries = new Map<string, Entry>();

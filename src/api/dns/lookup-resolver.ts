@@ -103,18 +103,9 @@ export class LookupResolver {
     return this.#options.local?.isGuarded === true;
   }
 
-  /** Whether an answer from the local state, or from a cache of it, could go back in time. */
-  get isBehind(): boolean {
-    return this.#options.local?.isCatalogBehind?.() === true;
-  }
-
-  /** Returns whether the local state is recent enough to serve without counting as stale. */
-  isFresh({ maxStaleMs }: DnsSettings): boolean {
-    const { local } = this.#options;
-    return (
-      local === undefined ||
-      local.contact().lastContactMs <= Math.min(maxStaleMs, STALE_THRESHOLD_MS)
-    );
+  /** Reports whether a cached response may be sent. A client caches none that has catalog data. */
+  canUseCache({ maxStaleMs }: DnsSettings): boolean {
+    return this.#options.local?.canServeCatalog(maxStaleMs) ?? true;
   }
 
   clearCache(): void {
@@ -149,7 +140,7 @@ export class LookupResolver {
       local === undefined ||
       !settings.allowStale ||
       settings.useCache ||
-      this.isBehind ||
+      !local.canServeCatalog(settings.maxStaleMs) ||
       lookup.kind === "elsewhere"
     )
       return undefined;
@@ -167,8 +158,8 @@ export class LookupResolver {
     const options = buildReadOptions(lookup.datacenter, settings);
     const read =
       lookup.kind === "node"
-        ? this.#local(local, "Catalog.NodeServices", { node: lookup.node, options }, settings)
-        : this.#local(local, "Health.ServiceNodes", instancesRequest(lookup, settings), settings);
+        ? this.#local(local, "Catalog.NodeServices", { node: lookup.node, options })
+        : this.#local(local, "Health.ServiceNodes", instancesRequest(lookup, settings));
     if (read === undefined) return undefined;
     const found = toLookupResult(lookup, read.value);
     sources.reads(this.#lookups.put(key, found, now, read.watch));
@@ -191,8 +182,7 @@ export class LookupResolver {
         ? { kind: "query", found: undefined, needsShuffle: false }
         : FAILED_LOOKUP;
     }
-    if (run === undefined || run.execution.meta.lastContactMs > settings.maxStaleMs)
-      return undefined;
+    if (run === undefined) return undefined;
     this.#countIfStale(run.execution.meta.lastContactMs);
     const { needsShuffle } = run;
     const found: LookupResult = {
@@ -212,10 +202,9 @@ export class LookupResolver {
     local: DnsLocalStateReader,
     method: M,
     request: MethodRequest<M>,
-    { maxStaleMs }: DnsSettings,
   ): DnsLocalReadResult<M> | undefined {
     const read = local.read(method, request);
-    if (read === undefined || read.meta.lastContactMs > maxStaleMs) return undefined;
+    if (read === undefined) return undefined;
     this.#countIfStale(read.meta.lastContactMs);
     return read;
   }
@@ -227,9 +216,7 @@ export class LookupResolver {
     settings: DnsSettings,
     sources: ResponseDependencyTracker,
   ): LookupResult | undefined {
-    const { lastContactMs } = local.contact();
-    if (lastContactMs > settings.maxStaleMs) return undefined;
-    this.#countIfStale(lastContactMs);
+    this.#countIfStale(local.contact().lastContactMs);
     // ACL changes do not trigger a watch, so an ACL-filtered index must expire by age.
     if (
       this.isGuarded &&

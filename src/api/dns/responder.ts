@@ -64,11 +64,6 @@ export class DnsResponder {
   readonly #options: DnsResponderOptions;
   readonly #cache = new ResponseCache();
   #settings: DnsSettings;
-  /**
-   * Time of the last staleness check. That check clears the cache if the server has not heard from
-   * the leader recently.
-   */
-  #contactCheckedAt = 0;
 
   constructor(options: DnsResponderOptions) {
     this.#options = options;
@@ -112,11 +107,9 @@ export class DnsResponder {
     const startedAt = clock.now();
     const cacheKey = buildResponseCacheKey(bytes, client.transport);
     const place = { key: cacheKey?.key, chance: random.int(CHANCE_RANGE) };
-    if (startedAt - this.#contactCheckedAt >= SHORT_CACHE_TTL_MS)
-      this.#checkLeaderContact(startedAt);
     const cached =
       cacheKey === undefined ? undefined : this.#cache.get(cacheKey.key, startedAt, place.chance);
-    if (cached !== undefined && !this.#options.resolver.isBehind) {
+    if (cached !== undefined && this.#options.resolver.canUseCache(this.#settings)) {
       const copy = Buffer.allocUnsafe(cached.message.length);
       cached.message.copy(copy);
       copy[0] = bytes[0] ?? 0;
@@ -230,15 +223,6 @@ export class DnsResponder {
       );
     }
     return written?.message;
-  }
-
-  /**
-   * Clears the cache if the server has not heard from the leader recently. Local state can become
-   * stale without triggering any watch.
-   */
-  #checkLeaderContact(now: MonotonicMs): void {
-    this.#contactCheckedAt = now;
-    if (!this.#options.resolver.isFresh(this.#settings)) this.#cache.clear();
   }
 
   #encodeMessage(reply: DnsReply, startedAt: MonotonicMs, reverse: boolean): DnsResponseMessage {

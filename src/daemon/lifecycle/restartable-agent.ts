@@ -1,5 +1,6 @@
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import type { ReadFloors } from "../../server/index.ts";
 import type { ConfigOverride, RuntimeConfig } from "../config/index.ts";
 import {
   type AutoConfigResult,
@@ -92,7 +93,7 @@ export class RestartableAgent implements AsyncDisposable {
         .change({ state: started.state, leaves: false, between })
         .catch(crashOnBug);
     };
-    const own = { ...options, restart, readFloors: new Map<string, number>() };
+    const own = { ...options, restart, readFloors: new Map() };
     started = new RestartableAgent(own, state, await startWithMembership(own, state, { id }));
     return started;
   }
@@ -185,14 +186,19 @@ export class RestartableAgent implements AsyncDisposable {
     await this.#agent[Symbol.asyncDispose]();
   }
 
-  /** Returns the minimum read indexes that keep reads monotonic across a change of role. */
-  #inheritReadFloors(next: MembershipState): Map<string, number> {
+  /** Returns the floors that keep reads monotonic across a change of role. */
+  #inheritReadFloors(next: MembershipState): ReadFloors {
     const staysInSwarm = typeof this.#state === "object" && typeof next === "object";
     if (!staysInSwarm && next !== this.#state) return new Map();
     // A server does not track its local reads, so assume that clients saw its last applied index.
-    const applied = "state" in this.#agent ? this.#agent.state.lastIndex : 0;
-    const getFloor = (group: string): number => this.#options.readFloors?.get(group) ?? 0;
-    return new Map(["kv", "catalog"].map((group) => [group, Math.max(applied, getFloor(group))]));
+    const state = "state" in this.#agent ? this.#agent.state : undefined;
+    const applied = { index: state?.lastIndex ?? 0, epoch: state?.epoch || undefined };
+    return new Map(
+      ["kv", "catalog"].map((group) => {
+        const floor = this.#options.readFloors?.get(group) ?? applied;
+        return [group, floor.index > applied.index ? floor : applied];
+      }),
+    );
   }
 
   async #startAgent(state: MembershipState): Promise<void> {

@@ -23,6 +23,7 @@ import type {
   KubernetesAuthority,
   Member,
   OrchestratorFactory,
+  ReadFloors,
   StateEventPublisher,
 } from "../../server/index.ts";
 import type { StateStore } from "../../server/state/index.ts";
@@ -111,7 +112,7 @@ export interface NodeOptions {
   /** Makes a simulated server report an older log version, as one that awaits its upgrade. */
   readonly logVersion?: number | undefined;
   /** The state of the agent's `ReadFloor`, which outlives a change of role. */
-  readonly readFloors?: Map<string, number> | undefined;
+  readonly readFloors?: ReadFloors | undefined;
   /**
    * Creates the orchestrator that schedules services and tasks while this server is the leader. If
    * absent, nothing is scheduled.

@@ -13,7 +13,7 @@ import {
   type StreamingRpcMethods,
   WAIT_TIMEOUT_FACTOR,
 } from "../../model/index.ts";
-import { ReadFloor } from "../../server/index.ts";
+import { ReadFloor, type ReadFloors } from "../../server/index.ts";
 import { LeaderFinder } from "./leader-finder.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 import { StallDetector } from "./stall-detector.ts";
@@ -40,7 +40,7 @@ export interface RemoteBackendOptions {
   readonly noServersError: () => KvorumError;
   /** Called when an attempt fails for any reason but its cancellation. */
   readonly onFailure?: () => void;
-  readonly readFloors?: Map<string, number> | undefined;
+  readonly readFloors?: ReadFloors | undefined;
 }
 
 interface RetryPolicy {

@@ -11,16 +11,15 @@ import type {
 } from "../../model/index.ts";
 import type { AuthorizationContext } from "../access/authorization.ts";
 import { getPermissionsVersion } from "../access/grants.ts";
+import { precedesEpoch } from "../reads/bare-index.ts";
 import {
   type Change,
   type ChangeLog,
-  getRestoreIndex,
   type IndexedResult,
   MIN_LIGHT_ROW_BYTES,
   PageScan,
   READ_PAGE_BYTES,
   type StateStore,
-  TOMBSTONE_COMPACTION_LOG_VERSION,
   type TreeChange,
   WATCH_TOPICS,
   type WatchSet,
@@ -53,7 +52,10 @@ export function readChanges(
   const permissions = version?.id ?? "";
   const changedIndex = getSubjectIndex(state, subject, watch);
   watch?.add(state.hub, "topic", WATCH_TOPICS.changeLog);
-  const index = Math.max(1, after, state.lastIndex);
+  const isOtherHistory = request.epoch
+    ? request.epoch !== state.epoch
+    : precedesEpoch(state, after);
+  const index = Math.max(1, isOtherHistory ? 0 : after, state.lastIndex);
   const empty: ChangePage = { index, epoch: state.epoch || undefined, permissions, events: [] };
   const reset = (reason: ResetReason): IndexedResult<ChangePage> => ({
     index,
@@ -61,9 +63,6 @@ export function readChanges(
   });
 
   if (after === 0) return reset("start");
-  const isOtherHistory = request.epoch
-    ? request.epoch !== state.epoch
-    : after < getRestoreIndex(state.tables);
   if (isOtherHistory) return reset("restored");
   const isResuming = request.permissions === undefined;
   const hasNewPermissions = isResuming
@@ -107,8 +106,6 @@ function getSubjectIndex(state: StateStore, subject: ChangeSubject, watch?: Watc
     subject.kind === "kv"
       ? state.kv.list(subject.prefix, watch, undefined, noRows)
       : state.health.serviceNodes({ service: subject.service, ...unfiltered }, watch, noRows);
-  // Earlier versions forget the indexes of deletions.
-  if (state.clusterVersion < TOMBSTONE_COMPACTION_LOG_VERSION) return state.lastIndex;
   return Math.max(index, state.maxRestoreIndex);
 }
 

@@ -24,6 +24,7 @@ import {
 import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
+import type { ReadOrigin } from "../reads/decide.ts";
 import { sortByNetworkDistanceInSteps } from "../reads/near.ts";
 import type { ReadRouter } from "../reads/reads.ts";
 import { PageScan, type StateStore, WatchSet } from "../state/index.ts";
@@ -77,12 +78,16 @@ export class PreparedQueryExecutor {
   }
 
   /** Executes a prepared query. Rejects with code `not-found` if it does not exist. */
-  async execute(request: Request, onCancel: CancelCallbackRegistrar): Promise<QueryExecution> {
+  async execute(
+    request: Request,
+    onCancel: CancelCallbackRegistrar,
+    origin: ReadOrigin,
+  ): Promise<QueryExecution> {
     const { metrics, platform } = this.#context;
     const startedAt = platform.clock.now();
     const cancel = new CallCancellation();
     onCancel?.(cancel.fire);
-    const execution = await this.#execute(request, cancel.onCancel);
+    const execution = await this.#execute(request, cancel.onCancel, origin);
     metrics.queryExecute.observe(platform.clock.now() - startedAt);
     const { found } = execution;
     if (
@@ -116,14 +121,17 @@ export class PreparedQueryExecutor {
   async #resolve(
     request: MethodRequest<"Query.Resolve">,
     onCancel: CancelCallbackRegistrar,
+    origin: ReadOrigin,
   ): Promise<MethodResponse<"Query.Resolve">> {
     if (request.options.consistency !== "stale")
-      return await this.#reads.handleRead("Query.Resolve", request, onCancel, false);
-    const key = JSON.stringify(request);
+      return await this.#reads.handleRead("Query.Resolve", request, onCancel, origin);
+    const key = origin + JSON.stringify(request);
     const running = this.#resolving.get(key);
     if (running !== undefined) return await running;
     // One caller's cancellation must not fail the others.
-    const read = Promise.resolve(this.#reads.handleRead("Query.Resolve", request, () => {}, false));
+    const read = Promise.resolve(
+      this.#reads.handleRead("Query.Resolve", request, () => {}, origin),
+    );
     this.#resolving.set(key, read);
     try {
       return await read;
@@ -132,10 +140,14 @@ export class PreparedQueryExecutor {
     }
   }
 
-  async #execute(request: Request, onCancel: CancelCallbackRegistrar): Promise<QueryExecution> {
+  async #execute(
+    request: Request,
+    onCancel: CancelCallbackRegistrar,
+    origin: ReadOrigin,
+  ): Promise<QueryExecution> {
     const { idOrName, connect } = request;
     const options = { ...request.options, minIndex: 0, filter: "", acceptsPages: false };
-    const { value, meta } = await this.#resolve({ idOrName, connect, options }, onCancel);
+    const { value, meta } = await this.#resolve({ idOrName, connect, options }, onCancel, origin);
     const { state, platform, settings } = this.#context;
     const { random } = platform;
     const { datacenter } = settings;
@@ -218,6 +230,7 @@ export class PreparedQueryExecutor {
         datacenter,
         minIndex: 0,
         minAppliedIndex: 0,
+        floorEpoch: undefined,
         filter: "",
         acceptsPages: false,
       };

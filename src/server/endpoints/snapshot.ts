@@ -104,7 +104,7 @@ export class SnapshotEndpoint {
     cancel?: CallCancellation,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     if (isAwaitingSnapshot(this.#context)) throw createAwaitingSnapshotError();
-    if (!isStale) await this.#reads.confirmLeadership(true);
+    if (!isStale) await this.#reads.confirmLeadership();
     const { raft, state, platform, logger } = this.#context;
     const { configuration, configurationIndex, term } = raft.status();
     const index = state.lastIndex;
@@ -146,7 +146,7 @@ export class SnapshotEndpoint {
     cancel: CallCancellation,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     this.#context.access.checkSnapshots(options.token);
-    await this.#reads.confirmLeadership(true);
+    await this.#reads.confirmLeadership();
     const { platform, access } = this.#context;
     const tokenId = access.settings.enabled ? (access.tokens.token(options.token)?.id ?? "") : "";
     const id = generateUuid(platform.random);

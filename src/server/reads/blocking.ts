@@ -16,7 +16,8 @@ import {
   WATCH_NOTIFY_ROWS_PER_SLICE,
 } from "../limits.ts";
 import type { FairLockNotifier, LockWaiter } from "../locks/lock-handover.ts";
-import { type IndexedResult, isIndexDiscarded, type StateStore, WatchSet } from "../state/index.ts";
+import { type IndexedResult, type StateStore, WatchSet } from "../state/index.ts";
+import { hasChangedSince } from "./bare-index.ts";
 
 export interface BlockingQueryManagerOptions {
   readonly deadlines: DeadlineScheduler;
@@ -114,7 +115,7 @@ export class BlockingQueryManager {
   ): IndexedResult<T> | undefined {
     if (minIndex === 0) return read();
     const result = read();
-    return this.#hasChanged(result, minIndex) ? result : undefined;
+    return hasChangedSince(this.#options.state, minIndex, result) ? result : undefined;
   }
 
   /**
@@ -132,7 +133,7 @@ export class BlockingQueryManager {
     const result = new SyncFuture<IndexedResult<T>>();
     const watch = new WatchSet();
     const first = query.read(watch);
-    if (this.#hasChanged(first, query.minIndex)) {
+    if (hasChangedSince(this.#options.state, query.minIndex, first)) {
       result.settle(first);
       return result;
     }
@@ -173,12 +174,6 @@ export class BlockingQueryManager {
     this.#closed = true;
     for (const waiter of [...this.#waiters])
       this.#settle(waiter, new KvorumError("unavailable", "Server is closing"));
-  }
-
-  #hasChanged(found: IndexedResult<unknown>, minIndex: number): boolean {
-    return (
-      isNewer(found, minIndex) || isIndexDiscarded(this.#options.state.tables, minIndex, found)
-    );
   }
 
   #arm<T>(waiter: Waiter<T>, watch: WatchSet): void {
@@ -267,12 +262,4 @@ function tryRead<T>(read: () => IndexedResult<T>): IndexedResult<T> | KvorumErro
     if (error instanceof KvorumError) return error;
     throw error;
   }
-}
-
-/**
- * Returns true if the result is newer than the client's index. A client that sends index 1 has not
- * seen any data yet, so for that client any reported index above 1 counts as newer.
- */
-function isNewer(found: IndexedResult<unknown>, minIndex: number): boolean {
-  return found.index > minIndex || (minIndex === 1 && (found.shown ?? found.index) > 1);
 }

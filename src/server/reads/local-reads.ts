@@ -1,4 +1,9 @@
-import { MAX_SMALL_LOOKUP_ROWS, type MethodRequest, type ReadMeta } from "../../model/index.ts";
+import {
+  MAX_SMALL_LOOKUP_ROWS,
+  type MethodRequest,
+  type ReadMeta,
+  type ReadOptions,
+} from "../../model/index.ts";
 import type { AclEnforcer } from "../access/access.ts";
 import type { LocalQueryExecution, PreparedQueryExecutor } from "../endpoints/query-execute.ts";
 import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "../endpoints/reads.ts";
@@ -21,7 +26,7 @@ interface LocalReadResult<M extends ReadMethodName> {
  * and wait options.
  */
 export interface LocalStateReader {
-  /** Returns `undefined` if the read would take too long for one step, or the state is behind. */
+  /** Returns `undefined` if the read would take too long for one step, or may not be served. */
   read<M extends ReadMethodName>(
     method: M,
     request: MethodRequest<M>,
@@ -32,8 +37,8 @@ export interface LocalStateReader {
     request: MethodRequest<M>,
     changed: () => void,
   ): Disposable;
-  /** Returns true if this server has returned catalog data that its own state still lacks. */
-  isCatalogBehind(): boolean;
+  /** Reports whether a stale read of the catalog may use the state, or a cache of it, right now. */
+  canServeCatalog(maxStaleMs: number): boolean;
   /** The time since the last leader contact is the maximum value if there has been none. */
   contact(): Omit<ReadMeta, "index">;
   /**
@@ -56,16 +61,13 @@ interface LocalReadsOptions {
 /** Creates the local state reader. */
 export function createLocalStateReader(
   { state, access }: LocalReadsOptions,
-  router: Pick<ReadRouter, "contact" | "lacksDataFor" | "isBehind">,
+  router: Pick<ReadRouter, "contact" | "canServe">,
   executions: PreparedQueryExecutor,
-  isAwaitingSnapshot?: () => boolean,
 ): LocalStateReader {
   const contact = (): Omit<ReadMeta, "index"> => router.contact();
   // The caller falls back to an RPC, which waits for new tokens and compiles large policies.
-  const isReady = (method: ReadMethodName, request: object): boolean =>
-    !isAwaitingSnapshot?.() &&
-    !router.lacksDataFor(method) &&
-    !router.isBehind(method) &&
+  const isReady = (method: ReadMethodName, request: { readonly options: ReadOptions }): boolean =>
+    router.canServe(method, request.options) &&
     !access.lacksToken(request) &&
     access.prepare(request) === undefined;
   return {
@@ -90,7 +92,8 @@ export function createLocalStateReader(
       return watch.wait(changed);
     },
     contact,
-    isCatalogBehind: () => router.isBehind("Catalog.Nodes"),
+    canServeCatalog: (maxStaleMs) =>
+      router.canServe("Catalog.Nodes", { consistency: "stale", maxStaleMs, token: "" }),
     isGuarded: access.settings.enabled,
     execute: (request) =>
       isReady("Query.Resolve", request) ? executions.now(request, contact()) : undefined,

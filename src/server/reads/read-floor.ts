@@ -1,29 +1,37 @@
-import { KvorumError, UNKNOWN_INDEX_DETAIL } from "../../lib/util/errors.ts";
 import {
   type MethodName,
   type ReadMeta,
   type ReadOptions,
   RPC_METHODS,
+  type StreamPosition,
 } from "../../model/index.ts";
+import { isUnknownIndexError } from "./bare-index.ts";
+
+/** The oldest state that may serve a read. It has no epoch if it came from a 0.5.0 server. */
+type Floor = StreamPosition;
+
+/** An agent's floors by group of data. The keys for other datacenters start with their name. */
+export type ReadFloors = Map<string, Floor>;
+
+const NO_FLOOR: Floor = { index: 0, epoch: undefined };
 
 /**
- * Makes an agent's reads monotonic. It remembers the highest index of the results that the agent
- * has received, and requires the server of each later read to have applied that index. Each group
- * of data has its own floor, so that a server that lacks the latest key can still serve DNS.
+ * Makes an agent's reads monotonic. It remembers the epoch and the highest index of the results
+ * that the agent has received, and requires the server of each later read to have reached them.
+ * Each group of data has its own floor, so that a server that lacks the latest key can serve DNS.
  */
 export class ReadFloor {
   readonly #datacenter: string;
-  /** The floors by group. The keys for other datacenters start with their name. */
-  readonly #indexes: Map<string, number>;
+  readonly #floors: ReadFloors;
 
-  constructor(datacenter: string, indexes: Map<string, number> = new Map()) {
-    this.#indexes = indexes;
+  constructor(datacenter: string, floors: ReadFloors = new Map()) {
+    this.#floors = floors;
     this.#datacenter = datacenter;
   }
 
   /** Returns the index that a server of this datacenter must have applied to serve the method. */
   get(method: MethodName): number {
-    return this.#indexes.get(RPC_METHODS[method].readFloor ?? "") ?? 0;
+    return this.#floors.get(RPC_METHODS[method].readFloor ?? "")?.index ?? 0;
   }
 
   /** Makes a remote call with `send`. A read carries the floor, and its result raises the floor. */
@@ -34,43 +42,62 @@ export class ReadFloor {
   ): Promise<Response> {
     const group = RPC_METHODS[method].readFloor;
     if (group === undefined) return send(request);
-    const { options: requested } = request as { readonly options: ReadOptions };
-    const { datacenter, minAppliedIndex: callerFloor = 0 } = requested;
+    const { options } = request as { readonly options: ReadOptions };
+    const { datacenter } = options;
     const isLocal = datacenter === "" || datacenter === this.#datacenter;
     const key = isLocal ? group : `${datacenter} ${group}`;
-    const floor = this.#indexes.get(key) ?? 0;
-    const minAppliedIndex = Math.max(floor, callerFloor);
-    // A spread that adds a property takes V8's slow path.
-    const options = {
-      datacenter,
-      token: requested.token,
-      consistency: requested.consistency,
-      maxStaleMs: requested.maxStaleMs,
-      minIndex: requested.minIndex,
-      minAppliedIndex,
-      maxWaitMs: requested.maxWaitMs,
-      filter: requested.filter,
-      acceptsPages: requested.acceptsPages,
-    } satisfies Record<keyof ReadOptions, unknown>;
-    return send({ ...request, options }).then(
+    const floor = this.#floors.get(key) ?? NO_FLOOR;
+    return send({ ...request, options: addFloor(options, floor) }).then(
       (response) => {
-        const { meta } = response as { readonly meta: ReadMeta };
-        const index = meta.dataIndex ?? meta.index;
-        if (index > (this.#indexes.get(key) ?? 0)) this.#indexes.set(key, index);
+        this.#record(key, floor, (response as { readonly meta: ReadMeta }).meta);
         return response;
       },
       (error: unknown) => {
-        const isUnknown = error instanceof KvorumError && error.detail === UNKNOWN_INDEX_DETAIL;
-        if (!isUnknown || floor <= callerFloor) throw error;
-        if (this.#indexes.get(key) === floor) this.#indexes.delete(key);
+        const isOwnFloor = floor.index > (options.minAppliedIndex ?? 0);
+        if (!isUnknownIndexError(error) || !isOwnFloor) throw error;
+        if (this.#floors.get(key) === floor) this.#floors.delete(key);
         return this.call(method, request, send);
       },
     );
   }
+
+  #record(key: string, sent: Floor, meta: ReadMeta): void {
+    const { epoch, dataIndex: index = meta.index } = meta;
+    const floor = this.#floors.get(key) ?? NO_FLOOR;
+    // A response to an earlier floor may be late, so its epoch alone proves nothing.
+    if (index <= floor.index && (epoch === floor.epoch || floor !== sent)) return;
+    if (epoch === floor.epoch || epoch === undefined || floor.epoch === undefined) {
+      this.#floors.set(key, { index: Math.max(index, floor.index), epoch });
+      return;
+    }
+    // All groups move to the new epoch, because each would otherwise need a leader to do so.
+    for (const [otherKey, other] of this.#floors)
+      if (other.epoch === floor.epoch)
+        this.#floors.set(otherKey, { index: Math.min(index, other.index), epoch });
+    this.#floors.set(key, { index, epoch });
+  }
 }
 
-/** Returns the error with which a leader makes an agent drop a floor from a previous cluster. */
-export function createUnknownIndexError(index: number): KvorumError {
-  const message = `Index ${index} is ahead of the leader: the cluster was rebuilt or recovered`;
-  return new KvorumError("conflict", message, { detail: UNKNOWN_INDEX_DETAIL });
+/**
+ * Returns options with the higher of their own floor and another. If its epoch is not the current
+ * one, the leader runs a read barrier, which satisfies the lower floor too.
+ */
+export function addFloor(options: ReadOptions, floor: Floor): ReadOptions {
+  const { minAppliedIndex = 0, floorEpoch } = options;
+  const higherEpoch = minAppliedIndex > floor.index ? floorEpoch : floor.epoch;
+  // The leader must be able to refuse a bare index, or its caller would never drop it.
+  const isBare = minAppliedIndex > 0 && floorEpoch === undefined;
+  // A spread that adds a property takes V8's slow path.
+  return {
+    datacenter: options.datacenter,
+    token: options.token,
+    consistency: options.consistency,
+    maxStaleMs: options.maxStaleMs,
+    minIndex: options.minIndex,
+    minAppliedIndex: Math.max(minAppliedIndex, floor.index),
+    floorEpoch: isBare ? undefined : higherEpoch,
+    maxWaitMs: options.maxWaitMs,
+    filter: options.filter,
+    acceptsPages: options.acceptsPages,
+  } satisfies Record<keyof ReadOptions, unknown> as ReadOptions;
 }

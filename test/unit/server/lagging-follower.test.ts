@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import { after, before, describe, it, type TestContext } from "node:test";
+import { after, before, describe, it, mock as suiteMock, type TestContext } from "node:test";
 import { RpcTransport } from "../../../src/cluster/rpc/index.ts";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
-import type { MethodRequest, ReadOptions } from "../../../src/model/index.ts";
+import type { MethodRequest, ReadOptions, RpcBackend } from "../../../src/model/index.ts";
 import { freeTombstones } from "../../../src/server/free-tombstones.ts";
 import { ReadFloor } from "../../../src/server/index.ts";
 import { until } from "../../support/until.ts";
@@ -29,12 +29,19 @@ const stale = { ...read, consistency: "stale" } as const;
 
 describe("a follower that lags behind the leader", () => {
   let cluster: TestCluster;
+  /** The backend with which each server handles the calls of a client agent. */
+  const agentBackends = new Map<string, RpcBackend | undefined>();
 
   before(async () => {
     const { access } = createServerConfig(1);
+    const serve = suiteMock.method(RpcTransport.prototype, "serve");
     cluster = await TestCluster.start(3, {
       access: { ...access, enabled: true, tokens: { ...access.tokens, master: MASTER } },
     });
+    const client = { name: "client", datacenter: "dc1" } as never;
+    for (const call of serve.mock.calls)
+      agentBackends.set((call.this as RpcTransport).self.id, call.arguments[1]?.(client));
+    serve.mock.restore();
   });
   after(() => cluster[Symbol.asyncDispose]());
 
@@ -44,7 +51,8 @@ describe("a follower that lags behind the leader", () => {
       options: write,
     });
   const get = async (server: RunningServer, options: ReadOptions, floor = new ReadFloor("dc1")) => {
-    const send = async (request: MethodRequest<"KV.Get">) => server.backend.call("KV.Get", request);
+    const backend = agentBackends.get(server.id) ?? assert.fail();
+    const send = async (request: MethodRequest<"KV.Get">) => backend.call("KV.Get", request);
     const { value } = await floor.call("KV.Get", { key, options }, send);
     return Buffer.from(value?.value ?? []).toString();
   };
@@ -129,6 +137,14 @@ describe("a follower that lags behind the leader", () => {
     assert.equal(await get(follower, stale, floor), "old");
     assert.ok(floor.get("KV.Get") < 1e9);
   });
+
+  for (const index of [1, 1e9])
+    it(`lets the leader replace a floor of another epoch at index ${index}`, async (t) => {
+      const { follower } = await holdBack(t, "append");
+      const floors = new Map([["kv", { epoch: "other", index }]]);
+      assert.equal(await get(follower, stale, new ReadFloor("dc1", floors)), "new");
+      assert.equal(floors.get("kv")?.epoch, cluster.leader.state.epoch);
+    });
 
   it("accepts a token that it has not applied yet", async (t) => {
     const { follower, resume } = await holdBack(t, "append");

@@ -108,7 +108,8 @@ describe("a single server", () => {
     for (const consistency of ["default", "consistent", "stale"] as const) {
       const { value, meta } = await get("a", { consistency });
       assert.equal(value?.value, "1");
-      assert.deepEqual(meta, { index: value?.modifyIndex, lastContactMs: 0, knownLeader: true });
+      const position = { index: value?.modifyIndex, epoch: cluster.leader.state.epoch };
+      assert.deepEqual(meta, { ...position, lastContactMs: 0, knownLeader: true });
     }
   });
 

@@ -41,7 +41,7 @@ export class ChangeSource {
 
   /** Returns the changes after a position without waiting. For index 0, returns the current one. */
   read({ index: after, epoch }: StreamPosition, minAppliedIndex = after): Promise<ChangePage> {
-    const options = { ...this.#options, minAppliedIndex };
+    const options = { ...this.#options, minAppliedIndex, floorEpoch: epoch || undefined };
     return this.#call({ subject: this.#subject, after, epoch, options });
   }
 
@@ -49,7 +49,13 @@ export class ChangeSource {
   readNext(previous: ChangePage, onCancel: OnCancel): Promise<ChangePage> {
     const { index: after, epoch, permissions } = previous;
     const maxStaleMs = Math.min(this.#options.maxStaleMs ?? MAX_STALE_MS, MAX_STALE_MS);
-    const options = { ...this.#options, maxStaleMs, minIndex: after, minAppliedIndex: after };
+    const options = {
+      ...this.#options,
+      maxStaleMs,
+      minIndex: after,
+      minAppliedIndex: after,
+      floorEpoch: epoch,
+    };
     return this.#call({ subject: this.#subject, after, epoch, permissions, options }, onCancel);
   }
 
@@ -76,7 +82,7 @@ export class ChangeSource {
     try {
       return (await toAwaitable(this.#backend.call("Changes.Read", request, onCancel))).value;
     } catch (error) {
-      // A server refuses an index that is ahead of it before it compares epochs.
+      // The leader refuses an index that is ahead of it, unless it knows it to be of another epoch.
       const isFromOtherCluster =
         error instanceof KvorumError && error.detail === UNKNOWN_INDEX_DETAIL;
       if (!isFromOtherCluster || request.after === 0) throw error;

@@ -158,7 +158,7 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
     }
     this.#index = listing.index;
     this.#epoch = page.epoch;
-    // A listing has no epoch, so rows that are newer than `page` can be from a later restore.
+    // Rows that are newer than `page` can be from a later restore.
     if (listing.dataIndex > page.index && !this.#isInterrupted) {
       const next = await source.read(page, listing.dataIndex);
       if (next.reset === "restored") return this.#sendPage(next);

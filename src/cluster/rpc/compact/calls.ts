@@ -134,6 +134,7 @@ function packReadOptions(options: ReadOptions): Packed {
     options.maxWaitMs,
     options.filter,
     options.acceptsPages,
+    options.floorEpoch,
   ];
 }
 
@@ -149,6 +150,7 @@ function unpackReadOptions(fields: unknown): Unchecked<ReadOptions> | undefined 
     maxWaitMs: fields[6],
     filter: fields[7],
     acceptsPages: fields[8],
+    floorEpoch: fields[9],
   };
 }
 

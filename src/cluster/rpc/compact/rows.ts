@@ -15,7 +15,15 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 type PackedMeta = Values<
   ReadMeta,
-  ["index", "lastContactMs", "knownLeader", "dataIndex", "filteredByAcls", "penultimateKey"]
+  [
+    "index",
+    "lastContactMs",
+    "knownLeader",
+    "dataIndex",
+    "filteredByAcls",
+    "penultimateKey",
+    "epoch",
+  ]
 >;
 
 export function packMeta(row: ReadMeta): PackedMeta {
@@ -26,6 +34,7 @@ export function packMeta(row: ReadMeta): PackedMeta {
     row.dataIndex,
     row.filteredByAcls,
     row.penultimateKey,
+    row.epoch,
   );
 }
 
@@ -34,6 +43,7 @@ export function unpackMeta(fields: PackedMeta): ReadMeta {
     index: fields[0],
     lastContactMs: fields[1],
     knownLeader: fields[2],
+    epoch: fields[6],
   } satisfies AllFields<Omit<ReadMeta, "dataIndex" | "filteredByAcls" | "penultimateKey">>;
   if (fields[3] !== undefined) row.dataIndex = fields[3];
   if (fields[4] !== undefined) row.filteredByAcls = fields[4];

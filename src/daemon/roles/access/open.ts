@@ -66,11 +66,11 @@ export async function createAclBackends({
       nodeName,
       isServer: server,
     }),
-    guardReads: ({ read, execute, contact, isCatalogBehind }) => ({
+    guardReads: ({ read, execute, contact, canServeCatalog }) => ({
       read: (method, request) => read(method, applyDefaultToken(request, tokens.forDns)),
       execute: (request) => execute(applyDefaultToken(request, tokens.forDns)),
       contact,
-      ...(isCatalogBehind && { isCatalogBehind }),
+      canServeCatalog,
       isGuarded: true,
     }),
   };

@@ -60,6 +60,7 @@ describe("DNS queries with randomized case (0x20)", () => {
         meta: { index: 1, lastContactMs: 0, knownLeader: true },
         watch: () => ({ [Symbol.dispose]() {} }),
       }),
+      canServeCatalog: () => true,
       contact: () => ({ lastContactMs: 0, knownLeader: true }),
       execute: () => undefined,
     };

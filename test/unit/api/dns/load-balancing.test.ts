@@ -15,6 +15,7 @@ it("puts every instance first about equally often in a burst of cached DNS queri
       meta: { index: 1, ...contact },
       watch: () => ({ [Symbol.dispose]() {} }),
     }),
+    canServeCatalog: () => true,
     contact: () => contact,
     execute: () => undefined,
   };

@@ -28,6 +28,7 @@ function state(lastContactMs: number): DnsLocalStateReader & { reads: number } {
       };
     },
     contact: () => ({ lastContactMs, knownLeader: true }),
+    canServeCatalog: (maxStaleMs) => lastContactMs <= maxStaleMs,
     execute: () => undefined,
   };
 }
@@ -51,7 +52,7 @@ describe("DNS on a server", () => {
 
   it("bypasses its caches while the local state is behind an earlier answer", async () => {
     let isBehind = false;
-    const local = { ...state(0), isCatalogBehind: () => isBehind };
+    const local = { ...state(0), canServeCatalog: () => !isBehind };
     await using dns = await TestDns.start({ web: REMOTE }, {}, { local });
     for (let round = 0; round < 50; round++) assert.equal(await countAnswers(dns), 1);
     isBehind = true;

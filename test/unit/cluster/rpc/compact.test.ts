@@ -15,9 +15,9 @@ const named = (fields: string) => Object.fromEntries(fields.split(" ").map((name
 const send = (value: unknown) => decodeMsgpack(encodeMsgpack(value)) as never;
 
 const options = named(
-  "datacenter token consistency maxStaleMs minIndex minAppliedIndex maxWaitMs filter acceptsPages",
+  "datacenter token consistency maxStaleMs minIndex minAppliedIndex maxWaitMs filter acceptsPages floorEpoch",
 );
-const meta = named("index dataIndex lastContactMs knownLeader filteredByAcls penultimateKey");
+const meta = named("index dataIndex lastContactMs knownLeader filteredByAcls penultimateKey epoch");
 const entry = named("key value flags lockIndex session createIndex modifyIndex");
 const instance = {
   node: named("id node address datacenter taggedAddresses meta createIndex modifyIndex"),
@@ -92,7 +92,7 @@ describe("compact forms", () => {
     ]);
     const layout = encodeMsgpack([calls, RAFT_MESSAGES.map(packRaftMessage)]);
     const hash = createHash("sha256").update(layout).digest("hex").slice(0, 12);
-    assert.deepEqual([COMPACT_FORMS_VERSION, hash], [1, "0eb012e3f68e"]);
+    assert.deepEqual([COMPACT_FORMS_VERSION, hash], [2, "206bc45da129"]);
   });
 
   it("are used only with a peer that has the same ones", () => {

@@ -1,0 +1,157 @@
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import type { RaftFault } from "../../../../src/cluster/raft/index.ts";
+import { SyncFuture } from "../../../../src/lib/util/async/maybe-async.ts";
+import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import type { ReadOptions } from "../../../../src/model/index.ts";
+import { AclEnforcer } from "../../../../src/server/access/access.ts";
+import { ACL_DISABLED_SETTINGS } from "../../../../src/server/access/tokens.ts";
+import type { ForwardedCall } from "../../../../src/server/forward.ts";
+import type { ReadOrigin } from "../../../../src/server/reads/decide.ts";
+import { createLocalStateReader } from "../../../../src/server/reads/local-reads.ts";
+import { ReadRouter } from "../../../../src/server/reads/reads.ts";
+import { StateStore } from "../../../../src/server/state/index.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { READ } from "../cluster.ts";
+
+const STALE = { ...READ, consistency: "stale" } as const;
+const BLOCKING = { minIndex: 5, maxWaitMs: 1_000 };
+const NOT_LEADER = new KvorumError("not-leader", "Not the leader");
+const FROM_LEADER = { value: undefined, meta: { index: 99 } };
+
+/** Returns a router on a server whose Raft status the test controls. */
+function createServer(t: TestContext, role: "leader" | "follower") {
+  const clock = new ManualClock();
+  const state = new StateStore({ pause: async () => undefined });
+  const access = new AclEnforcer({ state, settings: ACL_DISABLED_SETTINGS, wall: () => 0 });
+  const status = { appliedIndex: 10, lastLogIndex: 10, catchUpIndex: 0, lastContactMs: 20 };
+  const leadership = { isLeader: role === "leader", view: { leader: {} as object | undefined } };
+  const raft = {
+    fault: undefined as RaftFault | undefined,
+    status: () => status,
+    holdsLease: () => true,
+    readBarrier: async () => {},
+    waitApplied: async () => {},
+    announceCommit: () => {},
+  };
+  const forwarded: ReadOptions[] = [];
+  const call = async (_to: unknown, _method: string, request: { options: ReadOptions }) => {
+    forwarded.push(request.options);
+    return FROM_LEADER;
+  };
+  const settings = { initialSnapshot: "" };
+  const context = {
+    state,
+    access,
+    raft,
+    leadership,
+    settings,
+    rpc: { self: { datacenter: "dc1" }, call },
+    platform: { clock },
+    metrics: { query: { add: () => {} }, consistentRead: { observe: () => {} } },
+  };
+  const change = new SyncFuture<object>();
+  const blocking = {
+    now: (minIndex: number, read: () => unknown) => (minIndex === 0 ? read() : undefined),
+    wait: t.mock.fn(() => change),
+    waitMs: ({ maxWaitMs }: ReadOptions) => maxWaitMs,
+    getAllowedWaitMs: ({ maxWaitMs }: ReadOptions) => maxWaitMs,
+  };
+  const forwarder = {
+    run: (sent: ForwardedCall<unknown>) => sent.runOnLeader({} as never, () => {}),
+  };
+  const router = new ReadRouter(context as never, { blocking, forwarder } as never);
+  const local = createLocalStateReader(context, router, { now: () => ({}) } as never);
+  const key = utf8ToByteString("k");
+  const get = async (options: Partial<ReadOptions>, origin: ReadOrigin = "local") =>
+    router.handleRead("KV.Get", { key, options: { ...READ, ...options } }, undefined, origin);
+  return { ...context, clock, status, forwarded, change, blocking, router, local, get };
+}
+
+type Server = ReturnType<typeof createServer>;
+
+describe("a read on a leader that is deposed", () => {
+  for (const isConfirmed of [false, true])
+    it(`goes to the new leader if its barrier ${isConfirmed ? "has just passed" : "fails"}`, async (t) => {
+      const { raft, leadership, blocking, get } = createServer(t, "leader");
+      raft.readBarrier = async () => {
+        leadership.isLeader = false;
+        if (!isConfirmed) throw NOT_LEADER;
+      };
+      const response = get({ ...BLOCKING, consistency: "consistent" });
+      await setImmediate();
+      assert.equal(blocking.wait.mock.callCount(), 0);
+      assert.equal(await response, FROM_LEADER);
+    });
+
+  it("continues on the new leader with the rest of its wait", async (t) => {
+    const { leadership, clock, change, forwarded, get } = createServer(t, "leader");
+    const response = get(BLOCKING, "agent");
+    clock.advanceTo(300);
+    leadership.isLeader = false;
+    change.fail(NOT_LEADER);
+    assert.equal(await response, FROM_LEADER);
+    assert.deepEqual([forwarded[0]?.minIndex, forwarded[0]?.maxWaitMs], [5, 700]);
+  });
+
+  it("does not block again if it had already woken", async (t) => {
+    const { leadership, change, forwarded, get } = createServer(t, "leader");
+    const response = get(BLOCKING);
+    leadership.isLeader = false;
+    change.settle({ index: 3, value: undefined });
+    assert.equal(await response, FROM_LEADER);
+    assert.equal(forwarded[0]?.minIndex, 0);
+  });
+
+  it("returns to its agent at once if no other leader is known", async (t) => {
+    const { leadership, change, get } = createServer(t, "leader");
+    const response = get(BLOCKING, "agent");
+    Object.assign(leadership, { isLeader: false, view: {} });
+    change.fail(NOT_LEADER);
+    await assert.rejects(response, { code: "unavailable" });
+  });
+});
+
+describe("local reads for DNS", () => {
+  const request = { nodeMeta: {}, near: "", options: { ...STALE, maxStaleMs: 100 } };
+  const tryReads = ({ local }: Server): readonly boolean[] => [
+    local.canServeCatalog(100),
+    local.read("Catalog.Nodes", request) !== undefined,
+    local.execute(request as never) !== undefined,
+  ];
+  const faults: Record<string, (server: Server) => unknown> = {
+    "replays its log": ({ status }) => Object.assign(status, { appliedIndex: 9 }),
+    "catches up after joining": ({ status }) => Object.assign(status, { catchUpIndex: 11 }),
+    "is refilled": ({ raft }) => Object.assign(raft, { fault: { kind: "refilling" } }),
+    "was replaced": ({ raft }) => Object.assign(raft, { fault: { kind: "replaced" } }),
+    "awaits its first snapshot": ({ settings }) =>
+      Object.assign(settings, { initialSnapshot: "a" }),
+    "exceeds max_stale": ({ status }) => Object.assign(status, { lastContactMs: 101 }),
+    "has relayed newer data": ({ router }) =>
+      router.handleRead("Catalog.Nodes", { ...request, options: READ }, undefined, "local"),
+  };
+
+  it("are served by a follower that has caught up", (t) => {
+    assert.deepEqual(tryReads(createServer(t, "follower")), [true, true, true]);
+  });
+
+  for (const [name, apply] of Object.entries(faults))
+    it(`are declined by a server that ${name}`, async (t) => {
+      const server = createServer(t, "follower");
+      await apply(server);
+      assert.deepEqual(tryReads(server), [false, false, false]);
+    });
+
+  it("use the last snapshot without a leader, but never an empty store", (t) => {
+    const server = createServer(t, "follower");
+    server.leadership.view.leader = undefined;
+    server.status.appliedIndex = 0;
+    assert.equal(server.local.canServeCatalog(100), false);
+    server.status.appliedIndex = 9;
+    assert.deepEqual(tryReads(server), [true, true, true]);
+    t.mock.method(server.access.tokens, "isUnknown", () => true);
+    assert.deepEqual(tryReads(server), [false, false, false]);
+  });
+});

@@ -13,6 +13,7 @@ export type * from "./coordinate.ts";
 export type * from "./discovery.ts";
 export * from "./event.ts";
 export * from "./explanations.ts";
+export * from "./features.ts";
 export type * from "./gossip.ts";
 export * from "./integrity/verification.ts";
 export * from "./journal.ts";

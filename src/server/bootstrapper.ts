@@ -7,7 +7,6 @@ import type { ServerContext } from "./context.ts";
 import { getServerStats } from "./endpoints/status.ts";
 import type { Member } from "./interfaces.ts";
 import { BOOTSTRAP_POLL_MS, BOOTSTRAP_VOTE_TTL_MS } from "./limits.ts";
-import { EPOCH_LOG_VERSION } from "./state/index.ts";
 
 /**
  * Implements `bootstrap_expect`. Bootstraps a cluster once the gossip pool has the expected number
@@ -74,10 +73,9 @@ export class ClusterBootstrapper implements AsyncDisposable {
     this.#context.logger.info("Found expected number of servers, starting a cluster", {
       servers: servers.map(({ name, address }) => `${name} ${address}`).join(", "),
     });
-    const hasEpochs = stats.every(({ logVersion = 0 }) => logVersion >= EPOCH_LOG_VERSION);
     await raft.bootstrap(
       servers.map(({ id, name, address }) => ({ id, name, address, suffrage: "voter" })),
-      hasEpochs ? createEpoch(platform.random) : undefined,
+      createEpoch(platform.random),
     );
   }
 

@@ -25,7 +25,6 @@ import {
   type CommandResults,
   type CommandType,
   encodeCommand,
-  isVersionDependentCommand,
   type StateStore,
 } from "./state/index.ts";
 import type { UsageStore } from "./usage/store.ts";
@@ -77,8 +76,7 @@ export async function propose<T extends CommandType>(
   labels: WriteLabels = DATA_WRITE,
   caller?: string,
 ): Promise<CommandResults[T]> {
-  const { negotiation } = context.logVersions;
-  if (negotiation !== undefined && needsVersion(context.state, type)) await negotiation;
+  if (!context.logVersions.hasMinimum) await context.logVersions.waitForMinimum();
   const writer = caller === undefined ? "" : context.access.tokens.findAccessorId(caller);
   const stamp = { timeMs: Math.floor(context.platform.clock.wall()), writer };
   const reserved = context.quota.reserve(type, body, labels);
@@ -98,13 +96,6 @@ export async function propose<T extends CommandType>(
   } finally {
     context.quota.release(reserved);
   }
-}
-
-/** Reports whether a command waits until a new leader knows the servers' log versions. */
-function needsVersion({ clusterVersion, tables }: StateStore, type: CommandType): boolean {
-  // Without a version, the first keys of a new cluster would have no time or writer in history.
-  const isNew = clusterVersion === 0 && tables.kv.rows.size === 0;
-  return isVersionDependentCommand(type) || (isNew && (type === "kv.write" || type === "txn"));
 }
 
 type WriteOutcome<T> =

@@ -1,23 +1,11 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
-import {
-  type CommandResults,
-  encodeCommand,
-  TOMBSTONE_COMPACTION_LOG_VERSION,
-} from "./state/index.ts";
+import { type CommandResults, encodeCommand } from "./state/index.ts";
 
 /**
  * Frees the KV tombstones whose index is at most `upTo`, in batches between which other writes run.
  * Rejects if this server stops being the leader.
  */
-export async function freeTombstones(
-  raft: Pick<RaftNode, "propose">,
-  logVersion: number,
-  upTo: number,
-): Promise<void> {
-  if (logVersion < TOMBSTONE_COMPACTION_LOG_VERSION) {
-    await raft.propose(encodeCommand({ type: "kv.reap", body: { upTo } }));
-    return;
-  }
+export async function freeTombstones(raft: Pick<RaftNode, "propose">, upTo: number): Promise<void> {
   for (let from: string | undefined = ""; from !== undefined; ) {
     const entry = encodeCommand({ type: "kv.compact", body: { upTo, from } });
     const outcome = (await raft.propose(entry)) as CommandResults["kv.compact"];

@@ -144,11 +144,6 @@ export const JOURNAL_BATCH_DELAY_MS = 250;
 export const MAX_TRACE_WAIT_MS = 10_000;
 /** How often the leader queries the servers' versions until all of them are upgraded. */
 export const VERSION_POLL_MS = 500;
-/**
- * How long a new leader delays version-dependent writes while it waits for all servers to report
- * their versions.
- */
-export const VERSION_NEGOTIATION_TIMEOUT_MS = 3_000;
 
 /**
  * Maximum number of problems, and of rollouts, in an overview. If there are more problems, the

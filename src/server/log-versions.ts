@@ -1,70 +1,77 @@
-import type { RaftNode } from "../cluster/raft/index.ts";
+import type { RaftConfigurationServer, RaftNode } from "../cluster/raft/index.ts";
+import { type Platform, sleepUnlessAborted } from "../lib/platform/index.ts";
+import { crashOnBug } from "../lib/util/assert.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import type { ServerStats } from "../model/index.ts";
-import { FIRST_EXPLICIT_LOG_VERSION, LOG_VERSION, type StateStore } from "./state/index.ts";
+import type { Scope } from "../lib/util/scope.ts";
+import { LOG_VERSION, PREVIOUS_RELEASE, type ServerStats } from "../model/index.ts";
+import { VERSION_POLL_MS } from "./limits.ts";
+import { deriveEpochId, encodeCommand, type StateStore } from "./state/index.ts";
+import { generateUuid } from "./uuid.ts";
+
+const MIN_VERSION = PREVIOUS_RELEASE.logVersion;
+
+interface LogVersionOptions {
+  readonly raft: Pick<RaftNode, "status" | "readBarrier" | "propose">;
+  readonly state: Pick<StateStore, "clusterVersion">;
+  readonly platform: Pick<Platform, "clock" | "random" | "log">;
+  readonly fetchStats: (server: RaftConfigurationServer) => Promise<ServerStats>;
+}
 
 /**
- * Tracks the log format version that the leader may write. The version is replicated and never
- * decreases, so features that are already in use stay available while a server is down.
+ * Raises the log version that the leader may write. The version is replicated and never decreases,
+ * so features that are already in use stay available while a server is down.
  */
-export class LogVersionTracker implements Disposable {
-  readonly #state: Pick<StateStore, "clusterVersion">;
-  readonly #subscription: Disposable;
-  /**
-   * The lowest log version among the servers, as of the last poll in which all of them responded.
-   */
-  #reported = 0;
-  #negotiation: Promise<void> | undefined;
-  #endNegotiation: () => void = () => undefined;
+export class LogVersionTracker {
+  readonly #options: LogVersionOptions;
+  /** The version of a raise that is proposed but not applied, or 0. */
+  #proposed = 0;
+  #firstRaise: Promise<void> | undefined;
 
-  constructor(
-    raft: Pick<RaftNode, "status" | "onLeadership">,
-    state: Pick<StateStore, "clusterVersion">,
-  ) {
-    this.#state = state;
-    const reset = (): void => {
-      // Discard the result of the last version poll. A server may have been downgraded since this
-      // server was last the leader.
-      this.#reported = 0;
-      this.endNegotiation();
-      if (raft.status().role !== "leader" || state.clusterVersion >= LOG_VERSION) return;
-      this.#negotiation = new Promise((resolve) => {
-        this.#endNegotiation = resolve;
-      });
-    };
-    this.#subscription = raft.onLeadership(reset);
-    reset();
+  constructor(options: LogVersionOptions) {
+    this.#options = options;
   }
 
-  /** The newest version that the leader may write now. */
+  /** The newest version that the leader may write, after `waitForMinimum`. */
   get common(): number {
-    // Use a new cluster version only after the log entry that raises it has been applied. That
-    // entry upgrades each server's data format, so it must precede any data in the new format.
-    const impliedVersion = Math.min(this.#reported, FIRST_EXPLICIT_LOG_VERSION - 1);
-    return Math.max(this.#state.clusterVersion, impliedVersion);
+    return Math.max(this.#options.state.clusterVersion, MIN_VERSION);
+  }
+
+  /** Whether the store has at least the previous release's version. */
+  get hasMinimum(): boolean {
+    return this.#options.state.clusterVersion >= MIN_VERSION;
   }
 
   /**
-   * A promise that stays pending until a new leader has polled the servers for their versions.
-   * Until then, the leader's writable log version may still increase.
+   * Raises a new store, or one of an old release, to at least the previous release's version. That
+   * must precede any other write. Rejects with code `not-leader` if leadership is lost meanwhile.
    */
-  get negotiation(): Promise<void> | undefined {
-    return this.#negotiation;
+  async waitForMinimum(): Promise<void> {
+    if (this.hasMinimum) return;
+    this.#firstRaise ??= this.#raiseToMinimum().finally(() => {
+      this.#firstRaise = undefined;
+    });
+    await this.#firstRaise;
   }
 
-  /** Records that every server in the current Raft configuration supports log version `version`. */
-  setReported(version: number): void {
-    this.#reported = version;
-  }
-
-  endNegotiation(): void {
-    this.#negotiation = undefined;
-    this.#endNegotiation();
+  /** Starts a leadership term, in which the version rises once all servers are upgraded. */
+  async start(term: Scope): Promise<void> {
+    const { clock, log } = this.#options.platform;
+    await this.waitForMinimum();
+    if (term.closed) return;
+    term.spawn("cluster version", async (signal) => {
+      while (!signal.aborted && this.common < LOG_VERSION) {
+        await this.#raise().catch((error: unknown) => {
+          crashOnBug(error);
+          log.logger.named("server").debug("Failed to raise the cluster version", { error });
+        });
+        await sleepUnlessAborted(clock, VERSION_POLL_MS, signal);
+      }
+    });
   }
 
   /** Throws an error with code `conflict` if the server could not read this cluster's log. */
   checkCanJoin({ logVersion = 0, address }: Pick<ServerStats, "logVersion" | "address">): void {
-    const required = Math.max(this.#state.clusterVersion, this.#reported);
+    const required = Math.max(this.common, this.#proposed);
     if (logVersion >= required) return;
     throw new KvorumError(
       "conflict",
@@ -73,8 +80,43 @@ export class LogVersionTracker implements Disposable {
     );
   }
 
-  [Symbol.dispose](): void {
-    this.#subscription[Symbol.dispose]();
-    this.endNegotiation();
+  async #raiseToMinimum(): Promise<void> {
+    try {
+      await this.#options.raft.readBarrier();
+      if (!this.hasMinimum) await this.#raise();
+    } catch (error) {
+      if (!(error instanceof KvorumError) || error.code !== "leadership-lost") throw error;
+      // Only the outcome of the raise is unknown. The writes that wait for it have had no effect.
+      throw new KvorumError("not-leader", error.message, { cause: error });
+    }
+  }
+
+  /**
+   * Raises the cluster version to the lowest that the servers report now. Earlier responses are not
+   * reused, because a server may have been downgraded.
+   */
+  async #raise(): Promise<void> {
+    const { raft, state, platform, fetchStats } = this.#options;
+    const { configuration, configurationIndex, peers, term } = raft.status();
+    const stats = await Promise.all(
+      configuration.servers.map((server) => fetchStats(server).catch(crashOnBug)),
+    );
+    const now = raft.status();
+    // A removed server receives entries until it learns of its removal.
+    const hasAskedAll =
+      now.term === term &&
+      now.configurationIndex === configurationIndex &&
+      peers.every((peer) => configuration.servers.some(({ id }) => id === peer.id));
+    const lowest = Math.min(LOG_VERSION, ...stats.map((one) => one?.logVersion ?? 0));
+    const version = Math.max(MIN_VERSION, hasAskedAll ? lowest : 0);
+    if (version <= state.clusterVersion) return;
+    const body = { version, epoch: deriveEpochId(generateUuid(platform.random)) };
+    this.#proposed = version;
+    try {
+      await raft.propose(encodeCommand({ type: "version.raise", body }, version));
+    } finally {
+      this.#proposed = 0;
+    }
+    platform.log.logger.named("server").info("Cluster version raised", { version });
   }
 }

@@ -6,7 +6,6 @@ import {
   type WriteLabel,
 } from "../model/index.ts";
 import {
-  type TaskReport,
   WORKLOAD_TABLES,
   type WorkloadChange,
   type WorkloadWriteResult,
@@ -17,7 +16,7 @@ import type { MemberSource } from "./interfaces.ts";
 import { recordServerLoss } from "./leader/server-losses.ts";
 import { SERVER_UNRESPONSIVE_THRESHOLD_MS } from "./limits.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
-import { WatchSet, type WorkloadStateView } from "./state/index.ts";
+import { WatchSet } from "./state/index.ts";
 import { isOrchestratorInUse } from "./workload-activation.ts";
 
 const PLANNED_TABLES = WORKLOAD_TABLES.filter((table) => table !== "resources");
@@ -27,7 +26,7 @@ export function createOrchestratorContext(
   context: ServerContext,
   pool: MemberSource | undefined,
 ): OrchestratorContext {
-  const { platform, raft, logVersions, state, settings, leadership, members } = context;
+  const { platform, raft, state, settings, leadership, members } = context;
   const lost = new EarlyFailureDetector(pool, platform.clock, () =>
     [...state.workloads.view().nodes.entries()].flatMap(([, { agentId, status }]) =>
       status.state === "down" ? [] : [agentId],
@@ -52,20 +51,7 @@ export function createOrchestratorContext(
     },
     report: async (reports) => {
       const at = platform.clock.wall();
-      if (logVersions.common > 0)
-        return unwrapWriteOutcome(await propose(context, "swarm.report", { reports, at }));
-      return unwrapWriteOutcome(
-        await propose(
-          context,
-          "swarm.write",
-          {
-            changes: reportsToChanges(state.workloads.view(), reports),
-            whole: false,
-            at,
-          },
-          NEUTRAL_WRITE,
-        ),
-      );
+      return unwrapWriteOutcome(await propose(context, "swarm.report", { reports, at }));
     },
     isInUse: () => isOrchestratorInUse(state),
     describeMembers: () =>
@@ -124,22 +110,6 @@ async function writeChanges(
 
 function labelLeaderChange({ table, seen = 0 }: WorkloadChange): WriteLabel {
   return seen === 0 ? labelUpkeep("cluster", table) : NEUTRAL_WRITE;
-}
-
-/**
- * Converts status reports to full task rows, for older servers that lack the report command. A
- * deleted task is not recreated.
- */
-function reportsToChanges(
-  { tasks }: WorkloadStateView,
-  reports: readonly TaskReport[],
-): readonly WorkloadChange[] {
-  return reports.map(({ taskId, seen, status }) => {
-    const task = tasks.get(taskId);
-    return task === undefined
-      ? { table: "tasks", seen, delete: taskId }
-      : { table: "tasks", seen, put: { ...task, status } };
-  });
 }
 
 /**

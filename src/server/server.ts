@@ -8,7 +8,11 @@ import {
 } from "../lib/platform/index.ts";
 import { markActivity } from "../lib/util/activity.ts";
 import type { MaybeAsync } from "../lib/util/async/maybe-async.ts";
-import { KvorumError, UNCHECKED_TOKEN_DETAIL } from "../lib/util/errors.ts";
+import {
+  KvorumError,
+  UNCHECKED_TOKEN_DETAIL,
+  UPGRADE_REQUIRED_DETAIL,
+} from "../lib/util/errors.ts";
 import { memoizeByObject } from "../lib/util/memoize.ts";
 import { Scope } from "../lib/util/scope.ts";
 import {
@@ -36,6 +40,7 @@ import { createNoopGossipPoolService } from "./endpoints/pools.ts";
 import { PreparedQueryExecutor } from "./endpoints/query-execute.ts";
 import { isReadMethod } from "./endpoints/reads.ts";
 import { SnapshotEndpoint } from "./endpoints/snapshot.ts";
+import { getServerStats } from "./endpoints/status.ts";
 import {
   handleLeaderCall,
   isLocalMethod,
@@ -150,8 +155,6 @@ export function createServer(options: ServerOptions): Server {
   scope.use(recordJournalEvents(context, options));
   const restoreFile: FileRestorer = (path, cancel) => snapshots.restoreFile(path, cancel);
   const leaderDeps = { ...startLeaderTasks(context, options, scope, restoreFile), streams };
-  // This closes before the leader's tasks, which may be waiting for its version negotiation.
-  scope.use(context.logVersions);
   scope.use(registerHealthMetrics(leaderDeps));
   const { readFloors } = options;
   const reads = new ReadRouter(context, { forwarder, blocking, streams, readFloors });
@@ -190,10 +193,10 @@ export function createServer(options: ServerOptions): Server {
     setStoreQuota: (limits) => context.quota.configure(limits),
     loadKubernetesAuthority: () => context.access.loadKubernetes(),
     backupFailures: context.backupFailures,
-    getBackupEpoch: () => {
-      const isNegotiating = context.logVersions.negotiation !== undefined;
-      return isNegotiating || isAwaitingSnapshot(context) ? undefined : context.state.epoch;
-    },
+    getBackupEpoch: () =>
+      context.logVersions.hasMinimum && !isAwaitingSnapshot(context)
+        ? context.state.epoch
+        : undefined,
     saveBackup: async () => (await snapshots.saveUnchecked(false)).chunks,
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };
@@ -226,8 +229,14 @@ function createContext({
     settings: settings.access ?? ACL_DISABLED_SETTINGS,
     wall: () => clock.wall(),
   });
-  const logVersions = new LogVersionTracker(raft, hub.state);
-  return {
+  const logVersions = new LogVersionTracker({
+    raft,
+    state: hub.state,
+    platform,
+    fetchStats: async ({ id, address }) =>
+      id === settings.id ? getServerStats(context) : rpc.call({ id, address }, "Status.Server", {}),
+  });
+  const context: ServerContext = {
     settings,
     platform,
     logger: platform.log.logger.named("server"),
@@ -263,6 +272,7 @@ function createContext({
       members: () => memberList.members(),
     }),
   };
+  return context;
 }
 
 async function handOver(context: ServerContext): Promise<void> {
@@ -323,6 +333,8 @@ class Dispatcher {
           return Promise.reject(createAwaitingSnapshotError());
         if (raft.fault?.kind === "replaced" && !isLocalMethod(method))
           return Promise.reject(createReplacedError());
+        const versionError = findVersionError(this.#leaderDeps.context, method);
+        if (versionError !== undefined) return Promise.reject(versionError);
         const request = normalizeUuids(method, raw);
         const preparation = access.appliesTo(request)
           ? this.#prepareToken(method, request)
@@ -584,6 +596,18 @@ class Dispatcher {
       ? this.#snapshots.restore(request, cancel)
       : context.rpc.restoreSnapshot(target, request, cancel.onCancel);
   }
+}
+
+/** Returns why this server cannot serve a call, if servers of an old release keep it out. */
+function findVersionError(
+  { leadership, logVersions, raft, rpc }: ServerContext,
+  method: MethodName,
+): KvorumError | undefined {
+  if (logVersions.hasMinimum || leadership.view.leader !== undefined || isLocalMethod(method))
+    return undefined;
+  const advice = rpc.outdatedServers.findAdvice(raft.status().configuration.servers);
+  if (advice === undefined) return undefined;
+  return new KvorumError("unavailable", advice, { detail: UPGRADE_REQUIRED_DETAIL });
 }
 
 /** Rethrows an error. If there is no leader, adds why a stale snapshot needs one. */

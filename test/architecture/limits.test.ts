@@ -153,7 +153,6 @@ describe("the limits of the server", () => {
     );
     assertIncreasing(server.MAX_JOURNAL_WAIT_MS + server.JOURNAL_BATCH_DELAY_MS, RPC_TIMEOUT_MS);
     assertIncreasing(server.MAX_TRACE_WAIT_MS + raft.TRACE_FOLLOWER_ACK_TIMEOUT_MS, RPC_TIMEOUT_MS);
-    assertIncreasing(server.VERSION_POLL_MS, server.VERSION_NEGOTIATION_TIMEOUT_MS, RPC_TIMEOUT_MS);
     assertIncreasing(notify.DELIVERY_TIMEOUT_MS, RPC_TIMEOUT_MS);
   });
 

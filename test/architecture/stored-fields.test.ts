@@ -1,14 +1,15 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
+import { LOG_VERSION, listFieldVersions } from "../../src/model/index.ts";
 import {
   COMMAND_TYPES_BY_NUMBER,
   getCommandLogVersion,
 } from "../../src/server/state/command-codec.ts";
-import { FIELD_VERSIONS } from "../../src/server/state/field-versions.ts";
-import { LOG_VERSION } from "../../src/server/state/log-version.ts";
 import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "../../src/server/state/objects/tables.ts";
 import { readProjectFile } from "./files.ts";
-import { listStoredFields } from "./stored-fields.ts";
+import { listFields } from "./stored-fields.ts";
+
+const FIELD_VERSIONS = listFieldVersions("storedFields");
 
 /** Maps the path of each released field to the log version that introduced it. */
 const RELEASED: ReadonlyMap<string, number> = new Map(
@@ -43,7 +44,7 @@ function declaredVersion(path: string): number {
 describe("versions of stored commands and fields [slow]", () => {
   let fields: readonly string[] = [];
   before(() => {
-    fields = listStoredFields();
+    fields = listFields("StoredTypes");
   });
 
   it("requires new commands and fields to declare an unreleased log version", () => {
@@ -53,19 +54,17 @@ describe("versions of stored commands and fields [slow]", () => {
     const outermost = undeclared.filter(
       (path) => !undeclared.some((other) => other !== path && covers(other, path)),
     );
-    const lines = outermost.map(
-      (path) => `  "${path}": [${LAST_RELEASED + 1}, "keep" | "omit" | "reject"],`,
-    );
+    const lines = outermost.map((path) => `  "${path}": "keep" | "omit" | "reject",`);
     assert.equal(
       lines.length,
       0,
-      `Add to src/server/state/field-versions.ts:\n${lines.join("\n")}`,
+      `Add to the storedFields of a feature in src/model/features.ts:\n${lines.join("\n")}`,
     );
   });
 
-  it("keeps every released field, with the version it was released in", () => {
+  it("keeps every released field, and never makes it depend on a later version", () => {
     const changed = [...RELEASED].filter(
-      ([path, version]) => !fields.includes(path) || declaredVersion(path) !== version,
+      ([path, version]) => !fields.includes(path) || declaredVersion(path) > version,
     );
     assert.deepEqual(changed, []);
   });
@@ -87,5 +86,39 @@ describe("versions of stored commands and fields [slow]", () => {
       ([path, [, policy]]) => policy === "keep" && commands.includes(getRoot(path)),
     );
     assert.deepEqual(retained, []);
+  });
+});
+
+describe("versions of the fields of RPC requests [slow]", () => {
+  const declared = Object.entries(listFieldVersions("rpcFields"));
+  const released = new Set(
+    readProjectFile("test/architecture/released-rpc-fields.txt")
+      .split("\n")
+      .filter((line) => /^[^#]/.test(line)),
+  );
+  let fields: readonly string[] = [];
+  before(() => {
+    fields = listFields("RequestTypes");
+  });
+
+  it("requires a feature for each new field of a released method", () => {
+    // An older server refuses a method that it does not know.
+    const methods = new Set([...released].map(getRoot));
+    const isDeclared = (path: string) =>
+      declared.some(([parent, [since]]) => since > LAST_RELEASED && covers(parent, path));
+    assert.deepEqual(
+      fields.filter(
+        (path) => methods.has(getRoot(path)) && !released.has(path) && !isDeclared(path),
+      ),
+      [],
+    );
+  });
+
+  it("keeps every released field, and declares only fields that exist", () => {
+    const paths = [...released, ...declared.map(([path]) => path)];
+    assert.deepEqual(
+      paths.filter((path) => !fields.includes(path)),
+      [],
+    );
   });
 });

@@ -7,13 +7,15 @@ import { ROOT } from "./files.ts";
 
 const ts = createRequire(join(ROOT, "package.json"))("typescript") as typeof TypeScript;
 
+let program: TypeScript.Program | undefined;
+
 /**
- * Derives the path of every stored field from the TypeScript types. The paths use the notation of
- * `FIELD_VERSIONS`.
+ * Derives the path of every stored or requested field from the TypeScript types. The paths use the notation of
+ * `FEATURES`.
  */
-export function listStoredFields(): readonly string[] {
+export function listFields(alias: "StoredTypes" | "RequestTypes"): readonly string[] {
   const file = join(ROOT, "test/architecture/stored-types.ts");
-  const program = ts.createProgram([file], {
+  program ??= ts.createProgram([file], {
     strict: true,
     noEmit: true,
     allowImportingTsExtensions: true,
@@ -24,9 +26,7 @@ export function listStoredFields(): readonly string[] {
   const checker = program.getTypeChecker();
   const declaration = program
     .getSourceFile(file)
-    ?.statements.find(
-      (node) => ts.isTypeAliasDeclaration(node) && node.name.text === "StoredTypes",
-    );
+    ?.statements.find((node) => ts.isTypeAliasDeclaration(node) && node.name.text === alias);
   assert(declaration !== undefined);
   const paths = new Set<string>();
   /** The object types that are being visited. A recursive type is listed once. */
@@ -57,7 +57,10 @@ export function listStoredFields(): readonly string[] {
   for (const root of checker.getPropertiesOfType(checker.getTypeAtLocation(declaration))) {
     // Servers store the field values of orchestrator and ACL rows without validating them. For all
     // other stored data, servers reject unknown enumeration values.
-    const isOpaque = OBJECT_TABLE_NAMES.some((name) => name === root.name);
+    // A request with an unknown value is refused, so only its field names need a version.
+    const isOpaque =
+      alias === "RequestTypes" || OBJECT_TABLE_NAMES.some((name) => name === root.name);
+    if (alias === "RequestTypes") paths.add(`${root.name}/`);
     visit(checker.getTypeOfSymbol(root), `${root.name}/`, !isOpaque);
   }
   return [...paths].sort();

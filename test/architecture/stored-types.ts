@@ -1,3 +1,9 @@
+import type {
+  MethodName,
+  MethodRequest,
+  ReadOptions,
+  WriteOptions,
+} from "../../src/model/index.ts";
 import type { CommandBodies } from "../../src/server/state/commands.ts";
 import type { ObjectRows } from "../../src/server/state/objects/table.ts";
 import type { Table } from "../../src/server/state/tables/table.ts";
@@ -34,3 +40,8 @@ export type StoredTypes = Omit<CommandBodies, BatchCommand> &
 type OmitEach<T, Key extends string> = T extends unknown ? Omit<T, Key> : never;
 type WithoutRows<Body, List extends keyof Body, Row extends string> = Omit<Body, List> &
   Record<List, Body[List] extends readonly (infer Item)[] ? OmitEach<Item, Row> : never>;
+
+/** The request of each RPC method. The options that all methods share are listed once. */
+export type RequestTypes = { [M in MethodName]: Omit<MethodRequest<M>, "options"> } & {
+  "*": { options: ReadOptions | WriteOptions };
+};

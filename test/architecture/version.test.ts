@@ -15,6 +15,7 @@ const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.3.4": 6,
   "0.4.0": 9,
   "0.5.0": 10,
+  "0.6.0": 11,
 };
 
 describe("the version", () => {

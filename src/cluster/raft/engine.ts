@@ -227,7 +227,7 @@ export class RaftEngine {
   }
 
   #createGate(): PeerGate {
-    const { transport, random, log } = this.#deps.options;
+    const { transport, random, log, holdsElections } = this.#deps.options;
     return new PeerGate({
       core: this.core,
       transport,
@@ -237,6 +237,7 @@ export class RaftEngine {
         this.step(event, (outcome) => {
           if (outcome.kind === "accepted") onAccepted?.(outcome.last);
         }),
+      holdsElections: () => holdsElections?.(this.core.configuration) === true,
       onReplaced: this.#deps.hooks.replaced,
       onReadmitted: (reason) => this.repairer.record(reason, "the leader"),
     });

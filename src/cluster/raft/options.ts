@@ -35,6 +35,8 @@ export interface RaftOptions {
   readonly tailEntries?: number;
   /** The process's heap limit, to which the log's byte limits are scaled. Unlimited by default. */
   readonly heapLimitBytes?: number | undefined;
+  /** While this returns true, the server neither counts votes nor grants them. */
+  readonly holdsElections?: ((configuration: RaftConfiguration) => boolean) | undefined;
   /** Forces this configuration at startup, after quorum loss. See `recoverRaft`. */
   readonly recover?: RaftConfiguration | undefined;
   /**

@@ -23,6 +23,7 @@ export interface PeerGateOptions {
   readonly random: RandomSource;
   readonly log: Logger;
   readonly step: (event: RaftEvent, onAccepted?: (index: LogIndex) => void) => void;
+  readonly holdsElections: () => boolean;
   /** Called when a server of a later epoch has refused this one. */
   readonly onReplaced: (by: NodeId) => void;
   /** Called when a leader has admitted this server after a loss of data. */
@@ -97,6 +98,8 @@ export class PeerGate {
   /** Returns the message if the core may process it. */
   filter(from: NodeId, message: WireMessage): RaftMessage | undefined {
     const { core } = this.#options;
+    const isVote = message.kind === "vote-request" || message.kind === "vote-response";
+    if (isVote && this.#options.holdsElections()) return undefined;
     const epoch = message.epoch ?? "";
     // A server that has promised nothing answers each message in the epoch of its sender.
     if (core.term === 0 || this.#adoptedEpoch === undefined)
@@ -134,23 +137,21 @@ export class PeerGate {
   #showsRollback(message: WireMessage): boolean {
     const { core } = this.#options;
     if (message.kind !== "heartbeat" && message.kind !== "commit") return false;
-    return message.commit > core.lastIndex && !core.isRecovering && message.epoch !== undefined;
+    return message.commit > core.lastIndex && !core.isRecovering;
   }
 
   #mayProcess(message: WireMessage): boolean {
     const { core } = this.#options;
     // The rejection of an outdated heartbeat makes its leader catch up with this server's term.
     if (core.needsAdmission) return message.kind === "heartbeat" && message.term < core.term;
-    return core.term > 0 || message.isFirstElection === true || message.epoch === undefined;
+    return core.term > 0 || message.isFirstElection === true;
   }
 
-  #requestAdmission(from: NodeId, { kind, epoch }: WireMessage): undefined {
+  #requestAdmission(from: NodeId, { kind }: WireMessage): undefined {
     const { core, random } = this.#options;
     if (kind === "vote-request")
       this.#warnOnce("Not voting, because this server may have lost entries", from);
     if (kind !== "heartbeat") return undefined;
-    if (epoch === undefined)
-      return this.#warnOnce("The leader must be upgraded before it can refill this server", from);
     this.#request ??= { nonce: Buffer.from(random.bytes(8)).toString("hex") };
     this.send(from, { kind: "admission-request", term: core.term, ...this.#request });
     return undefined;

@@ -64,6 +64,7 @@ export class RpcConnection {
   readonly #replies = new ReplyReader();
   #hello: HelloMessage | undefined;
   #isCompact = false;
+  #logVersion = 0;
   #receivedData = false;
   #securing = false;
   #peer: TlsPeer | undefined;
@@ -138,6 +139,11 @@ export class RpcConnection {
   /** Whether the peer reads the compact forms of messages. */
   get isCompact(): boolean {
     return this.#isCompact;
+  }
+
+  /** The peer's log version, or 0 if it is older than the previous release. */
+  get logVersion(): number {
+    return this.#logVersion;
   }
 
   /** See `IncomingCalls.isStreaming`. */
@@ -351,7 +357,8 @@ export class RpcConnection {
     }
     if (kind !== FRAME_KIND.hello)
       throw new KvorumError("corrupt", `Cannot read handshake: frame ${kind} came first`);
-    const { hello, isCompact } = decodeHello(body);
+    const { hello, isCompact, logVersion } = decodeHello(body);
+    this.#logVersion = logVersion;
     const rejection = this.#host.refuse(hello, this);
     if (rejection !== undefined) {
       this.#rejectPeer(rejection);

@@ -1,6 +1,7 @@
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
+import { LOG_VERSION, PREVIOUS_RELEASE } from "../../model/index.ts";
 import { COMPACT_FORMS_VERSION } from "./compact/form.ts";
 
 /** Identifies the protocol in the handshake, so that other protocols are detected immediately. */
@@ -52,6 +53,7 @@ export function encodeHello(hello: HelloMessage): Buffer {
     magic: MAGIC,
     version: RPC_PROTOCOL_VERSION,
     forms: COMPACT_FORMS_VERSION,
+    logVersion: LOG_VERSION,
     ...hello,
   });
 }
@@ -64,6 +66,8 @@ export function decodeHello(bytes: Uint8Array): {
   readonly hello: HelloMessage;
   /** Whether the peer has the same compact forms. */
   readonly isCompact: boolean;
+  /** The peer's log version, or 0 if it is older than the previous release. */
+  readonly logVersion: number;
 } {
   const value = decodeMsgpack(bytes);
   if (typeof value !== "object" || value === null) throw invalidHelloError();
@@ -71,6 +75,8 @@ export function decodeHello(bytes: Uint8Array): {
     magic: peerMagic,
     version,
     forms,
+    // Version 0.5.0 announces no log version, but is the first with compact forms.
+    logVersion = forms === undefined ? 0 : PREVIOUS_RELEASE.logVersion,
     purpose,
     id,
     name,
@@ -84,6 +90,7 @@ export function decodeHello(bytes: Uint8Array): {
       `Cannot speak with server: its protocol version is ${String(version)}, not ${RPC_PROTOCOL_VERSION}`,
     );
   if (
+    typeof logVersion !== "number" ||
     typeof id !== "string" ||
     id === "" ||
     typeof name !== "string" ||
@@ -92,7 +99,7 @@ export function decodeHello(bytes: Uint8Array): {
   )
     throw invalidHelloError();
   const hello = { purpose, id: asNodeId(id), name, datacenter, address };
-  return { hello, isCompact: forms === COMPACT_FORMS_VERSION };
+  return { hello, isCompact: forms === COMPACT_FORMS_VERSION, logVersion };
 }
 
 /**

@@ -16,6 +16,7 @@ import {
   gatherPages,
   getMorePages,
   isPagedMethod,
+  LOG_VERSION,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
@@ -37,7 +38,9 @@ import * as limits from "./limits.ts";
 import { PROTOCOL_ERROR_LOG_INTERVAL_MS, PROTOCOL_ERROR_LOG_MAX_HOSTS } from "./limits.ts";
 import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
 import type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
+import { OutdatedServers } from "./outdated-servers.ts";
 import { PeerRegistry } from "./peers.ts";
+import { checkRequestFields } from "./request-versions.ts";
 import { snapshotRestoreResponseSchema } from "./requests.ts";
 import {
   mayRequestCertificate,
@@ -63,6 +66,7 @@ import {
  * See `RpcConnection` for the errors that calls reject with.
  */
 export class RpcTransport implements AsyncDisposable {
+  readonly outdatedServers: OutdatedServers;
   readonly #options: RpcOptions;
   readonly #scope = new Scope();
   readonly #logger: Logger;
@@ -95,6 +99,7 @@ export class RpcTransport implements AsyncDisposable {
     const { platform } = options;
     this.#options = options;
     this.#logger = platform.log.logger.named("rpc");
+    this.outdatedServers = new OutdatedServers(platform.clock, this.#logger);
     this.#metrics = createRpcMetrics(platform.metrics);
     this.#protocolErrors = new ProtocolErrorLog(platform.clock, this.#logger);
     this.#deadlines = new DeadlineScheduler(platform.clock);
@@ -278,6 +283,7 @@ export class RpcTransport implements AsyncDisposable {
   ): Promise<MethodResponse<M>> {
     const found = this.#getLink(to);
     const link = found instanceof RpcConnection ? found : await found;
+    if (link.logVersion < LOG_VERSION) checkRequestFields(method, request, link.logVersion);
     // Responses are not validated. The servers of a cluster already trust each other's log entries,
     // so they also trust each other's responses.
     const timeoutMs =
@@ -435,7 +441,11 @@ export class RpcTransport implements AsyncDisposable {
     if (helloError !== undefined) return helloError;
     const tlsError =
       link.dialed === undefined ? verifyIncomingPeer(this.#security, link.peer, hello) : undefined;
-    if (tlsError === undefined) return this.#guard?.reject({ hello, certificate: link.peer });
+    if (tlsError === undefined) {
+      const rejection = this.#guard?.reject({ hello, certificate: link.peer });
+      if (rejection !== undefined || (link.dialed ?? hello).purpose !== "cluster") return rejection;
+      return this.outdatedServers.check(hello, link.logVersion);
+    }
     if (mayRequestCertificate(this.#security, link.peer, hello)) {
       link.restrict(tlsError);
       return undefined;

@@ -13,7 +13,7 @@ import { CorruptError } from "./errors.ts";
  */
 const PLAIN_FORMAT = 1;
 const ENCRYPTED_FORMAT = 2;
-export const LATEST_DATA_FORMAT_VERSION = 10;
+export const LATEST_DATA_FORMAT_VERSION = 11;
 
 export interface DataDirectoryFormat {
   /** The highest log version that data in this directory may have. */

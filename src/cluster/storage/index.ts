@@ -2,6 +2,7 @@ export { openDataDirectory } from "./data-directory.ts";
 export { decryptBackup, encryptBackup } from "./encryption/backup-cipher.ts";
 export { DataEncryption } from "./encryption/data-encryption.ts";
 export { type MasterKey, readMasterKeys } from "./encryption/master-key.ts";
+export { FormatVersionFile } from "./format.ts";
 export { openInMemoryStorage } from "./memory.ts";
 export { type LevelDbStorageOptions, loadLevelDb, openLevelDbStorage } from "./open-level.ts";
 export {

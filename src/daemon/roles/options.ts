@@ -69,6 +69,8 @@ export interface OpenStorageOptions {
 }
 
 export interface OpenedStorage extends AsyncDisposable {
+  /** The log version of the data directory when it was opened, if it has one. */
+  readonly logVersion?: number | undefined;
   readonly id: NodeId;
   readonly raft: RaftStorage;
 }

@@ -6,6 +6,7 @@ import { deletePeersFile, markForRefill } from "../../cluster/storage/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
+import { PREVIOUS_RELEASE } from "../../model/index.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import {
   CommandTimers,
@@ -322,6 +323,10 @@ async function startRaftNode(
     snapshotEntries: config.raft.snapshotThreshold,
     tailEntries: config.raft.trailingLogs,
     heapLimitBytes: platform.memory?.heapBytes,
+    // A leader would raise the data format, and so end the way back to the other servers' release.
+    holdsElections: ({ servers }) =>
+      Math.max(storage.logVersion ?? 0, hub.state.clusterVersion) < PREVIOUS_RELEASE.logVersion &&
+      rpc.outdatedServers.findAdvice(servers) !== undefined,
     onDiskFailure: (error) => {
       logger.error("The disk failed, stopping this server", { error });
       stopping.begin("disk");

@@ -1,9 +1,11 @@
 import {
+  FormatVersionFile,
   openDataDirectory,
   openInMemoryStorage,
   openRefillableStorage,
   writePeersInfo,
 } from "../../cluster/storage/index.ts";
+import { ignoreOperationalError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import { generateUuid } from "../../server/index.ts";
 import { getEntryLogVersion, getSnapshotClusterVersion } from "../../server/state/index.ts";
@@ -43,7 +45,11 @@ export async function openNodeStorage({
       await raft[Symbol.asyncDispose]();
       await data[Symbol.asyncDispose]();
     };
-    return { id, raft, [Symbol.asyncDispose]: close };
+    // The storage itself reports a damaged file.
+    const format = await new FormatVersionFile(platform.files, directory)
+      .read()
+      .catch(ignoreOperationalError);
+    return { id, raft, logVersion: format?.logVersion, [Symbol.asyncDispose]: close };
   } catch (error) {
     await data[Symbol.asyncDispose]();
     throw error;

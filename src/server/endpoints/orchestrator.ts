@@ -12,7 +12,6 @@ import type { ServerContext } from "../context.ts";
 import type { OrchestratorMethod, OrchestratorService } from "../orchestrator-service.ts";
 import { watchRetainedMemory } from "../reads/large-reads.ts";
 import type { ReadStreamLimiter } from "../reads/read-streams.ts";
-import { createUpgradeRequiredError } from "../state/index.ts";
 
 /** A row takes about 500 bytes, so a page is near `READ_PAGE_BYTES`. */
 const ROWS_PER_PAGE = 500;
@@ -32,9 +31,7 @@ export async function callOrchestrator<M extends OrchestratorMethod>(
 ): Promise<MethodResponse<M>> {
   if (orchestrator === undefined)
     throw new KvorumError("internal", "This server runs no orchestrator");
-  const { access, logVersions, state } = context;
-  if (logVersions.common < 1 && logVersions.negotiation === undefined)
-    throw createUpgradeRequiredError("the orchestrator");
+  const { access, state } = context;
   if (!isPagedMethod(method) || !acceptsPages(request))
     return orchestrator.handle(method, request, { access });
   const caller = getCaller(request);

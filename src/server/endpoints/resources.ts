@@ -12,17 +12,9 @@ import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import type { ClusterRow } from "../../model/workload/index.ts";
 import { throwPermissionDenied } from "../access/authorization.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
-import {
-  createUpgradeRequiredError,
-  type IndexedResult,
-  type PageScan,
-  type StateStore,
-  type WatchSet,
-} from "../state/index.ts";
+import type { IndexedResult, PageScan, StateStore, WatchSet } from "../state/index.ts";
 
 const TOKEN_BYTES = 32;
-/** The log version from which the cluster has service account tokens. */
-const ACCOUNTS_LOG_VERSION = 5;
 const CLUSTER_WAIT_MS = 10_000;
 const CLUSTER_POLL_MS = 50;
 
@@ -83,8 +75,6 @@ export async function announceKubernetesServer(
   const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
   if (!cluster?.kubernetes || !timingSafeEqual(digest(secret), digest(cluster.kubernetes.token)))
     throwPermissionDenied();
-  if (context.logVersions.common < ACCOUNTS_LOG_VERSION)
-    throw createUpgradeRequiredError("the Kubernetes API in pods");
   const ids = new Set<string>(context.raft.status().configuration.servers.map(({ id }) => id));
   const others = (cluster.kubernetes.servers ?? []).filter(
     (server) => server.agentId !== agentId && ids.has(server.agentId),
@@ -94,15 +84,13 @@ export async function announceKubernetesServer(
     await announceKubernetesServer(context, request);
 }
 
-/** Stores the settings, with a key for tokens once that is possible. Returns false on a conflict. */
+/** Stores the settings, with a key for tokens. Returns false on a conflict. */
 async function writeKubernetesSettings(
   context: ServerContext,
   cluster: ClusterRow,
   settings: NonNullable<ClusterRow["kubernetes"]>,
 ): Promise<boolean> {
-  await context.logVersions.negotiation;
-  const hasAccounts = context.logVersions.common >= ACCOUNTS_LOG_VERSION;
-  const kubernetes = hasAccounts ? { accountKey: generateSecret(context), ...settings } : settings;
+  const kubernetes = { accountKey: generateSecret(context), ...settings };
   const put = { ...cluster, kubernetes };
   const changes = [{ table: "clusters", seen: cluster.modifyIndex, put }] as const;
   const at = context.platform.clock.wall();

@@ -11,7 +11,12 @@ import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
 import { toAsyncIterable, toPageStream } from "../../lib/util/page-stream.ts";
-import { getCaller, type StreamingRpcMethods } from "../../model/index.ts";
+import {
+  createUpgradeRequiredError,
+  getCaller,
+  LOG_VERSION,
+  type StreamingRpcMethods,
+} from "../../model/index.ts";
 import { type CallCancellation, createCancelledError } from "../cancel.ts";
 import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
@@ -29,14 +34,7 @@ import {
   type SnapshotArchive,
   writeArchive,
 } from "../snapshot-archive/index.ts";
-import {
-  createUpgradeRequiredError,
-  inspectSnapshot,
-  LOG_VERSION,
-  measureSnapshot,
-  PRESERVE_MEMBERSHIP_LOG_VERSION,
-  type StateSnapshot,
-} from "../state/index.ts";
+import { inspectSnapshot, measureSnapshot, type StateSnapshot } from "../state/index.ts";
 import { generateUuid } from "../uuid.ts";
 import { describeRestoreLosses } from "./restore-losses.ts";
 
@@ -265,7 +263,7 @@ export class SnapshotEndpoint {
         step: "commit",
         id,
         chunks: number,
-        ...this.#commitOptions(tokenId),
+        keep: { tokenId: tokenId },
       });
       unwrapWriteOutcome(await this.#context.restoreFence.closeDuring(commit));
     } catch (error) {
@@ -275,21 +273,6 @@ export class SnapshotEndpoint {
         ? new KvorumError("leadership-lost", `Restore was interrupted: ${error.message}`)
         : error;
     }
-  }
-
-  /**
-   * Returns the commit options that preserve cluster membership across a restore. Older servers
-   * cannot preserve it, so while any are present, this throws an error with code `unavailable` if
-   * the restore would invalidate node credentials.
-   */
-  #commitOptions(tokenId: string): { readonly keep?: { readonly tokenId: string } } {
-    const { logVersions, state } = this.#context;
-    if (logVersions.common >= PRESERVE_MEMBERSHIP_LOG_VERSION) return { keep: { tokenId } };
-    if (!state.restoreInvalidatesCredentials) return {};
-    throw new KvorumError(
-      "unavailable",
-      "Cannot restore this snapshot while a server runs an older version: nodes would lose their certificates or tokens. Upgrade or remove that server first",
-    );
   }
 }
 
@@ -358,7 +341,7 @@ export async function checkSnapshotRestorable(
   { logVersions }: ServerContext,
   archive: SnapshotArchive,
 ): Promise<void> {
-  await logVersions.negotiation;
+  await logVersions.waitForMinimum();
   if (logVersions.common >= LOG_VERSION) return;
   if (archive.header.stateFormat === undefined)
     throw createUpgradeRequiredError("a Consul snapshot");

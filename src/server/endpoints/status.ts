@@ -1,6 +1,6 @@
 import type { ServerStats } from "../../model/index.ts";
+import { LOG_VERSION } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-import { LOG_VERSION } from "../state/index.ts";
 import { getDataCondition } from "../verification/problems.ts";
 
 /** Returns the leader's `ip:port`, or an empty string if there is no known leader. */

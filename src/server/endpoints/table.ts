@@ -130,7 +130,7 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "ConfigEntry.Apply": ({ context }, request) => applyConfigEntry(context, request),
   "ConfigEntry.Delete": ({ context }, request) => deleteConfigEntry(context, request),
   "Status.LogVersion": async ({ context: { logVersions } }) => {
-    await logVersions.negotiation;
+    await logVersions.waitForMinimum();
     return logVersions.common;
   },
   "Acl.Write": async ({ context, replicator }, request) => {

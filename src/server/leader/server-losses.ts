@@ -2,7 +2,6 @@
 import type { ServerLossRow } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 
-const LOSS_LOG_VERSION = 9;
 const ROW_ID = "voters";
 
 type ServerLoss = Pick<ServerLossRow, "voters" | "servers">;
@@ -46,7 +45,7 @@ export async function recordServerLoss(
   replacements = 0,
 ): Promise<void> {
   const voterIds = listVoterIds(context);
-  if (context.logVersions.common < LOSS_LOG_VERSION || !voterIds.includes(id)) return;
+  if (!voterIds.includes(id)) return;
   const loss = findServerLoss(context);
   const voters = Math.max(loss.voters, voterIds.length - replacements);
   const others = loss.servers.filter((server) => server.name !== name);

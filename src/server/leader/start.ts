@@ -22,7 +22,6 @@ import { startAclMaintenance } from "./access.ts";
 import { AclReplicator } from "./acl-replication.ts";
 import { ServerAddressUpdater } from "./addresses.ts";
 import { Autopilot } from "./autopilot.ts";
-import { gateTaskOnLogVersion, raiseClusterVersion } from "./cluster-version.ts";
 import { CoordinateUpdateBatcher } from "./coordinate-batch.ts";
 import { type FileRestorer, loadInitialSnapshot } from "./initial-snapshot.ts";
 import { KeyExpiry } from "./key-expiry.ts";
@@ -89,7 +88,7 @@ export function startLeaderTasks(
   let restoredInTerm: number | undefined;
   const leaderTasks = scope.use(
     new LeaderTaskRunner(context, [
-      { name: "cluster version", start: (term) => raiseClusterVersion(context, term) },
+      { name: "cluster version", start: (term) => context.logVersions.start(term) },
       { name: "quota", start: (term) => context.quota.start(term) },
       { name: "restores", start: () => abortAbandonedRestore(context) },
       { name: "first restore", start: (term) => loadInitialSnapshot(context, term, restoreFile) },
@@ -111,18 +110,18 @@ export function startLeaderTasks(
         name: "notifications",
         start: (term) => notifier.runWhenNeeded(term, (loaded) => loaded.lead(term.signal)),
       },
-      gateTaskOnLogVersion(context, 1, {
+      {
         name: "access control",
         start: (term) =>
           startAclMaintenance(context, term, restoredInTerm === context.raft.status().term),
-      }),
+      },
       ...((context.settings.bootstrapConfigEntries ?? []).length === 0
         ? []
         : [
-            gateTaskOnLogVersion(context, 3, {
+            {
               name: "config entries",
               start: () => bootstrapConfigEntries(context),
-            }),
+            },
           ]),
       {
         name: "upgrade warnings",
@@ -132,10 +131,10 @@ export function startLeaderTasks(
       ...(orchestrator === undefined
         ? []
         : [
-            gateTaskOnLogVersion(context, 1, {
+            {
               name: "orchestrator",
-              start: (term) => orchestrator.start(term),
-            }),
+              start: (term: Scope) => orchestrator.start(term),
+            },
           ]),
     ]),
   );

@@ -3,7 +3,7 @@ import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
-import { LEADER_TASKS_RETRY_MS, VERSION_NEGOTIATION_TIMEOUT_MS } from "../limits.ts";
+import { LEADER_TASKS_RETRY_MS } from "../limits.ts";
 
 /** A background task of the leader. It stops when the scope of the leadership term closes. */
 export interface LeaderTask {
@@ -88,7 +88,7 @@ export class LeaderTaskRunner implements AsyncDisposable {
 
   async #start(scope: Scope): Promise<void> {
     const { clock } = this.#context.platform;
-    await this.#waitForEarlierTerms();
+    await this.#ended;
     while (!scope.closed) {
       try {
         const startedAt = clock.now();
@@ -103,17 +103,6 @@ export class LeaderTaskRunner implements AsyncDisposable {
         await sleepUnlessAborted(this.#context.platform.clock, LEADER_TASKS_RETRY_MS, scope.signal);
       }
     }
-  }
-
-  async #waitForEarlierTerms(): Promise<void> {
-    const { platform, logVersions } = this.#context;
-    // End version negotiation after a timeout to avoid a deadlock. The previous term's tasks may be
-    // blocked on a write that waits for negotiation. Only the new term's tasks can complete
-    // negotiation, but they are waiting for the previous term's tasks to stop.
-    using _deadline = platform.clock.after(VERSION_NEGOTIATION_TIMEOUT_MS, () =>
-      logVersions.endNegotiation(),
-    );
-    await this.#ended;
   }
 
   #resign(): void {

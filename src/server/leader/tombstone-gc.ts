@@ -63,13 +63,13 @@ export class TombstoneGc {
   }
 
   async #reap(): Promise<void> {
-    const { platform, state, metrics, raft, logVersions } = this.#context;
+    const { platform, state, metrics, raft } = this.#context;
     const startedAt = platform.clock.now();
     this.#mergeDueBins(startedAt);
     const [bin] = this.#bins;
     if (bin === undefined || bin.dueAt > startedAt) return;
     if (state.tables.tombstones.rows.size > 0) {
-      await freeTombstones(raft, logVersions.common, bin.upTo);
+      await freeTombstones(raft, bin.upTo);
       metrics.reap.observe(platform.clock.now() - startedAt);
     }
     if (this.#bins[0] === bin) this.#bins.shift();

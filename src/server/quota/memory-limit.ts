@@ -6,7 +6,7 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerStats, StoreCapacity } from "../../model/index.ts";
 import { freeTombstones } from "../free-tombstones.ts";
 import type { QuotaSettings, ServerSettings } from "../interfaces.ts";
-import { encodeCommand, type StateStore } from "../state/index.ts";
+import { encodeCommand, REPLAY_RULES, type StateStore } from "../state/index.ts";
 import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
 import type { SizeLimit } from "./ledger.ts";
 import {
@@ -23,28 +23,18 @@ import {
   describeQuotaUsage,
   type QuotaUsage,
 } from "./messages.ts";
-import {
-  buildQuotaRecord,
-  QUOTA_RECORD_LOG_VERSION,
-  type QuotaRecordName,
-  readQuotaRecord,
-} from "./records.ts";
+import { buildQuotaRecord, type QuotaRecordName, readQuotaRecord } from "./records.ts";
 import { UndoRoom } from "./undo-room.ts";
 
 /**
  * Multiple of the reserve by which a store must exceed the reserve's start to get a new reserve.
- * Admitted writes cannot reach it; a lower quota or a leader of an older version can.
+ * Admitted writes cannot reach it; a lower quota can.
  */
 const RESERVE_RESET_RATIO = 1.5;
 /** Fraction of the reserve by which its start may move before the leader records it again. */
 const RESERVE_RECORD_RATIO = 0.05;
 
 export const MEMORY_LIMIT_ID = "memory";
-
-/** The first log version whose leaders all enforce a quota. */
-const QUOTA_LOG_VERSION = 4;
-/** The first log version whose leaders record an inherited size. */
-const INHERITED_RECORD_LOG_VERSION = 6;
 
 export interface StoreQuotaOptions {
   readonly settings: Pick<ServerSettings, "id" | "nodeName"> & QuotaSettings;
@@ -255,15 +245,10 @@ export class MemoryLimit {
 
   #placeReserve(): void {
     const { quotaBytes } = this;
-    const { state, logVersions } = this.#options;
+    const { state } = this.#options;
     const { sizeBytes } = state;
-    // Without a record, a store above the quota has not used a reserve yet, unless the cluster
-    // cannot store the record.
-    const unrecordedBytes = logVersions.common < QUOTA_RECORD_LOG_VERSION ? 0 : sizeBytes;
-    const startBytes = Math.max(
-      quotaBytes,
-      readQuotaRecord(state, "quota-reserve") ?? unrecordedBytes,
-    );
+    // Without a record, a store above the quota has not used a reserve yet.
+    const startBytes = Math.max(quotaBytes, readQuotaRecord(state, "quota-reserve") ?? sizeBytes);
     const isFarAbove = sizeBytes > startBytes + getReserveBytes(quotaBytes) * RESERVE_RESET_RATIO;
     this.#reserveStartBytes = isFarAbove ? sizeBytes : startBytes;
   }
@@ -273,7 +258,6 @@ export class MemoryLimit {
     const { raft, state, platform, logVersions } = this.#options;
     if (!this.#isLeading || this.#isRecording) return;
     const version = logVersions.common;
-    if (version < QUOTA_RECORD_LOG_VERSION) return;
     const movedBytes = Math.abs((readQuotaRecord(state, name) ?? 0) - bytes);
     if (movedBytes <= getReserveBytes(this.#quota.bytes) * RESERVE_RECORD_RATIO) return;
     this.#isRecording = true;
@@ -305,13 +289,13 @@ export class MemoryLimit {
 
   /** Frees the memory of deleted keys now, if it matters, instead of after the tombstones' TTL. */
   #reapTombstonesEarly(): void {
-    const { raft, state, logVersions } = this.#options;
+    const { raft, state } = this.#options;
     if (!this.#isLeading || this.#isReaping) return;
     if (state.tombstoneBytes <= this.#quota.bytes * EARLY_REAP_RATIO) return;
     this.#isReaping = true;
     const reap = async (): Promise<void> => {
       try {
-        await freeTombstones(raft, logVersions.common, state.lastIndex);
+        await freeTombstones(raft, state.lastIndex);
       } finally {
         this.#isReaping = false;
       }
@@ -328,8 +312,8 @@ export class MemoryLimit {
 function findInheritedBytes(state: StateStore, defaultQuotaBytes: number): number | undefined {
   const recorded = readQuotaRecord(state, "quota-inherited");
   const { clusterVersion, sizeBytes } = state;
-  if (recorded !== undefined || clusterVersion >= INHERITED_RECORD_LOG_VERSION) return recorded;
-  if (clusterVersion < QUOTA_LOG_VERSION)
+  if (recorded !== undefined || clusterVersion >= REPLAY_RULES.inheritedSizeRecord) return recorded;
+  if (clusterVersion < REPLAY_RULES.quota)
     return sizeBytes * INHERITED_GROWTH_RATIO > defaultQuotaBytes ? sizeBytes : undefined;
   // Log versions 4 and 5 recorded the size of an oversized store as the start of its reserve.
   const reserveStart = Math.min(readQuotaRecord(state, "quota-reserve") ?? sizeBytes, sizeBytes);

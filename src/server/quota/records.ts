@@ -10,9 +10,6 @@ import { type CommandBodies, INTERNAL_CONFIG_KIND, type StateStore } from "../st
  */
 export type QuotaRecordName = "quota-reserve" | "quota-inherited";
 
-/** The log version that introduced config entries. */
-export const QUOTA_RECORD_LOG_VERSION = 3;
-
 /** Returns a recorded size in bytes, if any. */
 export function readQuotaRecord(state: StateStore, name: QuotaRecordName): number | undefined {
   const id = getConfigEntryId(INTERNAL_CONFIG_KIND, name);

@@ -13,12 +13,6 @@ export const raiseVersionCommandSchema = record<RaiseVersionCommand>({
   epoch: optional(stringSchema),
 });
 
-/**
- * The first cluster version that is recorded explicitly, with `version.raise`. Earlier versions are
- * inferred from the stored data.
- */
-export const FIRST_EXPLICIT_LOG_VERSION = 2;
-
 /** Returns the log version that a server needs in order to load these tables. */
 export function getRequiredLogVersion({ objects }: StateTables): number {
   return Object.values(objects.rows).some((rows) => rows.size > 0) ? 1 : 0;

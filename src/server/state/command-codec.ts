@@ -3,6 +3,7 @@ import { BufferArena } from "../../lib/util/buffer-arena.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { Schema } from "../../lib/util/schema.ts";
+import { createUpgradeRequiredError, LOG_VERSION } from "../../model/index.ts";
 import { raiseVersionCommandSchema } from "./cluster-version.ts";
 import {
   type Command,
@@ -10,26 +11,15 @@ import {
   type CommandType,
   STATE_MACHINE_COMMANDS,
 } from "./commands.ts";
-import {
-  createUpgradeRequiredError,
-  downgradeCommandBody,
-  hasVersionedFields,
-} from "./downgrade.ts";
-import { LOG_VERSION } from "./log-version.ts";
+import { downgradeCommandBody } from "./downgrade.ts";
+import { REPLAY_RULES } from "./replay-rules.ts";
 import { restoreStepSchema } from "./restore/step.ts";
-import {
-  getCommandOffset,
-  measureStamp,
-  STAMP_LOG_VERSION,
-  type WriteStamp,
-  writeStamp,
-} from "./write-stamp.ts";
+import { getCommandOffset, measureStamp, type WriteStamp, writeStamp } from "./write-stamp.ts";
 
 interface CommandEncoding {
   readonly number: number;
   readonly body: Schema<unknown>;
   readonly pack?: (body: never) => unknown;
-  readonly packedSince?: number;
   readonly since: number;
   readonly unchecked?: boolean;
 }
@@ -41,17 +31,6 @@ const ENCODINGS: { readonly [K in CommandType]: CommandEncoding } = {
 };
 /** Servers may skip an unknown command whose number has this bit set. */
 const IGNORABLE = 0x80;
-/** Names of features in error messages. */
-const FEATURES: Partial<Record<CommandType, string>> = {
-  "acl.write": "ACLs",
-  checkpoint: "verification",
-  "config.write": "config entries",
-  "notify.write": "notifications",
-  "history.retain": "durable history",
-  "history.purge": "purging history",
-  "swarm.write": "the orchestrator",
-  "swarm.report": "the orchestrator",
-};
 /**
  * Caches the commands that were decoded to verify new log entries, so that applying an entry does
  * not decode it again.
@@ -72,15 +51,10 @@ export function getCommandLogVersion(type: CommandType): number {
   return ENCODINGS[type].since;
 }
 
-/** Reports whether a command's availability or encoding depends on the cluster version. */
-export function isVersionDependentCommand(type: CommandType): boolean {
-  return getCommandLogVersion(type) > 0 || hasVersionedFields(type);
-}
-
 /** Returns the log version that a log entry requires, or 0 if its command is unknown. */
 export function getEntryLogVersion(data: Uint8Array): number {
   const offset = getCommandOffset(data);
-  const stampVersion = offset > 0 ? STAMP_LOG_VERSION : 0;
+  const stampVersion = offset > 0 ? REPLAY_RULES.stamps : 0;
   const type = COMMAND_TYPES_BY_NUMBER.get(data[offset] ?? 0);
   if (type === undefined) return stampVersion;
   if (type !== "version.raise") return Math.max(stampVersion, getCommandLogVersion(type));
@@ -92,34 +66,23 @@ export function getEntryLogVersion(data: Uint8Array): number {
  * Encodes a command as a log entry for log version `version`. The entry is a one-byte command
  * number followed by a MessagePack body. Throws an error with code `unavailable` if the command is
  * newer than `version`. Throws an error with code `internal` if the entry cannot be decoded again,
- * because such an entry would crash every server at each startup. `stamp` precedes the command if
- * `version` allows it.
+ * because such an entry would crash every server at each startup. `stamp` precedes the command.
  */
 export function encodeCommand<T extends CommandType>(
   command: { readonly type: T; readonly body: CommandBodies[T] },
   version = LOG_VERSION,
   stamp?: WriteStamp,
 ): Uint8Array {
-  const {
-    number,
-    pack,
-    packedSince = 0,
-    since,
-    unchecked = false,
-  }: CommandEncoding = ENCODINGS[command.type];
-  if (since > version)
-    throw createUpgradeRequiredError(FEATURES[command.type] ?? `"${command.type}"`);
+  const { number, pack, since, unchecked = false }: CommandEncoding = ENCODINGS[command.type];
+  if (since > version) throw createUpgradeRequiredError(`"${command.type}"`);
   const fields =
     version < LOG_VERSION
       ? downgradeCommandBody(command.type, command.body, version)
       : command.body;
-  const body = encodeMsgpack(
-    pack !== undefined && packedSince <= version ? pack(fields as never) : fields,
-  );
-  const isStamped = stamp !== undefined && version >= STAMP_LOG_VERSION;
-  const offset = isStamped ? measureStamp(stamp) : 0;
+  const body = encodeMsgpack(pack !== undefined ? pack(fields as never) : fields);
+  const offset = stamp !== undefined ? measureStamp(stamp) : 0;
   const entry = ENTRY_ARENA.allocate(offset + 1 + body.length);
-  if (isStamped) writeStamp(entry, stamp);
+  if (stamp !== undefined) writeStamp(entry, stamp);
   entry[offset] = number;
   entry.set(body, offset + 1);
   if (!unchecked) DECODED_CACHE.set(entry, verifyDecodable(entry));

@@ -20,7 +20,7 @@ export interface CommandDefinition<Body, Result> {
    * Throwing `CommandRejectedError` rolls back all changes.
    */
   readonly apply: (tx: WriteTx, body: Body) => Result;
-  /** The log version that introduced the command (`log-version.ts`). */
+  /** The log version that introduced the command. */
   readonly since: number;
   /**
    * Set if the command finishes all validation before it modifies any state, so that it never needs
@@ -29,8 +29,6 @@ export interface CommandDefinition<Body, Result> {
   readonly neverHalfDone?: true;
   /** Converts the body to a more compact form for the log. */
   readonly pack?: (body: Body) => unknown;
-  /** The log version that introduced the compact form. Defaults to 0. */
-  readonly packedSince?: number;
   /**
    * If true, the leader does not verify that the entry can be decoded before proposing it. Use this
    * for high-volume commands that contain only strings and bytes.

@@ -1,6 +1,3 @@
-/** The log version that introduced epochs and checkpoints. */
-export const EPOCH_LOG_VERSION = 9;
-
 /**
  * The fewest indexes that a new epoch skips: three hours of writes at the highest rate. A larger
  * step would soon take indexes beyond V8's small integers, which costs memory for every key.

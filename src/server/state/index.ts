@@ -1,9 +1,7 @@
 export type { Change, ChangeLog, KeyChange, TreeChange } from "./change-log.ts";
-export { FIRST_EXPLICIT_LOG_VERSION } from "./cluster-version.ts";
-export { encodeCommand, getEntryLogVersion, isVersionDependentCommand } from "./command-codec.ts";
+export { encodeCommand, getEntryLogVersion } from "./command-codec.ts";
 export type { Command, CommandBodies, CommandResults, CommandType } from "./commands.ts";
-export { createUpgradeRequiredError } from "./downgrade.ts";
-export { deriveEpochId, EPOCH_LOG_VERSION } from "./epoch.ts";
+export { deriveEpochId } from "./epoch.ts";
 export type { LockDelay, StateEvent } from "./events.ts";
 export { type CommandGrowth, estimateGrowth, type RowGrowth } from "./growth/estimate.ts";
 export { type ConditionalCommandType, isConditionalCommand } from "./growth/preview.ts";
@@ -19,12 +17,11 @@ export {
 export { openUndoLog } from "./history/undo-log.ts";
 export type { IndexedResult } from "./indexed.ts";
 export { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";
-export { LOG_VERSION } from "./log-version.ts";
 export { findRowNamespace } from "./objects/namespaces.ts";
 export { isTaskAssigned, listVolumeNodeIds } from "./objects/workloads.ts";
 export { PageScan } from "./page-scan.ts";
+export { REPLAY_RULES } from "./replay-rules.ts";
 export { getRestoreIndex, isIndexDiscarded } from "./restore/discarded-indexes.ts";
-export { PRESERVE_MEMBERSHIP_LOG_VERSION } from "./restore/step.ts";
 export { measureKvEntry, measureValue } from "./size.ts";
 export {
   getSnapshotClusterVersion,
@@ -46,7 +43,6 @@ export { getSessionCheckIds } from "./tables/definitions.ts";
 export { listDueTimers, readExpiryClock } from "./tables/kv-expiry.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";
 export { decodeKvRecord } from "./tables/kv-record.ts";
-export { TOMBSTONE_COMPACTION_LOG_VERSION } from "./tables/kv-tombstones.ts";
 export { findNode } from "./tables/nodes.ts";
 export { findService } from "./tables/services.ts";
 export { validateUuidFormat } from "./tables/session-id.ts";

@@ -1,7 +1,7 @@
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { LOG_VERSION } from "../../model/index.ts";
 import { MAX_SNAPSHOT_RECORD_BYTES } from "./limits.ts";
-import { LOG_VERSION } from "./log-version.ts";
 import { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 import { StateTables } from "./tables/tables.ts";
 
@@ -20,9 +20,8 @@ export const SNAPSHOT_FORMAT_VERSION = LOG_VERSION;
 export const HEADER_RECORD_TYPE = 1;
 /** Record type of a chunk that belongs to a restore in progress. */
 export const STAGED_RESTORE_RECORD_TYPE = 12;
-/** Record type of a lock delay that had not ended, and the log version that introduced it. */
+/** Record type of a lock delay that had not ended. */
 export const LOCK_DELAY_RECORD_TYPE = 16;
-export const LOCK_DELAY_LOG_VERSION = 6;
 /** Record type of the final record, which holds the record count so that truncation is detected. */
 export const END_RECORD_TYPE = 255;
 

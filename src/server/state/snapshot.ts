@@ -9,13 +9,12 @@ import {
   record,
   stringSchema,
 } from "../../lib/util/schema.ts";
-import { FIRST_EXPLICIT_LOG_VERSION } from "./cluster-version.ts";
 import type { LockDelay } from "./events.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
+import { REPLAY_RULES } from "./replay-rules.ts";
 import {
   END_RECORD_TYPE,
   HEADER_RECORD_TYPE,
-  LOCK_DELAY_LOG_VERSION,
   LOCK_DELAY_RECORD_TYPE,
   SNAPSHOT_FORMAT_VERSION,
   type SnapshotRecord,
@@ -82,7 +81,10 @@ export function takeSnapshot(
   let sections: readonly ((to: SnapshotChunkWriter) => Iterable<unknown>)[] | undefined = [
     ...tables.stored.map(([, table]) => table.freeze()),
     writeRecords(STAGED_RESTORE_RECORD_TYPE, staged),
-    writeRecords(LOCK_DELAY_RECORD_TYPE, clusterVersion < LOCK_DELAY_LOG_VERSION ? [] : lockDelays),
+    writeRecords(
+      LOCK_DELAY_RECORD_TYPE,
+      clusterVersion < REPLAY_RULES.storedLockDelays ? [] : lockDelays,
+    ),
   ];
   return {
     *chunks() {
@@ -178,7 +180,7 @@ export class SnapshotLoader {
  * cluster versions.
  */
 export function getClusterVersionFromFormat(format: number): number {
-  return format >= FIRST_EXPLICIT_LOG_VERSION ? format : 0;
+  return format >= REPLAY_RULES.explicitVersion ? format : 0;
 }
 
 /**

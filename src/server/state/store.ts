@@ -1,6 +1,7 @@
 import { markActivity } from "../../lib/util/activity.ts";
 import { assert } from "../../lib/util/assert.ts";
 import type { AutopilotConfig, ServerLossRow, TxnOp, TxnResponse } from "../../model/index.ts";
+import { LOG_VERSION } from "../../model/index.ts";
 import { ChangeLog } from "./change-log.ts";
 import { getRequiredLogVersion } from "./cluster-version.ts";
 import type { CommandDefinition } from "./command.ts";
@@ -13,13 +14,12 @@ import {
   STATE_MACHINE_COMMANDS,
   type TableCommandType,
 } from "./commands.ts";
-import { deriveEpochId, EPOCH_LOG_VERSION, getEpochIndexStep } from "./epoch.ts";
+import { deriveEpochId, getEpochIndexStep } from "./epoch.ts";
 import type { LockDelay, StateEvent } from "./events.ts";
 import { type ConditionalCommandType, previewWrite, type WritePreview } from "./growth/preview.ts";
 import { recordHistory } from "./history/record.ts";
 import { createIndexedResult, type IndexedResult } from "./indexed.ts";
 import { EVENTS_PER_APPLY_PART, RESTORE_ROWS_PER_TICK, ROWS_PER_APPLY_PART } from "./limits.ts";
-import { LOG_VERSION } from "./log-version.ts";
 import {
   COMMAND_RESULT_VOID,
   CommandRejectedError,
@@ -27,12 +27,8 @@ import {
   toRejectedOutcome,
 } from "./outcome.ts";
 import type { TableReadContext } from "./read-context.ts";
-import {
-  getRestoreIndex,
-  RESTORE_RECORD_LOG_VERSION,
-  recordRestore,
-} from "./restore/discarded-indexes.ts";
-import { wouldInvalidateCredentials } from "./restore/membership.ts";
+import { REPLAY_RULES } from "./replay-rules.ts";
+import { getRestoreIndex, recordRestore } from "./restore/discarded-indexes.ts";
 import { applyRestoreRules } from "./restore/rules.ts";
 import type { RestoreStep } from "./restore/step.ts";
 import {
@@ -157,16 +153,6 @@ export class StateStore implements TableReadContext {
   /** The ID of the restore in progress, if any. */
   get restoring(): string | undefined {
     return this.#staging?.id;
-  }
-
-  /**
-   * Whether the pending restore would invalidate node credentials unless cluster membership is
-   * preserved.
-   */
-  get restoreInvalidatesCredentials(): boolean {
-    return (
-      this.#staging !== undefined && wouldInvalidateCredentials(this.#tables, this.#staging.tables)
-    );
   }
 
   /** Index of the last applied command, or 0. */
@@ -419,7 +405,7 @@ export class StateStore implements TableReadContext {
     this.#generation += 1;
     this.#catalogIndex = this.#lastIndex;
     this.#compactionIndex = tables.prefixIndexes.rows.size > 0 ? this.#lastIndex : 0;
-    const recordsRestores = this.clusterVersion >= RESTORE_RECORD_LOG_VERSION;
+    const recordsRestores = this.clusterVersion >= REPLAY_RULES.restoreRecord;
     this.#maxRestoreIndex = recordsRestores ? getRestoreIndex(tables) : this.#lastIndex;
     this.hub.invalidateAll();
     this.#options.onEvents?.([{ kind: "restored" }]);
@@ -478,7 +464,7 @@ export class StateStore implements TableReadContext {
     { timeMs }: WriteStamp,
   ): Steps {
     const { tables, index: snapshotIndex } = staging.finish(chunks);
-    const startsEpoch = this.clusterVersion >= EPOCH_LOG_VERSION;
+    const startsEpoch = this.clusterVersion >= REPLAY_RULES.epochs;
     const epoch = startsEpoch ? deriveEpochId(staging.id) : this.#epoch;
     const skipped = startsEpoch ? getEpochIndexStep(epoch) : 0;
     const index = Math.max(commandIndex, snapshotIndex + 1) + skipped;
@@ -490,7 +476,7 @@ export class StateStore implements TableReadContext {
       callerTokenId: keep?.tokenId,
       logVersion: this.clusterVersion,
     });
-    if (this.clusterVersion >= RESTORE_RECORD_LOG_VERSION)
+    if (this.clusterVersion >= REPLAY_RULES.restoreRecord)
       recordRestore(tables, snapshotIndex, index);
     const lostLocks = yield* listLocksLostInRestore(this.#tables, tables);
     this.#indexOffset += index - commandIndex;

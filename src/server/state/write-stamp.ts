@@ -9,7 +9,6 @@ export interface WriteStamp {
 }
 
 export const NO_STAMP: WriteStamp = { timeMs: 0, writer: "" };
-export const STAMP_LOG_VERSION = 7;
 
 /** No command may have this number. */
 const MARKER = 0x7f;

@@ -10,7 +10,6 @@ import {
   type VerificationReport,
 } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
-import { EPOCH_LOG_VERSION } from "../state/index.ts";
 import { generateUuid } from "../uuid.ts";
 import { judgeReplicas } from "./verdict.ts";
 
@@ -43,11 +42,11 @@ export class VerificationCoordinator {
   }
 
   start(term: Scope): void {
-    const { platform, logger, state } = this.#context;
+    const { platform, logger } = this.#context;
     const loop = new RecurringTask({
       clock: platform.clock,
       run: async () => {
-        if (state.clusterVersion >= EPOCH_LOG_VERSION) await this.verify();
+        await this.verify();
       },
       pauseMs: () => VERIFICATION_INTERVAL_MS,
       failed: (error) => logger.warn("Failed to verify the replicas", { error }),

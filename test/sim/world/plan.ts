@@ -1,4 +1,4 @@
-import { LOG_VERSION } from "../../../src/server/state/index.ts";
+import { LOG_VERSION } from "../../../src/model/index.ts";
 import { SimRandom } from "../engine/random.ts";
 import { FAULTS, type FaultProfile, generateFaultProfile, NO_FAULTS } from "../fault-profile.ts";
 import { SMALL_LIMITS } from "../small-limits.ts";

@@ -1,5 +1,5 @@
 import type { VerificationReport } from "../../../src/model/index.ts";
-import { LOG_VERSION } from "../../../src/server/state/index.ts";
+import { LOG_VERSION } from "../../../src/model/index.ts";
 import type { World } from "./interfaces.ts";
 
 /** Describes a server that has not applied the log up to `index`, or has not caught up otherwise. */

@@ -137,7 +137,7 @@ class Leader {
       platform: { clock: this.clock },
       logger: createWarningLog(this.warnings),
       metrics: { autopilotHealthy: { set: ignore }, autopilotTolerance: { set: ignore } },
-      logVersions: { checkCanJoin: ignore, common: 8 },
+      logVersions: { checkCanJoin: ignore, hasMinimum: true },
       quota: {
         reserve: () => 0,
         release: ignore,

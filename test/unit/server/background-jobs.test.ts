@@ -64,7 +64,7 @@ class FakeLeader {
       platform: { clock: this.clock },
       metrics: createServerMetrics(this.metrics),
       logger: { debug: () => undefined },
-      logVersions: { common: 3 },
+      logVersions: { hasMinimum: true },
       quota: { reserve: () => 0, release: () => undefined },
       raft: { propose },
     } as unknown as ServerContext;

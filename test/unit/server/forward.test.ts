@@ -5,10 +5,10 @@ import { ProposalTracker } from "../../../src/cluster/raft/proposals.ts";
 import { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, asTerm } from "../../../src/lib/util/ids.ts";
+import { createUpgradeRequiredError } from "../../../src/model/index.ts";
 import { CallCancellation } from "../../../src/server/cancel.ts";
 import { LeaderForwarder } from "../../../src/server/forward.ts";
 import { LeadershipTracker } from "../../../src/server/leadership.ts";
-import { createUpgradeRequiredError } from "../../../src/server/state/index.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const A = { id: asNodeId("a"), address: "a:1" };

@@ -99,7 +99,7 @@ describe("a follower that lags behind the leader", () => {
     await backend.call("KV.Apply", { write: { verb: "delete", key: prefix }, options: write });
     await put("later");
     const { follower } = await holdBack(t, "append", "old");
-    await freeTombstones(raft, state.clusterVersion, state.lastIndex);
+    await freeTombstones(raft, state.lastIndex);
     const first = await follower.backend.call("KV.List", { prefix, options: read });
     const second = await follower.backend.call("KV.List", { prefix, options: stale });
     assert.equal(second.meta.index, first.meta.index);

@@ -3,7 +3,6 @@ import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { type LeaderTask, LeaderTaskRunner } from "../../../src/server/leader/tasks.ts";
-import { VERSION_NEGOTIATION_TIMEOUT_MS } from "../../../src/server/limits.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 /**
@@ -21,7 +20,6 @@ function createServer() {
     platform: { clock },
     logger: { info: ignore, warn: ignore, error: ignore },
     metrics: { isLeader: { set: ignore }, barrier: { observe: ignore } },
-    logVersions: { endNegotiation: () => events.push("negotiation ended") },
     raft: {
       status: () => status,
       readBarrier: async () => undefined,
@@ -69,16 +67,6 @@ describe("leader tasks", () => {
       assert.deepEqual(events, ["start 1", "stop 1", `start ${lastTerm}`]);
     });
   }
-
-  it("end version negotiation after a timeout if the previous term's cleanup is blocked", async () => {
-    const { clock, events, become } = createServer();
-    await become("leader");
-    clock.advanceTo(VERSION_NEGOTIATION_TIMEOUT_MS);
-    assert.deepEqual(events, ["start 1"]);
-    await become("leader");
-    clock.advanceTo(2 * VERSION_NEGOTIATION_TIMEOUT_MS);
-    assert.deepEqual(events, ["start 1", "negotiation ended"]);
-  });
 
   it("finish disposing only after the cleanup of a previous term has completed", async () => {
     const { events, duties, become, finishCleanup } = createServer();

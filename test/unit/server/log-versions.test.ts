@@ -1,96 +1,92 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { describe, it } from "node:test";
-import type { RaftNode } from "../../../src/cluster/raft/index.ts";
+import { setImmediate } from "node:timers/promises";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
+import { Scope } from "../../../src/lib/util/scope.ts";
+import { LOG_VERSION, PREVIOUS_RELEASE } from "../../../src/model/index.ts";
 import { propose, type ServerContext } from "../../../src/server/context.ts";
 import { checkSnapshotRestorable } from "../../../src/server/endpoints/snapshot.ts";
+import { VERSION_POLL_MS } from "../../../src/server/limits.ts";
 import { LogVersionTracker } from "../../../src/server/log-versions.ts";
 import type { SnapshotArchive } from "../../../src/server/snapshot-archive/index.ts";
-import { LOG_VERSION } from "../../../src/server/state/index.ts";
-import { readStamp } from "../../../src/server/state/write-stamp.ts";
-import { key, StoreHarness } from "./state/harness.ts";
+import { decodeCommand } from "../../../src/server/state/command-codec.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { key } from "./state/harness.ts";
 import { createHarnessAtVersion, snapshotChunks } from "./state/versioned-states.ts";
 
-function createLeader(clusterVersion: number) {
-  const state = { clusterVersion };
-  const status = { role: "leader" };
-  let notify = (): void => undefined;
-  const onLeadership = (listener: () => void): Disposable => {
-    notify = listener;
-    return { [Symbol.dispose]: () => undefined };
+const PREVIOUS = PREVIOUS_RELEASE.logVersion;
+
+/** Returns a leader whose servers report these versions. `undefined` is a server that is down. */
+function createLeader(storedVersion: number, reported: (number | undefined)[]) {
+  const harness = createHarnessAtVersion(storedVersion);
+  const clock = new ManualClock();
+  const written: string[] = [];
+  const servers = reported.map((_, id) => ({ id }));
+  const status = { term: 1, configurationIndex: 1, configuration: { servers }, peers: [] };
+  const logger = { named: () => logger, info() {}, debug() {} };
+  const options = {
+    state: harness.store,
+    platform: { clock, random: { bytes: randomBytes }, log: { logger } },
+    quota: { reserve: () => 0, release() {} },
+    raft: {
+      status: () => ({ ...status }),
+      readBarrier: async () => 0,
+      async propose(entry: Uint8Array) {
+        written.push(decodeCommand(entry)?.type ?? "");
+        return harness.store.apply(++harness.index, entry);
+      },
+    },
+    fetchStats: async ({ id }: { id: number }) => {
+      if (reported[id] === undefined) throw new KvorumError("unavailable", "down");
+      return { logVersion: reported[id] };
+    },
   };
-  const versions = new LogVersionTracker(
-    { status: () => status, onLeadership } as unknown as RaftNode,
-    state,
-  );
-  const changeRole = (role: string): void => {
-    status.role = role;
-    notify();
-  };
-  return { versions, state, changeRole };
+  const versions = new LogVersionTracker(options as never);
+  const context = { ...options, logVersions: versions } as unknown as ServerContext;
+  return { versions, context, clock, status, written, store: harness.store };
 }
 
 describe("LogVersionTracker", () => {
-  it("allows only log version 0 until every server has reported its version to the current leader", () => {
-    const { versions, changeRole } = createLeader(0);
-    assert.equal(versions.common, 0);
-    versions.setReported(1);
-    assert.equal(versions.common, 1);
-    changeRole("leader");
-    assert.equal(versions.common, 0);
-  });
+  const write = { verb: "set", key: key("a"), value: Buffer.alloc(0), flags: 0n } as const;
 
-  it("allows a new cluster version only after the log entry that raises it is applied", () => {
-    const { versions, state } = createLeader(0);
-    versions.setReported(LOG_VERSION);
-    assert.equal(versions.common, 1);
-    state.clusterVersion = LOG_VERSION;
+  for (const [other, expected] of [
+    [LOG_VERSION, LOG_VERSION],
+    [PREVIOUS, PREVIOUS],
+    [undefined, PREVIOUS],
+  ])
+    it(`raises an old store to ${expected} before any write if a server reports ${other}`, async () => {
+      const { context, written, store } = createLeader(2, [LOG_VERSION, other]);
+      await Promise.all([propose(context, "kv.write", write), propose(context, "kv.write", write)]);
+      assert.deepEqual(written, ["version.raise", "kv.write", "kv.write"]);
+      assert.equal(store.clusterVersion, expected);
+      assert.notEqual(store.epoch, "");
+    });
+
+  it("raises the version once the last server is upgraded", async () => {
+    const reported = [LOG_VERSION, PREVIOUS];
+    const { versions, clock } = createLeader(0, reported);
+    await using term = new Scope();
+    await versions.start(term);
+    await setImmediate();
+    assert.equal(versions.common, PREVIOUS);
+    versions.checkCanJoin({ address: "a:1", logVersion: PREVIOUS });
+    reported[1] = LOG_VERSION;
+    clock.advanceTo(VERSION_POLL_MS);
+    await setImmediate();
     assert.equal(versions.common, LOG_VERSION);
-  });
-
-  it("keeps the cluster version without waiting for servers that are down", () => {
-    const { versions } = createLeader(LOG_VERSION);
-    assert.equal(versions.common, LOG_VERSION);
-    assert.equal(versions.negotiation, undefined);
-  });
-
-  it("unblocks writes that are waiting for version negotiation when leadership is lost", async () => {
-    const { versions, changeRole } = createLeader(0);
-    const { negotiation } = versions;
-    assert(negotiation !== undefined);
-    changeRole("follower");
-    await negotiation;
-    assert.equal(versions.negotiation, undefined);
-  });
-
-  it("rejects a joining server that is older than the current or pending cluster version", () => {
-    const { versions } = createLeader(1);
-    assert.throws(() => versions.checkCanJoin({ address: "a:1" }), {
+    assert.throws(() => versions.checkCanJoin({ address: "a:1", logVersion: PREVIOUS }), {
       code: "conflict",
       message: /Upgrade it first/,
     });
-    versions.checkCanJoin({ address: "a:1", logVersion: 1 });
-    versions.setReported(LOG_VERSION);
-    assert.throws(() => versions.checkCanJoin({ address: "a:1", logVersion: 1 }), {
-      code: "conflict",
-    });
   });
-});
 
-describe("the first write of a new cluster", () => {
-  it("has a time even if it arrives before the servers have reported their versions", async () => {
-    const { versions, state } = createLeader(0);
-    const context = {
-      logVersions: versions,
-      state: new StoreHarness().store,
-      platform: { clock: { wall: () => 1_234 } },
-      quota: { reserve: () => 0, release() {} },
-      raft: { propose: readStamp },
-    } as unknown as ServerContext;
-    const write = { verb: "set", key: key("a"), value: Buffer.alloc(0), flags: 0n } as const;
-    const stamp = propose(context, "kv.write", write);
-    state.clusterVersion = LOG_VERSION;
-    versions.endNegotiation();
-    assert.deepEqual(await stamp, { timeMs: 1_234, writer: "" });
+  it("ignores a poll during which the servers changed", async () => {
+    const { versions, context, status } = createLeader(0, [LOG_VERSION]);
+    context.raft.status = () =>
+      ({ ...status, configurationIndex: status.configurationIndex++ }) as never;
+    await versions.waitForMinimum();
+    assert.equal(versions.common, PREVIOUS);
   });
 });
 
@@ -104,7 +100,7 @@ describe("checkSnapshotRestorable", () => {
       } as unknown as SnapshotArchive;
       for (const common of [0, 1, 2]) {
         const check = checkSnapshotRestorable(
-          { logVersions: { common } } as ServerContext,
+          { logVersions: { common, async waitForMinimum() {} } } as ServerContext,
           archive,
         );
         await (backupVersion > common

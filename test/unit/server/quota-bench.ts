@@ -5,11 +5,7 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import { DATA_WRITE, type WriteLabels } from "../../../src/model/index.ts";
 import { propose, type ServerContext } from "../../../src/server/context.ts";
 import { StoreQuota } from "../../../src/server/quota/quota.ts";
-import {
-  type CommandBodies,
-  type CommandType,
-  LOG_VERSION,
-} from "../../../src/server/state/index.ts";
+import type { CommandBodies, CommandType } from "../../../src/server/state/index.ts";
 import { bytes, key, StoreHarness } from "./state/harness.ts";
 
 export const MIB = 2 ** 20;
@@ -50,7 +46,7 @@ export class Bench implements AsyncDisposable {
           setImmediate().then(() => harness.store.apply(++harness.index, entry)),
       },
       state: harness.store,
-      logVersions: { common: LOG_VERSION },
+      logVersions: { hasMinimum: true },
     } as unknown as ServerContext;
     this.quota = new StoreQuota(options);
     this.context = { ...options, quota: this.quota };

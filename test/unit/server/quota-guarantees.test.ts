@@ -4,12 +4,12 @@ import { setImmediate } from "node:timers/promises";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { KvReadOp, KvWriteOp } from "../../../src/model/index.ts";
+import { LOG_VERSION } from "../../../src/model/index.ts";
 import { propose, type ServerContext } from "../../../src/server/context.ts";
 import type { StoreQuotaOptions } from "../../../src/server/quota/memory-limit.ts";
 import { listQuotaProblems } from "../../../src/server/quota/problems.ts";
 import { StoreQuota } from "../../../src/server/quota/quota.ts";
 import { buildQuotaRecord } from "../../../src/server/quota/records.ts";
-import { LOG_VERSION } from "../../../src/server/state/index.ts";
 import { bytes, key, OTHER, StoreHarness, service } from "./state/harness.ts";
 
 const MIB = 2 ** 20;
@@ -32,9 +32,7 @@ function lead(scope: Scope, harness: StoreHarness, storeQuotaBytes = 0) {
     raft,
     state,
     logVersions: {
-      get common() {
-        return state.clusterVersion;
-      },
+      hasMinimum: true,
     },
   };
   const quota = new StoreQuota(options as unknown as StoreQuotaOptions);

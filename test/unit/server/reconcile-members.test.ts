@@ -49,7 +49,7 @@ async function reconcile(
     logger: { info: noop, warn: (...words: unknown[]) => warnings.push(words) },
     metrics: { reconcile: { observe: noop }, reconcileMember: { observe: noop } },
     state: bench.store,
-    logVersions: { common: 0 },
+    logVersions: { hasMinimum: true },
     members: {
       pooled: true,
       members: () => [...others, member(id)],

@@ -26,7 +26,7 @@ function createLeader(overrides: object = {}) {
     state: bench.store,
     access: { getSessionSuffix: () => "" },
     settings: { sessionTtlMinMs: 10_000 },
-    logVersions: {},
+    logVersions: { hasMinimum: true },
     leadership: { isLeader: true },
     platform: {
       clock,

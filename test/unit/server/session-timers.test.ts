@@ -31,7 +31,7 @@ async function startTerm(ttl = "2s") {
     state: bench.store,
     settings: { sessionTtlMinMs: 1000 },
     logger: createWarningLog(),
-    logVersions: {},
+    logVersions: { hasMinimum: true },
     metrics: { sessionActive: { set: ignore }, sessionInvalidate: { observe: ignore } },
     quota: { reserve: () => 0, release: ignore },
     raft: { propose: () => new Promise((resolve, reject) => proposals.push({ resolve, reject })) },

@@ -163,7 +163,7 @@ export type GateMessage =
       readonly index: LogIndex;
     };
 
-/** A message as it is sent. Earlier versions set neither of the added fields. */
+/** A message as it is sent. */
 export type WireMessage = (RaftMessage | GateMessage) & {
   readonly epoch?: string;
   /** Set on a vote request if no leader has added to the candidate's log in this epoch. */

@@ -1,4 +1,5 @@
 // Checks and signs the access to keys that a pod template declares. See src/model/key-access.
+
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { ObjectWritePrivileges } from "../../../model/index.ts";
 import type { AnyKubeObject } from "../../../model/kubernetes/index.ts";

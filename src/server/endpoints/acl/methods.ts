@@ -9,7 +9,6 @@ import {
 } from "../../../model/index.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";
-import { createUpgradeRequiredError } from "../../state/index.ts";
 import { generateUuid } from "../../uuid.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
@@ -17,8 +16,6 @@ const METHOD_NAME = /^[A-Za-z0-9\-_]{1,128}$/;
 const TYPES = ["jwt", "kubernetes"] as const;
 /** Consul's minimum TTL of tokens created by a login. */
 const MIN_TOKEN_TTL_NS = 60e9;
-/** The log version that introduced the bind types `policy` and `templated-policy`. */
-const POLICY_BINDING_VERSION = 3;
 
 /**
  * Creates or updates an auth method. Throws an error with code `internal` with Consul's messages.
@@ -97,9 +94,6 @@ export async function writeBindingRule(
   const bindType = parseBindType(input.bindType);
   if (input.bindName === "") rejectAclRequest("Invalid Binding Rule: no BindName is set");
   checkBindTarget(input, context.logins.variables(method));
-  const bindsPolicy = bindType === "policy" || bindType === "templated-policy";
-  if (bindsPolicy && context.logVersions.common < POLICY_BINDING_VERSION)
-    throw createUpgradeRequiredError(`the bind type "${bindType}"`);
   const put = {
     ...input,
     authMethod,

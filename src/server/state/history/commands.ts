@@ -16,6 +16,7 @@ import {
 } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { CommandRejectedError } from "../outcome.ts";
+import { REPLAY_RULES } from "../replay-rules.ts";
 import type { Restore } from "../restore/context.ts";
 import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
@@ -25,7 +26,6 @@ import type { HistoryRow } from "./tables.ts";
 
 /** The leader checks every rule several times a second. */
 const MAX_RETENTION_RULES = 256;
-const SHORTAGE_LOG_VERSION = 9;
 
 interface RetainCommand {
   readonly prefix: ByteString;
@@ -124,7 +124,8 @@ function* trim(
     yield 1 + row.before.length * ENTRY_COPY_COST;
   }
   if (last === undefined) return;
-  const shortage = recordedVersion >= SHORTAGE_LOG_VERSION && shortenedBy && { shortenedBy };
+  const shortage = recordedVersion >= REPLAY_RULES.historyShortage &&
+    shortenedBy && { shortenedBy };
   tables.retention.put({
     ...omitShortage(rule),
     startIndex: last.index,

@@ -20,7 +20,6 @@ import {
 } from "../../../model/workload/index.ts";
 import { type CommandDefinition, defineCommand } from "../command.ts";
 import type { CommandOutcome } from "../outcome.ts";
-import { NOTIFICATION_LOG_VERSION } from "./notifications.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import {
   applyObjectBatch,
@@ -57,7 +56,6 @@ export const OBJECT_COMMANDS = {
   "swarm.write": {
     ...swarmWrite,
     pack: packSharedFields,
-    packedSince: 1,
     body: (body: unknown, path: string) => swarmWrite.body(unpackSharedFields(body, path), path),
   },
   "acl.write": defineWriteCommand<AclTable>(18, [
@@ -71,7 +69,7 @@ export const OBJECT_COMMANDS = {
   "losses.write": { ...defineWriteCommand(40, ["serverLosses"]), since: 9 },
   "notify.write": {
     ...defineWriteCommand(23, ["receivers", "silences", "notices"]),
-    since: NOTIFICATION_LOG_VERSION,
+    since: 5,
   },
   /**
    * Applies task status reports from nodes. These have their own compact command because they make

@@ -5,9 +5,6 @@ import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
 import type { StateTables } from "../tables/tables.ts";
 import { WATCH_TOPICS } from "../topics.ts";
 
-/** The log version from which a restore keeps what is known of lost tasks and of backups. */
-export const KEEP_HISTORY_LOG_VERSION = 5;
-
 export interface RestoreOptions {
   /** The state that the restore replaces. */
   readonly current: StateTables;

@@ -3,8 +3,6 @@
 import type { IndexedResult } from "../indexed.ts";
 import type { StateTables } from "../tables/tables.ts";
 
-export const RESTORE_RECORD_LOG_VERSION = 6;
-
 /** Keys in the table of indexes. */
 const BACKUP_KEY = "restored backup";
 const RESTORE_KEY = "restore";

@@ -8,17 +8,6 @@ import { WATCH_TOPICS } from "../topics.ts";
 import { listRows, putRow, type Restore } from "./context.ts";
 import { CLUSTER_FIELDS, NODE_FIELDS, rewindFields } from "./fields.ts";
 
-/** Reports whether replacing the whole state would invalidate a node's certificate or token. */
-export function wouldInvalidateCredentials(current: StateTables, restored: StateTables): boolean {
-  const getCa = (tables: StateTables): string | undefined =>
-    listRows(tables, "clusters")[0]?.authority.certificate;
-  const usesCertificates = listRows(current, "nodes").some(({ issuer }) => issuer !== undefined);
-  if (usesCertificates && getCa(current) !== getCa(restored)) return true;
-  return listNodeTokens(current).some(
-    ({ id }) => restored.objects.rows.aclTokens.get(id) === undefined,
-  );
-}
-
 /** Replaces the backup's cluster row with the current one, but restores its settings. */
 export function* mergeCluster(restore: Restore): Steps {
   const [cluster] = listRows(restore.current, "clusters");

@@ -1,4 +1,5 @@
 // Returns the slots of restored services to their data, even if it is newer than the backup.
+
 import { appendToGroup } from "../../../lib/util/collections/maps.ts";
 import {
   ENGINE_VOLUME_LABELS,
@@ -17,16 +18,11 @@ import {
   type VolumeNodeRef,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
+import { REPLAY_RULES } from "../replay-rules.ts";
 import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
-import {
-  KEEP_HISTORY_LOG_VERSION,
-  listRows,
-  putRow,
-  type Restore,
-  type VolumesByName,
-} from "./context.ts";
-import { KEEP_SUCCESSORS_LOG_VERSION, keepSuccessors } from "./successors.ts";
+import { listRows, putRow, type Restore, type VolumesByName } from "./context.ts";
+import { keepSuccessors } from "./successors.ts";
 
 /**
  * Keeps the rows of the slot volumes that the snapshot does not know, because they describe disks
@@ -57,8 +53,9 @@ export function* keepSlotVolumes(restore: Restore): Steps {
 /** Binds the slots to their newer volumes, and resolves conflicts between their tasks. */
 export function* mergeServices(restore: Restore): Steps {
   if (restore.newerVolumes.length > 0) yield* bindNewerVolumes(restore);
-  if (restore.logVersion >= KEEP_SUCCESSORS_LOG_VERSION) yield* keepSuccessors(restore);
-  if (restore.logVersion >= KEEP_HISTORY_LOG_VERSION) yield* dropEndedTasksOfDownNodes(restore);
+  if (restore.logVersion >= REPLAY_RULES.restoreKeepsSuccessors) yield* keepSuccessors(restore);
+  if (restore.logVersion >= REPLAY_RULES.restoreKeepsHistory)
+    yield* dropEndedTasksOfDownNodes(restore);
 }
 
 /**

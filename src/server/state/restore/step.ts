@@ -9,9 +9,6 @@ import {
   stringSchema,
 } from "../../../lib/util/schema.ts";
 
-/** The log version that introduced the `keep` field of the commit step. */
-export const PRESERVE_MEMBERSHIP_LOG_VERSION = 2;
-
 interface KeepOptions {
   /** Accessor ID of the token that requested the restore; empty without ACLs. */
   readonly tokenId: string;

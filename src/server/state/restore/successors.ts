@@ -13,8 +13,6 @@ import { isTaskAssigned } from "../objects/workloads.ts";
 import type { Steps } from "../steps.ts";
 import { listRows, putRow, type Restore } from "./context.ts";
 
-export const KEEP_SUCCESSORS_LOG_VERSION = 9;
-
 /**
  * Lets the planner refill each slot whose task was replaced since the backup, if its tasks must not
  * overlap. The successor stays in the store until it has stopped. The backup's task is marked as

@@ -17,22 +17,20 @@ import {
   type NodeRow,
   RETAIN_VOLUME_LABEL,
   toVolumeNodeRef,
-  VOLUME_RECORD_LOG_VERSION,
   type VolumeRow,
   withRecovery,
 } from "../../../model/workload/index.ts";
 import { listRowsByIndexGroup } from "../objects/trees.ts";
+import { REPLAY_RULES } from "../replay-rules.ts";
 import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
-import { KEEP_HISTORY_LOG_VERSION, listRows, putRow, type Restore } from "./context.ts";
+import { listRows, putRow, type Restore } from "./context.ts";
 import { hasCopy, isOnNode, keepSlotVolumes, sharesNode } from "./slots.ts";
-
-const ERROR_CODE_LOG_VERSION = 7;
 
 /** Finds the data of each volume, then keeps the state of its backups and transfers. */
 export function* mergeVolumes(restore: Restore): Steps {
   yield* keepVolumeLocations(restore);
-  if (restore.logVersion >= VOLUME_RECORD_LOG_VERSION) {
+  if (restore.logVersion >= REPLAY_RULES.restoreKeepsVolumes) {
     yield* keepVolumeRecords(restore);
     yield* replaceEmptyClaimVolumes(restore);
   } else {
@@ -41,7 +39,7 @@ export function* mergeVolumes(restore: Restore): Steps {
     yield* keepSlotVolumes(restore);
   }
   const keepBackups =
-    restore.logVersion < KEEP_HISTORY_LOG_VERSION ? keepBackupSeries : keepBackupResults;
+    restore.logVersion < REPLAY_RULES.restoreKeepsHistory ? keepBackupSeries : keepBackupResults;
   for (const row of listRows(restore.restored, "volumes")) {
     yield 1;
     const current = restore.current.objects.rows.volumes.get(row.id);
@@ -273,7 +271,8 @@ function* keepVolumeLocations(restore: Restore): Steps {
       findReported(backup);
     if (current?.binding === undefined || backup.removing === true) continue;
     const { binding, generation = 0, staleCopies = [] } = current;
-    const { updatedAt: since } = restore.logVersion < VOLUME_RECORD_LOG_VERSION ? current : backup;
+    const { updatedAt: since } =
+      restore.logVersion < REPLAY_RULES.restoreKeepsVolumes ? current : backup;
     if (generation === 0) continue;
     if (current.id === backup.id && generation < (backup.generation ?? 0)) continue;
     // The backup's slots find the volume through this entry, even if the copy has been deleted.
@@ -316,7 +315,8 @@ function* dropFinishedRemovals({ current, restored }: Restore): Steps {
 function endTransfer(backup: VolumeRow, current: VolumeRow, { logVersion }: Restore): VolumeRow {
   if (current.transfer === undefined) return backup;
   const error = "the cluster was restored";
-  const failure = logVersion < ERROR_CODE_LOG_VERSION ? { error } : encodeError(quote(error));
+  const failure =
+    logVersion < REPLAY_RULES.restoreErrorCodes ? { error } : encodeError(quote(error));
   const transfer = isTransferActive(current)
     ? interruptTransfer(current.transfer, failure)
     : current.transfer;

@@ -4,6 +4,7 @@ import type { Check, JournalPayload } from "../../../model/index.ts";
 import { MAX_EVENT_OUTPUT_LENGTH } from "../limits.ts";
 import { CommandRejectedError } from "../outcome.ts";
 import { WATCH_TOPICS } from "../read-context.ts";
+import { REPLAY_RULES } from "../replay-rules.ts";
 import type { WriteTx } from "../tx.ts";
 import { clearCatalogTombstone } from "./catalog-tombstones.ts";
 import { buildCompoundKey, normalizeNameCase } from "./keys.ts";
@@ -22,9 +23,6 @@ import type { StateTables } from "./tables.ts";
  */
 const STATUSES: ReadonlySet<string> = new Set(["passing", "warning", "critical"]);
 const stateIndexName = (status: string): string => `checks.${status}`;
-
-/** The log version from which moving a check also advances its previous service's index. */
-const MOVED_CHECK_LOG_VERSION = 6;
 
 export type CatalogCheckInput = Omit<Check, "createIndex" | "modifyIndex">;
 
@@ -68,7 +66,7 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
   const modified = old === undefined || !sameCheck(old, check);
   if (modified) bumpOwnerIndexes(tx, check);
   const isMoved = old !== undefined && old.serviceId !== check.serviceId;
-  if (isMoved && tx.recordedVersion >= MOVED_CHECK_LOG_VERSION) bumpOwnerIndexes(tx, old);
+  if (isMoved && tx.recordedVersion >= REPLAY_RULES.movedCheckIndex) bumpOwnerIndexes(tx, old);
   if (check.status === "critical") invalidateCheckSessions(tx, input.node, input.checkId);
   if (!modified) {
     // Advance the table's index without waking watchers. This matches Consul, which rewrites a
@@ -142,7 +140,8 @@ function recordChange(tx: WriteTx, check: Check): void {
   tx.changedTopic(WATCH_TOPICS.checksInState(check.status));
   if (check.serviceName === "") return;
   tx.changedTopic(WATCH_TOPICS.checksOfService(normalizeNameCase(check.serviceName)));
-  if (tx.recordedVersion >= MOVED_CHECK_LOG_VERSION) bumpServiceChecksIndex(tx, check.serviceName);
+  if (tx.recordedVersion >= REPLAY_RULES.movedCheckIndex)
+    bumpServiceChecksIndex(tx, check.serviceName);
 }
 
 /** Compares two checks, ignoring their indexes and, as Consul does, their type. */

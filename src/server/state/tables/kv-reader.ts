@@ -5,13 +5,10 @@ import { createIndexedResult, createResultWithTableIndex, type IndexedResult } f
 import { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES } from "../limits.ts";
 import type { PageScan } from "../page-scan.ts";
 import type { TableReadContext } from "../read-context.ts";
+import { REPLAY_RULES } from "../replay-rules.ts";
 import type { WatchSet } from "../watch.ts";
 import { failsKvCondition } from "./kv.ts";
-import {
-  getCoveringDeletionIndex,
-  getPrefixIndex,
-  TOMBSTONE_COMPACTION_LOG_VERSION,
-} from "./kv-tombstones.ts";
+import { getCoveringDeletionIndex, getPrefixIndex } from "./kv-tombstones.ts";
 
 /** A key range with an ACL filter. Hidden keys do not count toward the limit. */
 export interface AclFilteredKeyRange extends KeyRange {
@@ -166,7 +163,7 @@ export class KvReader {
   #createMissingResult<T>(name: ByteString, value: T): IndexedResult<T> {
     const { tables, clusterVersion } = this.#source;
     const tableIndex = this.#tableIndex();
-    const knowsDeletions = clusterVersion >= TOMBSTONE_COMPACTION_LOG_VERSION;
+    const knowsDeletions = clusterVersion >= REPLAY_RULES.tombstoneIndexes;
     const index = knowsDeletions ? getCoveringDeletionIndex(tables, name) : tableIndex;
     return createResultWithTableIndex(index, tableIndex, value);
   }

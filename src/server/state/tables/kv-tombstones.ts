@@ -3,6 +3,7 @@ import { type CowTree, getPrefixRangeEnd } from "../../../lib/util/collections/c
 import { integerSchema, record, stringSchema } from "../../../lib/util/schema.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import type { CommandOutcome } from "../outcome.ts";
+import { REPLAY_RULES } from "../replay-rules.ts";
 import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import type { StateTables } from "./tables.ts";
@@ -14,9 +15,6 @@ const TOMBSTONES_PER_REAP_STEP = 50_000;
  * Compaction frees it without changing the index of any prefix that still has keys: it moves the
  * deletion's index to the longest such prefix, in `prefixIndexes`.
  */
-
-/** The log version that introduced `kv.compact` and the tombstone of the empty prefix. */
-export const TOMBSTONE_COMPACTION_LOG_VERSION = 6;
 
 /**
  * How many tombstones one `kv.compact` visits and frees, so that it takes a few milliseconds. Both
@@ -43,7 +41,7 @@ export const KV_TOMBSTONE_COMMANDS = {
   /** Compacts a batch of tombstones. Returns the key at which to continue, if any remain. */
   "kv.compact": defineCommand({
     number: 24,
-    since: TOMBSTONE_COMPACTION_LOG_VERSION,
+    since: 6,
     body: record<CompactCommand>({ upTo: integerSchema, from: stringSchema }),
     neverHalfDone: true,
     apply: (tx, body): CommandOutcome<string | undefined> => ({
@@ -62,7 +60,7 @@ export function addTombstone(tx: WriteTx, key: ByteString): void {
 
 /** Records the deletion of all keys under a prefix with a single tombstone. */
 export function addTreeTombstone(tx: WriteTx, prefix: ByteString): void {
-  if (prefix === "" && tx.recordedVersion < TOMBSTONE_COMPACTION_LOG_VERSION) return;
+  if (prefix === "" && tx.recordedVersion < REPLAY_RULES.tombstoneIndexes) return;
   tx.tables.prefixIndexes.rows.deletePrefix(prefix);
   addTombstone(tx, prefix);
 }

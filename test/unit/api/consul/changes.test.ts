@@ -6,7 +6,7 @@ import { getSharedBudget } from "../../../../src/lib/platform/index.ts";
 import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { LOG_VERSION } from "../../../../src/server/state/index.ts";
+import { LOG_VERSION } from "../../../../src/model/index.ts";
 import { ChangeMirror } from "../../../support/change-mirror.ts";
 import { until } from "../../../support/until.ts";
 import { TestCluster } from "../../server/cluster.ts";

@@ -1,4 +1,5 @@
-import { encodeCommand, LOG_VERSION, type StateStore } from "../../../../src/server/state/index.ts";
+import { LOG_VERSION } from "../../../../src/model/index.ts";
+import { encodeCommand, type StateStore } from "../../../../src/server/state/index.ts";
 import { bytes, key } from "../../server/state/harness.ts";
 
 export const EPOCH = "0123456789ab";

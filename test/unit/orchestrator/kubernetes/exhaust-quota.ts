@@ -20,7 +20,7 @@ export function exhaustQuota(swarm: KubeSwarm, fillRatio = 3): Scope {
     platform: createRealPlatform(scope, { log: { level: "error", write: () => undefined } }),
     raft: raft as unknown as StoreQuotaOptions["raft"],
     state: swarm.store,
-    logVersions: { common: 0 },
+    logVersions: { common: 9 },
   });
   const spec = {
     Name: "filler",

@@ -2,6 +2,7 @@ import type { Platform } from "../../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { TaskUsageSample } from "../../../../src/model/index.ts";
+import { LOG_VERSION } from "../../../../src/model/index.ts";
 import type {
   NodeRow,
   ServiceRow,
@@ -22,7 +23,6 @@ import { StatusReportBatcher } from "../../../../src/orchestrator/reports.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import {
   encodeCommand,
-  LOG_VERSION,
   StateStore,
   WatchSet,
   type WorkloadStateView,

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ChangeSubject } from "../../../../src/model/index.ts";
+import { LOG_VERSION } from "../../../../src/model/index.ts";
 import type { AnyKubeObject } from "../../../../src/model/kubernetes/index.ts";
 import { AclEnforcer } from "../../../../src/server/access/access.ts";
 import { readChanges } from "../../../../src/server/endpoints/changes.ts";
 import { readResourceChanges, readResources } from "../../../../src/server/endpoints/resources.ts";
-import { LOG_VERSION } from "../../../../src/server/state/index.ts";
 import { READ } from "../cluster.ts";
 import { key, StoreHarness } from "../state/harness.ts";
 import { putPolicy, putToken } from "./acl-store.ts";

@@ -73,7 +73,7 @@ describe("AclReplicator", () => {
       platform: { clock: realClock },
       state,
       raft,
-      logVersions: { common: 2 },
+      logVersions: { hasMinimum: true },
     } as unknown as ServerContext;
     const replicator = new AclReplicator(context, {
       of: () => ({ call }) as unknown as RpcBackend,

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CowTree } from "../../../../src/lib/util/collections/cow-tree.ts";
+import { LOG_VERSION } from "../../../../src/model/index.ts";
 import { readChanges } from "../../../../src/server/endpoints/changes.ts";
-import { LOG_VERSION, type WatchSet } from "../../../../src/server/state/index.ts";
+import { REPLAY_RULES, type WatchSet } from "../../../../src/server/state/index.ts";
 import {
   MAX_CHANGE_LOG_BYTES,
   MAX_CHANGE_LOG_LENGTH,
 } from "../../../../src/server/state/limits.ts";
-import { RESTORE_RECORD_LOG_VERSION } from "../../../../src/server/state/restore/discarded-indexes.ts";
 import { NO_STAMP } from "../../../../src/server/state/write-stamp.ts";
 import { READ } from "../cluster.ts";
 import { key, StoreHarness } from "./harness.ts";
@@ -57,7 +57,7 @@ describe("the change log", () => {
 
   for (const source of ["log", "snapshot"])
     it(`rejects an index after an upgrade if an older ${source} contains a restore`, async () => {
-      const { harness, read } = createStore(RESTORE_RECORD_LOG_VERSION - 1);
+      const { harness, read } = createStore(REPLAY_RULES.restoreRecord - 1);
       const { store } = harness;
       const bytes = Buffer.concat([...store.snapshot().chunks()]);
       harness.set("a/lost");

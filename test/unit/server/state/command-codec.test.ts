@@ -100,7 +100,7 @@ describe("command codec", () => {
     const decodeBody = (entry: Uint8Array): unknown => decodeMsgpack(entry.subarray(1));
     assert.throws(() => encodeCommand(write, 0), {
       code: "unavailable",
-      message: /Cannot use the orchestrator/,
+      message: /Cannot use "swarm.write"/,
     });
     assert.deepEqual(Object.keys(decodeBody(encodeCommand(write, 1)) as object), [
       "changes",

@@ -50,13 +50,13 @@ async function reload({ store, index }: StoreHarness): Promise<StoreHarness> {
 }
 
 describe("the history of keys", () => {
-  it("stamps log entries only from log version 7", () => {
+  it("stamps log entries with their time and writer", () => {
     const command = { type: "kv.write", body: set("a", "1") } as const;
     for (const writer of ["", "ab", "a", SESSION]) {
       const stamp = { timeMs: 1_800_000_000_123, writer };
       assert.deepEqual(readStamp(encodeCommand(command, 7, stamp)), stamp);
       assert.equal(getEntryLogVersion(encodeCommand(command, 7, stamp)), 7);
-      assert.equal(readStamp(encodeCommand(command, 6, stamp)), NO_STAMP);
+      assert.equal(readStamp(encodeCommand(command)), NO_STAMP);
     }
   });
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isDeepStrictEqual } from "node:util";
+import { LOG_VERSION } from "../../../../src/model/index.ts";
 import { freeTombstones } from "../../../../src/server/free-tombstones.ts";
 import {
   type IndexedResult,
-  LOG_VERSION,
   type StateStore,
   WatchSet,
 } from "../../../../src/server/state/index.ts";
@@ -31,7 +31,7 @@ function createStore(): StoreHarness {
 async function compact(harness: StoreHarness, upTo = harness.index): Promise<number> {
   const start = harness.index;
   const propose = async (entry: Uint8Array) => harness.store.apply(++harness.index, entry);
-  await freeTombstones({ propose }, LOG_VERSION, upTo);
+  await freeTombstones({ propose }, upTo);
   return harness.index - start;
 }
 

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { encodeCommand } from "../../../../src/server/state/index.ts";
 import { assertDone, bytes, key, StoreHarness } from "./harness.ts";
 
 const expiring = (name: string) =>
@@ -69,12 +68,5 @@ describe("keys with a lifetime", () => {
       harness.store.tables.keyTimers.trees.map(({ size }) => size),
       [0, 0, 0],
     );
-  });
-
-  it("is refused while a server is older", () => {
-    const op = expiring("a");
-    assert.throws(() => encodeCommand({ type: "kv.write", body: op }, 6), /older version/);
-    const body = { ops: [{ kind: "kv", op }] } as const;
-    assert.throws(() => encodeCommand({ type: "txn", body }, 6), /older version/);
   });
 });

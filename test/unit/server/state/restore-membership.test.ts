@@ -189,18 +189,4 @@ describe("a restore in the format of older servers", () => {
       ["old", ["o1"]],
     );
   });
-
-  it("detects before committing whether the restore would invalidate certificates or node tokens", () => {
-    const running = new Replica([cluster("c"), node("n1", "h1")], [token("n1-token", "n1")]);
-    const backups = [
-      new Replica([cluster("other")], [token("n1-token", "n1")]),
-      new Replica([cluster("c")]),
-      new Replica([cluster("c")], [token("n1-token", "n1")]),
-    ];
-    const verdicts = backups.map((backup) => {
-      running.stage(backup);
-      return running.state.restoreInvalidatesCredentials;
-    });
-    assert.deepEqual(verdicts, [true, true, false]);
-  });
 });

@@ -1,0 +1,81 @@
+// What each release adds to the log and to RPC. Code asks for a feature by name, never by number.
+import { KvorumError, UPGRADE_REQUIRED_DETAIL } from "../lib/util/errors.ts";
+
+/** The newest log version that this build can read. Agents announce it when they connect. */
+export const LOG_VERSION = 10;
+
+/**
+ * The only earlier release whose servers can share a cluster with this one. A leader raises the
+ * cluster to its log version before any other write, so features up to it need no check.
+ */
+export const PREVIOUS_RELEASE = { name: "0.5.0", logVersion: 9 } as const;
+
+/**
+ * Specifies what the sender does with a field that the receiver is too old to know.
+ *
+ * With `keep`, it sends the field, which the receiver ignores. In the log, use this only for advisory
+ * fields of orchestrator and ACL rows, which older servers store without interpreting.
+ *
+ * With `omit`, the leader writes the command without the field. Controllers must tolerate the
+ * missing field, and must not retry the write in a loop.
+ *
+ * With `reject`, the call or write fails with code `unavailable`.
+ */
+type SkewPolicy = "keep" | "omit" | "reject";
+
+export type FieldVersion = readonly [since: number, policy: SkewPolicy];
+
+/**
+ * A field's path is the name of a table, command or method, a slash, and property names separated by
+ * dots. Arrays add no segment, and `*` stands for the keys of a dictionary, or for every method. A
+ * suffix `=value` declares a new value of an enumeration. A path covers everything nested in it.
+ * `test/architecture/stored-fields.test.ts` fails for a new field that no feature lists.
+ */
+interface Feature {
+  /** The log version that introduced the feature. */
+  readonly since: number;
+  readonly storedFields?: Readonly<Record<string, SkewPolicy>>;
+  readonly rpcFields?: Readonly<Record<string, Exclude<SkewPolicy, "omit">>>;
+}
+
+export const FEATURES = {
+  // A client agent or another datacenter can still call servers of any release.
+  "fields of current Consul": {
+    since: 3,
+    rpcFields: {
+      "Catalog.Register/registration.service.ports": "reject",
+      "Txn.Apply/ops.service.ports": "reject",
+      "Acl.Bootstrap/secretId": "reject",
+      "Acl.Write/input.token.templatedPolicies": "reject",
+      "Acl.Write/input.role.templatedPolicies": "reject",
+    },
+  },
+  "keys that expire": {
+    since: 7,
+    rpcFields: {
+      "KV.Apply/write.expiresAfterMs": "reject",
+      "Txn.Apply/ops.op.expiresAfterMs": "reject",
+    },
+  },
+} as const satisfies Readonly<Record<string, Feature>>;
+
+/** Returns the versions of all features' fields of one kind, by path. */
+export function listFieldVersions(
+  kind: "storedFields" | "rpcFields",
+): Readonly<Record<string, FieldVersion>> {
+  return Object.fromEntries(
+    Object.values<Feature>(FEATURES).flatMap(({ since, [kind]: fields = {} }) =>
+      Object.entries(fields).map(([path, policy]) => [path, [since, policy]]),
+    ),
+  );
+}
+
+/** Returns the error for a request that a server of the cluster is too old to carry out. */
+export function createUpgradeRequiredError(feature: string): KvorumError {
+  return new KvorumError(
+    "unavailable",
+    `Cannot use ${feature}: a server of this cluster runs an older version of Kvorum or has not reported its version. ` +
+      "Upgrade or remove that server, then try again",
+    { detail: UPGRADE_REQUIRED_DETAIL },
+  );
+}

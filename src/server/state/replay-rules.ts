@@ -1,0 +1,35 @@
+/**
+ * The log version from which the state machine follows each rule. An entry is always applied as
+ * the version that was recorded before it demands, so that an old log gives the same state as on the
+ * servers that wrote it. These rules stay for as long as old data must open.
+ */
+export const REPLAY_RULES = {
+  /** `version.raise` records the cluster version. Before, it is inferred from the data. */
+  explicitVersion: 2,
+  /** Leaders enforce a quota. An older store may exceed it. */
+  quota: 4,
+  /** A restore keeps what is known of lost tasks and of backups. */
+  restoreKeepsHistory: 5,
+  /** Leaders record the size of a store that predates its quota. */
+  inheritedSizeRecord: 6,
+  /** Moving a check also advances the index of its previous service. */
+  movedCheckIndex: 6,
+  /** Indexes cover compacted tombstones, and the empty prefix has a tombstone. */
+  tombstoneIndexes: 6,
+  /** Snapshots contain the lock delays. */
+  storedLockDelays: 6,
+  /** A restore records the indexes that it discards. */
+  restoreRecord: 6,
+  /** Entries start with their time and writer. */
+  stamps: 7,
+  /** A transfer that a restore ends has an error code. */
+  restoreErrorCodes: 7,
+  /** A restore starts an epoch. */
+  epochs: 9,
+  /** A restore keeps the successors of services. */
+  restoreKeepsSuccessors: 9,
+  /** A restore keeps the records of all volumes. */
+  restoreKeepsVolumes: 9,
+  /** A retention rule records what shortened its history. */
+  historyShortage: 9,
+} as const;

@@ -15,12 +15,18 @@ const NO_TOKEN_ADVICE =
 export class AdvisingClient extends Client {
   /** Whether the last response came from an agent whose ACLs deny by default or hid results. */
   mayHideResults = false;
+  /** Whether the last response said that ACLs hid results. Only a caller with a token is told. */
+  hasHiddenResults = false;
   #needsToken = false;
   readonly #terminal: Terminal;
 
   constructor(options: ClientOptions, terminal: Terminal) {
     super(options);
     this.#terminal = terminal;
+  }
+
+  get isAnonymous(): boolean {
+    return !this.options.token;
   }
 
   override async open(
@@ -35,12 +41,11 @@ export class AdvisingClient extends Client {
       // As in Consul, a denied keyring request has status 500 and names no permission.
       const isKeyringDenial =
         deniesByDefault && path === "/v1/operator/keyring" && response.statusCode === 500;
+      this.hasHiddenResults = headers["x-consul-results-filtered-by-acls"] === "true";
       const isRestricted =
-        isKeyringDenial ||
-        getMissingPermission(headers) !== "" ||
-        headers["x-consul-results-filtered-by-acls"] === "true";
+        isKeyringDenial || getMissingPermission(headers) !== "" || this.hasHiddenResults;
       this.mayHideResults = isRestricted || deniesByDefault;
-      this.#needsToken ||= isRestricted && !this.options.token;
+      this.#needsToken ||= isRestricted && this.isAnonymous;
       this.#terminal.advise?.(this.#needsToken ? NO_TOKEN_ADVICE : undefined);
       return response;
     } catch (error) {

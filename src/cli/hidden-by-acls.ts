@@ -1,4 +1,4 @@
-import type { Client } from "../api/client/index.ts";
+import { type Client, StatusError } from "../api/client/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { isJsonObject } from "../lib/util/json.ts";
 import { AdvisingClient } from "./advising-client.ts";
@@ -29,15 +29,47 @@ export async function explainEmptyPrefix(
   terminal: Terminal,
   prefix: string,
 ): Promise<void> {
-  if (!(client instanceof AdvisingClient && client.mayHideResults)) return;
   try {
-    const { body } = await client.ask("POST", "/v1/internal/acl/authorize", {
-      body: JSON.stringify([{ Resource: "key", Segment: prefix, Access: "read" }]),
-      timeoutMs: TIMEOUT_MS,
-    });
-    if (JSON.parse(body.toString())?.[0]?.Allow === false) terminal.error(HINT);
+    if (await isPrefixDenied(client, prefix)) terminal.error(HINT);
   } catch (error) {
     // The hint is optional.
     if (!(error instanceof KvorumError || error instanceof SyntaxError)) throw error;
+  }
+}
+
+/** Reports whether the agent said that ACLs hid results of the last request. */
+export function hasHiddenResults(client: Client): boolean {
+  return client instanceof AdvisingClient && client.hasHiddenResults;
+}
+
+/**
+ * Rejects with `permission-denied` if ACLs hid keys of the list that the client has just read. Agents
+ * do not always say so, and an empty or anonymous list therefore needs permission for the prefix.
+ */
+export async function requireCompleteList(
+  client: Client,
+  prefix: string,
+  keyCount: number,
+): Promise<void> {
+  const isInDoubt = keyCount === 0 || (client instanceof AdvisingClient && client.isAnonymous);
+  if (hasHiddenResults(client) || (isInDoubt && (await isPrefixDenied(client, prefix))))
+    throw new KvorumError(
+      "permission-denied",
+      `Permission denied: the token cannot read all keys under "${prefix}". Set KVORUM_HTTP_TOKEN to one that can`,
+    );
+}
+
+async function isPrefixDenied(client: Client, prefix: string): Promise<boolean> {
+  if (!(client instanceof AdvisingClient && client.mayHideResults)) return false;
+  try {
+    const verdicts = await client.json("POST", "/v1/internal/acl/authorize", {
+      body: JSON.stringify([{ Resource: "key", Segment: prefix, Access: "read" }]),
+      timeoutMs: TIMEOUT_MS,
+    });
+    return Array.isArray(verdicts) && verdicts[0]?.Allow === false;
+  } catch (error) {
+    // Some agents do not have this route.
+    if (error instanceof StatusError && error.status === 404) return false;
+    throw error;
   }
 }

@@ -2,10 +2,10 @@
 import { isUtf8 } from "node:buffer";
 import { Document, Pair, Scalar, YAMLMap } from "yaml";
 import { type Client, isCoordinationKey, KvClient } from "../../api/client/index.ts";
-import { BadRequestError } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type { CommandContext } from "../command-helpers.ts";
 import { escapeControlCharacters } from "../escape.ts";
-import { explainEmptyPrefix } from "../hidden-by-acls.ts";
+import { requireCompleteList } from "../hidden-by-acls.ts";
 import { formatKeyCount } from "../history/common.ts";
 import { writeOutputFolder } from "../output-file.ts";
 import { BINARY_TAG, type KeyTree, toFolderPrefix, validateTreeKey } from "./tree.ts";
@@ -36,6 +36,9 @@ export async function exportTree(
       tree.set(pair.key.slice(prefix.length), pair.value);
       if (pair.flags !== 0n || pair.expiresAfter !== undefined) counts.withMetadata += 1;
     }
+  // `kv apply -prune` deletes every key that an export lacks.
+  await requireCompleteList(client, prefix, tree.size);
+  if (tree.size === 0) throw new KvorumError("not-found", `No keys to export under "${prefix}"`);
   if (directory === "")
     terminal.write(format === "yaml" ? formatYamlTree(tree) : formatJsonTree(tree));
   else {
@@ -48,7 +51,6 @@ export async function exportTree(
     terminal.error(
       `Omitted the flags or lifetimes of ${formatKeyCount(counts.withMetadata)}, which only the default format has`,
     );
-  if (tree.size === 0) await explainEmptyPrefix(client, terminal, prefix);
   return 0;
 }
 

@@ -92,6 +92,19 @@ describe("kv apply, import and restore [slow]", () => {
     assert.equal(await print("export -format=yaml m"), "a: 2\n");
   });
 
+  it("prunes nothing if the export that it applies found no keys", async () => {
+    await apply("prod/", "a: 1");
+    for (const form of ["-format=yaml", "-format=json-tree", `-output-dir=${home}/none`]) {
+      const { code, out, err } = await run(`export ${form} stagign/`);
+      assert.deepEqual([code, out], [1, ""]);
+      assert.match(err, /No keys to export under "stagign\/"/);
+      assert.equal((await run("apply -yes -prune prod/ -", out)).code, 1);
+    }
+    assert.ok(!existsSync(`${home}/none`));
+    assert.equal(await print("get prod/a"), "1\n");
+    assert.equal(await print("export stagign/"), "[]\n");
+  });
+
   it("applies nothing if a late value is too large", async () => {
     const { err } = await run("apply -yes big/ -", `a: 1\nz: ${"x".repeat(600_000)}`);
     assert.match(err, /kv_max_value_size.*big\/z/);

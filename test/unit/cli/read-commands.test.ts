@@ -121,6 +121,32 @@ describe("a command that lists or inspects [slow]", () => {
     await removeDirectory(directory);
   });
 
+  it("exports no denied prefix as empty, and no partial tree", async () => {
+    await succeed("kv apply -yes app/ -", "a: 1\nhidden/b: 2\nvault/hidden/c: 3");
+    const rules = `key_prefix "app/" { policy = "read" }
+      key_prefix "app/hidden/" { policy = "deny" }
+      key_prefix "app/vault/hidden/" { policy = "deny" }`;
+    await succeed("acl policy create -name app -rules -", rules);
+    const { SecretID } = JSON.parse(
+      await succeed("acl token create -policy-name app -format json"),
+    );
+    for (const token of ["", SecretID])
+      for (const args of [
+        "app/hidden/",
+        "app/vault/",
+        "-format=yaml app/hidden/",
+        "-format=yaml app/",
+      ]) {
+        const { code, out, err } = await run(`kv export ${args}`, token);
+        assert.deepEqual([code, out], [1, ""], args);
+        assert.match(err, /Permission denied/);
+      }
+    assert.deepEqual(await run("kv export app/none/", SecretID), { code: 0, out: "[]\n", err: "" });
+    const partial = await run("kv export app/", SecretID);
+    assert.deepEqual([partial.code, JSON.parse(partial.out).length], [0, 1]);
+    assert.match(partial.err, /Omitted the keys/);
+  });
+
   // `migrate status` needs a Consul cluster, so `e2e/peers/migration/relay.test.ts` checks it.
   for (const command of READ_COMMANDS.filter((name) => name !== "migrate status")) {
     it(`prints only JSON with --format json: ${command}`, async () => {

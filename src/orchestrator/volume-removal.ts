@@ -1,4 +1,5 @@
 import { InterruptibleSleeper, sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
+import { assert } from "../lib/util/assert.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
@@ -112,6 +113,7 @@ class OrphanedVolumeTracker {
   }
 }
 
-function toDeletion({ id, modifyIndex }: VolumeRow): WorkloadChange {
+function toDeletion({ id, modifyIndex, removing }: VolumeRow): WorkloadChange {
+  assert(removing === true, "only a volume that is marked for removal loses its record");
   return { table: "volumes", seen: modifyIndex, delete: id };
 }

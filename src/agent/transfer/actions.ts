@@ -1,5 +1,5 @@
 import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { assertNever } from "../../lib/util/assert.ts";
+import { assert, assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { ExplainedError, explain, joinExplanations } from "../../model/index.ts";
 import {
@@ -116,6 +116,7 @@ export class TransferActionRunner {
     const existing = await this.#checkVolume();
     if (existing === "copied") return [];
     if (from === undefined) throw new KvorumError("unavailable", "the sender is not listening");
+    assert(existing !== "live", "a move replaces only a stale or incomplete copy");
     if (existing !== "missing") await volumes.remove(this.#name);
     const record = {
       transferId: transfer.id,

@@ -6,7 +6,7 @@ import {
   type Logger,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
-import { crashOnBug } from "../../lib/util/assert.ts";
+import { assert, crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import type { ChainChecker } from "./chain-checker.ts";
@@ -106,13 +106,20 @@ export class BackupScheduler {
     this.#newestAt = newest?.savedAt ?? Math.min(this.#newestAt, now);
     const isRecent = newest !== undefined && now - newest.savedAt < settings.intervalMs;
     if (!wasLeader || !isLeader() || (isRecent && newest.index >= neededIndex)) return;
-    if (!(await this.#save(now, epoch, signal))) return;
+    const savedPath = await this.#save(now, epoch, signal);
+    if (savedPath === undefined) return;
     this.#newestAt = now;
     // Delete old backups only after the new one is verified and durable.
     const excess = settings.retain === 0 ? 0 : Math.max(0, backups.length + 1 - settings.retain);
     const superseded = this.#ageFutureBackups(all.slice(backups.length));
-    for (const { path } of [...backups.slice(0, excess), ...superseded])
-      await platform.files.remove(path);
+    // The new backup has replaced any file with the same time and index.
+    const expired = [...backups.slice(0, excess), ...superseded].filter(
+      ({ path }) => path !== savedPath,
+    );
+    const keptCount = all.length + 1 - expired.length;
+    assert(expired.length === 0 || settings.retain > 0, "no snapshot expires if all are retained");
+    assert(excess === 0 || keptCount >= settings.retain, "the retained snapshots remain");
+    for (const { path } of expired) await platform.files.remove(path);
     for (const { path } of listExpiredLogs(await listEpochFiles(this.#options, epoch)))
       await platform.files.remove(path);
   }
@@ -128,8 +135,11 @@ export class BackupScheduler {
     return future.filter(({ path }) => retain > 0 && (counts.get(path) ?? 0) >= retain);
   }
 
-  /** Returns false if a restore has ended the epoch, because the snapshot may belong to either. */
-  async #save(savedAt: number, epoch: string, signal: AbortSignal): Promise<boolean> {
+  /**
+   * Returns the path of the backup, or `undefined` if a restore has ended the epoch, because the
+   * snapshot may belong to either.
+   */
+  async #save(savedAt: number, epoch: string, signal: AbortSignal): Promise<string | undefined> {
     const { platform, settings, datacenter, getMasterKey, getEpoch } = this.#options;
     const { files } = platform;
     await this.#prepareDirectory();
@@ -147,12 +157,12 @@ export class BackupScheduler {
     try {
       await this.#write(partial, master, signal);
       const index = await inspectBackup(files, partial, master);
-      if (getEpoch() !== epoch) return false;
+      if (getEpoch() !== epoch) return undefined;
       const path = getPath(index);
       await files.rename(partial, path);
       await this.#chain?.markVerified(path, master);
       this.#logger.info("Saved and verified a backup", { path, index });
-      return true;
+      return path;
     } finally {
       await files.remove(partial);
     }
@@ -192,5 +202,10 @@ export class BackupScheduler {
 function listExpiredLogs(files: readonly BackupFile[]): readonly BackupFile[] {
   const oldest = selectByIndex(files, "snap")[0]?.index ?? 0;
   const earlier = selectByIndex(files, "log").filter(({ index }) => index <= oldest);
-  return earlier.filter(({ index }) => index < (earlier.at(-1)?.index ?? 0));
+  const expired = earlier.filter(({ index }) => index < (earlier.at(-1)?.index ?? 0));
+  assert(
+    expired.length === 0 || expired.length < earlier.length,
+    "the log that spans the oldest snapshot remains",
+  );
+  return expired;
 }

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { assert } from "../../lib/util/assert.ts";
 import type { ReplicaCheck, ServerVerdict, VerificationReport } from "../../model/index.ts";
 
 export interface ServerAnswer {
@@ -22,10 +23,16 @@ export function judgeReplicas(
     return equal.length > voters.length / 2;
   });
   const references = reference === undefined ? listChecks(answers) : [reference];
-  return {
-    HasMajority: reference !== undefined,
-    Servers: answers.map((answer) => judgeServer(answer, references)),
-  };
+  const HasMajority = reference !== undefined;
+  const Servers = answers.map((answer) => judgeServer(answer, references));
+  const intactVoters = Servers.filter(
+    ({ Result }, at) => answers[at]?.isVoter && (Result === "ok" || Result === "repaired"),
+  );
+  assert(
+    !HasMajority || intactVoters.length > voters.length / 2,
+    "a replica is discarded only while a majority of the voters keep intact ones",
+  );
+  return { HasMajority, Servers };
 }
 
 function judgeServer(

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { TaskRow, VolumeRequest } from "../../../src/model/workload/index.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
+import {
+  getAnonymousVolumeName,
+  type TaskRow,
+  type VolumeRequest,
+} from "../../../src/model/workload/index.ts";
 import { judgeVolumeRequest, listRows } from "../../../src/orchestrator/control/index.ts";
 import { omitStoreMetadata, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import {
@@ -17,8 +22,13 @@ function getTask({ view }: VolumeSwarm): TaskRow {
   return listRows(view.tasks).find(shouldTaskRun) ?? assert.fail("no task");
 }
 
-async function ask(swarm: VolumeSwarm, action: VolumeRequest["action"], task = getTask(swarm)) {
-  const request = { action, taskId: task.id, localName: "data" };
+async function ask(
+  swarm: VolumeSwarm,
+  action: VolumeRequest["action"],
+  task = getTask(swarm),
+  mount: Partial<VolumeRequest> = {},
+) {
+  const request = { action, taskId: task.id, localName: "data", ...mount };
   return (await judgeVolumeRequest(swarm.context, task.nodeId, request)).kind;
 }
 
@@ -47,6 +57,43 @@ for (const [kind, options] of Object.entries(KINDS))
       assert.equal(await ask(swarm, "create"), "missing");
       swarm.restore(snapshot);
       assert.equal(await ask(swarm, "create"), "missing");
+    });
+
+    it("is recorded apart from the task's other mounts", async () => {
+      await using swarm = await assign({
+        ...options,
+        mounts: [{ ...volume("logs"), Target: "/logs" }, volume("data")],
+      });
+      await ask(swarm, "use");
+      assert.equal(await ask(swarm, "create"), "missing");
+      assert.equal(await ask(swarm, "create", getTask(swarm), { localName: "logs" }), "granted");
+      assert.equal(await ask(swarm, "use", getTask(swarm), { localName: "untracked" }), "granted");
+    });
+
+    it("is not created on a second node", async () => {
+      await using swarm = await assign(options);
+      await ask(swarm, "use");
+      const task = getTask(swarm);
+      const other =
+        listRows(swarm.view.nodes).find(({ id }) => id !== task.nodeId) ?? assert.fail();
+      const moved = { ...task, nodeId: other.id };
+      swarm.write([{ table: "tasks", seen: undefined, put: omitStoreMetadata(moved) }]);
+      assert.equal(await ask(swarm, "create", moved), "elsewhere");
+    });
+
+    it("is not granted by a leader that can no longer commit", async (t) => {
+      await using swarm = await assign(options);
+      const error = new KvorumError("leadership-lost", "deposed");
+      t.mock.method(swarm.context, "write", () => Promise.reject(error));
+      await assert.rejects(ask(swarm, "create"), error);
+    });
+
+    it("is not granted to a task that is stopped while it asks", async () => {
+      await using swarm = await assign(options);
+      const put = { ...omitStoreMetadata(getTask(swarm)), desiredState: "shutdown" } as const;
+      const verdict = ask(swarm, "create");
+      swarm.write([{ table: "tasks", seen: undefined, put }]);
+      await assert.rejects(verdict, { code: "unavailable" });
     });
 
     it("keeps its node if the snapshot has the task on another, still unused", async () => {
@@ -82,6 +129,21 @@ for (const [kind, options] of Object.entries(KINDS))
   });
 
 describe("the record of a volume", () => {
+  it("does not bind another replica to its node", async () => {
+    await using swarm = await assign({ ...SWARM, replicas: 2 });
+    for (const task of listRows(swarm.view.tasks))
+      assert.equal(await ask(swarm, "use", task), "granted");
+    assert.equal(swarm.view.volumes.size, 2);
+  });
+
+  it("is written for an image's volume that the service does not know yet", async () => {
+    await using swarm = await assign({ project: "shop" });
+    const task = getTask(swarm);
+    const mount = { localName: getAnonymousVolumeName(task, "/db"), imagePath: "/db" };
+    await ask(swarm, "use", task, mount);
+    assert.equal(await ask(swarm, "create", task, mount), "missing");
+  });
+
   it("is written once if two replicas start together", async () => {
     await using swarm = await assign({ ...SWARM, replicas: 2, constraints: ["node.hostname==h1"] });
     await Promise.all(listRows(swarm.view.tasks).map((task) => ask(swarm, "use", task)));

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { ReplicaCheck } from "../../../src/model/index.ts";
 import type { StateStore } from "../../../src/server/state/index.ts";
 import { hashTables } from "../../../src/server/verification/table-hashes.ts";
 import { judgeReplicas } from "../../../src/server/verification/verdict.ts";
@@ -20,7 +21,7 @@ function createStore(meta: Record<string, string> = { a: "1", b: "2" }): StateSt
 }
 
 /** Judges one server for each letter, which is its hash. `?` is silent, and a capital a learner. */
-function judge(servers: string) {
+function judge(servers: string, firstFiles: Partial<ReplicaCheck> = {}) {
   const { HasMajority, Servers } = judgeReplicas(
     [...servers].map((letter, at) => ({
       id: `${at}`,
@@ -29,7 +30,11 @@ function judge(servers: string) {
       check:
         letter === "?"
           ? "silent"
-          : { hashes: { nodes: "n", kv: letter.toLowerCase() }, repaired: [] },
+          : {
+              hashes: { nodes: "n", kv: letter.toLowerCase() },
+              repaired: [],
+              ...(at === 0 && firstFiles),
+            },
     })),
   );
   return [HasMajority, ...Servers.map(({ Result, Tables }) => [Result, ...Tables].join(" "))];
@@ -74,5 +79,16 @@ describe("the verdict of a verification", () => {
   it("counts neither a silent server nor a learner toward the majority", () => {
     assert.deepEqual(judge("ab?"), [false, "mismatch kv", "mismatch kv", "unknown"]);
     assert.deepEqual(judge("abA"), [false, "mismatch kv", "mismatch kv", "mismatch kv"]);
+  });
+
+  it("needs more than half of all voters, however many answer", () => {
+    for (const servers of ["aab??", "aabb", "aab?", "a??"])
+      assert.equal(judge(servers)[0], false, servers);
+    for (const servers of ["aaab?", "baaa", "aBB"]) assert.equal(judge(servers)[0], true, servers);
+  });
+
+  it("counts a repaired server toward the majority, but not a damaged one", () => {
+    assert.deepEqual(judge("aab", { repaired: ["log"] }), [true, "repaired", "ok", "mismatch kv"]);
+    assert.deepEqual(judge("aa?", { failure: "log" }), [false, "damaged", "ok", "unknown"]);
   });
 });

@@ -1,9 +1,11 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { assert } from "../../../lib/util/assert.ts";
 import { asJsonObjects, type JsonObject } from "../../../lib/util/json.ts";
 import {
   buildEngineVolumeLabels,
   buildNfsDriverOptions,
   getVolumeLocalName,
+  isRemovedFromNode,
   type Labels,
   type TaskSpec,
   type TaskVolume,
@@ -125,7 +127,11 @@ export class DockerVolumeManager {
    */
   async removePersistent(volume: VolumeRow): Promise<void> {
     const name = getVolumeLocalName(volume);
-    const { watch, inventory, keeper } = this.#options;
+    const { watch, inventory, keeper, nodeId } = this.#options;
+    assert(
+      isRemovedFromNode(volume, nodeId),
+      "a node deletes only data that is marked for removal",
+    );
     for (const container of await watch.all(LABEL_TASK_ID)) {
       const { Id, State } = container;
       const names = listContainerMounts(container).map(({ Name }) => String(Name));

@@ -1,144 +1,12 @@
 import assert from "node:assert/strict";
 import { createSecretKey, randomBytes } from "node:crypto";
-import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs";
+import { readFileSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it, type TestContext } from "node:test";
-import type { RaftLogEntry } from "../../../../src/cluster/raft/index.ts";
-import { scanFrames } from "../../../../src/daemon/backup/frames.ts";
-import {
-  type BackupPoint,
-  BackupScheduler,
-  buildFromBackups,
-  ChainChecker,
-  LogArchiver,
-} from "../../../../src/daemon/backup/index.ts";
-import { createOfflineStore } from "../../../../src/daemon/backup/offline-state.ts";
-import type { Clock } from "../../../../src/lib/platform/index.ts";
-import { asLogIndex } from "../../../../src/lib/util/ids.ts";
-import { Listeners } from "../../../../src/lib/util/listeners.ts";
-import { Scope } from "../../../../src/lib/util/scope.ts";
-import { writeArchive } from "../../../../src/server/snapshot-archive/index.ts";
+import { describe, it } from "node:test";
 import { until } from "../../../support/until.ts";
 import { flipBit } from "../../cluster/storage/file-damage.ts";
-import { command, metaAt, StorageFixture } from "../../cluster/storage/fixture.ts";
-import { EPOCH, listKeys, put, raiseVersion } from "./commands.ts";
-
-const HOUR_MS = 3_600_000;
-const master = createSecretKey(randomBytes(32));
-
-/** A store and its Raft log, whose leaders back it up a hundred times faster than usual. */
-async function createStore(t: TestContext, sharedDirectory?: string) {
-  const fixture = await StorageFixture.create();
-  const scope = new Scope();
-  scope.use(fixture);
-  t.after(() => scope[Symbol.asyncDispose]());
-  const directory = sharedDirectory ?? fixture.directory;
-  const control = {
-    now: Date.parse("2030-01-01T00:00:00Z"),
-    compactedTo: 0,
-    term: 0,
-    master,
-    disk: Promise.resolve(),
-  };
-  const time = () => control.now;
-  const after: Clock["after"] = (ms, run) => fixture.platform.clock.after(ms / 100, run);
-  const files: typeof fixture.platform.files = Object.create(fixture.platform.files);
-  files.size = (path) => control.disk.then(() => fixture.platform.files.size(path));
-  const state = createOfflineStore();
-  const log: RaftLogEntry[] = [];
-  const applied = new Listeners<void>();
-  const apply = (data: Uint8Array) => {
-    log.push({ ...command(log.length + 1), kind: "command", data });
-    state.apply(log.length, data);
-    applied.emit();
-  };
-  apply(raiseVersion());
-  const options = {
-    settings: { directory, intervalMs: HOUR_MS, retain: 2 },
-    datacenter: "dc1",
-    dataDir: "",
-    platform: { ...fixture.platform, files, clock: { now: time, wall: time, after } as Clock },
-    failures: new Map(),
-    getSnapshotBytes: () => 0,
-    getEpoch: () => state.epoch,
-    isLeader: () => true,
-    getMasterKey: () => control.master,
-    saveSnapshot: async () => {
-      const content = Buffer.concat([...state.snapshot().chunks()]);
-      return writeArchive({
-        meta: metaAt(state.lastIndex),
-        id: `1-1-${control.now}`,
-        sizeBytes: content.length,
-        chunks: [content],
-      });
-    },
-    state,
-    getTerm: () => control.term,
-    raft: {
-      readBarrier: async () => asLogIndex(log.length),
-      onApplied: (listener: () => void) => applied.add(listener),
-      listAppliedAfter: (index: number) =>
-        index < control.compactedTo ? undefined : log.slice(index),
-    },
-  };
-  const chain = new ChainChecker(options);
-  const scheduler = new BackupScheduler(options, chain);
-  const list = (kind: string) =>
-    readdirSync(directory)
-      .sort()
-      .filter((name) => name.endsWith(`.${kind}.enc`))
-      .map((name) => join(directory, name));
-  const isSaved = () =>
-    list("snap").some((path) => path.endsWith(`-${state.lastIndex}.snap.enc`)) ||
-    list("log").some(
-      (path) => scanFrames(readFileSync(path)).frames.at(-1)?.last === state.lastIndex,
-    );
-  const untilSaved = () => until("the backup has the last write", isSaved);
-  const write = (name: string) => {
-    control.now += 1_000;
-    apply(put(name, "secret", control.now));
-  };
-  /** Starts a leader, and writes each key in a frame of its own. */
-  const lead = async (...names: string[]) => {
-    control.term += 1;
-    const term = scope.use(new Scope());
-    term.spawn("archiver", (signal) =>
-      new LogArchiver({ ...options, scheduler, chain }).run(signal),
-    );
-    await untilSaved();
-    for (const name of names) {
-      write(name);
-      await untilSaved();
-    }
-    return term;
-  };
-  return {
-    ...options,
-    control,
-    list,
-    write,
-    lead,
-    untilSaved,
-    serveTerm: async (...names: string[]) => (await lead(...names))[Symbol.asyncDispose](),
-    check: () => scheduler.saveIfDue(scope.signal),
-    passInterval: () => {
-      control.now += HOUR_MS;
-      return scheduler.saveIfDue(scope.signal);
-    },
-    build: async (at: BackupPoint = {}, epoch = "", from = directory) =>
-      listKeys(
-        (
-          await buildFromBackups({
-            files,
-            directories: [from],
-            masters: [control.master],
-            epoch,
-            at,
-          })
-        ).state,
-      ).join(""),
-  };
-}
+import { createStore } from "./backed-up-store.ts";
+import { EPOCH } from "./commands.ts";
 
 describe("continuous backup", () => {
   it("restores to an index or a time across an election, from encrypted files", async (t) => {
@@ -188,6 +56,32 @@ describe("continuous backup", () => {
     assert.deepEqual([store.list("snap").length, store.list("log").length], [2, 1]);
     flipBit(store.list("snap")[1] ?? "");
     assert.equal(await store.build(), "abc");
+  });
+
+  it("keeps the log file in whose middle the oldest snapshot was saved", async (t) => {
+    const store = await createStore(t);
+    await store.serveTerm("a");
+    const term = await store.lead("b");
+    // The open file keeps the interval with which it began.
+    store.settings.intervalMs = 1;
+    await store.check();
+    store.write("c");
+    await store.untilSaved();
+    await term[Symbol.asyncDispose]();
+    await store.serveTerm("d");
+    await store.check();
+    assert.deepEqual([store.list("snap").length, store.list("log").length], [2, 2]);
+    assert.equal(await store.build({ index: 4 }), "abc");
+  });
+
+  it("does not expire a new snapshot that has the name of the damaged one", async (t) => {
+    const store = await createStore(t);
+    store.settings.retain = 1;
+    store.write("a");
+    await store.check();
+    truncateSync(store.list("snap")[0] ?? "", 100);
+    await store.check();
+    assert.equal(await store.build(), "a");
   });
 
   it("expires no backup of another epoch, and makes the operator choose one", async (t) => {

@@ -2,7 +2,9 @@
 //
 //   npm run mutate [-- [--sample N|all] [--per-area] [--seed TEXT] [--max-test-ms N] [TARGET …]]
 //
-// A target is an area, a source file, FILE:LINE, or the ID of a mutant.
+// A target is an area, a source file, FILE:LINE, or the ID of a mutant. `--since COMMIT` keeps only
+// the files that have changed since that commit.
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -18,6 +20,7 @@ const MAX_EXCERPT_LENGTH = 100;
 const { values: options, positionals } = parseArgs({
   options: {
     sample: { type: "string", default: "300" },
+    since: { type: "string" },
     "per-area": { type: "boolean" },
     seed: { type: "string", default: String(Date.now() % 1_000_000_000) },
     "max-test-ms": { type: "string", default: "Infinity" },
@@ -30,7 +33,10 @@ if (!(size >= 1 && maxTestMs > 0)) fail("--sample and --max-test-ms take a posit
 
 const areaNames = AREAS.map(({ name }) => name);
 const areas = AREAS.map((area) => ({ ...area, mutants: findAreaMutants(area) }));
-const candidates = new Set((positionals.length > 0 ? positionals : areaNames).flatMap(findTarget));
+const targeted = (positionals.length > 0 ? positionals : areaNames).flatMap(findTarget);
+const candidates = new Set(
+  options.since === undefined ? targeted : selectChanged(targeted, options.since),
+);
 const pools = options["per-area"]
   ? areas.map(({ mutants }) => mutants.filter((mutant) => candidates.has(mutant)))
   : [[...candidates]];
@@ -78,6 +84,18 @@ function findTarget(target: string): Mutant[] {
   );
   if (found.length === 0) fail(`No mutant in "${target}". The areas are ${areaNames.join(", ")}`);
   return found;
+}
+
+/** Returns the mutants in changed files, and prints the changed files that no area covers. */
+function selectChanged(mutants: readonly Mutant[], commit: string): Mutant[] {
+  const args = ["diff", "--name-only", "--diff-filter=d", commit, "--", "src/*.ts"];
+  const changed = new Set(execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).match(/.+/g));
+  const prefixes = AREAS.flatMap(({ sources }) => sources.map((source) => `src/${source}`));
+  for (const file of changed)
+    if (!prefixes.some((prefix) => file.startsWith(prefix))) console.log(`In no area: ${file}`);
+  const selected = mutants.filter(({ file }) => changed.has(file));
+  if (selected.length === 0) fail(`No file with mutants has changed since ${commit}`);
+  return selected;
 }
 
 function findFiles(base: string, prefixes: readonly string[], suffix: string): string[] {

@@ -139,4 +139,20 @@ export const AREAS: readonly Area[] = [
       "server/access/visible",
     ],
   },
+  { name: "epoch", sources: ["cluster/raft/epoch.ts"], tests: ["cluster/raft/epoch"] },
+  {
+    name: "verification",
+    sources: ["server/verification/verdict.ts", "server/verification/replica-verifier.ts"],
+    tests: ["server/verification", "server/replica-verifier"],
+  },
+  {
+    name: "backups",
+    sources: ["daemon/backup/scheduler.ts"],
+    tests: ["daemon/backup/continuous", "daemon/roles/backups"],
+  },
+  {
+    name: "volume-grants",
+    sources: ["orchestrator/control/volumes/grants.ts"],
+    tests: ["orchestrator/volume-records"],
+  },
 ];

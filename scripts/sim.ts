@@ -1,5 +1,6 @@
 import { parseArgs } from "node:util";
 import { getErrorMessage } from "../src/lib/util/errors.ts";
+import { ExemptionTotals } from "../test/sim/exemption-totals.ts";
 import { replayCommand, runSeed, type SeedRun, WORLD_KINDS } from "../test/sim/run-seed.ts";
 import { shrinkRun } from "../test/sim/shrink.ts";
 
@@ -67,10 +68,12 @@ async function runAll(): Promise<void> {
   const defaultCount = Number.isFinite(maxCpuSeconds) ? Number.POSITIVE_INFINITY : 100;
   const count = values.seed === undefined ? (readNumber("seeds") ?? defaultCount) : 1;
   const totals = { seeds: 0, failed: 0, events: 0, virtualMs: 0 };
+  const exemptions = new ExemptionTotals();
   while (totals.seeds < count && getCpuSeconds() < maxCpuSeconds) {
     const run = describeRun(first + totals.seeds++);
     try {
       const result = await runSeed(run);
+      exemptions.add(result);
       totals.events += result.events;
       totals.virtualMs += result.virtualMs;
       if (count === 1) console.log(JSON.stringify(result));
@@ -81,6 +84,7 @@ async function runAll(): Promise<void> {
       if (!values["keep-going"]) break;
     }
   }
+  exemptions.print();
   console.log(
     `${totals.seeds} seeds from ${first}, ${totals.failed} failed; ${totals.events} events in ` +
       `${(totals.virtualMs / 1000).toFixed(0)} s of virtual time; ${getCpuSeconds().toFixed(1)} CPU seconds`,

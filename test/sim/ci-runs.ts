@@ -18,6 +18,7 @@ const RUNS = {
     "store key-rotations blackouts compactions",
     "store bit-flips encryption crashes compactions verifications",
     "store acls blackouts transfers continuous-backup divergence lost-majority salvage",
+    "expiry backup-retention crashes transfers clock-jumps",
   ],
   keys: [
     "mirrors key-history expiry acls small-logs",

@@ -21,6 +21,8 @@ export interface SeedResult {
   readonly committed: number;
   /** The number of cases of each invariant that the run should exercise. */
   readonly cases?: Readonly<Record<string, number>>;
+  /** The number of results that each counted exemption excused. */
+  readonly exemptions?: Readonly<Record<string, number>>;
 }
 
 const RAFT_STORM_MS = 8_000;
@@ -43,10 +45,10 @@ export async function runSeed(run: SeedRun): Promise<SeedResult> {
 function runAgentSeed(run: SeedRun): Promise<SeedResult> {
   return runInSandbox(
     { ...run, reusesModules: true },
-    async ({ AgentWorld, readCases }, sandbox) => {
+    async ({ AgentWorld, readCases, readExemptions }, sandbox) => {
       const world = new AgentWorld(sandbox, run);
       await world.run();
-      return { ...summarize(world), cases: readCases(world.chosen) };
+      return { ...summarize(world), cases: readCases(world.chosen), exemptions: readExemptions() };
     },
   );
 }

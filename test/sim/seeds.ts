@@ -3,6 +3,7 @@ import { it } from "node:test";
 import { getErrorMessage } from "../../src/lib/util/errors.ts";
 import { CaseCoverage } from "./case-coverage.ts";
 import { listRuns, type RunGroup } from "./ci-runs.ts";
+import { ExemptionTotals } from "./exemption-totals.ts";
 import {
   replayCommand,
   runSeed,
@@ -29,11 +30,17 @@ export function seedRangeTests(world: WorldKind, from: number, to: number): void
 
 /** Defines a test for each of a group's runs, and one for the cases of their invariants. */
 export function runGroupTests(group: RunGroup): void {
-  const coverage = new CaseCoverage(runOrFail);
+  const exemptions = new ExemptionTotals();
+  const coverage = new CaseCoverage(async (run) => {
+    const result = await runOrFail(run);
+    exemptions.add(result);
+    return result;
+  });
   for (const run of listRuns(group))
     it(`maintains its invariants with ${run.exactly?.join(", ")}`, () => coverage.run(run));
   it("gives each invariant a case to examine", async (t) => {
     await coverage.complete();
+    exemptions.print();
     const totals = [...coverage.totals].map((total) => total.join(" "));
     t.diagnostic(`${coverage.extraSeeds} extra seeds; cases: ${totals.join(", ")}`);
   });

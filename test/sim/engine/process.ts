@@ -53,6 +53,10 @@ export class SimProcess implements Clock, EventOwner {
       this.#clock = { rate, sinceMs: this.#scheduler.now, readAs: this.now() };
   }
 
+  get clockRate(): number {
+    return this.#clock.rate;
+  }
+
   wall(): UnixMs {
     return (WALL_START + Math.floor(this.#scheduler.now + this.#wallOffsetMs)) as UnixMs;
   }

@@ -1,4 +1,5 @@
-// Counts the cases that each conditional invariant examines. One world runs at a time.
+// Counts the cases that each conditional invariant examines, and the results that exemptions
+// excuse. One world runs at a time.
 
 interface Tally {
   readonly requires: readonly string[];
@@ -7,6 +8,7 @@ interface Tally {
 }
 
 const tallies = new Map<string, Tally>();
+const exemptions = new Map<string, number>();
 
 /**
  * Declares an invariant that should find cases in seeds with all choices of `requires` and none of
@@ -24,7 +26,18 @@ export function defineCases(
   };
 }
 
+/** Declares an exemption. Returns the function that counts a result which would otherwise fail. */
+export function defineExemption(name: string): () => void {
+  exemptions.set(name, 0);
+  return () => void exemptions.set(name, (exemptions.get(name) ?? 0) + 1);
+}
+
+export function readExemptions(): Readonly<Record<string, number>> {
+  return Object.fromEntries(exemptions);
+}
+
 export function resetCases(): void {
+  for (const name of exemptions.keys()) exemptions.set(name, 0);
   for (const tally of tallies.values()) tally.cases = 0;
 }
 

@@ -13,7 +13,7 @@ export { getEngine } from "../docker/feature.ts";
 /** @public */
 export { RaftWorld } from "../raft/raft-world.ts";
 /** @public */
-export { listInvariants, readCases } from "./cases.ts";
+export { listInvariants, readCases, readExemptions } from "./cases.ts";
 /** @public */
 export { FEATURES } from "./features.ts";
 /** @public */

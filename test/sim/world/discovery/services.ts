@@ -2,7 +2,7 @@ import type { LocalAgent } from "../../../../src/agent/discovery/index.ts";
 import type { StateStore } from "../../../../src/server/state/index.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import { mayBeRestoredSince, select } from "../api.ts";
-import { defineCases } from "../cases.ts";
+import { defineCases, defineExemption } from "../cases.ts";
 import type {
   AgentPlatform,
   AgentRun,
@@ -17,6 +17,9 @@ import { addCheckTargets, CHECK_DEFINITIONS } from "./targets.ts";
 
 const countStatus = defineCases("registrations/status", ["registrations"]);
 const countRemoval = defineCases("registrations/removal", ["registrations"]);
+const countSkewedReturn = defineExemption(
+  "a service that returns after a clock jump and a restart",
+);
 
 const SERVICE = "owned";
 const CACHED_PATH = `/v1/health/service/${SERVICE}?passing&cached`;
@@ -42,6 +45,10 @@ interface Instance {
   syncedAgent?: LocalAgent;
   /** Whether the node left the catalog during the removal, as a dead server does. */
   hasNodeLeft?: boolean;
+  /** The processes whose clocks order the registration and the removal: its agent's and leaders'. */
+  readonly clocks: Set<AgentRun | undefined>;
+  /** Set while a removed service is back, to whether a jump and a restart preceded its return. */
+  isReturnExcused?: boolean | undefined;
 }
 
 /** Registers services with agents, changes their health, and removes some from the catalog. */
@@ -77,8 +84,10 @@ class ServiceOwners implements FeatureRun {
 
   onApplied(agent: WorldAgent, state: StateStore): void {
     this.#returningNodes.check(agent, state);
+    if (agent !== this.#world.leader()) return;
+    for (const instance of this.#instances.values()) this.#watchForReturn(instance);
     const instance = this.#removing;
-    if (instance !== undefined && agent === this.#world.leader())
+    if (instance !== undefined)
       instance.hasNodeLeft ||= state.catalog.nodeServices(instance.agent.name).value === undefined;
   }
 
@@ -164,7 +173,15 @@ class ServiceOwners implements FeatureRun {
     const id = `${SERVICE}-${port}`;
     const kind = this.#random.pick(Object.keys(CHECK_DEFINITIONS) as CheckKind[]);
     const state = { isHealthy: true, isRegistered: undefined, isInMaintenance: false };
-    const instance: Instance = { id, port, kind, agent, agentId: agent.id, ...state };
+    const instance: Instance = {
+      id,
+      port,
+      kind,
+      agent,
+      agentId: agent.id,
+      clocks: new Set([agent.run]),
+      ...state,
+    };
     this.#instances.set(id, instance);
     const Check = CHECK_DEFINITIONS[kind](id);
     const body = { ID: id, Name: SERVICE, Port: port, Tags: [id], Check };
@@ -180,6 +197,7 @@ class ServiceOwners implements FeatureRun {
   async #removeFromCatalog(instance: Instance): Promise<void> {
     if (!this.#isInCatalog(instance)) return;
     instance.removedFromCatalogMs = this.#world.scheduler.now;
+    this.#watchForReturn(instance);
     const local = instance.agent.running?.local;
     if (local?.syncState === "partial") instance.syncedAgent = local;
     const body = { Node: instance.agent.name, ServiceID: instance.id };
@@ -189,6 +207,33 @@ class ServiceOwners implements FeatureRun {
     this.#removing = undefined;
     instance.removalEndedMs = this.#world.scheduler.now;
     instance.isRegistered = status === 200 ? false : undefined;
+    this.#watchForReturn(instance);
+  }
+
+  /** Judges the return of a removed service when it happens, so that no later fault excuses it. */
+  #watchForReturn(instance: Instance): void {
+    const { agent, clocks, syncedAgent, removedFromCatalogMs, isRegistered } = instance;
+    if (removedFromCatalogMs === undefined) return;
+    clocks.add(agent.runs.at(-1)).add(this.#world.leader()?.run);
+    if (isRegistered !== false || !this.#isInCatalog(instance))
+      instance.isReturnExcused = undefined;
+    else if (instance.isReturnExcused === undefined) {
+      const hasRestarted = syncedAgent === undefined || agent.running?.local !== syncedAgent;
+      instance.isReturnExcused =
+        hasRestarted && [...clocks].some((run) => run && this.#hasJumped(run));
+      if (instance.isReturnExcused) countSkewedReturn();
+    }
+  }
+
+  /** A jump lasts until its process ends. */
+  #hasJumped({ agent, startedMs, endedMs = Number.POSITIVE_INFINITY }: AgentRun): boolean {
+    return this.#world.faults.some(
+      ({ kind, agents, fromMs }) =>
+        kind === "clock-jump" &&
+        agents.includes(agent.name) &&
+        fromMs >= startedMs &&
+        fromMs <= endedMs,
+    );
   }
 
   async #findInInstance(instance: Instance): Promise<string | undefined> {
@@ -217,14 +262,12 @@ class ServiceOwners implements FeatureRun {
     isRegistered,
     removedFromCatalogMs,
     removalEndedMs = 0,
-    syncedAgent,
+    isReturnExcused,
     hasNodeLeft,
   }: Instance): boolean | undefined {
     if (agent.id !== agentId) return false;
     if (removedFromCatalogMs === undefined) return isRegistered;
     const world = this.#world;
-    const hasJumped = world.faults.some(({ kind }) => kind === "clock-jump");
-    const hasRestarted = agent.running?.local !== syncedAgent;
     const mayHaveLeft = world.faults.some(
       ({ kind, agents, fromMs }) =>
         kind.endsWith("leave") && agents.includes(agent.name) && fromMs < removalEndedMs,
@@ -232,7 +275,7 @@ class ServiceOwners implements FeatureRun {
     const mayReturn =
       hasNodeLeft ||
       mayHaveLeft ||
-      (hasJumped && hasRestarted) ||
+      isReturnExcused ||
       mayBeRestoredSince(world, removedFromCatalogMs);
     if (!mayReturn && isRegistered === false) countRemoval();
     return mayReturn ? undefined : isRegistered;

@@ -6,6 +6,12 @@ import { recoverCluster, recoverFromSnapshot } from "../../../../src/daemon/role
 import type { SimRandom } from "../../engine/random.ts";
 import type { Feature, FeatureRun, OperatorPlatform, World, WorldAgent } from "../interfaces.ts";
 import { requestVerification } from "../replicas.ts";
+import {
+  backupRetentionFeature,
+  checkRetainedStates,
+  getBackupDirectory,
+  writeUntilExpiry,
+} from "./backup-retention.ts";
 import { DisasterSite } from "./disaster-site.ts";
 
 type Strike = (site: DisasterSite, world: World, random: SimRandom) => Promise<void>;
@@ -136,18 +142,21 @@ const allDamaged = defineDisaster("salvage", OFFLINE, async (site, world, random
   for (const agent of servers) agent.start();
 });
 
-const getBackupDirectory = ({ disk }: WorldAgent): string => `${disk.mountPoint}/backups`;
 const getRestorePath = ({ disk }: WorldAgent): string => `${disk.mountPoint}/restore.snap`;
 
 /** The servers keep only their continuous backups, which ran through all of the seed's faults. */
 const lostDisks = defineDisaster(
   "continuous-backup",
   [...OFFLINE, "workloads"],
-  async ({ servers }, world) => {
-    const expected = world.leader()?.server?.state.freeze();
-    assert.ok(expected !== undefined);
+  async (site, world, random) => {
+    const { servers } = site;
+    const states = world.has("backup-retention") ? await writeUntilExpiry(site, world) : undefined;
+    const leader = world.leader();
+    assert.ok(leader?.server !== undefined);
+    const expected = leader.server.state.freeze();
     await world.scheduler.sleep(5_000);
     for (const agent of servers) agent.crash(true);
+    if (states !== undefined) await checkRetainedStates(world, leader, states, random);
     const { files } = world.createOperatorPlatform(servers);
     for (const { disk } of servers) await files.remove(disk.dataDir);
     world.beginHistory();
@@ -184,6 +193,7 @@ const lostDisks = defineDisaster(
 /** The backup comes first, because the other disasters would end the epoch that it has followed. */
 export const DISASTER_FEATURES: readonly Feature[] = [
   lostDisks,
+  backupRetentionFeature,
   divergence,
   lostMajority,
   allDamaged,

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import type { SimRandom } from "../../engine/random.ts";
 import { Api, select } from "../api.ts";
-import { defineCases } from "../cases.ts";
+import { defineCases, defineExemption } from "../cases.ts";
 import { MIN_CLOCK_RATE } from "../clocks.ts";
 import type { Feature, World } from "../interfaces.ts";
+import { LeaderClocks } from "./leader-clocks.ts";
 
 const countExpiry = defineCases("expiry/never early", ["expiry"]);
+const countEarlyExpiry = defineExemption("an early expiry under a new leader with a faster clock");
 
 const PREFIX = "expiring/";
 
@@ -16,7 +18,8 @@ export const expiryFeature: Feature = {
   excludes: ["quota"],
   create(world, random) {
     const { scheduler } = world;
-    const earliestExpiry = new Map<string, number>();
+    const lastWrites = new Map<string, { sentAt: number; lifetimeMs: number }>();
+    const leaderClocks = new LeaderClocks();
     /** The keys that each replica last had. A restore replaces the tables, and starts afresh. */
     const previousKeys = new WeakMap<object, readonly string[]>();
     const writeAndRenew = async (key: string): Promise<void> => {
@@ -25,26 +28,35 @@ export const expiryFeature: Feature = {
         random
           .pick(world.agents)
           .http("PUT", `/v1/kv/${key}?expires-after=${lifetimeMs}ms&cas=${cas}`);
-      earliestExpiry.set(key, scheduler.now + lifetimeMs);
+      lastWrites.set(key, { sentAt: scheduler.now, lifetimeMs });
       const created = await put(0);
       await scheduler.sleep(random.pick([400, 1_000, 2_100]));
       // A restore may undo a renewal.
       if (created.text !== "true" || world.plan.restores) return;
       const sentAt = scheduler.now;
       const renewed = await put(created.headers["x-kvorum-index"]);
-      if (renewed.text === "true") earliestExpiry.set(key, sentAt + lifetimeMs);
+      if (renewed.text === "true") lastWrites.set(key, { sentAt, lifetimeMs });
       if (renewed.text === "false") assertMayExpire(key);
     };
     const assertMayExpire = (key: string): void => {
-      const earlyMs = (earliestExpiry.get(key) ?? 0) - scheduler.now;
-      if (earliestExpiry.has(key)) countExpiry();
-      assert.ok(earlyMs <= 0, `${key} expired ${earlyMs} ms early`);
+      const write = lastWrites.get(key);
+      if (write === undefined) return;
+      countExpiry();
+      const earlyMs = write.sentAt + write.lifetimeMs - scheduler.now;
+      const allowanceMs = leaderClocks.getAllowanceMs(write.sentAt);
+      assert.ok(earlyMs <= allowanceMs, `${key} expired ${earlyMs} ms early`);
+      if (earlyMs > 0) countEarlyExpiry();
     };
     return {
       async run(signal) {
         for (let count = 0; !signal.aborted; count++) await writeAndRenew(`${PREFIX}${count}`);
       },
       onApplied(_agent, { tables }) {
+        const { server, run } = world.leader() ?? {};
+        if (server !== undefined && run !== undefined) {
+          const { term } = server.raft.status();
+          leaderClocks.record({ term, rate: run.process.clockRate, fromMs: scheduler.now });
+        }
         const { rows } = tables.kv;
         for (const key of previousKeys.get(tables) ?? [])
           if (rows.get(key) === undefined) assertMayExpire(key);

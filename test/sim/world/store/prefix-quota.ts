@@ -1,14 +1,25 @@
 import type { SimRandom } from "../../engine/random.ts";
 import { mayBeRestoredSince } from "../api.ts";
-import { defineCases } from "../cases.ts";
-import type { Feature, FeatureRun, World } from "../interfaces.ts";
+import { defineCases, defineExemption } from "../cases.ts";
+import type { Feature, FeatureRun, HttpResult, World } from "../interfaces.ts";
 
 const countNearLimit = defineCases("the quota of a prefix", ["prefix-quota"]);
+const countExcess = defineExemption("a prefix that exceeds its quota by the writes in flight");
 
 const PREFIX = "limited.app/";
 const QUOTA_BYTES = 8000;
+/** An upper bound of what a key counts beyond its value. */
+const MAX_ROW_OVERHEAD_BYTES = 512;
+/** A failed write may still be on its way for this long, and until a later one succeeds. */
+const MAX_WRITE_DELAY_MS = 30_000;
 
-/** Writes and moves keys under a limited prefix, which must stay within its quota on every server. */
+interface WriteInFlight {
+  readonly bytes: number;
+  readonly sentMs: number;
+  readonly term: number | undefined;
+}
+
+/** Writes and moves keys under a limited prefix, which must stay within its quota. */
 export const prefixQuotaFeature: Feature = {
   name: "prefix-quota",
   share: 0.5,
@@ -18,12 +29,15 @@ export const prefixQuotaFeature: Feature = {
 
 function createPrefixQuotaRun(world: World, random: SimRandom): FeatureRun {
   const getTerm = (): number | undefined => world.leader()?.server?.raft.status().term;
-  let firstTerm: number | undefined;
+  const { scheduler } = world;
+  const inFlight = new Set<WriteInFlight>();
+  /** The newest state that any server has reached. */
+  let latest = { index: 0, bytes: 0, atMs: 0 };
+  let peakBytes = 0;
   const pickKey = (): string => `${PREFIX}${random.int(12)}`;
-  const write = (): Promise<unknown> => {
+  const send = (value: string): Promise<HttpResult> => {
     const agent = random.pick(world.agents);
     const token = world.managementToken;
-    const value = "xxxx".repeat(random.int(600));
     if (random.chance(0.6)) return agent.http("PUT", `/v1/kv/${pickKey()}`, { token, body: value });
     const body = JSON.stringify([
       { KV: { Verb: "delete", Key: pickKey() } },
@@ -31,23 +45,48 @@ function createPrefixQuotaRun(world: World, random: SimRandom): FeatureRun {
     ]);
     return agent.http("PUT", "/v1/txn", { token, body });
   };
+  const write = async (): Promise<void> => {
+    const value = "xxxx".repeat(random.int(600));
+    const sent = {
+      bytes: value.length + MAX_ROW_OVERHEAD_BYTES,
+      sentMs: scheduler.now,
+      term: getTerm(),
+    };
+    inFlight.add(sent);
+    const { outcome, status } = await send(value);
+    if (outcome === "refused" || status === 200 || status === 507) inFlight.delete(sent);
+    if (status !== 200) return;
+    for (const earlier of inFlight)
+      if (sent.sentMs - earlier.sentMs > MAX_WRITE_DELAY_MS) inFlight.delete(earlier);
+  };
+  /** Returns the size of the writes that are in flight during an election or a restore. */
+  const sumDisturbedBytes = (): number =>
+    [...inFlight]
+      .filter(
+        ({ term, sentMs }) =>
+          term === undefined || term !== getTerm() || mayBeRestoredSince(world, sentMs),
+      )
+      .reduce((sum, { bytes }) => sum + bytes, 0);
   return {
     settings: () => ({ limits: { kv_prefix_quota_bytes: { [PREFIX]: QUOTA_BYTES } } }),
     onApplied(agent, state) {
+      if (state.lastIndex <= latest.index) return;
       const bytes = state.tables.kv.rows.bytesUnder(PREFIX);
-      // Writes in flight during an election or a restore can exceed the limit
+      // An excess may remain, or return in a snapshot. Only disturbed writes may add to it
       // (limits.md#limits-for-one-application).
-      const isUndisturbed = getTerm() === firstTerm && !mayBeRestoredSince(world, 0);
-      const marginBytes = isUndisturbed ? 0 : QUOTA_BYTES / 2;
+      const earlierBytes = mayBeRestoredSince(world, latest.atMs) ? peakBytes : latest.bytes;
+      const excessBytes = bytes - Math.max(QUOTA_BYTES, earlierBytes);
+      latest = { index: state.lastIndex, bytes, atMs: scheduler.now };
+      peakBytes = Math.max(peakBytes, bytes);
       if (bytes > 0.75 * QUOTA_BYTES) countNearLimit();
-      if (bytes > QUOTA_BYTES + marginBytes)
-        world.scheduler.fail("the quota of a prefix", `${agent.name} holds ${bytes} bytes`);
+      if (excessBytes <= 0) return;
+      if (excessBytes <= sumDisturbedBytes()) countExcess();
+      else scheduler.fail("the quota of a prefix", `${agent.name} holds ${bytes} bytes`);
     },
     async run(signal) {
-      firstTerm = getTerm();
       while (!signal.aborted) {
         await write();
-        await world.scheduler.sleep(500);
+        await scheduler.sleep(500);
       }
     },
   };

@@ -81,4 +81,13 @@ describe("the ledger of volume data", () => {
       assert.match(getFailure(), mustWait ? /is missing/ : /^$/);
     }
   });
+
+  it("rejects a stale copy after a prune, even if the task may start empty", () => {
+    const { first, second, ledger, getFailure } = createSite({ mustWait: false });
+    second.ensureVolume("data").contents.push(...first.getVolume("data").contents);
+    start(second).exit(0);
+    ledger.prune(second);
+    start(first);
+    assert.match(getFailure(), /^current data: .* stale volume data on h1/);
+  });
 });

@@ -2,11 +2,12 @@ import type { SimContainer } from "../../docker/container.ts";
 import type { EngineEvent, SimEngine } from "../../docker/engine.ts";
 import type { SimVolume } from "../../docker/volume.ts";
 import type { Scheduler } from "../../engine/scheduler.ts";
-import { defineCases } from "../cases.ts";
+import { defineCases, defineExemption } from "../cases.ts";
 import { DATA_PATH, type StatefulWorkload } from "./workloads.ts";
 
 const countStart = defineCases("current data", ["volumes"]);
 const countDeletion = defineCases("no data loss", ["volumes"]);
+const countEmptyStart = defineExemption("an empty start after a prune");
 
 type Owner = Pick<StatefulWorkload, "name" | "scope">;
 
@@ -145,7 +146,10 @@ export class DataLedger {
     const holders = this.#engines
       .filter((each) => listCopies(each, last).length > 0)
       .map(({ name }) => name);
-    if (this.#prunedLatest.has(last.record) && !this.#mustWait(last)) return this.giveUp(last);
+    if (found === "empty" && this.#prunedLatest.has(last.record) && !this.#mustWait(last)) {
+      countEmptyStart();
+      return this.giveUp(last);
+    }
     const truth = holders.length > 0 ? `is on ${holders.join(", ")}` : "is missing";
     this.#scheduler.fail(
       "current data",

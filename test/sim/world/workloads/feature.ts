@@ -24,7 +24,7 @@ import { PlanRules } from "./plan-rules.ts";
 import { checkReserve, endFlood, startFlood } from "./quota.ts";
 import { RollbackRule } from "./rollback-rule.ts";
 import { compare, getFirst, listRows, type Violations } from "./rows.ts";
-import { checkPreparedStops, TrafficRule } from "./serving-rules.ts";
+import { checkPreparedStops, RestartRule, TrafficRule } from "./serving-rules.ts";
 import { StoreHistory, type StoreStep } from "./store-history.ts";
 import { createSwarmFrontEnd } from "./swarm.ts";
 import { findConditionMismatch, findPublishedMismatch } from "./view-rules.ts";
@@ -69,6 +69,7 @@ class FrontEndsRun implements FeatureRun {
   readonly #planRules = new PlanRules(this.#history);
   readonly #slotRule = new SlotRule();
   readonly #rollbackRule = new RollbackRule(this.#history);
+  readonly #restartRule = new RestartRule();
   readonly #trafficRule = new TrafficRule();
   readonly #eventRule = new EventRule();
   readonly #cluster: Cluster;
@@ -158,6 +159,8 @@ class FrontEndsRun implements FeatureRun {
     cluster.require("planning", getFirst(this.#planRules.check(step)));
     cluster.require("rollback targets", getFirst(this.#rollbackRule.check(step)));
     cluster.require("prepare, then stop", getFirst(checkPreparedStops(step, this.#history)));
+    const { now } = cluster.world.scheduler;
+    cluster.require("prepare, then stop", getFirst(this.#restartRule.check(step, now)));
     cluster.require("traffic follows the container", getFirst(this.#trafficRule.check(step.after)));
     cluster.require("events", getFirst(this.#eventRule.check(step)));
     if (quotaBytes !== undefined)

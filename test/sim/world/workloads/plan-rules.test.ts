@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { TaskRow, WorkloadChange } from "../../../../src/model/workload/index.ts";
+import type {
+  TaskDecisionSource,
+  TaskRow,
+  WorkloadChange,
+} from "../../../../src/model/workload/index.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "../../../unit/orchestrator/support/fake-swarm.ts";
 import {
@@ -16,6 +20,7 @@ import {
 } from "../../../unit/orchestrator/support/workloads.ts";
 import { PlanRules } from "./plan-rules.ts";
 import { RollbackRule } from "./rollback-rule.ts";
+import { checkPreparedStops, RestartRule } from "./serving-rules.ts";
 import { StoreHistory } from "./store-history.ts";
 
 /** Returns the tasks to write in place of one that the planner has just placed. */
@@ -203,5 +208,56 @@ describe("the invariant of revisions, for the slot of an evicted task", () => {
     const put = omitStoreMetadata({ ...task, id: "moved", spec, reason });
     swarm.write([{ table: "tasks", seen: 0, put }]);
     assert.match(violations.join(), /left the revision/);
+  });
+});
+
+describe("the invariants of stops and slots", () => {
+  function stopTask(swarm: FakeSwarm, by: TaskDecisionSource): void {
+    const task = listActive(swarm, "web")[0] ?? assert.fail();
+    const reason = { ...(task.reason ?? assert.fail()), by, index: swarm.view.index };
+    const stopped: TaskRow = { ...task, desiredState: "shutdown", isResumable: true, reason };
+    swarm.write([{ table: "tasks", seen: task.modifyIndex, put: omitStoreMetadata(stopped) }]);
+  }
+
+  it("excuse neither a stop nor an overlap by a harmless change to the node", async () => {
+    await using swarm = createSwarm(1);
+    const violations = watchViolations(swarm);
+    swarm.addService("web");
+    await swarm.run(1_000);
+    swarm.setNode("n1", { Labels: { rack: "2" } });
+    const task = listActive(swarm, "web")[0] ?? assert.fail();
+    const reason = { ...(task.reason ?? assert.fail()), index: swarm.view.index };
+    swarm.write([
+      { table: "tasks", seen: 0, put: omitStoreMetadata({ ...task, id: "twin", reason }) },
+    ]);
+    stopTask(swarm, "node-down");
+    assert.match(violations.join(), /one too many.*stopped without cause/);
+  });
+
+  it("detect an unprepared stop in the update of a global service", async () => {
+    await using swarm = createSwarm(1);
+    swarm.addService("web", { Mode: { Global: {} } });
+    await swarm.run(1_000);
+    const violations: string[] = [];
+    const history: StoreHistory = new StoreHistory((step) =>
+      violations.push(...checkPreparedStops(step, history)),
+    );
+    history.observe(swarm.store);
+    stopTask(swarm, "update");
+    assert.match(violations.join(), /without a prepared successor/);
+  });
+
+  it("accept a restart only if a node accepts the successor", async () => {
+    for (const Availability of ["active", "pause"] as const) {
+      await using swarm = createSwarm(1);
+      swarm.addService("web");
+      await swarm.run(1_000);
+      swarm.setNode("n1", { Availability });
+      const violations: string[] = [];
+      const rule = new RestartRule();
+      new StoreHistory((step) => violations.push(...rule.check(step, 0))).observe(swarm.store);
+      stopTask(swarm, "user");
+      assert.match(violations.join(), Availability === "active" ? /^$/ : /no node accepts/);
+    }
   });
 });

@@ -3,13 +3,12 @@ import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
 import { MAX_CLOCK_SKEW_MS } from "../../../../src/lib/util/wall-time.ts";
 import {
   getTaskReadyTime,
-  type NodeRow,
   type ServiceRow,
   type TaskRow,
 } from "../../../../src/model/workload/index.ts";
 import { isTaskTerminal, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
-import { defineCases } from "../cases.ts";
+import { defineCases, defineExemption } from "../cases.ts";
 import {
   acceptsTask,
   canStay,
@@ -35,6 +34,8 @@ const countPlacement = defineCases("planning/placement", ["front-ends"]);
 const countSurge = defineCases("planning/surge", ["kubernetes"]);
 const countDependency = defineCases("planning/dependencies", ["compose"]);
 const countBudget = defineCases("planning/availability", ["kubernetes"]);
+const countOverlap = defineExemption("an overlap with a task on a lost node");
+const countNodeStop = defineExemption("a stop because of a task's node");
 
 interface Decision {
   /** The task as the planner wrote it. */
@@ -47,10 +48,12 @@ interface Decision {
 
 export class PlanRules {
   readonly #history: StoreHistory;
-  /** The index at which a user or a fault last changed each node and service, by ID. */
+  /** The index at which a user last changed each service, by ID. */
   readonly #changes = new Map<string, number>();
   /** The index of the state from which each task was created. */
   readonly #origins = new Map<string, number>();
+  /** The IDs of the tasks that each task was created to replace because of a node. */
+  readonly #moves = new Map<string, readonly string[]>();
   /** The index at which each service was last started after a stop, by ID. */
   readonly #resumptions = new Map<string, number>();
   /** The IDs of evicted tasks whose slot was empty while their service had all of its replicas. */
@@ -61,9 +64,6 @@ export class PlanRules {
   }
 
   *check({ before, after }: StoreStep): Violations {
-    for (const { old, row } of listWrites(before.nodes, after.nodes))
-      if (old === undefined || !deepEqual(getNodeState(old), getNodeState(row)))
-        this.#changes.set(row.id, after.index);
     for (const { old, row } of listWrites(before.services, after.services)) {
       if (!deepEqual(old?.spec, row.spec)) this.#changes.set(row.id, after.index);
       if (old?.spec.Suspended && !row.spec.Suspended) this.#resumptions.set(row.id, after.index);
@@ -74,8 +74,9 @@ export class PlanRules {
       const basis = this.#history.findView(task.reason?.index);
       const service = basis?.services.get(task.serviceId);
       if (basis === undefined || service === undefined) continue;
-      if (old === undefined) this.#origins.set(task.id, basis.index);
-      for (const violation of this.#checkDecision({ task, basis, service, after }, old)) {
+      const decision = { task, basis, service, after };
+      if (old === undefined) this.#recordCreation(decision);
+      for (const violation of this.#checkDecision(decision, old)) {
         const others = after.tasksOfService(service.id).filter((each) => !isTaskTerminal(each));
         yield `${describeTask(task)} ${violation}; the tasks are ${others.map(describeTask)}`;
       }
@@ -98,12 +99,12 @@ export class PlanRules {
       yield* checkRevision(decision, this.#surplusEvictions, this.#resumptions.get(task.serviceId));
     if (isPlaced(task) && (old === undefined || !isPlaced(old))) {
       yield* checkPlacement(decision);
-      yield* this.#checkSlotSize(decision);
+      yield* checkSlotSize(decision);
       yield* checkSurge(decision);
       yield* checkStartOrder(decision);
     }
     if (task.desiredState === "running" && old?.desiredState !== "running") {
-      yield* this.#checkSlotSize(decision);
+      yield* checkSlotSize(decision);
       const neighbors = decision.after.tasksOfNode(task.nodeId);
       const running = neighbors.filter(({ status }) => status.state === "running");
       if (isPlaced(task)) yield* checkRoom(decision, running);
@@ -114,19 +115,7 @@ export class PlanRules {
     }
   }
 
-  /** A slot runs one task, or two in a start-first handover, besides those of disturbed nodes. */
-  *#checkSlotSize({ task, service, after }: Decision): Violations {
-    const running = listSlot(after, task)
-      .filter(isPlaced)
-      .filter(
-        (each) =>
-          each.desiredState === "running" && isLive(each) && !this.#wasDisturbed(after, each),
-      );
-    countSlot();
-    if (running.length > (isStopFirst(service) ? 1 : 2)) yield "is one too many for its slot";
-  }
-
-  /** A running task stops only for a user's request, or a change to its service or its nodes. */
+  /** A running task stops only for a user's request, a change to its service, or an unfit node. */
   *#checkStop({ task, basis, service }: Decision): Violations {
     countStop();
     const isRequested = task.reason?.by === "user" || task.reason?.by === "rebalance";
@@ -136,21 +125,46 @@ export class PlanRules {
     const slot = listSlot(basis, task).filter(shouldTaskRun);
     const isOutdated = slot.some(({ specIndex }) => specIndex !== service.specIndex);
     const wasEdited = (this.#changes.get(service.id) ?? 0) > (this.#origins.get(task.id) ?? 0);
-    if (isRequested || hasOwnRules || isOutdated || wasEdited) return;
-    if (!slot.some((each) => this.#wasDisturbed(basis, each)))
-      yield `was stopped without cause: ${task.reason?.message}`;
+    // The edit or the move that causes a stop may precede a restore, or a gap in the history.
+    const isUnobserved = slot.some(
+      ({ id }) => (this.#origins.get(id) ?? 0) < this.#history.startIndex,
+    );
+    if (isRequested || hasOwnRules || isOutdated || wasEdited || isUnobserved) return;
+    // A replacement that began because of a node may finish or be canceled after it has recovered.
+    const isMoving = slot.some((each) => this.#isMoving(each, slot));
+    if (!canStay(basis, task) || isMoving) countNodeStop();
+    else yield `was stopped without cause: ${task.reason?.message}`;
   }
 
-  /** Reports whether a task's node may have changed since the task was created. */
-  #wasDisturbed(view: WorkloadStateView, { id, nodeId }: TaskRow): boolean {
-    if (nodeId !== "" && view.nodes.get(nodeId) === undefined) return true;
-    const changedAt = Math.max(this.#changes.get(nodeId) ?? 0, this.#history.startIndex);
-    return changedAt > (this.#origins.get(id) ?? 0);
+  #recordCreation({ task, basis }: Decision): void {
+    this.#origins.set(task.id, basis.index);
+    const predecessors = listSlot(basis, task).filter(shouldTaskRun);
+    const isMove = predecessors.some(
+      (each) => (each.nodeId !== "" && !canStay(basis, each)) || this.#isMoving(each, predecessors),
+    );
+    if (isMove)
+      this.#moves.set(
+        task.id,
+        predecessors.map(({ id }) => id),
+      );
+  }
+
+  /** Reports whether a task replaces another of the slot's wanted tasks because of a node. */
+  #isMoving(task: TaskRow, slot: readonly TaskRow[]): boolean {
+    return slot.some(({ id }) => this.#moves.get(task.id)?.includes(id));
   }
 }
 
-function getNodeState({ spec, status, description }: NodeRow): unknown {
-  return [spec, status, description?.EngineOutage];
+/** A slot runs one task, or two in a start-first handover, besides those whose node is lost. */
+function* checkSlotSize({ task, basis, service, after }: Decision): Violations {
+  const running = listSlot(after, task).filter(
+    (each) => isPlaced(each) && each.desiredState === "running",
+  );
+  const limit = isStopFirst(service) ? 1 : 2;
+  countSlot();
+  if (running.filter((each) => isReachable(basis, each)).length > limit)
+    yield "is one too many for its slot";
+  else if (running.length > limit) countOverlap();
 }
 
 export function isStopFirst({ spec }: ServiceRow): boolean {

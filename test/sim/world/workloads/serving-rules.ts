@@ -1,4 +1,5 @@
 // The two guarantees of workloads: prepare, then stop; and traffic follows the container.
+import { RPC_TIMEOUT_MS } from "../../../../src/model/index.ts";
 import {
   hasTaskContainerExited,
   isTaskServing,
@@ -12,14 +13,25 @@ import {
 } from "../../../../src/orchestrator/plan/index.ts";
 import { VersionedRoutingTable } from "../../../../src/orchestrator/routing/routing-table.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
-import { defineCases } from "../cases.ts";
-import { canStay, describeTask, isServing, listSlot, type Violations } from "./rows.ts";
+import { defineCases, defineExemption } from "../cases.ts";
+import {
+  acceptsTask,
+  canStay,
+  describeTask,
+  isServing,
+  listRows,
+  listSlot,
+  type Violations,
+} from "./rows.ts";
 import { listWrites, type StoreHistory, type StoreStep } from "./store-history.ts";
 
 const countStop = defineCases("prepare, then stop", ["front-ends"]);
 const countBackend = defineCases("traffic follows the container", ["front-ends"]);
+const countUnprepared = defineExemption(
+  "an unprepared stop of a sidecar, or in a drain that does not wait",
+);
 
-/** A drain, update or rollback stops a working replica only for a prepared successor. */
+/** A drain, update or rollback stops a working task only for a prepared successor. */
 export function* checkPreparedStops(
   { before, after }: StoreStep,
   history: StoreHistory,
@@ -28,20 +40,54 @@ export function* checkPreparedStops(
     if (old === undefined || !shouldTaskRun(old) || shouldTaskRun(task)) continue;
     const basis = history.findView(task.reason?.index);
     const spec = basis?.services.get(task.serviceId)?.spec;
-    if (basis === undefined || !spec?.Mode.Replicated) continue;
-    // Swarm empties a drained node in any case, also during an update.
-    if (spec.Owner === undefined && !canStay(basis, old)) continue;
+    if (basis === undefined || !(spec?.Mode.Replicated || spec?.Mode.Global)) continue;
     const isPlanned = listPreparedCauses(spec).includes(task.reason?.by ?? "");
-    const isWorking =
-      isServing(basis, old) && basis.nodes.get(task.nodeId)?.status.state === "ready";
+    if (!isPlanned || !isWorking(basis, old)) continue;
     const hasSuccessor = listSlot(basis, task).some(
       ({ id, status }) => id !== task.id && ["ready", "starting", "running"].includes(status.state),
     );
-    if (isPlanned && isWorking) countStop();
-    // A sidecar follows the owner of its network.
-    if (isPlanned && isWorking && !hasSuccessor && task.networkTaskId === undefined)
-      yield `${describeTask(task)} was stopped without a prepared successor`;
+    // A drain waits neither for Swarm's tasks nor for global ones, also during an update.
+    const isEvicted =
+      (spec.Owner === undefined || spec.Mode.Global !== undefined) && !canStay(basis, old);
+    if (hasSuccessor) countStop();
+    else if (isEvicted || task.networkTaskId !== undefined) countUnprepared();
+    else yield `${describeTask(task)} was stopped without a prepared successor`;
   }
+}
+
+/**
+ * A restart stops a working task only if a node accepts its successor. The leader checks that before
+ * the nodes fetch their images, so any state since the request may have arrived can justify it.
+ */
+export class RestartRule {
+  /** The states that have been replaced, with the time at which that happened. */
+  readonly #past: { readonly view: WorkloadStateView; readonly untilMs: number }[] = [];
+
+  *check({ before, after }: StoreStep, nowMs: number): Violations {
+    this.#past.push({ view: before, untilMs: nowMs });
+    for (const { old, row: task } of listWrites(before.tasks, after.tasks)) {
+      const isRestart = task.isResumable === true && task.reason?.by === "user";
+      if (!isRestart || old === undefined || !isWorking(before, old)) continue;
+      const basisSinceMs =
+        this.#past.findLast(({ view }) => view.index < (task.reason?.index ?? 0))?.untilMs ?? 0;
+      const candidates = this.#past.filter(
+        ({ untilMs }) => untilMs >= basisSinceMs - RPC_TIMEOUT_MS,
+      );
+      if (!candidates.some(({ view }) => mayRestart(view, task.id)))
+        yield `${describeTask(task)} was restarted although no node accepts its successor`;
+    }
+  }
+}
+
+function mayRestart(view: WorkloadStateView, taskId: string): boolean {
+  const task = view.tasks.get(taskId);
+  if (task === undefined || !isWorking(view, task)) return true;
+  const nodes = listRows(view.nodes).filter(({ id }) => task.slot > 0 || id === task.nodeId);
+  return nodes.some((node) => acceptsTask(node, task.spec));
+}
+
+function isWorking(view: WorkloadStateView, task: TaskRow): boolean {
+  return isServing(view, task) && view.nodes.get(task.nodeId)?.status.state === "ready";
 }
 
 /** Lists the causes of a stop that need a prepared successor. Pods follow their update strategy. */

@@ -1,7 +1,7 @@
 import type { Clock } from "../lib/platform/index.ts";
 import { memoizeByObject } from "../lib/util/memoize.ts";
-import { FailureVerifier } from "./failure-verifier.ts";
 import type { Member, MemberSource } from "./interfaces.ts";
+import { FailureVerifier } from "./leader/failure-verifier.ts";
 import { MIN_FAILURE_CONFIRMATIONS, SUSPECT_NODE_FAILOVER_DELAY_MS } from "./limits.ts";
 
 /** How often the leader polls gossip suspicions while any exist. */

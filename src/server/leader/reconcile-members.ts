@@ -18,13 +18,13 @@ import {
   type Session,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
-import { FailureVerifier } from "../failure-verifier.ts";
 import type { Member } from "../interfaces.ts";
 import { MEMBER_RECONCILE_INTERVAL_MS } from "../limits.ts";
 import { isFormerServer } from "../members.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { findCheck, getSessionCheckIds } from "../state/index.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
+import { FailureVerifier } from "./failure-verifier.ts";
 import { MemberListSync } from "./member-list-sync.ts";
 import { ReturningMemberTracker } from "./returning-members.ts";
 import { SERF_CHECK_ID, UnlistedNodeTracker } from "./unlisted-nodes.ts";

@@ -1,5 +1,5 @@
-import type { Clock } from "../lib/platform/index.ts";
-import type { MemberSource } from "./interfaces.ts";
+import type { Clock } from "../../lib/platform/index.ts";
+import type { MemberSource } from "../interfaces.ts";
 
 /** Each probe holds a TCP connection. Further members wait for a free slot. */
 const MAX_CONCURRENT_PROBES = 256;

@@ -19,6 +19,7 @@ export {
   type KvPageOptions,
   type KvPair,
   type KvReadOptions,
+  type KvWriteOptions,
   type Query,
   type RestoreChange,
   type RestoreEntry,
@@ -36,7 +37,7 @@ export type {
   InstanceOptions,
 } from "./daemon/embed/apis/catalog.ts";
 export type { EventApi, FireOptions, UserEvent } from "./daemon/embed/apis/events.ts";
-export type { ReadOptions, RequestOptions } from "./daemon/embed/apis/request.ts";
+export type { ReadOptions, RequestOptions, WriteOptions } from "./daemon/embed/apis/request.ts";
 export type { Session, SessionApi, SessionDefinition } from "./daemon/embed/apis/sessions.ts";
 export type { StatusApi } from "./daemon/embed/apis/status.ts";
 export type { KvOperation, TransactionResult } from "./daemon/embed/apis/transactions.ts";

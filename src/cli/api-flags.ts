@@ -98,6 +98,17 @@ export const NAMESPACE_FLAG: FlagSpec = {
   help: "Namespaces are a Consul Enterprise feature. Only default is accepted, and it has no effect.",
 };
 
+export const IDEMPOTENCY_KEY_FLAG: FlagSpec = {
+  name: "idempotency-key",
+  kind: "string",
+  help: "Names this write. For five minutes, the same command returns the first result instead of writing again.",
+};
+
+export function getIdempotencyOptions(flags: FlagSet): { readonly idempotencyKey?: string } {
+  const { name } = IDEMPOTENCY_KEY_FLAG;
+  return flags.has(name) ? { idempotencyKey: flags.string(name) } : {};
+}
+
 /**
  * Creates an API client from flags, environment variables and the selected context. Throws
  * `KvorumError` if they are invalid.

@@ -1,6 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type Endpoint, parseEndpoint } from "./address.ts";
 import { createConnectionPool, type TlsClientOptions } from "./dial-agent.ts";
+import { KeySupportCache } from "./key-support.ts";
 import { CONNECT_TIMEOUT_MS, FAILOVER_CONNECT_TIMEOUT_MS } from "./limits.ts";
 
 interface AgentAddresses {
@@ -13,11 +14,14 @@ interface AgentAddresses {
 export interface AgentTarget {
   readonly endpoint: Endpoint;
   readonly pool: ReturnType<typeof createConnectionPool>;
+  readonly keySupport: KeySupportCache;
 }
 
 /** A client's agents. The client stays with one of them until that fails. */
 export class AgentList implements Disposable {
   readonly primary: AgentTarget;
+  /** Whether an agent has accepted idempotency keys since a write last waited for one in vain. */
+  isRestartExpected = false;
   /** Starts with the agent in use. */
   #targets: readonly AgentTarget[];
 
@@ -29,7 +33,11 @@ export class AgentList implements Disposable {
     const timeoutMs = others.length > 0 ? FAILOVER_CONNECT_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
     const createTarget = (text: string): AgentTarget => {
       const endpoint = parseEndpoint(text, ssl);
-      return { endpoint, pool: createConnectionPool(endpoint, tls, timeoutMs) };
+      return {
+        endpoint,
+        pool: createConnectionPool(endpoint, tls, timeoutMs),
+        keySupport: new KeySupportCache(),
+      };
     };
     this.primary = createTarget(address ?? "127.0.0.1:8500");
     this.#targets = [this.primary, ...others.map(createTarget)];

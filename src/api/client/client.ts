@@ -3,15 +3,23 @@ import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
 import { waitForDrain } from "../../lib/util/async/drain.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { Endpoint } from "./address.ts";
 import { AgentList, type AgentTarget } from "./agent-list.ts";
+import { getAttemptTimeoutMs, runWithDeadline } from "./attempt-deadline.ts";
 import { HttpConnectionPool, type TlsClientOptions } from "./dial-agent.ts";
-import { createTransportError, isConnectFailure, StatusError, TransportError } from "./errors.ts";
+import {
+  createTransportError,
+  isConnectFailure,
+  isServerFailure,
+  StatusError,
+  TransportError,
+} from "./errors.ts";
+import { acceptsIdempotencyKey, IdempotentWrite } from "./idempotent-write.ts";
 import { MAX_CLIENT_RESPONSE_BYTES, MAX_ERROR_TEXT_CHARS } from "./limits.ts";
 import { NotSentError } from "./request-queue.ts";
-import { RequestScheduler } from "./request-scheduler.ts";
+import { getMaxBlockingMs, RequestScheduler } from "./request-scheduler.ts";
 import { hideCredentials, hideRequest, hideTokenParameter } from "./secrets.ts";
 import { validateBody } from "./values.ts";
 
@@ -49,6 +57,24 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Uses the connections that are reserved for renewals, ahead of queued requests. */
   readonly urgent?: boolean | undefined;
+  /**
+   * For a write of keys, a transaction or a session: makes a later call with the same key return
+   * this call's result instead of writing again. By default, each call has a new key.
+   */
+  readonly idempotencyKey?: string | undefined;
+}
+
+const ROUTING = Symbol("routing");
+
+/** What `call` tells `open`, which a subclass may wrap. */
+interface RoutedOptions extends CallOptions {
+  readonly [ROUTING]?: {
+    /** The only agent to try. */
+    readonly target?: AgentTarget;
+    readonly token?: string;
+    /** The call's timeout, which its signal enforces. */
+    readonly timeoutMs?: number | undefined;
+  };
 }
 
 export interface Answer {
@@ -127,13 +153,19 @@ export class Client implements Disposable {
     // The timeout includes the time in the queue.
     const { signal } = buildSignalOption(options);
     const { query = {}, urgent: isUrgent = false } = options;
-    const send = (overrides?: Query): Promise<Answer> =>
-      this.#send(method, path, {
+    const isKeyed = canAddIdempotencyKey({ method, path, options });
+    if (!isKeyed && options.idempotencyKey !== undefined)
+      throw new BadRequestError(`Cannot send an idempotency key with this ${method} request`);
+    const send = (overrides?: Query): Promise<Answer> => {
+      const routed: RoutedOptions = {
         ...options,
         query: { ...query, ...overrides },
         signal,
         timeoutMs: undefined,
-      });
+        [ROUTING]: { timeoutMs: options.timeoutMs },
+      };
+      return isKeyed ? this.#write(method, path, routed) : this.#send(method, path, routed);
+    };
     // The scheduler cannot shorten a blocking query whose parameters are part of the path.
     if (/[?&](index|hash)=/.test(path)) return send();
     try {
@@ -144,7 +176,48 @@ export class Client implements Disposable {
     }
   }
 
-  async #send(method: string, path: string, options: CallOptions): Promise<Answer> {
+  async #write(method: string, path: string, options: RoutedOptions): Promise<Answer> {
+    validateBody(options.body);
+    const call = { method, path, options };
+    const scheduler = this.#scheduler;
+    const dc = String(getParameters(call)["dc"] || "");
+    // A key is scoped to its token, so all attempts must have the same one.
+    const { token = "" } = Client.getOptions(this);
+    const { headers = {} } = options;
+    const probe = async (target: AgentTarget, signal?: AbortSignal): Promise<Answer> => {
+      const request = {
+        query: { dc: dc || undefined },
+        headers: omitBodyHeaders(headers),
+        signal,
+        [ROUTING]: { target, token },
+      };
+      try {
+        return await this.#send("GET", "/v1/status/idempotency", request);
+      } catch (error) {
+        throw error instanceof TransportError ? this.#wrapError(error.cause, call, target) : error;
+      }
+    };
+    return new IdempotentWrite(this.#agents, {
+      path,
+      datacenter: dc,
+      key: options.idempotencyKey,
+      timeoutMs: options[ROUTING]?.timeoutMs,
+      signal: options.signal,
+      // Locks retry on their own schedule, and must not occupy the connections of renewals.
+      waitsForRestart: options.urgent !== true,
+      isClosed: () => scheduler !== this.#scheduler,
+      probe,
+      send: (target, keyHeaders, signal) =>
+        this.#send(method, path, {
+          ...options,
+          headers: { ...headers, ...keyHeaders },
+          signal,
+          [ROUTING]: { target, token },
+        }),
+    }).run();
+  }
+
+  async #send(method: string, path: string, options: RoutedOptions): Promise<Answer> {
     const message = await this.open(method, path, options);
     return {
       status: message.statusCode ?? 0,
@@ -193,15 +266,22 @@ export class Client implements Disposable {
     validateBody(options.body);
     const { signal } = buildSignalOption(options);
     const call = { method, path, options };
-    const targets = this.#agents.select(path);
+    const { target: only, timeoutMs = options.timeoutMs } =
+      (options as RoutedOptions)[ROUTING] ?? {};
+    const targets = only === undefined ? this.#agents.select(path) : [only];
+    const attemptMs = method === "GET" ? getAttemptTimeoutMs(targets.length, timeoutMs) : undefined;
+    const limitMs = attemptMs && attemptMs + getMaxBlockingMs(getParameters(call));
     let failure: unknown;
     for (const target of targets) {
       const scheduler = this.#scheduler;
+      const isLast = target === targets.at(-1);
       try {
-        const response = await this.#openAt(target, call, signal);
-        if (!isServerFailure(response) || targets.length === 1) return response;
-        this.#agents.demote(target);
-        if (method !== "GET" || target === targets.at(-1)) return response;
+        const response = await runWithDeadline(isLast ? undefined : limitMs, signal, (attempt) =>
+          this.#openAt(target, call, attempt),
+        );
+        if (!isServerFailure(response.statusCode ?? 0)) return response;
+        if (this.#agents.select(path).length > 1) this.#agents.demote(target);
+        if (method !== "GET" || isLast) return response;
         response.destroy();
       } catch (error) {
         const wasDisposed = scheduler !== this.#scheduler;
@@ -222,7 +302,7 @@ export class Client implements Disposable {
         method,
         path: proxy === undefined ? path : proxy.origin + path,
         agent: pool,
-        headers: { ...this.#headers(options.body), ...options.headers, ...proxy?.headers },
+        headers: { ...this.#headers(options), ...options.headers, ...proxy?.headers },
         ...(endpoint.kind === "unix"
           ? { socketPath: endpoint.path }
           : { host: endpoint.host, port: endpoint.port, defaultPort: endpoint.secure ? 443 : 80 }),
@@ -282,8 +362,9 @@ export class Client implements Disposable {
     return createTransportError(error, { method: call.method, url, endpoint });
   }
 
-  #headers(body: CallOptions["body"]): Record<string, string | number> {
-    const { token, auth } = Client.getOptions(this);
+  #headers({ body, [ROUTING]: routing }: RoutedOptions): Record<string, string | number> {
+    const token = routing?.token ?? Client.getOptions(this).token;
+    const { auth } = this.#options;
     const headers: Record<string, string | number> = { "user-agent": "kvorum" };
     if (token) headers["x-consul-token"] = token;
     if (auth) headers["authorization"] = `Basic ${Buffer.from(auth).toString("base64")}`;
@@ -316,9 +397,20 @@ export function getMissingPermission(headers: Answer["headers"]): string {
   return String(headers["x-kvorum-missing-permission"] ?? "");
 }
 
-/** Reports whether the agent may have lost its servers, or a proxy its agent. */
-function isServerFailure({ statusCode = 0 }: IncomingMessage): boolean {
-  return statusCode >= 500 && statusCode <= 504 && statusCode !== 501;
+function canAddIdempotencyKey({ method, path, options: { body, headers = {} } }: Call): boolean {
+  if (!acceptsIdempotencyKey(method, path) || !isBuffered(body)) return false;
+  return !Object.keys(headers).some((name) => name.toLowerCase() === "idempotency-key");
+}
+
+/** Returns a call's query parameters, including those that are part of its path. */
+function getParameters({ path, options: { query = {} } }: Call): Query {
+  const at = path.indexOf("?");
+  return at < 0 ? query : { ...query, ...Object.fromEntries(new URLSearchParams(path.slice(at))) };
+}
+
+function omitBodyHeaders(headers: Readonly<Record<string, string>>): Record<string, string> {
+  const kept = Object.entries(headers).filter(([name]) => !/^(content|transfer)-/i.test(name));
+  return Object.fromEntries(kept);
 }
 
 /** Reports whether another agent can get a failed request without the risk of applying it twice. */

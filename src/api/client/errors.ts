@@ -38,6 +38,11 @@ export function isTransient(error: unknown): boolean {
   return error instanceof TransportError || isTimeout(error);
 }
 
+/** Reports whether a status can mean that the agent has lost its servers, or a proxy its agent. */
+export function isServerFailure(status: number): boolean {
+  return status >= 500 && status <= 504 && status !== 501;
+}
+
 export function isNotFound(error: unknown): boolean {
   return error instanceof StatusError && error.status === 404;
 }

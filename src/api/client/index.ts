@@ -40,6 +40,7 @@ export {
   type KvPageOptions,
   type KvPair,
   type KvReadOptions,
+  type KvWriteOptions,
   validateKey,
 } from "./kv.ts";
 export { acquireLock } from "./lock/acquire.ts";

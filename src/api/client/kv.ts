@@ -41,6 +41,8 @@ export type KvCallOptions = Pick<CallOptions, "signal" | "timeoutMs"> & {
   readonly datacenter?: string | undefined;
 };
 
+export type KvWriteOptions = KvCallOptions & Pick<CallOptions, "idempotencyKey">;
+
 export interface KvReadOptions extends KvCallOptions {
   readonly index?: string;
   readonly wait?: string;
@@ -70,7 +72,7 @@ export interface KvExpiry {
 const CALL_OPTIONS = ["signal", "timeoutMs", "datacenter"];
 const READ_OPTIONS = [...CALL_OPTIONS, "index", "wait", "consistent", "stale", "expiry"];
 const LIFETIME_NAMES = ["expiresAfter", "expires-after"];
-const WRITE_OPTIONS = [...CALL_OPTIONS, "cas", "expiresAfter"];
+const WRITE_OPTIONS = [...CALL_OPTIONS, "cas", "expiresAfter", "idempotencyKey"];
 const WRITE_PARAMETERS = ["cas", "flags", "acquire", "release", "recurse", "dc", "token"];
 
 /** Client for the KV API. Methods throw `TransportError` or `StatusError`. */
@@ -162,7 +164,7 @@ export class KvClient {
     key: string,
     value: Uint8Array | string,
     query: Query = {},
-    options: KvCallOptions = {},
+    options: KvWriteOptions = {},
   ): Promise<boolean> {
     return (await this.putIndexed(key, value, query, options)).value;
   }
@@ -172,7 +174,7 @@ export class KvClient {
     key: string,
     value: Uint8Array | string,
     query: Query = {},
-    options: KvCallOptions = {},
+    options: KvWriteOptions = {},
   ): Promise<Indexed<boolean>> {
     validateKey(key);
     const path = buildKvUrlPath(key);
@@ -183,7 +185,7 @@ export class KvClient {
   }
 
   /** Deletes a key, or a prefix with `recurse`. Returns false if `cas` did not match. */
-  async delete(key: string, query: Query = {}, options: KvCallOptions = {}): Promise<boolean> {
+  async delete(key: string, query: Query = {}, options: KvWriteOptions = {}): Promise<boolean> {
     return (await this.deleteIndexed(key, query, options)).value;
   }
 
@@ -191,16 +193,16 @@ export class KvClient {
   async deleteIndexed(
     key: string,
     query: Query = {},
-    options: KvCallOptions = {},
+    options: KvWriteOptions = {},
   ): Promise<Indexed<boolean>> {
     const request = this.#buildWriteOptions(query, options);
     return parseWriteResponse(await this.#client.ask("DELETE", buildKvUrlPath(key), request));
   }
 
   /** Combines the arguments of a write. Callers often confuse the query and the options. */
-  #buildWriteOptions(query: Query, options: KvCallOptions): CallOptions {
-    const { signal, timeoutMs, datacenter, recurse, expiresAfter, ...rest } = query as Query &
-      KvCallOptions;
+  #buildWriteOptions(query: Query, options: KvWriteOptions): CallOptions {
+    const { signal, timeoutMs, datacenter, recurse, expiresAfter, idempotencyKey, ...rest } =
+      query as Query & KvWriteOptions;
     warnOfUnknownFields("The query of a write", rest, [...WRITE_PARAMETERS, ...LIFETIME_NAMES]);
     warnOfUnknownFields("The last argument of a write", options, WRITE_OPTIONS);
     // The API recurses if the parameter is present, whatever its value.
@@ -210,6 +212,7 @@ export class KvClient {
     return {
       signal,
       timeoutMs,
+      idempotencyKey,
       ...options,
       query: { cas, dc, recurse: isRecursive, "expires-after": lifetime, ...rest },
     };

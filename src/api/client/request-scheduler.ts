@@ -65,6 +65,12 @@ export class RequestScheduler {
   }
 }
 
+/** Returns how long an agent may block a request, including its jitter of a sixteenth. */
+export function getMaxBlockingMs(query: Readonly<Record<string, unknown>>): number {
+  if (!query["index"] && !query["hash"]) return 0;
+  return ((parseWaitMs(query["wait"]) ?? 0) * 17) / 16;
+}
+
 function parseWaitMs(wait: unknown): number | undefined {
   const waitMs = tryParseDurationMs(String(wait || "0"));
   return waitMs === 0 ? DEFAULT_WAIT_MS : waitMs;

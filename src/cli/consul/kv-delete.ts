@@ -1,5 +1,11 @@
 import { KvClient } from "../../api/client/index.ts";
-import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
+import {
+  CLIENT_FLAGS,
+  getIdempotencyOptions,
+  IDEMPOTENCY_KEY_FLAG,
+  NAMESPACE_FLAG,
+  SERVER_FLAGS,
+} from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
 
@@ -13,6 +19,7 @@ export const kvDeleteCommand: Command = {
       kind: "bool",
       help: "Deletes only if the key has not changed since -modify-index.",
     },
+    IDEMPOTENCY_KEY_FLAG,
     { name: "modify-index", kind: "uint", help: "The ModifyIndex that -cas expects." },
     NAMESPACE_FLAG,
     { name: "recurse", kind: "bool", help: "Deletes all keys with this prefix." },
@@ -34,10 +41,8 @@ export const kvDeleteCommand: Command = {
         ? `Error! Did not delete key ${key}`
         : `Error deleting key ${key}`;
     return withApiClient({ flags, terminal, errorPrefix: error }, async (client) => {
-      const done = await new KvClient(client).delete(key, {
-        recurse,
-        ...(cas ? { cas: index } : {}),
-      });
+      const query = { recurse, ...(cas ? { cas: index } : {}) };
+      const done = await new KvClient(client).delete(key, query, getIdempotencyOptions(flags));
       if (cas && !done)
         return failCommand(terminal, `Error! Did not delete key ${key}: CAS failed`);
       terminal.print(

@@ -1,7 +1,13 @@
 import { KvClient, type Query } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
-import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
+import {
+  CLIENT_FLAGS,
+  getIdempotencyOptions,
+  IDEMPOTENCY_KEY_FLAG,
+  NAMESPACE_FLAG,
+  SERVER_FLAGS,
+} from "../api-flags.ts";
 import { decodeBase64 } from "../base64.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
@@ -31,6 +37,7 @@ export const kvPutCommand: Command = {
       help: "Deletes the key after this time, such as 30s.",
     },
     { name: "flags", kind: "uint", help: "Application-defined number to store with the key." },
+    IDEMPOTENCY_KEY_FLAG,
     { name: "modify-index", kind: "uint", help: "The ModifyIndex that -cas expects." },
     NAMESPACE_FLAG,
     { name: "release", kind: "bool", help: "Releases the lock that -session holds on the key." },
@@ -59,7 +66,12 @@ export const kvPutCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Error! Failed writing data" },
       async (client) => {
-        const written = await new KvClient(client).putIndexed(key, value, buildPutQuery(flags));
+        const written = await new KvClient(client).putIndexed(
+          key,
+          value,
+          buildPutQuery(flags),
+          getIdempotencyOptions(flags),
+        );
         const code = report(key, written.value, flags, terminal);
         if (written.value && flags.bool("detailed"))
           terminal.print(`ModifyIndex      ${written.index === "0" ? "-" : written.index}`);

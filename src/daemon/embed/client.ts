@@ -15,7 +15,7 @@ import type { JsonValue } from "../../lib/util/json.ts";
 import { AgentApi } from "./apis/agent.ts";
 import { CatalogApi, HealthApi } from "./apis/catalog.ts";
 import { EventApi } from "./apis/events.ts";
-import type { RequestOptions } from "./apis/request.ts";
+import type { RequestOptions, WriteOptions } from "./apis/request.ts";
 import { SessionApi } from "./apis/sessions.ts";
 import { StatusApi } from "./apis/status.ts";
 import { type KvOperation, runTransaction, type TransactionResult } from "./apis/transactions.ts";
@@ -161,7 +161,7 @@ export class Client extends HttpClient {
   /** Applies all operations on keys, or none. A failed condition is a result, not an error. */
   transaction(
     operations: readonly KvOperation[],
-    options: RequestOptions = {},
+    options: WriteOptions = {},
   ): Promise<TransactionResult> {
     return runTransaction(this, operations, options);
   }

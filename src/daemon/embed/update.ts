@@ -40,7 +40,7 @@ interface Write {
 
 /**
  * Runs `change` and commits its writes if none of the keys that it read has changed. Otherwise runs
- * it again, also if it threw. A failed request is not retried, because it may have been applied.
+ * it again, also if it threw. A request that fails ends the update, because it may have been applied.
  */
 export async function updateKeys<T>(
   client: Client,

@@ -85,6 +85,8 @@ export class ScriptedAgent implements AsyncDisposable {
     for await (const chunk of request as AsyncIterable<Buffer>) chunks.push(chunk);
     const body = Buffer.concat(chunks).toString("utf8");
     const line = `${request.method} ${request.url}`;
+    // Like Consul, this agent does not know idempotency keys.
+    if (line.startsWith("GET /v1/status/idempotency")) return void response.writeHead(404).end();
     this.requests.push({ request: line, body, headers: request.headers });
     const next = this.#script.shift();
     const expected =

@@ -18,6 +18,11 @@ export interface RequestOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+export interface WriteOptions extends RequestOptions {
+  /** Makes a later call with the same key return this call's result instead of writing again. */
+  readonly idempotencyKey?: string | undefined;
+}
+
 export interface ReadOptions extends RequestOptions {
   /** Blocks until the result changes after this index, which an earlier read returned. */
   readonly index?: string | undefined;
@@ -53,11 +58,12 @@ export interface ApiRequest {
 export async function send<T>(
   client: Client,
   { method, path, query = {}, body, otherStatuses = [], urgent, hasLifetime }: ApiRequest,
-  { signal, timeoutMs }: RequestOptions,
+  { signal, timeoutMs, idempotencyKey }: WriteOptions,
 ): Promise<Indexed<T>> {
   const options = {
     query,
     urgent,
+    idempotencyKey,
     ...(body !== undefined && { body: encodeBody(body) }),
     ...(signal !== undefined && { signal }),
     ...(timeoutMs !== undefined && { timeoutMs }),
@@ -98,7 +104,7 @@ export function read<T>(
 export async function write<T>(
   client: Client,
   request: Omit<ApiRequest, "method">,
-  options: RequestOptions,
+  options: WriteOptions,
 ): Promise<T> {
   return (await send<T>(client, { ...request, method: "PUT" }, options)).value;
 }

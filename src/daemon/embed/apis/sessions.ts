@@ -1,5 +1,11 @@
 import { type Client, type Indexed, StatusError } from "../../../api/client/index.ts";
-import { type ReadOptions, type RequestOptions, read, write } from "./request.ts";
+import {
+  type ReadOptions,
+  type RequestOptions,
+  read,
+  type WriteOptions,
+  write,
+} from "./request.ts";
 import type { RaftIndexes } from "./types.ts";
 
 export interface SessionDefinition {
@@ -35,7 +41,7 @@ export class SessionApi {
   }
 
   /** Creates a session and returns its ID. */
-  async create(session: SessionDefinition = {}, options: RequestOptions = {}): Promise<string> {
+  async create(session: SessionDefinition = {}, options: WriteOptions = {}): Promise<string> {
     const request = { path: "/v1/session/create", body: session };
     return (await write<Pick<Session, "ID">>(this.#client, request, options)).ID;
   }
@@ -65,7 +71,7 @@ export class SessionApi {
   }
 
   /** Ends a session and frees its locks. */
-  async destroy(id: string, options: RequestOptions = {}): Promise<void> {
+  async destroy(id: string, options: WriteOptions = {}): Promise<void> {
     await write(this.#client, { path: `/v1/session/destroy/${encodeURIComponent(id)}` }, options);
   }
 }

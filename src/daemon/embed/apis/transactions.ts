@@ -1,8 +1,8 @@
 import {
   type Client,
   decodeKvPair,
-  type KvCallOptions,
   type KvPair,
+  type KvWriteOptions,
   listUnknownFields,
   toBytes,
   warnOfUnknownFields,
@@ -53,9 +53,14 @@ const WRITE_VERBS = ["set", "cas", "lock", "unlock"];
 export async function runTransaction(
   client: Client,
   operations: readonly KvOperation[],
-  options: KvCallOptions,
+  options: KvWriteOptions,
 ): Promise<TransactionResult> {
-  warnOfUnknownFields("A transaction", options, ["signal", "timeoutMs", "datacenter"]);
+  warnOfUnknownFields("A transaction", options, [
+    "signal",
+    "timeoutMs",
+    "datacenter",
+    "idempotencyKey",
+  ]);
   const query = { dc: options.datacenter };
   const body = operations.map(encodeOperation);
   const request = { path: "/v1/txn", query, body, otherStatuses: [ROLLED_BACK_STATUS] };

@@ -183,12 +183,11 @@ describe("the library under adverse conditions [slow]", () => {
     "does not respond": () => undefined,
   };
   for (const [name, listener] of Object.entries(FAULTS))
-    it(`leaves an agent that ${name}, without repeating a write`, async (t) => {
+    it(`leaves an agent that ${name}, before it sends a write`, async (t) => {
       const { address } = await startProxy(t, listener);
       const options = { address, fallbackAddresses: [agent.httpAddress], token };
       using client = new Client(options);
-      await assert.rejects(client.kv.put(name, "", {}, { timeoutMs: 200 }));
-      assert.ok(await client.kv.put(name, "", { cas: 0 }));
+      assert.ok(await client.kv.put(name, "", { cas: 0 }, { timeoutMs: 10_000 }));
       using reader = new Client(options);
       if (name !== "does not respond") assert.ok((await reader.kv.get(name)).value);
     });

@@ -1,0 +1,211 @@
+import { randomUUID } from "node:crypto";
+import { Timer } from "../../lib/platform/dial/index.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import type { AgentList, AgentTarget } from "./agent-list.ts";
+import { getAttemptTimeoutMs, runWithDeadline } from "./attempt-deadline.ts";
+import { isConnectFailure, isServerFailure, StatusError, TransportError } from "./errors.ts";
+import type { KeySupport } from "./key-support.ts";
+import { sleepUnlessAborted } from "./sleep.ts";
+
+/** How long a write without a timeout waits for an agent to restart. */
+const DEFAULT_RESTART_WAIT_MS = 15_000;
+const RETRY_DELAY_MS = 200;
+/** The attempt did nothing, because the servers cannot recognize the writes since its mark. */
+const MARK_TOO_OLD_STATUS = 412;
+const RATE_LIMITED_STATUS = 429;
+
+const KEYED_ROUTE = /^\/v1\/((expiry\/)?(kv\/|txn(\?|$))|session\/(create(\?|$)|destroy\/))/;
+/** HTTP drops spaces around a header's value. */
+const VALID_KEY = /^(?! )[ -~]{1,255}(?<! )$/;
+
+interface Response {
+  readonly status: number;
+  readonly body: Buffer;
+}
+
+interface WriteRequest<R extends Response> {
+  readonly path: string;
+  readonly datacenter: string;
+  /** The caller's own key, if any. */
+  readonly key: string | undefined;
+  readonly timeoutMs: number | undefined;
+  readonly signal: AbortSignal | undefined;
+  readonly waitsForRestart: boolean;
+  readonly isClosed: () => boolean;
+  /** Asks an agent whether it honors keys. */
+  readonly probe: (target: AgentTarget, signal?: AbortSignal) => Promise<R>;
+  readonly send: (
+    target: AgentTarget,
+    headers: Readonly<Record<string, string>>,
+    signal?: AbortSignal,
+  ) => Promise<R>;
+}
+
+/** Reports whether a route accepts an `Idempotency-Key`. */
+export function acceptsIdempotencyKey(method: string, path: string): boolean {
+  return (method === "PUT" || method === "DELETE") && KEYED_ROUTE.test(path);
+}
+
+/**
+ * One write, which is repeated under one key until an agent responds. It is repeated only if both
+ * the agent that may have applied it and the next one have said that they honor keys.
+ */
+export class IdempotentWrite<R extends Response> {
+  readonly #agents: AgentList;
+  readonly #request: WriteRequest<R>;
+  readonly #attemptMs: number | undefined;
+  readonly #failedAgents = new Set<AgentTarget>();
+  readonly #timers: Disposable[] = [];
+  /** The first attempt that may have taken effect. Its failure is the one to report. */
+  #inDoubt: { readonly headers: Record<string, string>; readonly failure: R | Error } | undefined;
+  #lastFailure: R | Error | undefined;
+  /** Set once an agent that used to honor keys has become unreachable. */
+  #awaitsRestart = false;
+  #mayRepeat = true;
+
+  constructor(agents: AgentList, request: WriteRequest<R>) {
+    if (
+      request.key !== undefined &&
+      !(typeof request.key === "string" && VALID_KEY.test(request.key))
+    )
+      throw new BadRequestError(
+        "An idempotency key must have 1 to 255 printable ASCII characters, and no space at either end",
+      );
+    this.#agents = agents;
+    this.#request = request;
+    this.#attemptMs = getAttemptTimeoutMs(agents.select(request.path).length, request.timeoutMs);
+  }
+
+  /** Resolves with the response, whatever its status. Rejects if no agent gave one. */
+  async run(): Promise<R> {
+    try {
+      const response = await this.#tryUntilDeadline();
+      const outcome = response ?? this.#inDoubt?.failure ?? this.#lastFailure;
+      if (outcome === undefined || outcome instanceof Error) throw outcome;
+      return outcome;
+    } finally {
+      for (const timer of this.#timers) timer[Symbol.dispose]();
+    }
+  }
+
+  async #tryUntilDeadline(): Promise<R | undefined> {
+    const { path, signal } = this.#request;
+    do {
+      const targets = this.#agents.select(path);
+      for (const target of targets) {
+        const response = await this.#tryAgent(target, target === targets.at(-1));
+        if (response !== undefined || this.#hasEnded) return response;
+      }
+      if (!this.#awaitsRestart) break;
+      await sleepUnlessAborted(RETRY_DELAY_MS, signal);
+    } while (!this.#hasEnded);
+    return undefined;
+  }
+
+  get #hasEnded(): boolean {
+    const { signal, isClosed } = this.#request;
+    return !this.#mayRepeat || signal?.aborted === true || isClosed();
+  }
+
+  /** Returns the final response, or `undefined` after it has recorded why there is none. */
+  async #tryAgent(target: AgentTarget, isLast: boolean): Promise<R | undefined> {
+    try {
+      const response = await this.#attempt(target, isLast);
+      if (response?.status !== MARK_TOO_OLD_STATUS || !this.#mayRepeat) return response;
+      target.keySupport.clear();
+      return await this.#attempt(target, isLast);
+    } catch (error) {
+      if (!(error instanceof TransportError)) throw error;
+      this.#lastFailure = error;
+      // Another version may start at this address.
+      target.keySupport.clear();
+      this.#awaitRestart();
+      return undefined;
+    }
+  }
+
+  async #attempt(target: AgentTarget, isLast: boolean): Promise<R | undefined> {
+    const { key, datacenter, probe } = this.#request;
+    const support = await runWithDeadline(this.#attemptMs, this.#request.signal, (signal) =>
+      target.keySupport.get(datacenter, () => probe(target, signal), signal),
+    );
+    if (!this.#mayRepeat) return undefined;
+    if (support.kind === "honored") return this.#sendWithKey(target, support);
+    const hasBetterChance = support.kind === "unknown" && (!isLast || this.#awaitsRestart);
+    if (key === undefined && this.#inDoubt === undefined && !hasBetterChance)
+      return this.#sendOnce(target);
+    this.#lastFailure = createUnsupportedError(support);
+    return undefined;
+  }
+
+  async #sendOnce(target: AgentTarget): Promise<R> {
+    try {
+      const response = await this.#request.send(target, {}, this.#request.signal);
+      this.#mayRepeat = false;
+      return response;
+    } catch (error) {
+      if (!isConnectFailure(error)) this.#mayRepeat = false;
+      throw error;
+    }
+  }
+
+  async #sendWithKey(
+    target: AgentTarget,
+    { mark, windowMs }: KeySupport & { readonly kind: "honored" },
+  ): Promise<R | undefined> {
+    const { key, send, signal } = this.#request;
+    this.#agents.isRestartExpected = true;
+    const isRepeat = this.#inDoubt !== undefined;
+    const headers = this.#inDoubt?.headers ?? buildKeyHeaders(key, mark);
+    // Without a mark, the servers would take a repeat that arrives after the window for a new write.
+    if (key !== undefined && !isRepeat) this.#stopAfter(windowMs / 2);
+    const response = await runWithDeadline(this.#attemptMs, signal, (attempt) =>
+      send(target, headers, attempt),
+    ).catch((failure: unknown) => {
+      if (failure instanceof TransportError && !isConnectFailure(failure))
+        this.#inDoubt ??= { headers, failure };
+      throw failure;
+    });
+    const { status } = response;
+    // Status 500 can also be the write's own result, so it is final if an agent repeats it.
+    if (isServerFailure(status) && !this.#failedAgents.has(target)) {
+      this.#failedAgents.add(target);
+      this.#inDoubt ??= { headers, failure: response };
+      return undefined;
+    }
+    if (!isRepeat) return response;
+    // These refusals say nothing about the earlier attempt.
+    if (status === MARK_TOO_OLD_STATUS) this.#mayRepeat = false;
+    return status === MARK_TOO_OLD_STATUS || status === RATE_LIMITED_STATUS ? undefined : response;
+  }
+
+  #awaitRestart(): void {
+    const { waitsForRestart, timeoutMs = DEFAULT_RESTART_WAIT_MS } = this.#request;
+    if (this.#awaitsRestart || !waitsForRestart || !this.#agents.isRestartExpected) return;
+    this.#awaitsRestart = true;
+    this.#stopAfter(timeoutMs);
+  }
+
+  #stopAfter(delayMs: number): void {
+    const stop = (): void => {
+      this.#mayRepeat = false;
+      // Otherwise, each of the queued writes would wait as long again.
+      this.#agents.isRestartExpected = false;
+    };
+    this.#timers.push(new Timer(delayMs, stop));
+  }
+}
+
+function buildKeyHeaders(key: string | undefined, mark: string): Record<string, string> {
+  if (key !== undefined) return { "idempotency-key": key };
+  return { "idempotency-key": randomUUID(), "idempotency-since": mark };
+}
+
+function createUnsupportedError(support: KeySupport): KvorumError {
+  if (support.kind === "unknown")
+    return new StatusError(support.response.status, support.response.body.toString("utf8"));
+  return new KvorumError(
+    "unavailable",
+    "Nothing was written, because the idempotency key would be ignored. Upgrade the agent and all servers",
+  );
+}

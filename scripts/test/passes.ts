@@ -58,8 +58,8 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
       "test/e2e/peers/",
       ...listFiles(
         "cluster",
-        `docker-front-end-upgrade process-adoption upgrade-and-restore upgrade-from-older
-        upgrade-warnings`,
+        `docker-front-end-upgrade library-versions process-adoption upgrade-and-restore
+        upgrade-from-older upgrade-warnings`,
       ),
       ...listFiles("docker", "entrypoint image networking stateful-upgrade"),
     ],
@@ -68,9 +68,8 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
 
 /** The earlier releases to build before a pass starts. */
 export const REQUIRED_BUILDS: Partial<Record<Pass, readonly OldBuild[]>> = {
-  store: ["format-6"],
   upgrade: [PREVIOUS_BUILD],
-  compatibility: OLD_BUILDS.filter((build) => build !== PREVIOUS_BUILD),
+  compatibility: OLD_BUILDS,
 };
 
 /** The major versions of Node on which the compatibility pass repeats some tests. */

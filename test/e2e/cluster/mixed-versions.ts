@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { it } from "node:test";
-import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
+import type { TestContext } from "node:test";
 import type { ClusterOverview } from "../../../src/model/index.ts";
-import { Cluster, getVoterIds } from "../../support/cluster.ts";
+import { Cluster } from "../../support/cluster.ts";
 import { type OldBuild, oldProgram } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
@@ -14,7 +13,6 @@ import {
   cli,
   countInLog,
   readFormat,
-  transferLeadership,
   tryCli,
   waitUntilHealthy,
   withLogs,
@@ -30,26 +28,12 @@ const CONFIG = {
   performance: { raft_multiplier: 3 },
   autopilot: { server_stabilization_time: "100ms", cleanup_dead_servers: false },
 };
-/** The data format of an unencrypted cluster while it still has a server of each build. */
-const UNCHANGED_FORMATS = {
-  "format-1": 1,
-  "format-2": 1,
-  "format-3": 3,
-  "format-4": 4,
-  "format-5": 5,
-  "format-6": 6,
-  "format-7": 7,
-  "format-8": 8,
-  "format-9": 9,
-  "format-10": 10,
-};
-const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
 
-/** Three servers of an earlier release under write load, with an old and a new client agent. */
-class Scenario {
+/** Three servers of an earlier release under write load, with a client agent of that release. */
+export class Scenario {
   readonly cluster: Cluster;
   readonly writers: Writers;
-  readonly clients: readonly ServerProcess[];
+  readonly clients: ServerProcess[] = [];
   readonly build: OldBuild;
   readonly old: string;
   #round = 0;
@@ -59,11 +43,13 @@ class Scenario {
     this.build = build;
     this.old = old;
     this.writers = new Writers(cluster, 1, 50);
-    this.clients = [
-      this.createAgent("old-client", 11, old, false),
-      this.createAgent("new-client", 12, PROGRAM, false),
-    ];
-    for (const client of this.clients) this.start(client, client.executable);
+    this.addClient("old-client", old);
+  }
+
+  addClient(name: string, program: string): void {
+    const client = this.createAgent(name, 11 + this.clients.length, program, false);
+    this.clients.push(client);
+    this.start(client, program);
   }
 
   server(index: number): ServerProcess {
@@ -84,7 +70,7 @@ class Scenario {
 
   start(agent: ServerProcess, program: string): void {
     agent.executable = program;
-    const hasOrchestrator = program === PROGRAM || this.build !== "format-1";
+    const hasOrchestrator = program !== this.old || this.build !== "format-1";
     agent.start(hasOrchestrator ? ["-engine=none"] : []);
   }
 
@@ -117,9 +103,13 @@ class Scenario {
     await waitUntilHealthy(this.cluster);
   }
 
-  /**
-   * Exercises keys, sessions, the catalog and removals through the old and the new client agent.
-   */
+  async waitForFormat(format: number): Promise<void> {
+    await until(`every server has format ${format}`, () =>
+      this.cluster.servers.every((server) => readFormat(server) === format),
+    );
+  }
+
+  /** Exercises keys, sessions, the catalog and removals through each client agent. */
   async checkClients(): Promise<void> {
     const leader = await this.cluster.leader();
     const isInCatalog = async (name: string): Promise<boolean> =>
@@ -169,75 +159,6 @@ class Scenario {
   }
 }
 
-async function upgradeOneServer(scenario: Scenario): Promise<void> {
-  const { cluster, old } = scenario;
-  const [upgraded, second, third] = [scenario.server(0), scenario.server(1), scenario.server(2)];
-
-  // Test an old leader sending a snapshot to a new follower.
-  await transferLeadership(cluster, third);
-  await scenario.restartBySnapshot(upgraded, PROGRAM);
-  await scenario.checkClients();
-  await scenario.checkCli(PROGRAM, second);
-
-  // Test a new leader sending a snapshot to an old follower.
-  await transferLeadership(cluster, upgraded);
-  await scenario.checkClients();
-  const created = await tryCli(PROGRAM, upgraded, "network", "create", "--driver=overlay", "mixed");
-  if (scenario.build === "format-1") assert.match(created.stderr, UPGRADE_REQUIRED);
-  else assert(created.ok, created.stderr);
-  await scenario.restartBySnapshot(second, old);
-  await scenario.checkCli(old, upgraded);
-  assert.equal(cluster.running.length, 3);
-  const format = UNCHANGED_FORMATS[scenario.build];
-  assert.deepEqual(cluster.servers.map(readFormat), [format, format, format]);
-
-  // The old build must still open the data directory of a server that was leader while running the
-  // new build.
-  await scenario.restart(upgraded, old);
-}
-
-async function upgradeAllServers(scenario: Scenario): Promise<void> {
-  const { cluster, old } = scenario;
-  for (const server of cluster.servers) await scenario.restart(server, PROGRAM);
-  await until("every server raises its format", () =>
-    cluster.servers.every((server) => readFormat(server) === LATEST_DATA_FORMAT_VERSION),
-  );
-  await scenario.checkClients();
-  await scenario.checkCli(old, scenario.server(1));
-
-  // Stop the leader, so that the next leader never hears from it. New features must still be
-  // available.
-  const stopped = await cluster.leader();
-  await stopped.stop();
-  const leader = await cluster.leader();
-  await cli(PROGRAM, leader, "network", "create", "--driver=overlay", "upgraded");
-
-  scenario.start(stopped, old);
-  await until("the old build exits", () => !stopped.running);
-  assert.match(stopped.logTail(5), RegExp(`format ${LATEST_DATA_FORMAT_VERSION} is newer than`));
-  scenario.start(stopped, PROGRAM);
-  await waitUntilHealthy(cluster);
-}
-
-async function checkOldServerIsRejected(scenario: Scenario): Promise<void> {
-  const late = scenario.createAgent("late", 13, scenario.old, true);
-  try {
-    scenario.start(late, scenario.old);
-    await late.waitForHttp();
-    const leader = await scenario.cluster.leader();
-    const { body } = await leader.api.request(
-      "PUT",
-      `/v1/operator/kvorum/server?address=${late.serverAddress}`,
-    );
-    assert.match(body.toString(), UPGRADE_REQUIRED);
-    await until("autopilot rejects it too", () => UPGRADE_REQUIRED.test(leader.logTail(200)));
-    assert.equal((await getVoterIds(leader)).length, 3);
-    assert(late.running);
-  } finally {
-    await late.kill();
-  }
-}
-
 /** Checks that replicas which different versions have built are equal, and raised no alarm. */
 async function checkIntegrity(cluster: Cluster): Promise<void> {
   await waitUntilHealthy(cluster);
@@ -255,24 +176,22 @@ async function checkIntegrity(cluster: Cluster): Promise<void> {
     assert(!existsSync(join(dataDirectory, "raft", "damaged")), `${name} has replaced its files`);
 }
 
-/** Declares the test of a rolling upgrade from an earlier release. */
-export function defineRollingUpgradeTest(build: OldBuild): void {
-  it(`a rolling upgrade from ${build} keeps the cluster available under old and new leaders`, {
-    // On a new machine, this includes building the earlier release.
-    timeout: 540_000,
-  }, async (t) => {
-    const old = await oldProgram(t, build);
-    if (old === undefined) return;
-    const config = build === "format-1" ? CONFIG : { ...CONFIG, engine: "none" };
-    await using cluster = await Cluster.form({ servers: 3, program: old, config });
-    await using scenario = new Scenario(cluster, build, old);
-    await withLogs([...cluster.servers, ...scenario.clients], async () => {
-      await upgradeOneServer(scenario);
-      await upgradeAllServers(scenario);
-      await checkOldServerIsRejected(scenario);
-      await scenario.writers.stop();
-      await scenario.writers.check();
-      await checkIntegrity(cluster);
-    });
+/** Runs an upgrade of a new cluster of `build`, and checks that no acknowledged write was lost. */
+export async function runUpgrade(
+  t: TestContext,
+  build: OldBuild,
+  upgrade: (scenario: Scenario) => Promise<void>,
+): Promise<void> {
+  const old = await oldProgram(t, build);
+  if (old === undefined) return;
+  const config = build === "format-1" ? CONFIG : { ...CONFIG, engine: "none" };
+  await using cluster = await Cluster.form({ servers: 3, program: old, config });
+  await using scenario = new Scenario(cluster, build, old);
+  await withLogs([...cluster.servers, ...scenario.clients], async () => {
+    await upgrade(scenario);
+    await scenario.writers.progress(5);
+    await scenario.writers.stop();
+    await scenario.writers.check();
+    await checkIntegrity(cluster);
   });
 }

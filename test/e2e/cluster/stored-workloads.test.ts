@@ -13,7 +13,10 @@ import { until } from "../../support/until.ts";
 import { cli, withLogs } from "./upgrade-support.ts";
 
 const FIXTURES = join(ROOT, "test", "fixtures", "stored");
-const FORMATS = ["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec", "10", "10-job-runs"];
+const FORMATS = [
+  ...["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec"],
+  ...["10", "10-job-runs", "10-f55b5a88"],
+];
 /** The address in the stored certificates and Raft configuration. */
 const ADDRESS = "10.77.0.1";
 const SHOP = "/apis/apps/v1/namespaces/shop";

@@ -165,14 +165,10 @@ async function deployApplication(swarm: Swarm): Promise<string> {
 }
 
 async function upgrade(swarm: Swarm, writers: Writers): Promise<void> {
-  const leader = await swarm.cluster.leader();
-  for (const server of [...swarm.servers.filter((other) => other !== leader), leader]) {
-    await writers.progress(20);
-    await server.stop();
-    server.executable = PROGRAM;
-    await swarm.startAndUnlock(server);
-    await waitUntilHealthy(swarm.cluster);
-  }
+  await writers.progress(20);
+  await Promise.all(swarm.servers.map((server) => server.stop()));
+  for (const server of swarm.servers) server.executable = PROGRAM;
+  await Promise.all(swarm.servers.map((server) => swarm.startAndUnlock(server)));
   await until("the data format is upgraded", () =>
     swarm.servers.every((server) => readFormat(server) === LATEST_DATA_FORMAT_VERSION),
   );
@@ -270,8 +266,8 @@ async function checkWorks(swarm: Swarm, appToken: string): Promise<void> {
   }
 }
 
-describe("a secure, encrypted cluster of the previous release", () => {
-  it("is upgraded under load, rotates its keys, and is restored onto new machines", {
+describe("a secure, encrypted cluster of format 2", () => {
+  it("is upgraded at once with its tasks running, rotates its keys, and is restored onto new machines", {
     timeout: 350_000,
   }, async (t) => {
     const old = await oldProgram(t, "format-2");
@@ -287,9 +283,10 @@ describe("a secure, encrypted cluster of the previous release", () => {
         await swarm.create();
         managementToken = swarm.first.api.token;
         appToken = await deployApplication(swarm);
-        await swarm.waitForTasks(REPLICAS);
+        const tasks = await swarm.waitForTasks(REPLICAS);
         await using writers = new Writers(swarm.cluster, 2, 50);
         await upgrade(swarm, writers);
+        assert.deepEqual(await swarm.waitForTasks(REPLICAS), tasks);
         await rotateKeys(swarm);
         await writers.progress(20);
         await writers.stop();

@@ -130,9 +130,9 @@ async function startManagers(
   return hosts;
 }
 
-async function upgrade(host: Host): Promise<void> {
+async function upgrade(host: Host, program = PROGRAM): Promise<void> {
   await host.stopAgent();
-  host.program = PROGRAM;
+  host.program = program;
   await host.startAgent();
   await waitForHealthyManagers(host);
 }
@@ -149,12 +149,13 @@ async function transferLeadership(host: Host): Promise<void> {
   });
 }
 
-describe("a web service and a database deployed by the previous release", () => {
-  it("survive an upgrade, two updates, a reboot and a partition without losing a write", async (t) => {
+describe("a web service and a database deployed by format 2", () => {
+  it("survive two upgrades, two updates, a reboot and a partition without losing a write", async (t) => {
     const missing = missingForEngine();
     if (missing !== undefined) return cannotRun(t, missing);
     const program = await oldProgram(t, "format-2");
-    if (program === undefined) return;
+    const previous = await oldProgram(t, PREVIOUS_BUILD);
+    if (program === undefined || previous === undefined) return;
 
     const directory = createTempDirectory("db");
     using network = new Network(3);
@@ -224,16 +225,20 @@ describe("a web service and a database deployed by the previous release", () => 
           )) === status,
       );
 
-    // Upgrade as the manual describes. First upgrade a server that does not run the database, then
-    // transfer leadership to that server.
+    // Roll through the previous release as the manual describes. First upgrade a server that does
+    // not run the database, then transfer leadership to that server.
     const containersBefore = await listContainers(hosts);
     const [first, second] = others.toReversed() as [Host, Host];
-    await upgrade(first);
+    await upgrade(first, previous);
     await transferLeadership(first);
     await first.docker("swarm", "update", "--dispatcher-heartbeat=20s");
     for (const host of [second, databaseHost]) {
+      await upgrade(host, previous);
+      await load.waitForProgress(`after the first upgrade of ${host.name}`);
+    }
+    for (const host of [second, databaseHost, first]) {
       await upgrade(host);
-      await load.waitForProgress(`after the upgrade of ${host.name}`);
+      await load.waitForProgress(`after the second upgrade of ${host.name}`);
     }
     const history = await first.docker("service", "ps", "--no-trunc", "web", "db");
     const logs = hosts.map((_host, at) =>

@@ -46,7 +46,7 @@ export interface AclPermissions {
   readonly policies: readonly AclLink[];
   readonly serviceIdentities: readonly ServiceIdentity[];
   readonly nodeIdentities: readonly NodeIdentity[];
-  /** Omitted if empty, so that older servers can store the row. */
+  /** Omitted if empty. */
   readonly templatedPolicies?: readonly TemplatedPolicy[];
 }
 

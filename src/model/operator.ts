@@ -103,18 +103,18 @@ export interface ServerStats {
   readonly empty: boolean;
   /** IDs of the servers in this server's Raft configuration. */
   readonly servers: readonly string[];
-  /** Highest log format version that the server can read. Older servers omit it. */
+  /** Highest log format version that the server can read. */
   readonly logVersion?: number;
-  /** The server's Raft role and progress. Older servers omit it. */
+  /** The server's Raft role and progress. */
   readonly raft?: RaftProgress;
-  /** How much state the server can hold. Older servers omit it. */
+  /** How much state the server can hold. */
   readonly capacity?: StoreCapacity;
-  /** Set if the server has left the gossip pool and is about to stop. Older servers omit it. */
+  /** Set if the server has left the gossip pool and is about to stop. */
   readonly hasLeft?: true;
   /** The epoch of the server's log. Absent if the log is empty, or began before epochs. */
   readonly epoch?: string;
   readonly condition?: DataCondition;
-  /** Only a leader sets this. Older servers omit it. */
+  /** Only a leader sets this. */
   readonly replication?: ReplicationHealth;
 }
 

@@ -101,8 +101,7 @@ export const RESOURCE_METHODS = {
   ),
   /**
    * Records where a server serves the API, or with port 0 that it does not. `secret` is the
-   * administrator's bearer token, which the server reads from its store. Fails with code
-   * `unavailable` until all servers are upgraded.
+   * administrator's bearer token, which the server reads from its store.
    */
   "Kubernetes.Announce": defineMethod(
     WRITE,

@@ -49,7 +49,7 @@ export interface TxnError {
 export interface TxnResponse {
   readonly results: readonly TxnResult[];
   readonly errors: readonly TxnError[];
-  /** The index of a write's log entry, to be ignored after errors. Older servers omit it. */
+  /** The index of a write's log entry, to be ignored after errors. */
   readonly index?: number;
   /** The pages that follow `results` in the response to a write. See `ReadResponse.more`. */
   readonly more?: PageStream<readonly TxnResult[]>;

@@ -10,8 +10,7 @@ export interface DrainableConnection {
 /**
  * Closes a connection gracefully, without losing calls. Each side stops starting calls and sends a
  * `retire` frame once its pending calls have completed. The side that finishes last closes the
- * connection. Servers of older versions never send `retire`, so connections to them stay open but
- * unused.
+ * connection.
  */
 export class ConnectionDrainer {
   readonly #link: DrainableConnection;

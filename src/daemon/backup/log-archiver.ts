@@ -50,7 +50,7 @@ export class LogArchiver {
       const epoch = isLeader() ? getEpoch() : undefined;
       try {
         if (epoch === undefined) failures.delete(FAILURE_SOURCE);
-        else if (epoch === "") this.#report("it starts once all servers are upgraded");
+        else if (epoch === "") this.#report("it starts once the store has an epoch");
         else await this.#archive(epoch, signal);
       } catch (error) {
         crashOnBug(error);

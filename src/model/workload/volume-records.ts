@@ -4,9 +4,6 @@ import type { NodeRow, TaskRow, VolumeRow } from "./rows.ts";
 import { ONE_OFF_LABEL } from "./run-state.ts";
 import { getVolumeLocalName, isEngineManagedVolume } from "./volumes.ts";
 
-/** The log version from which a volume's record lists its slots, and survives every restore. */
-export const VOLUME_RECORD_LOG_VERSION = 9;
-
 /** Maximum slots in a record. It exceeds what one node runs, so only past users are dropped. */
 export const MAX_VOLUME_SLOTS = 1_000;
 

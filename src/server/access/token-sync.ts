@@ -49,8 +49,7 @@ export class TokenSynchronizer {
         runLocally: () => raft.readBarrier(),
         runOnLeader: async (target, onCancel) => {
           const stats = await rpc.call(target, "Status.Server", {}, { onCancel, timeoutMs });
-          if (stats.raft !== undefined && stats.raft.role !== "leader")
-            throw new KvorumError("not-leader", "Not the leader");
+          if (stats.raft?.role !== "leader") throw new KvorumError("not-leader", "Not the leader");
           // A new leader's commit index can be behind, but its log is complete.
           return asLogIndex(stats.lastIndex);
         },

@@ -114,8 +114,5 @@ async function waitForCluster({ state, platform }: ServerContext): Promise<Clust
     if (cluster !== undefined) return cluster;
     await sleepUnlessAborted(platform.clock, CLUSTER_POLL_MS);
   }
-  throw new KvorumError(
-    "unavailable",
-    "The cluster has no CA yet; check that all servers are upgraded",
-  );
+  throw new KvorumError("unavailable", "The cluster has no CA yet; try again");
 }

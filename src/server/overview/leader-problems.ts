@@ -2,7 +2,6 @@
 
 import { waitAtMost } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type ClusterProblem,
   type Explanation,
@@ -70,19 +69,12 @@ export async function fetchLeaderReport(
     );
   const [stats, problems] = await Promise.all([
     wait(rpc.call(leader, "Status.Server", {})),
-    options
-      ? wait(rpc.call(leader, "Internal.LeaderProblems", { options }).catch(allowOlderLeader))
-      : [],
+    options ? wait(rpc.call(leader, "Internal.LeaderProblems", { options })) : [],
   ]);
-  const isLeading = stats !== undefined && (stats.raft?.role ?? "leader") === "leader";
+  const isLeading = stats?.raft?.role === "leader";
   return {
     problems: problems ?? [],
     replication: stats?.replication,
     isLeaderSilent: !isLeading || problems === undefined,
   };
-}
-
-function allowOlderLeader(error: unknown): readonly ClusterProblem[] {
-  if (error instanceof KvorumError && error.code === "not-found") return [];
-  throw error;
 }

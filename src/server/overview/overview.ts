@@ -248,7 +248,7 @@ async function inspectCluster(
     ...(canReadOperator
       ? [
           ...listDiskProblems(context, canRead),
-          // Fall back on this server's own quota, because the leader may be unreachable or older.
+          // Fall back on this server's own quota, because the leader may be unreachable.
           ...(quotaProblems.length > 0 ? quotaProblems : listQuotaProblems(context.quota)),
           ...listReceiverProblems(context),
           ...listHistoryProblems(context),

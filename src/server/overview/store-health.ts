@@ -22,7 +22,7 @@ const OVERDUE_SECONDS = WRITE_OVERDUE_MS / 1_000;
 
 /** The evidence about the store, and the part of it that the caller may see. */
 export interface StoreEvidence {
-  /** `undefined` without a leader, or if the leader is silent or runs an older release. */
+  /** `undefined` without a leader, or if the leader is silent. */
   readonly replication: ReplicationHealth | undefined;
   readonly isLeaderSilent: boolean;
   canReadNode(name: string): boolean;

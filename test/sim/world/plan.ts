@@ -1,4 +1,4 @@
-import { LOG_VERSION } from "../../../src/model/index.ts";
+import { PREVIOUS_RELEASE } from "../../../src/model/index.ts";
 import { SimRandom } from "../engine/random.ts";
 import { FAULTS, type FaultProfile, generateFaultProfile, NO_FAULTS } from "../fault-profile.ts";
 import { SMALL_LIMITS } from "../small-limits.ts";
@@ -111,9 +111,7 @@ export function createPlan(options: PlanOptions, features: readonly Feature[]): 
     swarm: chosen.has("swarm"),
     acls: chosen.has("acls"),
     quotaBytes: chosen.has("quota") ? quotaBytes : undefined,
-    oldLogVersion: chosen.has("old-version")
-      ? Math.max(LOG_VERSION - 1, workloads ? 9 : 0)
-      : undefined,
+    oldLogVersion: chosen.has("old-version") ? PREVIOUS_RELEASE.logVersion : undefined,
     restores: chosen.has("restores"),
     membershipChanges: chosen.has("membership-changes"),
     faults: chosen.has("faults") ? chooseFaults(seed, chosen) : NO_FAULTS,

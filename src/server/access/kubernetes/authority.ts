@@ -69,7 +69,7 @@ export class KubernetesAuthority {
     this.#tenants = options.tenants;
   }
 
-  /** The key of service account tokens. It is absent until all servers are upgraded. */
+  /** The key of service account tokens. It is absent until a server has announced the API. */
   get key(): SigningKey | undefined {
     const secret = this.state.workloads.cluster().value?.kubernetes?.accountKey;
     return secret === undefined ? undefined : getSigningKey(secret);
@@ -144,7 +144,10 @@ export class KubernetesAuthority {
   delegate(user: UserInfo, attributes: AccessAttributes): string {
     const { key } = this;
     if (key === undefined)
-      throw new KvorumError("unavailable", "RBAC requires all servers to be upgraded");
+      throw new KvorumError(
+        "unavailable",
+        "The key that signs tokens does not exist yet; try again",
+      );
     const request = "path" in attributes ? undefined : attributes;
     const isAllowed = (changes: object): boolean =>
       request !== undefined && this.authorize({ user }, { ...request, ...changes }).isAllowed;

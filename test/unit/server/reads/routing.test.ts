@@ -155,3 +155,50 @@ describe("local reads for DNS", () => {
     assert.deepEqual(tryReads(server), [false, false, false]);
   });
 });
+
+describe("the condition of a server", () => {
+  it("counts an index as applied if the state or Raft has reached it", (t) => {
+    const { router, state } = createServer(t, "follower");
+    const check = () => [10, 11, 12].map((index) => router.condition.hasApplied(index));
+    assert.deepEqual(check(), [true, false, false]);
+    t.mock.getter(state, "lastIndex", () => 11);
+    assert.deepEqual(check(), [true, true, false]);
+  });
+
+  it("replays only the log that it had at startup, and only with a leader", (t) => {
+    const { router, status, leadership, access } = createServer(t, "follower");
+    t.mock.method(access.tokens, "isUnknown", () => true);
+    const check = () => [router.condition.isReplaying, router.condition.mayReplayToken("a")];
+    Object.assign(status, { appliedIndex: 9, lastLogIndex: 20 });
+    leadership.view.leader = undefined;
+    assert.deepEqual(check(), [false, true]);
+    leadership.view.leader = {};
+    assert.deepEqual(check(), [true, true]);
+    status.appliedIndex = 10;
+    assert.deepEqual(check(), [false, false]);
+    status.catchUpIndex = 20;
+    assert.deepEqual(check(), [false, false]);
+  });
+
+  it("has a backlog of committed entries, except during a long command", (t) => {
+    const { router, raft, state } = createServer(t, "leader");
+    Object.assign(raft, { hasUnappliedEntries: true });
+    assert.equal(router.condition.hasBacklog, true);
+    t.mock.getter(state, "isApplying", () => true);
+    assert.equal(router.condition.hasBacklog, false);
+  });
+
+  it("makes a replaced server refuse instead of forward", async (t) => {
+    const { raft, get } = createServer(t, "follower");
+    raft.fault = { kind: "replaced" };
+    await assert.rejects(get({}), /recovered without this server/);
+  });
+
+  it("leaves a local read to an RPC if its token is unknown or not compiled", (t) => {
+    for (const method of ["lacksToken", "prepare"] as const) {
+      const { access, local } = createServer(t, "follower");
+      Object.assign(access, { [method]: () => true });
+      assert.equal(local.read("Internal.Services", { options: STALE }), undefined);
+    }
+  });
+});

@@ -2,29 +2,22 @@
 // agents before 0.6.0. A restore or recovery skips indexes, and records the range that it
 // discarded, so that an index alone usually tells which history it is from.
 import { KvorumError, UNKNOWN_INDEX_DETAIL } from "../../lib/util/errors.ts";
-import {
-  getRestoreIndex,
-  type IndexedResult,
-  isIndexDiscarded,
-  type StateStore,
-} from "../state/index.ts";
-
-type Tables = Pick<StateStore, "tables">;
+import { type IndexedResult, isIndexDiscarded, type StateStore } from "../state/index.ts";
 
 /**
  * Returns `ReadMeta.dataIndex`. Restored rows keep their old indexes, so it is raised to the start
  * of the epoch, which no server of the previous epoch reaches.
  */
 export function getDataIndex(
-  { maxRestoreIndex }: StateStore,
+  { restoreIndex }: StateStore,
   { index, shown = index, dataIndex }: IndexedResult<unknown>,
 ): number | undefined {
-  return maxRestoreIndex > (dataIndex ?? shown) ? maxRestoreIndex : dataIndex;
+  return restoreIndex > (dataIndex ?? shown) ? restoreIndex : dataIndex;
 }
 
 /** Reports whether a result differs from the one for which a client got `clientIndex`. */
 export function hasChangedSince(
-  state: Tables,
+  state: Pick<StateStore, "tables">,
   clientIndex: number,
   found: IndexedResult<unknown>,
 ): boolean {
@@ -35,8 +28,8 @@ export function hasChangedSince(
 }
 
 /** Reports whether an index is from before the last restore or recovery. */
-export function precedesEpoch(state: Tables, index: number): boolean {
-  return index < getRestoreIndex(state.tables);
+export function precedesEpoch(state: StateStore, index: number): boolean {
+  return index < state.restoreIndex;
 }
 
 /** Returns the error with which a leader makes a caller drop an index from a previous cluster. */

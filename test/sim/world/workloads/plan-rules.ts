@@ -34,7 +34,7 @@ const countPlacement = defineCases("planning/placement", ["front-ends"]);
 const countSurge = defineCases("planning/surge", ["kubernetes"]);
 const countDependency = defineCases("planning/dependencies", ["compose"]);
 const countBudget = defineCases("planning/availability", ["kubernetes"]);
-const countOverlap = defineExemption("an overlap with a task on a lost node");
+const countOverlap = defineExemption("an overlap with a task that is lost or must move");
 const countNodeStop = defineExemption("a stop because of a task's node");
 
 interface Decision {
@@ -99,12 +99,12 @@ export class PlanRules {
       yield* checkRevision(decision, this.#surplusEvictions, this.#resumptions.get(task.serviceId));
     if (isPlaced(task) && (old === undefined || !isPlaced(old))) {
       yield* checkPlacement(decision);
-      yield* checkSlotSize(decision);
+      yield* this.#checkSlotSize(decision);
       yield* checkSurge(decision);
       yield* checkStartOrder(decision);
     }
     if (task.desiredState === "running" && old?.desiredState !== "running") {
-      yield* checkSlotSize(decision);
+      yield* this.#checkSlotSize(decision);
       const neighbors = decision.after.tasksOfNode(task.nodeId);
       const running = neighbors.filter(({ status }) => status.state === "running");
       if (isPlaced(task)) yield* checkRoom(decision, running);
@@ -116,7 +116,7 @@ export class PlanRules {
   }
 
   /** A running task stops only for a user's request, a change to its service, or an unfit node. */
-  *#checkStop({ task, basis, service }: Decision): Violations {
+  *#checkStop({ task, basis, service, after }: Decision): Violations {
     countStop();
     const isRequested = task.reason?.by === "user" || task.reason?.by === "rebalance";
     const isHeld = task.volumes?.some(({ volumeId = "" }) => basis.volumes.get(volumeId)?.hold);
@@ -132,15 +132,17 @@ export class PlanRules {
     if (isRequested || hasOwnRules || isOutdated || wasEdited || isUnobserved) return;
     // A replacement that began because of a node may finish or be canceled after it has recovered.
     const isMoving = slot.some((each) => this.#isMoving(each, slot));
-    if (!canStay(basis, task) || isMoving) countNodeStop();
+    if (!canStay(basis, task) || !isReachable(after, task) || isMoving) countNodeStop();
     else yield `was stopped without cause: ${task.reason?.message}`;
   }
 
-  #recordCreation({ task, basis }: Decision): void {
+  #recordCreation({ task, basis, after }: Decision): void {
     this.#origins.set(task.id, basis.index);
     const predecessors = listSlot(basis, task).filter(shouldTaskRun);
     const isMove = predecessors.some(
-      (each) => (each.nodeId !== "" && !canStay(basis, each)) || this.#isMoving(each, predecessors),
+      (each) =>
+        (each.nodeId !== "" && !(canStay(basis, each) && isReachable(after, each))) ||
+        this.#isMoving(each, predecessors),
     );
     if (isMove)
       this.#moves.set(
@@ -153,18 +155,26 @@ export class PlanRules {
   #isMoving(task: TaskRow, slot: readonly TaskRow[]): boolean {
     return slot.some(({ id }) => this.#moves.get(task.id)?.includes(id));
   }
-}
 
-/** A slot runs one task, or two in a start-first handover, besides those whose node is lost. */
-function* checkSlotSize({ task, basis, service, after }: Decision): Violations {
-  const running = listSlot(after, task).filter(
-    (each) => isPlaced(each) && each.desiredState === "running",
-  );
-  const limit = isStopFirst(service) ? 1 : 2;
-  countSlot();
-  if (running.filter((each) => isReachable(basis, each)).length > limit)
-    yield "is one too many for its slot";
-  else if (running.length > limit) countOverlap();
+  /**
+   * A slot runs one task, besides those whose node is lost. With start-first order it runs two,
+   * besides those of a move, which can coincide with an update.
+   */
+  *#checkSlotSize({ task, basis, service, after }: Decision): Violations {
+    const slot = listSlot(after, task).filter(shouldTaskRun);
+    const running = slot.filter((each) => isPlaced(each) && each.desiredState === "running");
+    // The plan itself may have declared the node down.
+    const reachable = running.filter(
+      (each) => isReachable(basis, each) && isReachable(after, each),
+    );
+    const isSettled = (each: TaskRow): boolean =>
+      canStay(basis, each) && !this.#isMoving(each, slot);
+    const limit = isStopFirst(service) ? 1 : 2;
+    const counted = isStopFirst(service) ? reachable : reachable.filter(isSettled);
+    countSlot();
+    if (counted.length > limit) yield "is one too many for its slot";
+    else if (running.length > limit) countOverlap();
+  }
 }
 
 export function isStopFirst({ spec }: ServiceRow): boolean {

@@ -84,6 +84,27 @@ describe("continuous backup", () => {
     assert.equal(await store.build(), "a");
   });
 
+  it("keeps every snapshot if `retain` is 0", async (t) => {
+    const store = await createStore(t);
+    store.settings.retain = 0;
+    for (let hour = 0; hour < 3; hour++) await store.passInterval();
+    assert.equal(store.list("snap").length, 3);
+  });
+
+  it("neither keeps nor expires a snapshot if the epoch ends while it is saved", async (t) => {
+    const store = await createStore(t);
+    for (let hour = 0; hour < 2; hour++) await store.passInterval();
+    const snapshots = store.list("snap");
+    const { files } = store.platform;
+    const create = files.create.bind(files);
+    files.create = (path) => {
+      store.state.beginEpoch("recovery", 1);
+      return create(path);
+    };
+    await store.passInterval();
+    assert.deepEqual(store.list("snap"), snapshots);
+  });
+
   it("expires no backup of another epoch, and makes the operator choose one", async (t) => {
     const store = await createStore(t);
     await store.serveTerm("a");

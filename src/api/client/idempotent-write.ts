@@ -13,7 +13,10 @@ const RETRY_DELAY_MS = 200;
 /** The attempt did nothing, because the servers cannot recognize the writes since its mark. */
 const MARK_TOO_OLD_STATUS = 412;
 const RATE_LIMITED_STATUS = 429;
+/** Success, a transaction that was rolled back, and a key that belongs to another request. */
+const RESULT_STATUSES = [200, 409, 422];
 
+const FORWARDED_PREFIX = "rpc error making call: ";
 const KEYED_ROUTE = /^\/v1\/((expiry\/)?(kv\/|txn(\?|$))|session\/(create(\?|$)|destroy\/))/;
 /** HTTP drops spaces around a header's value. */
 const VALID_KEY = /^(?! )[ -~]{1,255}(?<! )$/;
@@ -56,7 +59,7 @@ export class IdempotentWrite<R extends Response> {
   readonly #attemptMs: number | undefined;
   readonly #failedAgents = new Set<AgentTarget>();
   readonly #timers: Disposable[] = [];
-  /** The first attempt that may have taken effect. Its failure is the one to report. */
+  /** Set once an attempt may have taken effect, with the failure to report. */
   #inDoubt: { readonly headers: Record<string, string>; readonly failure: R | Error } | undefined;
   #lastFailure: R | Error | undefined;
   /** Set once an agent that used to honor keys has become unreachable. */
@@ -163,20 +166,26 @@ export class IdempotentWrite<R extends Response> {
       send(target, headers, attempt),
     ).catch((failure: unknown) => {
       if (failure instanceof TransportError && !isConnectFailure(failure))
-        this.#inDoubt ??= { headers, failure };
+        this.#recordDoubt(headers, failure);
       throw failure;
     });
     const { status } = response;
-    // Status 500 can also be the write's own result, so it is final if an agent repeats it.
-    if (isServerFailure(status) && !this.#failedAgents.has(target)) {
+    if (isServerFailure(status)) {
+      this.#recordDoubt(headers, response);
+      // Status 500 can also be the write's own result, so give up if an agent repeats it.
+      if (this.#failedAgents.has(target)) this.#mayRepeat = false;
       this.#failedAgents.add(target);
-      this.#inDoubt ??= { headers, failure: response };
       return undefined;
     }
-    if (!isRepeat) return response;
-    // These refusals say nothing about the earlier attempt.
-    if (status === MARK_TOO_OLD_STATUS) this.#mayRepeat = false;
-    return status === MARK_TOO_OLD_STATUS || status === RATE_LIMITED_STATUS ? undefined : response;
+    if (!isRepeat || RESULT_STATUSES.includes(status)) return response;
+    // The refusal of a repeat says nothing about the earlier attempt.
+    if (status !== RATE_LIMITED_STATUS) this.#mayRepeat = false;
+    return undefined;
+  }
+
+  #recordDoubt(headers: Record<string, string>, failure: R | Error): void {
+    const earlier = this.#inDoubt?.failure;
+    this.#inDoubt = { headers, failure: earlier ? combineFailures(earlier, failure) : failure };
   }
 
   #awaitRestart(): void {
@@ -194,6 +203,22 @@ export class IdempotentWrite<R extends Response> {
     };
     this.#timers.push(new Timer(delayMs, stop));
   }
+}
+
+/**
+ * Returns a failure that is true of both attempts. A response such as "No cluster leader" tells the
+ * caller that nothing was written, so it stands only if every attempt got it.
+ */
+function combineFailures<R extends Response>(earlier: R | Error, later: R | Error): R | Error {
+  if (earlier instanceof Error) return earlier;
+  if (later instanceof Error) return later;
+  const [first, second] = [earlier.body.toString("utf8"), later.body.toString("utf8")];
+  // Each agent that forwards a call adds a prefix to its error.
+  const isSame = first.replaceAll(FORWARDED_PREFIX, "") === second.replaceAll(FORWARDED_PREFIX, "");
+  if (isSame && earlier.status === later.status) return earlier;
+  return new TransportError("The write failed on several agents, and may have taken effect", {
+    cause: new StatusError(later.status, second),
+  });
 }
 
 function buildKeyHeaders(key: string | undefined, mark: string): Record<string, string> {

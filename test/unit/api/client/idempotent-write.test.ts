@@ -103,6 +103,21 @@ describe("a write of a client", () => {
     assert.deepEqual([first.requests.length, second.requests.length], [1, 1]);
   });
 
+  const DOUBTS: readonly (readonly [Reply[], Reply[], RegExp])[] = [
+    [[500, 500], ["hang up"], /EOF/],
+    [["hang up"], [403], /EOF/],
+    [[500], [504], /may have taken effect/],
+    [[500], [500], /code: 500/],
+  ];
+  for (const [first, second, expected] of DOUBTS)
+    it(`reports only what is true of all attempts: ${first} and ${second}`, async (t) => {
+      const agents = [
+        await startAgent(t, "current", ...first),
+        await startAgent(t, "current", ...second),
+      ];
+      await assert.rejects(connect(t, ...agents).kv.put("k", "v"), expected);
+    });
+
   it("sends a valid key of its caller without a mark", async (t) => {
     const agent = await startAgent(t, "current");
     const { kv } = connect(t, agent);

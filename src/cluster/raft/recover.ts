@@ -42,17 +42,6 @@ export async function restoreRaft({
   const entries = dropEntriesIfSnapshotConflicts(loaded.entries, snapshot);
   const stored: PersistedRaftState = { ...loaded, entries };
   if (snapshot === undefined) return { stored, snapshotBytes: 0, appliedIndex: asLogIndex(0) };
-  if (entries.length < loaded.entries.length) {
-    const last = loaded.entries[loaded.entries.length - 1];
-    if (last !== undefined && last.index > snapshot.index) {
-      await storage.log.write({
-        hardState: undefined,
-        truncateFrom: asLogIndex(snapshot.index + 1),
-        entries: [],
-      });
-    }
-    await storage.log.compact(snapshot.index);
-  }
   const source = await storage.snapshots.latest();
   if (source === undefined || source.meta.index !== snapshot.index) {
     await source?.close();
@@ -63,6 +52,18 @@ export async function restoreRaft({
   }
   try {
     await machine.restore(createSnapshotReader(source), snapshot);
+    // The entries go only now that the snapshot which replaces them is known to load.
+    if (entries.length < loaded.entries.length) {
+      const last = loaded.entries[loaded.entries.length - 1];
+      if (last !== undefined && last.index > snapshot.index) {
+        await storage.log.write({
+          hardState: undefined,
+          truncateFrom: asLogIndex(snapshot.index + 1),
+          entries: [],
+        });
+      }
+      await storage.log.compact(snapshot.index);
+    }
     return { stored, snapshotBytes: source.sizeBytes, appliedIndex: snapshot.index };
   } finally {
     await source.close();

@@ -100,6 +100,7 @@ function createDamagedStorage(options: LevelDbStorageOptions, damage: StorageDam
       }),
       write: async (batch) => {
         if (fresh !== undefined) return fresh.log.write(batch);
+        assert(batch.hardState?.floor !== undefined, "only an admission replaces damaged files");
         replacing = replaceStorage(options, ({ log }) => log.write(batch));
         fresh = await replacing;
         fresh.scrubber?.onDamage(onDamage);

@@ -7,7 +7,7 @@ import {
   getDiskReserveBytes,
   type Logger,
 } from "../../lib/platform/index.ts";
-import { crashOnBug } from "../../lib/util/assert.ts";
+import { assert, crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
@@ -229,6 +229,10 @@ export class FileSnapshotStore implements SnapshotStore {
         (at >= retained ||
           (at > 0 && (meta.index < this.#obsoleteBefore || sizeBytes > maxBytes))) &&
         !this.#readers.has(name),
+    );
+    assert(
+      old.every((snapshot) => snapshot !== this.#snapshots[0]),
+      "the newest snapshot stays",
     );
     this.#snapshots = this.#snapshots.filter((snapshot) => !old.includes(snapshot));
     for (const snapshot of old) {

@@ -1,3 +1,4 @@
+import { assert } from "../../../lib/util/assert.ts";
 import { asLogIndex, type LogIndex } from "../../../lib/util/ids.ts";
 import type { RaftCoreState } from "./state.ts";
 import type { SnapshotMeta } from "./types.ts";
@@ -46,6 +47,8 @@ export function trimLog(state: RaftCoreState, tailBytes: number): void {
 
 function compact(state: RaftCoreState, upTo: LogIndex, snapshotIndex: LogIndex): void {
   if (upTo < state.log.firstIndex) return;
+  assert(upTo <= snapshotIndex, "a stored snapshot covers the entries that are compacted");
+  assert(snapshotIndex <= state.commit, "a snapshot has only committed entries");
   state.log.compact(upTo);
   state.configs.compact(snapshotIndex);
   state.out.push({ kind: "compact", upTo });

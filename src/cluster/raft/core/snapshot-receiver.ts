@@ -1,3 +1,4 @@
+import { assert } from "../../../lib/util/assert.ts";
 import type { NodeId } from "../../../lib/util/ids.ts";
 import type { SnapshotChunk } from "./messages.ts";
 import type { IncomingSnapshot, RaftCoreState } from "./state.ts";
@@ -91,6 +92,7 @@ export function handleSnapshotInstalled(
   if (state.snapshot === undefined || state.snapshot.meta.index < meta.index)
     state.snapshot = { meta, sizeBytes };
   if (state.log.termAt(meta.index) !== meta.term && meta.index > state.commit) {
+    assert(state.role !== "leader", "a leader never gives up its log for a snapshot");
     if (state.log.lastIndex > meta.index) state.out.truncateFrom(meta.index + 1);
     state.log.reset(meta.index, meta.term);
     state.configs.reset(meta);

@@ -35,6 +35,12 @@ const AUTOPILOT_INTERVAL_MS = 2_000;
 /** Delay between a membership change and the next autopilot round. */
 const MEMBER_CHANGE_DELAY_MS = 100;
 
+/**
+ * Cleanup leaves at least this many voters. Two tolerate no more failures than two of three, and the
+ * removed server could no longer restore the quorum by returning.
+ */
+const MIN_VOTERS_AFTER_CLEANUP = 3;
+
 interface TrackedHealth {
   readonly health: ServerHealth;
   /** Monotonic time of the last change between healthy and unhealthy. */
@@ -308,8 +314,8 @@ export class Autopilot {
   }
 
   /**
-   * Removes dead servers, unless that would endanger the quorum or leave fewer than `minQuorum`
-   * voters.
+   * Removes dead servers, unless that would endanger the quorum or leave fewer than three or
+   * `minQuorum` voters.
    */
   async #removeDeadServers(): Promise<void> {
     const { members: source, settings } = this.#context;
@@ -336,6 +342,8 @@ export class Autopilot {
       return;
     }
     for (const member of dead) {
+      const voterIds = listVoterIds(this.#context);
+      if (voterIds.includes(member.id) && voterIds.length <= MIN_VOTERS_AFTER_CLEANUP) continue;
       if (!this.#canCommitWithout(member.id)) continue;
       await recordServerLoss(this.#context, member, replacements);
       // That write may have waited until this very server returned.

@@ -155,8 +155,14 @@ class Leader {
 describe("autopilot's cleanup of dead servers", () => {
   const REMOVED = "remove c, force-leave c";
   for (const [title, peers, config, expected] of [
-    ["removes a dead voter if minQuorum voters remain", { c: DEAD }, { minQuorum: 2 }, REMOVED],
-    ["keeps a dead voter if fewer would remain", { c: DEAD }, { minQuorum: 3 }, ""],
+    [
+      "removes a dead voter if minQuorum voters remain",
+      { c: DEAD, d: {} },
+      { minQuorum: 3 },
+      REMOVED,
+    ],
+    ["never shrinks three voters to two", { c: DEAD }, {}, ""],
+    ["keeps a dead voter if fewer would remain", { c: DEAD, d: {} }, { minQuorum: 4 }, ""],
     ["keeps half of the voters", { c: DEAD, d: DEAD }, {}, ""],
     [
       "removes two of five voters",
@@ -165,10 +171,15 @@ describe("autopilot's cleanup of dead servers", () => {
       `${REMOVED}, remove d, force-leave d`,
     ],
     ["does not count a dead learner", { c: { ...DEAD, voter: false } }, { minQuorum: 2 }, REMOVED],
-    ["can be disabled", { c: DEAD }, { cleanupDeadServers: false }, ""],
-    ["keeps a server that failed recently", { c: { ...DEAD, failedForMs: 9999 } }, {}, ""],
-    ["keeps a server that Raft still reaches", { c: { ...DEAD, silentMs: 2999 } }, {}, ""],
-    ["keeps a server that gossip still reaches", { c: { ...DEAD, status: "alive" } }, {}, ""],
+    ["can be disabled", { c: DEAD, d: {} }, { cleanupDeadServers: false }, ""],
+    ["keeps a server that failed recently", { c: { ...DEAD, failedForMs: 9999 }, d: {} }, {}, ""],
+    ["keeps a server that Raft still reaches", { c: { ...DEAD, silentMs: 2999 }, d: {} }, {}, ""],
+    [
+      "keeps a server that gossip still reaches",
+      { c: { ...DEAD, status: "alive" }, d: {} },
+      {},
+      "",
+    ],
     [
       "only dismisses a server outside Raft",
       { c: { ...DEAD, isInRaft: false } },
@@ -188,14 +199,17 @@ describe("autopilot's cleanup of dead servers", () => {
     const leader = new Leader({ c: DEAD }, { minQuorum: 9 }, false);
     assert.deepEqual([await leader.start(), leader.warnings], ["", []]);
     assert.equal(
-      await new Leader({ c: { ...DEAD, failedForMs: 60_000 } }, {}, false).start(),
+      await new Leader({ c: { ...DEAD, failedForMs: 60_000 }, d: {} }, {}, false).start(),
       REMOVED,
     );
   });
 
   it("skips the wait only in the round that promotes a replacement", async () => {
     const failed = { ...DEAD, failedForMs: 0 };
-    const leader = new Leader({ c: failed, d: { voter: false } }, { serverStabilizationTimeMs: 0 });
+    const leader = new Leader(
+      { c: failed, d: { voter: false }, e: {} },
+      { serverStabilizationTimeMs: 0 },
+    );
     assert.equal(await leader.start(), `promote d, ${REMOVED}`);
     leader.peers["b"] = failed;
     assert.equal(await leader.advance(), "");

@@ -15,8 +15,10 @@ import {
 } from "./core/index.ts";
 import { RaftEngine, type RaftRequestOutcome } from "./engine.ts";
 import { createReplacedError } from "./epoch.ts";
+import { HandoverMonitor } from "./handover-monitor.ts";
 import { LastContactTracker } from "./last-contact.ts";
 import {
+  CONTACT_MARGIN_MS,
   DISK_STALL_THRESHOLD_TICKS,
   EVENT_LOOP_STALL_THRESHOLD_TICKS,
   MEMBERSHIP_CHANGE_WAIT_MS,
@@ -32,7 +34,7 @@ import { ReadIndexBatcher } from "./read-index-batcher.ts";
 import type { RestoredRaftState } from "./recover.ts";
 import { buildRaftStatus, getRaftLeader } from "./status.ts";
 import { type ElapsedTicks, Ticker } from "./ticker.ts";
-import { getTickMs } from "./timing.ts";
+import { getRaftTiming, getTickMs } from "./timing.ts";
 import type { RaftEntryTrace } from "./tracer.ts";
 import { LeadershipTransferWaiter } from "./transfer-waiter.ts";
 import { IndexWaiters } from "./waiters.ts";
@@ -52,6 +54,10 @@ export class RaftDriver implements RaftNode {
   readonly #transferWaiter: LeadershipTransferWaiter;
   readonly #contacts: LastContactTracker;
   readonly #ticker: Ticker;
+  readonly #handover: HandoverMonitor;
+  readonly #maxSilenceMs: number;
+  /** For how long the leader had not heard from this server when it sent its last heartbeat. */
+  #unheardMs = 0;
   readonly #leadership = new Listeners<LeadershipStatus>();
   readonly #configuration = new Listeners<RaftConfiguration>();
   readonly #applied = new Listeners<void>();
@@ -112,6 +118,19 @@ export class RaftDriver implements RaftNode {
       tick: (ticks) => this.#tick(ticks),
       quiet: () => this.#engine.core.quietTicks,
     });
+    this.#handover = new HandoverMonitor({
+      id: options.id,
+      core: this.#engine.core,
+      clock,
+      log: options.log,
+      tickMs: this.#tickMs,
+      getWriteStart: () => this.#engine.disk.startedAt,
+      send: (to, message) => this.#engine.gate.send(to, message),
+      listLowDisks: () => this.listLowDisks(),
+      transfer: (to) => this.#step({ kind: "transfer", to }),
+    });
+    this.#maxSilenceMs =
+      getRaftTiming(this.#tickMs).idleHeartbeatTicks * this.#tickMs + CONTACT_MARGIN_MS;
     transport.receive(
       (from, message) => this.#receive(from, message),
       (id) => this.#step({ kind: "unreachable", id }),
@@ -154,6 +173,16 @@ export class RaftDriver implements RaftNode {
     const { core, applier } = this.#engine;
     if (core.role !== "leader" || this.#ended !== undefined) return false;
     return applier.appliedIndex >= (core.termStart ?? 0) && core.holdsLease(this.#ticker.since);
+  }
+
+  isInContact(): boolean {
+    const { role, leader, configuration } = this.#engine.core;
+    if (leader === undefined || this.#ended !== undefined) return false;
+    const silentMs =
+      role === "leader"
+        ? this.#contacts.quorumMs(configuration, this.#options.id)
+        : Math.max(this.#contacts.leaderMs ?? 0, this.#unheardMs);
+    return silentMs < this.#maxSilenceMs;
   }
 
   get hasUnappliedEntries(): boolean {
@@ -276,9 +305,16 @@ export class RaftDriver implements RaftNode {
     // Overdue ticks must not shorten the time for which an admitted server withholds its vote.
     if (received.kind === "admission") this.#ticker.catchUp();
     const message = this.#engine.gate.filter(from, received);
+    if (message?.kind === "probe" || message?.kind === "probe-ok")
+      return this.#handover.receive(from, message);
     if (message === undefined || !this.#engine.space.admit(from, message)) return;
     this.#step({ kind: "receive", from, message });
-    this.#contacts.recordContact(from, this.#engine.core.leader);
+    const { leader, time, term } = this.#engine.core;
+    this.#contacts.recordContact(from, leader);
+    if (message.kind === "heartbeat" && from === leader) this.#unheardMs = message.silentMs ?? 0;
+    else if (message.kind === "timeout-now") this.#handover.beginProbation();
+    else if (message.kind === "heartbeat-ok" && message.term === term)
+      this.#handover.observeDelay((time - message.sent) * this.#tickMs);
   }
 
   /**
@@ -303,6 +339,7 @@ export class RaftDriver implements RaftNode {
       this.#slowWriteAt = now;
       this.#stalled("disk", now - writing);
     }
+    this.#handover.observeDelay(Math.max(lateMs, now - (writing ?? now)));
     const postponedMs = core.postponedTicks * this.#tickMs;
     this.#engine.step({ kind: "tick", elapsed, counted });
     if (core.role === "leader") {
@@ -321,7 +358,7 @@ export class RaftDriver implements RaftNode {
     this.#options.log.warn(what === "disk" ? "Disk write is stalled" : "Event loop was blocked", {
       ms: Math.round(ms),
     });
-    this.#engine.step({ kind: "stalled", what });
+    if (what === "loop") this.#engine.step({ kind: "stalled" });
   }
 
   /**
@@ -447,6 +484,7 @@ export class RaftDriver implements RaftNode {
 
   #end(error: KvorumError): void {
     this.#ended ??= error;
+    this.#handover.stop();
     this.#engine.halt(error);
     this.#proposals.rejectQueued(error);
     this.#proposals.rejectAppended(0, new KvorumError("leadership-lost", error.message));

@@ -1,7 +1,7 @@
 import { DEFAULT_TIMING } from "./core/index.ts";
 
 /**
- * Tick length when `raftMultiplier` is 1. Election timeouts are randomized over 50 ticks, which
+ * Tick length when `raftMultiplier` is 1. Election timeouts are randomized over 25 ticks, which
  * makes split votes unlikely.
  */
 export const TICK_MS = 10;
@@ -21,8 +21,12 @@ export const MAX_IDLE_HEARTBEAT_MS = 400;
  * would have to be scheduled again.
  */
 export const TIMER_MARGIN_MS = 1;
-/** Default value of `raft_multiplier`. Matches Consul. */
-export const DEFAULT_RAFT_MULTIPLIER = 5;
+/** Default value of `raft_multiplier`. Like etcd, it tolerates a silence of one second. */
+export const DEFAULT_RAFT_MULTIPLIER = 2;
+/** How long a server with the highest `raft_multiplier`, 10, withholds its vote. */
+export const MAX_WITHHOLD_MS: number = 10 * TICK_MS * DEFAULT_TIMING.withholdTicks;
+/** By how much a heartbeat must be overdue before a server tells its callers to try another. */
+export const CONTACT_MARGIN_MS = 250;
 
 /**
  * How long a commit notification is delayed during a burst of writes, so that the next append can

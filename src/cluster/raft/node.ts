@@ -86,6 +86,8 @@ export interface RaftNode extends AsyncDisposable {
    * lease, and the first entry of the current term must have been applied (thesis §6.4.1).
    */
   holdsLease(): boolean;
+  /** Returns whether heartbeats pass both ways between this server and its leader, or its quorum. */
+  isInContact(): boolean;
   /** Whether this server knows of committed entries that it has not applied yet. */
   readonly hasUnappliedEntries: boolean;
   /** Tells the followers now that this index is committed, if the leader has postponed that. */

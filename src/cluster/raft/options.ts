@@ -17,10 +17,9 @@ export interface RaftOptions {
   readonly log: Logger;
   readonly metrics: Metrics;
   /**
-   * Multiplier for Raft's timing. At 1, a tick is 10 ms, the election timeout is 500 to 1000 ms,
+   * Multiplier for Raft's timing. At 1, a tick is 10 ms, the election timeout is 500 to 750 ms,
    * the lease is 200 ms, and a follower rejects vote requests for 250 ms after hearing from the
-   * leader. Heartbeats are sent every 100 ms, or every tick if that is longer. Defaults to 5, as in
-   * Consul.
+   * leader. Heartbeats are sent every 100 ms. Servers may differ in it.
    */
   readonly raftMultiplier?: number;
   /**

@@ -4,6 +4,7 @@ import {
   findServer,
   type GateMessage,
   type LogPosition,
+  type ProbeMessage,
   type RaftCore,
   type RaftEvent,
   type RaftMessage,
@@ -81,7 +82,7 @@ export class PeerGate {
     this.#options.step({ kind: "forgot" });
   }
 
-  send(to: NodeId, message: RaftMessage | GateMessage, address?: string): void {
+  send(to: NodeId, message: RaftMessage | GateMessage | ProbeMessage, address?: string): void {
     const { core, transport } = this.#options;
     if (this.#lastSent?.message !== message) {
       const epoch = this.#epoch ?? "";
@@ -95,8 +96,8 @@ export class PeerGate {
     transport.send(to, known ?? address ?? "", this.#lastSent.wire);
   }
 
-  /** Returns the message if the core may process it. */
-  filter(from: NodeId, message: WireMessage): RaftMessage | undefined {
+  /** Returns the message if this server may process it. */
+  filter(from: NodeId, message: WireMessage): RaftMessage | ProbeMessage | undefined {
     const { core } = this.#options;
     const isVote = message.kind === "vote-request" || message.kind === "vote-response";
     if (isVote && this.#options.holdsElections()) return undefined;

@@ -53,8 +53,10 @@ export class Ticker {
    * so that the core's clock is up to date.
    */
   catchUp(): void {
-    const elapsed = this.#elapsed();
-    if (elapsed === 0 || elapsed >= this.#stride || this.#stopped) return;
+    // The tick of the deadline is left to the timer. If all were left to a late timer, they would
+    // count as silence after the event, and end the withholding of votes too early.
+    const elapsed = Math.min(this.#elapsed(), this.#stride - 1);
+    if (elapsed <= 0 || this.#stopped) return;
     this.#stride -= elapsed;
     this.#advance(elapsed);
     this.#options.tick({ elapsed, counted: elapsed, lateMs: 0 });

@@ -1,5 +1,11 @@
 import { DEFAULT_TIMING, type RaftTiming } from "./core/index.ts";
-import { DEFAULT_RAFT_MULTIPLIER, HEARTBEAT_MS, MAX_IDLE_HEARTBEAT_MS, TICK_MS } from "./limits.ts";
+import {
+  DEFAULT_RAFT_MULTIPLIER,
+  HEARTBEAT_MS,
+  MAX_IDLE_HEARTBEAT_MS,
+  MAX_WITHHOLD_MS,
+  TICK_MS,
+} from "./limits.ts";
 import type { RaftOptions } from "./options.ts";
 
 /** Returns the length of a Raft tick in milliseconds. */
@@ -12,6 +18,9 @@ export function getRaftTiming(tickMs: number): RaftTiming {
   const toTicks = (ms: number): number => Math.max(1, Math.floor(ms / tickMs));
   return {
     ...DEFAULT_TIMING,
+    tickMs,
+    electionSpreadTicks: DEFAULT_TIMING.electionTicks / 2,
+    maxWithholdTicks: Math.ceil(MAX_WITHHOLD_MS / tickMs),
     heartbeatTicks: toTicks(HEARTBEAT_MS),
     idleHeartbeatTicks: Math.min(toTicks(MAX_IDLE_HEARTBEAT_MS), DEFAULT_TIMING.leaseTicks / 2),
   };

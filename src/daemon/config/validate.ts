@@ -123,7 +123,7 @@ function checkBootstrap(reader: ConfigReader, devMode: boolean): void {
 }
 
 function checkNumbers(reader: ConfigReader): void {
-  const multiplier = reader.number("performance.raft_multiplier", 5);
+  const multiplier = reader.number("performance.raft_multiplier", 2);
   if (multiplier < 1 || multiplier > 10)
     throw new ConfigError(
       `performance.raft_multiplier cannot be ${multiplier}. Must be between 1 and 10`,

@@ -29,13 +29,12 @@ export function buildConfigOverride(
   const { role, datacenter, founds, servers, gossipKey, access } = state;
   return {
     drop: [...CLUSTER_SETTINGS, "datacenter"],
-    // Swarm defaults: a stopped node stays a member and resumes its tasks, and a new leader is
-    // elected within about two seconds. A manager becomes a voter as soon as it has caught up, and
-    // remains one until it is demoted or removed.
+    // Swarm defaults: a stopped node stays a member and resumes its tasks. A manager becomes a
+    // voter as soon as it has caught up, and remains one until it is demoted or removed.
     defaults: {
       leave_on_terminate: false,
       skip_leave_on_interrupt: true,
-      performance: { raft_multiplier: 2, leave_drain_time: "0s" },
+      performance: { leave_drain_time: "0s" },
       autopilot: { server_stabilization_time: "0s", cleanup_dead_servers: false },
     },
     settings: {

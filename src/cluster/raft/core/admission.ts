@@ -33,5 +33,6 @@ export function handleAdmitted(state: RaftCoreState, leader: NodeId, floor: LogP
   // The server may have voted in this term, and may have renewed this leader's lease.
   state.votedFor ??= leader;
   state.ticksSinceLeaderContact = 0;
+  state.withholdForAnyLease();
   state.out.writeHardState(state.hardState);
 }

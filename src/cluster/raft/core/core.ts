@@ -41,7 +41,6 @@ import {
 import {
   bootstrap,
   changeMembership,
-  handleDiskOrLoopStall,
   handleServerUnreachable,
   propose,
   requestReadIndex,
@@ -216,6 +215,11 @@ export class RaftCore {
     );
   }
 
+  /** The real time in ticks, as heartbeats state it. */
+  get time(): number {
+    return this.#state.time;
+  }
+
   get catchUpIndex(): number {
     return this.#state.catchUpIndex;
   }
@@ -279,7 +283,7 @@ export class RaftCore {
         handleServerUnreachable(state, event.id);
         break;
       case "stalled":
-        handleDiskOrLoopStall(state, event.what);
+        state.electionElapsed = 0;
         break;
       case "resign":
         resign(state);

@@ -34,11 +34,13 @@ export function decodeRaftMessage(raw: unknown): WireMessage {
       expectUint(message, "commit");
       expectUint(message, "sent");
       expectUint(message, "read");
+      if (message["silentMs"] !== undefined) expectUint(message, "silentMs");
       if (message["lowDisks"] !== undefined) checkServerIds(message, "lowDisks");
       break;
     case "heartbeat-ok":
       expectUint(message, "sent");
       expectUint(message, "read");
+      if (message["leaseMs"] !== undefined) expectUint(message, "leaseMs");
       if (message["lowDisk"] !== undefined) expectBoolean(message, "lowDisk");
       break;
     case "commit":
@@ -64,6 +66,11 @@ export function decodeRaftMessage(raw: unknown): WireMessage {
       break;
     case "timeout-now":
       expectUint(message, "sent");
+      break;
+    case "probe":
+    case "probe-ok":
+      expectUint(message, "round");
+      if (message["delayMs"] !== undefined) expectUint(message, "delayMs");
       break;
     case "wrong-epoch":
       break;

@@ -11,9 +11,14 @@ export function getTicksUntilElection(state: RaftCoreState): number {
   const remaining = state.electionTimeout - state.electionElapsed;
   if (!state.mayCampaign) return state.leader === undefined ? Number.POSITIVE_INFINITY : remaining;
   if (state.soleVoter) return 1;
-  return state.role === "follower" && state.disconnectTimeout !== undefined
-    ? Math.min(remaining, state.disconnectTimeout - state.ticksSinceLeaderContact)
-    : remaining;
+  const untilTimeout =
+    state.role === "follower" && state.disconnectTimeout !== undefined
+      ? Math.min(remaining, state.disconnectTimeout - state.ticksSinceLeaderContact)
+      : remaining;
+  if (state.withholdUntil === 0) return untilTimeout;
+  // A candidate votes for itself. The followers of one leader must not all start at the same tick.
+  const jitter = state.electionTimeout % Math.ceil(state.timing.withholdTicks / 2);
+  return Math.max(untilTimeout, state.withholdUntil + jitter - state.ticks);
 }
 
 /** Advances the election timer of a non-leader. */
@@ -24,13 +29,7 @@ export function tickElection(state: RaftCoreState, counted: number): void {
     if (state.electionElapsed >= state.electionTimeout) state.leader = undefined;
   } else if (state.soleVoter) {
     if (state.role !== "candidate" && !state.withholding) campaign(state, false);
-  } else if (state.electionElapsed >= state.electionTimeout) preCampaign(state);
-  else if (
-    state.role === "follower" &&
-    state.disconnectTimeout !== undefined &&
-    state.ticksSinceLeaderContact >= state.disconnectTimeout
-  )
-    preCampaign(state);
+  } else if (getTicksUntilElection(state) <= 0) preCampaign(state);
 }
 
 /**

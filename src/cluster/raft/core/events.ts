@@ -49,8 +49,8 @@ export type RaftEvent =
   | { readonly kind: "persisted"; readonly sequence: number }
   /** A connection to the server was refused or closed. */
   | { readonly kind: "unreachable"; readonly id: NodeId }
-  /** A disk write or event-loop tick on this server exceeded its time limit. */
-  | { readonly kind: "stalled"; readonly what: "disk" | "loop" }
+  /** This server's event loop was blocked, so it must read its messages before it campaigns. */
+  | { readonly kind: "stalled" }
   /**
    * Starts a leadership transfer and halts the core without waiting for the result. The driver
    * sends this event on shutdown or disk failure.

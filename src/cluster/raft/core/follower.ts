@@ -105,12 +105,15 @@ function commitMatched(state: RaftCoreState, index: number): void {
 export function handleHeartbeat(state: RaftCoreState, from: NodeId, message: Heartbeat): void {
   if (!acceptLeader(state, from, message.term)) return;
   if (message.sent > state.lastHeartbeatSent) state.lastHeartbeatSent = message.sent;
+  // A leader of 0.5.0 ignores the granted lease, and takes that of its own setting.
+  if (message.silentMs === undefined) state.withholdForAnyLease();
   commitMatched(state, message.commit);
   state.out.send(from, {
     kind: "heartbeat-ok",
     term: state.term,
     sent: message.sent,
     read: message.read,
+    leaseMs: state.timing.leaseTicks * state.timing.tickMs,
   });
 }
 

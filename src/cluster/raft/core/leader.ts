@@ -96,7 +96,10 @@ export function tickLeader(
   if (lead.heartbeatElapsed >= getHeartbeatInterval(state, lead)) {
     if (state.ticks - lead.lastQuorumContact(state) >= timing.electionTicks) {
       // CheckQuorum: step down if the leader has not heard from a quorum within an election timeout
-      // (thesis §6.2).
+      // (thesis §6.2). Followers that still hear this leader need not wait for their own timeout.
+      const [successor] = lead.list.filter(({ voter }) => voter).sort((a, b) => b.match - a.match);
+      if (successor !== undefined)
+        state.out.send(successor.id, { kind: "timeout-now", term: state.term, sent: state.time });
       becomeFollower(state, state.term, undefined);
       return;
     }

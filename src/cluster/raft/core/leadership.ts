@@ -127,15 +127,12 @@ export class LeaderState {
     return computeQuorumValue(scratch, count);
   }
 
-  /**
-   * Returns the send time, in real ticks, of the latest heartbeat acknowledged by a quorum. A sole
-   * voter returns the current time.
-   */
-  confirmedByQuorum(state: LeaderStateView): number {
+  /** Returns the real time, in ticks, until which a quorum has granted the lease. */
+  leasedByQuorum(state: LeaderStateView): number {
     const scratch = this.#scratch;
     let count = 0;
-    if (state.isVoter) scratch[count++] = state.time;
-    for (const peer of this.list) if (peer.voter) scratch[count++] = peer.ackedSent;
+    if (state.isVoter) scratch[count++] = state.time + state.timing.leaseTicks;
+    for (const peer of this.list) if (peer.voter) scratch[count++] = peer.leaseUntil;
     return computeQuorumValue(scratch, count);
   }
 

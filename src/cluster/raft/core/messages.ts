@@ -92,6 +92,8 @@ export interface Heartbeat {
   readonly sent: number;
   /** The latest read batch awaiting leadership confirmation, or 0 if none. */
   readonly read: number;
+  /** For how long the leader has not heard from the receiver. A leader of 0.5.0 omits it. */
+  readonly silentMs?: number;
   /** Set by the driver to the servers whose disks lack room for a snapshot. The core ignores it. */
   readonly lowDisks?: readonly NodeId[];
 }
@@ -101,6 +103,8 @@ export interface HeartbeatResponse {
   readonly term: Term;
   readonly sent: number;
   readonly read: number;
+  /** The lease that the sender grants, counted from `sent`. A server of 0.5.0 omits it. */
+  readonly leaseMs?: number;
   /** Set by the driver while the sender's disk lacks room for a snapshot. The core ignores it. */
   readonly lowDisk?: boolean;
 }
@@ -163,8 +167,19 @@ export type GateMessage =
       readonly index: LogIndex;
     };
 
+/** A message of the driver's `HandoverMonitor`. The core never sees one. */
+export type ProbeMessage =
+  | { readonly kind: "probe"; readonly term: Term; readonly round: number }
+  /** `delayMs` is the sender's own delay, once it has measured that. */
+  | {
+      readonly kind: "probe-ok";
+      readonly term: Term;
+      readonly round: number;
+      readonly delayMs?: number | undefined;
+    };
+
 /** A message as it is sent. */
-export type WireMessage = (RaftMessage | GateMessage) & {
+export type WireMessage = (RaftMessage | GateMessage | ProbeMessage) & {
   readonly epoch?: string;
   /** Set on a vote request if no leader has added to the candidate's log in this epoch. */
   readonly isFirstElection?: boolean;

@@ -3,33 +3,40 @@ import type { HardState, RaftLogEntry, SnapshotMeta } from "./types.ts";
 
 /** Raft timing parameters, in ticks. */
 export interface RaftTiming {
+  /** The length of a tick. Servers may differ in it, so messages state durations in milliseconds. */
+  readonly tickMs: number;
   readonly heartbeatTicks: number;
   /** The heartbeat interval while nothing is being replicated and every peer responds. */
   readonly idleHeartbeatTicks: number;
-  /** Election timeouts are random between this value and twice this value. */
+  /** Election timeouts are random between this value and this value plus the spread. */
   readonly electionTicks: number;
+  readonly electionSpreadTicks: number;
   /** How long to refuse votes after hearing from a leader. */
   readonly withholdTicks: number;
+  /** How long to refuse votes if a leader may hold a lease whose length this server does not know. */
+  readonly maxWithholdTicks: number;
   /**
-   * Duration of the leader lease. It must be shorter than `withholdTicks` by a safety margin, which
-   * covers the clock drift plus one tick on the leader and one tick on the follower (thesis
-   * §6.4.1).
+   * The longest lease that this server grants or holds. It must be shorter than `withholdTicks` by a
+   * margin that covers the clock drift plus one tick on the leader and one tick on the follower
+   * (thesis §6.4.1).
    */
   readonly leaseTicks: number;
 }
 
-/**
- * The default timing. With 10 ms ticks, the election timeout is 500 to 1000 ms, the lease lasts 200
- * ms, and a follower rejects vote requests for 250 ms after hearing from the leader. The driver
- * overrides both heartbeat intervals.
- */
+/** The timing of servers that all have ticks of 10 ms. `getRaftTiming` derives the real one. */
 export const DEFAULT_TIMING: RaftTiming = {
+  tickMs: 10,
   heartbeatTicks: 5,
   idleHeartbeatTicks: 5,
   electionTicks: 50,
+  electionSpreadTicks: 50,
   withholdTicks: 25,
+  maxWithholdTicks: 25,
   leaseTicks: 20,
 };
+
+/** The lease that a server of any release and setting honors. */
+export const MIN_LEASE_MS: number = DEFAULT_TIMING.leaseTicks * DEFAULT_TIMING.tickMs;
 
 export interface RaftCoreOptions {
   readonly id: NodeId;

@@ -49,6 +49,8 @@ export class Progress {
   contactTick: number;
   ackedSent = -1;
   readAck = 0;
+  /** The real time, in ticks, until which the peer helps to elect no other leader. */
+  leaseUntil = 0;
   /** Whether the peer has responded in this term. */
   responded = false;
   /**

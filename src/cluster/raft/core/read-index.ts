@@ -40,5 +40,5 @@ export function hasValidLeaderLease(state: RaftCoreState, sinceTick: number): bo
     }
     lead.leaseBlocks.clear();
   }
-  return state.time + sinceTick - lead.confirmedByQuorum(state) < state.timing.leaseTicks;
+  return state.time + sinceTick < lead.leasedByQuorum(state);
 }

@@ -8,6 +8,7 @@ import type {
   AppendEntriesRequest,
   HeartbeatResponse,
 } from "./messages.ts";
+import { MIN_LEASE_MS } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import { retryStalledSnapshot, startSnapshotTransfer } from "./snapshot-sender.ts";
 import type { RaftCoreState } from "./state.ts";
@@ -132,6 +133,7 @@ export function broadcastHeartbeat(state: RaftCoreState, lead: LeaderState): voi
       commit,
       sent: state.time,
       read,
+      silentMs: (state.ticks - peer.contactTick) * state.timing.tickMs,
     });
   }
 }
@@ -203,6 +205,9 @@ export function handleHeartbeatResponse(
   message: HeartbeatResponse,
 ): void {
   peer.ackedSent = Math.max(peer.ackedSent, message.sent);
+  const { leaseTicks, tickMs } = state.timing;
+  const grantedTicks = Math.floor((message.leaseMs ?? MIN_LEASE_MS) / tickMs);
+  peer.leaseUntil = Math.max(peer.leaseUntil, message.sent + Math.min(leaseTicks, grantedTicks));
   peer.readAck = Math.max(peer.readAck, message.read);
   if (peer.state === "snapshot") {
     retryStalledSnapshot(state, peer);

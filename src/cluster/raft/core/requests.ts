@@ -13,7 +13,7 @@ import { releaseConfirmedReads } from "./read-index.ts";
 import { broadcastHeartbeat, handlePeerUnreachable } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";
 import type { RaftCoreState } from "./state.ts";
-import { findBestTransferTarget, startLeadershipTransfer } from "./transfer.ts";
+import { startLeadershipTransfer } from "./transfer.ts";
 import type { MembershipChange, RaftConfigurationServer, RaftLogEntry } from "./types.ts";
 
 /**
@@ -161,25 +161,6 @@ export function handleServerUnreachable(state: RaftCoreState, id: NodeId): void 
   const peer = state.lead?.peers.get(id);
   if (peer !== undefined) handlePeerUnreachable(state, peer);
   handleLeaderUnreachable(state, id);
-}
-
-/**
- * Handles a local stall. A leader transfers leadership; a follower resets its election timer so
- * that it first processes queued messages.
- */
-export function handleDiskOrLoopStall(state: RaftCoreState, what: "disk" | "loop"): void {
-  const { lead } = state;
-  if (lead === undefined) {
-    state.electionElapsed = 0;
-    return;
-  }
-  const successor = findBestTransferTarget(state, lead);
-  // If no other voter is responsive, CheckQuorum will make the leader step down.
-  if (lead.transfer !== undefined || successor === undefined) return;
-  // After a disk stall, transfer leadership only if the successor has persisted more of the log
-  // than this server.
-  if (what === "disk" && successor.match <= state.out.stable) return;
-  startLeadershipTransfer(state, lead, successor.id);
 }
 
 /** Hands off leadership without waiting and halts the core permanently. */

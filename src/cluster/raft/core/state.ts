@@ -75,6 +75,8 @@ export class RaftCoreState {
    * while this is below `withholdTicks`.
    */
   ticksSinceLeaderContact: number;
+  /** The tick until which a lease of unknown length may depend on this server. */
+  withholdUntil = 0;
   /** Shortened election timeout, set when the connection to the leader breaks. */
   disconnectTimeout: number | undefined;
   /** The `sent` time of the latest heartbeat received in this term. */
@@ -117,12 +119,12 @@ export class RaftCoreState {
     this.snapshot = stored.snapshot;
     this.commit = meta?.index ?? asLogIndex(0);
     if (!this.isRecovering) this.floor = undefined;
-    // This server may have renewed a leader's lease just before crashing. It therefore rejects vote
-    // requests as if it had just heard from the leader.
+    // This server may have renewed a leader's lease just before crashing, with another setting.
     this.ticksSinceLeaderContact =
       this.isRecovering || (this.log.lastIndex > 0 && !this.soleVoter)
         ? 0
         : this.timing.withholdTicks;
+    if (this.ticksSinceLeaderContact === 0) this.withholdForAnyLease();
     this.resetElectionTimer();
   }
 
@@ -178,13 +180,19 @@ export class RaftCoreState {
 
   /** Whether votes must be refused because a leader lease may be valid (thesis §6.4.1, §4.2.3). */
   get withholding(): boolean {
-    return this.role === "leader" || this.ticksSinceLeaderContact < this.timing.withholdTicks;
+    if (this.role === "leader" || this.ticks < this.withholdUntil) return true;
+    return this.ticksSinceLeaderContact < this.timing.withholdTicks;
+  }
+
+  /** Refuses votes for as long as the longest lease that any setting allows. */
+  withholdForAnyLease(): void {
+    this.withholdUntil = this.ticks + this.timing.maxWithholdTicks;
   }
 
   /** Resets the election timer with a new random timeout (Raft paper §5.2). */
   resetElectionTimer(): void {
     this.electionElapsed = 0;
-    this.electionTimeout = this.timing.electionTicks + this.random(this.timing.electionTicks);
+    this.electionTimeout = this.timing.electionTicks + this.random(this.timing.electionSpreadTicks);
   }
 }
 

@@ -69,8 +69,8 @@ export const JOIN_SETTINGS = {
 export const RAFT_SETTINGS = {
   multiplier: intSetting(
     "performance.raft_multiplier",
-    "Scales all Raft election timeouts, from 1 to 10. At 1, failover takes about a second, which suits machines that are not overloaded.",
-    { default: 5, inDev: 1 },
+    "Scales all Raft election timeouts, from 1 to 10. A silent leader is replaced after 0.5 to 0.75 seconds times this value. Raise it for machines that pause for longer. Servers may differ in it.",
+    { default: 2, inDev: 1 },
   ),
   snapshotThreshold: intSetting(
     "raft_snapshot_threshold",
@@ -95,7 +95,7 @@ export const RAFT_SETTINGS = {
 export const AUTOPILOT_SETTINGS = {
   cleanupDeadServers: boolSetting(
     "autopilot.cleanup_dead_servers",
-    "Removes failed servers from the cluster, provided that a quorum remains.",
+    "Removes failed servers from the cluster, provided that a quorum and at least three voters remain.",
     {
       default: true,
       shown: "AutopilotCleanupDeadServers",

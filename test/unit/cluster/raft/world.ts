@@ -34,6 +34,7 @@ export class World {
     }
   >();
   latencyMs = 1;
+  getExtraLatencyMs = (_from: string, _to: string): number => 0;
   #random = 12345;
   #draws = 0;
   readonly random = {
@@ -190,7 +191,7 @@ export class World {
       send: (to, _, message) => {
         this.sent.push({ from: name, to, message });
         if (this.cut.has(`${name}>${to}`)) return;
-        this.clock.after(this.latencyMs, () => {
+        this.clock.after(this.latencyMs + this.getExtraLatencyMs(name, to), () => {
           const receiver = this.#handlers.get(to);
           if (receiver === undefined) this.#handlers.get(name)?.unreachable(to);
           else if (!this.cut.has(`${name}>${to}`)) receiver.handler(asNodeId(name), message);

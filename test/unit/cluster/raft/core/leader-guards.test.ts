@@ -94,13 +94,13 @@ describe("a Raft leader's quorum", () => {
       );
       assert.match(leader.transfer("c"), /"c" is not another voter/);
       leader.wait(49, "c");
-      assert.equal(leader.tick(1), "follower");
+      assert.equal(leader.tick(1), "timeout-now to b, follower");
     }
   });
 
   it("has one election timeout to respond to a new leader", () => {
     const leader = ScriptedCore.leader("");
-    assert.deepEqual([leader.tick(45), leader.tick(5)], [HEARTBEATS, "follower"]);
+    assert.deepEqual([leader.tick(45), leader.tick(5)], [HEARTBEATS, "timeout-now to b, follower"]);
   });
 
   it("ignores acks of another term, of strangers, and beyond the log", () => {
@@ -258,13 +258,5 @@ describe("a Raft leader's successor", () => {
     assert.match(leader.transfer("b"), /already in progress$/);
     assert.match(leader.propose(), /being transferred$/);
     assert.equal(leader.ack("c"), "commit 2 to c, timeout-now to c");
-  });
-
-  it("takes over after a stall, but from a stalled disk only if it is ahead", () => {
-    const leader = ScriptedCore.leader();
-    const stall = (what: "disk" | "loop", server = leader): string =>
-      server.step({ kind: "stalled", what });
-    assert.deepEqual([stall("loop", ScriptedCore.leader("")), stall("disk")], ["", ""]);
-    assert.deepEqual([stall("loop"), stall("loop")], ["accepted, timeout-now to b", ""]);
   });
 });

@@ -131,7 +131,7 @@ describe("RaftCore, pre-vote and leader stickiness (thesis §9.6, §4.2.3)", () 
   it("a follower resets its election timer after a local stall", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.tick("b", electionTicks - 1);
-    cluster.step("b", { kind: "stalled", what: "loop" });
+    cluster.step("b", { kind: "stalled" });
     cluster.tick("b", electionTicks - 1);
     assert.equal(cluster.at("b").core.role, "follower");
   });

@@ -137,7 +137,7 @@ class Fuzzer {
     else if (roll < 984) cluster.step(name, { kind: "transfer", to: undefined });
     else if (roll < 988) cluster.step(name, { kind: "read", batch: ++this.#reads });
     else if (roll < 992) cluster.step(name, { kind: "unreachable", id: id(this.#name()) });
-    else if (roll < 994) cluster.step(name, { kind: "stalled", what: "loop" });
+    else if (roll < 994) cluster.step(name, { kind: "stalled" });
     else if (roll < 997) cluster.isolate(name);
     else cluster.heal();
     this.#check();

@@ -84,7 +84,7 @@ class TranscriptRunner {
       case "unreachable":
         return cluster.step(first, { kind: "unreachable", id: id(second) });
       case "stall":
-        return cluster.step(first, { kind: "stalled", what: second === "disk" ? "disk" : "loop" });
+        return cluster.step(first, { kind: "stalled" });
       case "snapshot": {
         const saved = cluster.at(first).snapshot();
         return saved === undefined ? undefined : cluster.step(first, saved);

@@ -74,37 +74,7 @@ describe("RaftCore, leadership transfer (thesis §3.10)", () => {
   });
 });
 
-describe("RaftCore, stalled or resigning leader", () => {
-  it("transfers leadership when only its own disk stalls", () => {
-    const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
-    cluster.stuck.add("a");
-    cluster.propose("a", "x").settle();
-    cluster.step("a", { kind: "stalled", what: "disk" });
-    cluster.settle();
-    assert.equal(cluster.leaders.includes("a"), false);
-    cluster.stuck.clear();
-    cluster.settle().run(heartbeatTicks);
-    assert.equal(cluster.leaders.length, 1);
-    assert.deepEqual(cluster.at("a").content, ["x"]);
-  });
-
-  it("remains leader when all disks stall", () => {
-    const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
-    for (const name of ["a", "b", "c"]) cluster.stuck.add(name);
-    cluster.propose("a", "x").settle();
-    cluster.step("a", { kind: "stalled", what: "disk" });
-    cluster.settle();
-    assert.deepEqual(cluster.leaders, ["a"]);
-  });
-
-  it("transfers leadership after an event-loop stall if a peer is responsive", () => {
-    const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
-    cluster.step("a", { kind: "stalled", what: "loop" });
-    cluster.settle();
-    assert.equal(cluster.leaders.includes("a"), false);
-    assert.equal(cluster.leaders.length, 1);
-  });
-
+describe("RaftCore, resigning leader", () => {
   it("hands off leadership and halts on resign", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.step("a", { kind: "resign" });

@@ -1,0 +1,65 @@
+import type { NodeId } from "../../lib/util/ids.ts";
+
+interface ProbeRound {
+  readonly number: number;
+  /** When the probes should have been sent, so that a stall of this server counts as delay. */
+  readonly dueAt: number;
+  /** For how long the disk had been busy with one write. */
+  readonly diskMs: number;
+  readonly answeredAt: Map<NodeId, number>;
+}
+
+/** Keeps the latest rounds of probes, and computes how slowly this server would serve as leader. */
+export class DelayWindow {
+  readonly #capacity: number;
+  readonly #maxDelayMs: number;
+  #rounds: ProbeRound[] = [];
+  #lastNumber = 0;
+
+  /** A delay counts for at most `maxDelayMs`, so that one long pause does not decide. */
+  constructor(capacity: number, maxDelayMs: number) {
+    this.#capacity = capacity;
+    this.#maxDelayMs = maxDelayMs;
+  }
+
+  get size(): number {
+    return this.#rounds.length;
+  }
+
+  get lastNumber(): number {
+    return this.#lastNumber;
+  }
+
+  clear(): void {
+    this.#rounds = [];
+  }
+
+  add(dueAt: number, diskMs: number): void {
+    this.#rounds.push({ number: ++this.#lastNumber, dueAt, diskMs, answeredAt: new Map() });
+    if (this.#rounds.length > this.#capacity) this.#rounds.shift();
+  }
+
+  /** Records a peer's answer, which also ends the wait for all earlier rounds. */
+  recordAnswer(from: NodeId, number: number, now: number): void {
+    for (const round of this.#rounds)
+      if (round.number <= number && !round.answeredAt.has(from)) round.answeredAt.set(from, now);
+  }
+
+  /**
+   * Returns the mean delay of the slowest part that a commit needs: the own disk, or the link to the
+   * last peer of the quickest majority. `start` and `end` select rounds by position.
+   */
+  measure(peers: readonly NodeId[], now: number, start = 0, end = this.size): number {
+    const rounds = this.#rounds.slice(start, end);
+    const average = (getDelayMs: (round: ProbeRound) => number): number =>
+      rounds.reduce((sum, round) => sum + Math.min(getDelayMs(round), this.#maxDelayMs), 0) /
+      rounds.length;
+    const links = peers
+      .map((id) => average(({ dueAt, answeredAt }) => (answeredAt.get(id) ?? now) - dueAt))
+      .sort((a, b) => a - b);
+    return Math.max(
+      average(({ diskMs }) => diskMs),
+      links[Math.ceil(peers.length / 2) - 1] ?? 0,
+    );
+  }
+}

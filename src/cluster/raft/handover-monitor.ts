@@ -1,0 +1,159 @@
+import type { Clock, Logger } from "../../lib/platform/index.ts";
+import type { NodeId } from "../../lib/util/ids.ts";
+import type { ProbeMessage, RaftCore } from "./core/index.ts";
+import { DelayWindow } from "./delay-window.ts";
+import { DEFAULT_RAFT_MULTIPLIER, TICK_MS } from "./limits.ts";
+
+/** The interval between probes. A setting below the default does not shorten it. */
+const ROUND_TICKS = 5;
+const WINDOW_ROUNDS = 30;
+const HALF_WINDOW_ROUNDS = WINDOW_ROUNDS / 2;
+/** In rounds: the delay that starts the probes, the mean that is bad, and the most that one counts. */
+const SUSPICIOUS_DELAY_ROUNDS = 1.5;
+const BAD_DELAY_ROUNDS = 0.75;
+const MAX_DELAY_ROUNDS = 5;
+/** How many times quicker than the leader its successor must be. */
+const MIN_GAIN_RATIO = 4;
+/** How long a successor stays if it serves badly too, which suggests that the load is the cause. */
+const PROBATION_MS = 120_000;
+
+interface HandoverMonitorOptions {
+  readonly id: NodeId;
+  readonly core: Pick<
+    RaftCore,
+    "role" | "term" | "leader" | "configuration" | "peers" | "commitIndex"
+  >;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly tickMs: number;
+  /** Returns when the running disk write began, if there is one. */
+  readonly getWriteStart: () => number | undefined;
+  readonly send: (to: NodeId, message: ProbeMessage) => void;
+  readonly listLowDisks: () => readonly NodeId[];
+  readonly transfer: (to: NodeId) => void;
+}
+
+/** Moves leadership to a voter that would serve much better. The README describes the rule. */
+export class HandoverMonitor {
+  readonly #options: HandoverMonitorOptions;
+  readonly #roundMs: number;
+  readonly #window: DelayWindow;
+  /** The last delay that each voter reported to this leader. */
+  readonly #reports = new Map<NodeId, { readonly delayMs: number; readonly round: number }>();
+  #timer: Disposable | undefined;
+  #dueAt = 0;
+  #probesUntil = 0;
+  /** This leader does not hand over before this time, unless it has served well meanwhile. */
+  #staysUntil = 0;
+  /** The commit index at the start of the current and the previous half window. */
+  #commitMarks: readonly [number, number] = [0, 0];
+
+  constructor(options: HandoverMonitorOptions) {
+    this.#options = options;
+    this.#roundMs = ROUND_TICKS * Math.max(options.tickMs, DEFAULT_RAFT_MULTIPLIER * TICK_MS);
+    this.#window = new DelayWindow(WINDOW_ROUNDS, MAX_DELAY_ROUNDS * this.#roundMs);
+  }
+
+  /** Reports how late a timer, disk write or heartbeat response was. Probes start if it is unusual. */
+  observeDelay(delayMs: number): void {
+    if (delayMs > SUSPICIOUS_DELAY_ROUNDS * this.#roundMs && this.#options.core.role === "leader")
+      this.#keepProbing();
+  }
+
+  receive(from: NodeId, message: ProbeMessage): void {
+    const { core, clock, send } = this.#options;
+    const { round } = message;
+    if (message.kind === "probe-ok") {
+      this.#window.recordAnswer(from, round, clock.now());
+      if (message.delayMs !== undefined && this.#timer !== undefined)
+        this.#reports.set(from, { delayMs: message.delayMs, round });
+      return;
+    }
+    if (from === core.leader) this.#keepProbing();
+    const isAsked = from === core.leader && this.#window.size >= HALF_WINDOW_ROUNDS;
+    const delayMs = isAsked
+      ? Math.round(this.#window.measure(this.#listPeers(), clock.now()))
+      : undefined;
+    send(from, { kind: "probe-ok", term: core.term, round, delayMs });
+  }
+
+  /** Must be called when the leader tells this server to take over. */
+  beginProbation(): void {
+    if (this.#timer === undefined) return;
+    this.#staysUntil = this.#options.clock.now() + PROBATION_MS;
+    this.#window.clear();
+  }
+
+  stop(): void {
+    this.#timer?.[Symbol.dispose]();
+    this.#timer = undefined;
+    this.#staysUntil = 0;
+    this.#window.clear();
+    this.#reports.clear();
+  }
+
+  #keepProbing(): void {
+    const { clock } = this.#options;
+    this.#probesUntil = clock.now() + WINDOW_ROUNDS * this.#roundMs;
+    if (this.#timer !== undefined || this.#listPeers().length === 0) return;
+    this.#dueAt = clock.now();
+    this.#timer = clock.after(0, () => this.#runRound());
+  }
+
+  #listPeers(): NodeId[] {
+    const { id: self, core } = this.#options;
+    return core.configuration.servers.flatMap(({ id, suffrage }) =>
+      suffrage === "voter" && id !== self ? id : [],
+    );
+  }
+
+  #runRound(): void {
+    const { core, clock, send, getWriteStart } = this.#options;
+    const now = clock.now();
+    if (now > this.#probesUntil) return this.stop();
+    for (; this.#dueAt <= now; this.#dueAt += this.#roundMs) {
+      this.#window.add(this.#dueAt, now - (getWriteStart() ?? now));
+      if (this.#window.lastNumber % HALF_WINDOW_ROUNDS === 0)
+        this.#commitMarks = [core.commitIndex, this.#commitMarks[0]];
+    }
+    this.#timer = clock.after(Math.ceil(this.#dueAt - now) + 1, () => this.#runRound());
+    const peers = this.#listPeers();
+    const probe = { kind: "probe", term: core.term, round: this.#window.lastNumber } as const;
+    for (const id of peers) send(id, probe);
+    if (core.role === "leader" && this.#window.size === WINDOW_ROUNDS) this.#judge(peers, now);
+  }
+
+  #judge(peers: readonly NodeId[], now: number): void {
+    const { log, transfer } = this.#options;
+    const halves = [0, HALF_WINDOW_ROUNDS].map((start) =>
+      this.#window.measure(peers, now, start, start + HALF_WINDOW_ROUNDS),
+    );
+    const badMs = BAD_DELAY_ROUNDS * this.#roundMs;
+    if (Math.max(...halves) < badMs) this.#staysUntil = 0;
+    const delayMs = Math.min(...halves);
+    if (delayMs < badMs || now < this.#staysUntil) return;
+    const successor = this.#findSuccessor();
+    if (successor === undefined || successor.delayMs * MIN_GAIN_RATIO > delayMs) return;
+    log.warn("Handing over leadership, because another server responds much faster", {
+      to: successor.id,
+      delayMs: Math.round(delayMs),
+      successorDelayMs: successor.delayMs,
+    });
+    // A failed transfer has refused writes, so the next one must not follow at once.
+    this.#staysUntil = now + HALF_WINDOW_ROUNDS * this.#roundMs;
+    transfer(successor.id);
+  }
+
+  /** Returns the quickest voter that has a recent report and disk space, and is not catching up. */
+  #findSuccessor(): { readonly id: NodeId; readonly delayMs: number } | undefined {
+    const lowDisks = this.#options.listLowDisks();
+    const candidates = this.#options.core.peers.flatMap(({ id, state, matchIndex }) => {
+      const report = this.#reports.get(id);
+      const isCurrent = state === "replicate" && matchIndex >= this.#commitMarks[1];
+      const isRecent =
+        report !== undefined && this.#window.lastNumber - report.round <= HALF_WINDOW_ROUNDS;
+      return isCurrent && isRecent && !lowDisks.includes(id) ? { id, delayMs: report.delayMs } : [];
+    });
+    return candidates.sort((a, b) => a.delayMs - b.delayMs)[0];
+  }
+}

@@ -57,7 +57,17 @@ export const FEATURES = {
       "Txn.Apply/ops.op.expiresAfterMs": "reject",
     },
   },
+  "write IDs": {
+    since: 10,
+    rpcFields: { "*/options.writeId": "reject", "*/options.callerKey": "keep" },
+  },
+  "epochs of read floors": { since: 10, rpcFields: { "*/options.floorEpoch": "keep" } },
+  "probes of servers": { since: 10, rpcFields: { "Status.Leader/needsContact": "keep" } },
 } as const satisfies Readonly<Record<string, Feature>>;
+
+export function hasFeature(logVersion: number, name: keyof typeof FEATURES): boolean {
+  return logVersion >= FEATURES[name].since;
+}
 
 /** Returns the versions of all features' fields of one kind, by path. */
 export function listFieldVersions(

@@ -55,4 +55,6 @@ export * from "./usage/methods.ts";
 export * from "./usage/series.ts";
 export * from "./usage/types.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";
-export * from "./write-classes.ts";
+export * from "./writes/classes.ts";
+export { fetchWriteMark } from "./writes/fetch-mark.ts";
+export * from "./writes/ids.ts";

@@ -8,6 +8,7 @@ export const WRITE = {
   timeoutMs: RPC_TIMEOUT_MS,
   isReadOnly: false,
   isIdempotent: false,
+  hasReceipt: true,
   isDrained: true,
   flow: "exempt",
   rateLimits: "agent",
@@ -25,7 +26,15 @@ export const WRITE = {
   activation: "never",
 } as const;
 
-const READ_ONLY = { isReadOnly: true, isIdempotent: true, isDrained: false } as const;
+/** Leaves no receipt, because it acts outside the state machine or only reports a condition. */
+export const ACTION = { ...WRITE, hasReceipt: false } as const;
+
+const READ_ONLY = {
+  hasReceipt: false,
+  isReadOnly: true,
+  isIdempotent: true,
+  isDrained: false,
+} as const;
 const READ_FIELDS = { options: readOptionsSchema };
 const LIST = { flow: "list", pages: LIST_PAGES } as const;
 
@@ -40,7 +49,7 @@ export const LEADER_READ = {
 /** Reads the replicated state. A method of this class must add its `readFloor`. */
 export const READ = { ...LEADER_READ, by: "state", canBlock: true } as const;
 export const LOCAL_WRITE = {
-  ...WRITE,
+  ...ACTION,
   by: "asked",
   commonFields: {},
 } as const;
@@ -76,7 +85,7 @@ export const QUERY = {
 } as const;
 
 // Reports and long polls, which their senders repeat after any failure.
-export const REPORT = { ...WRITE, isDrained: false } as const;
+export const REPORT = { ...ACTION, isDrained: false } as const;
 /** Periodic reports must not use up the rate limit of the agent's clients. */
 export const USAGE_REPORT = { ...REPORT, rateLimits: "none" } as const;
 export const NODE_CALL = { ...REPORT, orchestrator: "ready" } as const;

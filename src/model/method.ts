@@ -10,6 +10,7 @@ import {
 } from "../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
 import type { ReadOptions, ReadResponse, WriteOptions } from "./options.ts";
+import { writeIdSchema } from "./writes/ids.ts";
 
 /**
  * Determines when a request runs on a busy server. Long work pauses for an `urgent` write. A `list`
@@ -42,6 +43,8 @@ export interface MethodProperties {
   readonly isReadOnly: boolean;
   /** Whether a call may be retried when its outcome is unknown. */
   readonly isIdempotent: boolean;
+  /** Whether the call gets a `WriteId`, with which it may be repeated and takes effect once. */
+  readonly hasReceipt: boolean;
   /** Whether a stopping server finishes the calls of other agents, and refuses new ones. */
   readonly isDrained: boolean;
   readonly flow: MethodFlow | ((request: never) => MethodFlow);
@@ -114,7 +117,8 @@ export const readOptionsSchema = record<ReadOptions>({
   filter: stringSchema,
   acceptsPages: optional(booleanSchema),
 });
-export const writeOptionsSchema = record<WriteOptions>({
+export const writeOptionsSchema: Schema<WriteOptions> = record<Omit<WriteOptions, "callerKey">>({
+  writeId: optional(writeIdSchema),
   datacenter: stringSchema,
   token: stringSchema,
   acceptsPages: optional(booleanSchema),

@@ -56,6 +56,7 @@ import type { KeyLifetime, KeyRange, KvEntry } from "./kv.ts";
 import { defineMethod, type MethodFlow, returns, writeOptionsSchema } from "./method.ts";
 import {
   ACL_READ,
+  ACTION,
   CACHED_LIST,
   CATALOG_LIST,
   CATALOG_READ,
@@ -147,6 +148,7 @@ import { volumeInventorySchema } from "./workload/schemas/objects.ts";
 import type { StaleNodesResponse } from "./workload/stale-nodes.ts";
 import { STREAM_METHODS } from "./workload/streams.ts";
 import { TRANSFER_METHODS } from "./workload/volume-transfers.ts";
+import type { WriteMark } from "./writes/ids.ts";
 
 /** A server that does not report its status within this time is considered unhealthy. */
 const STATUS_TIMEOUT_MS = 1_500;
@@ -310,7 +312,7 @@ export const RPC_METHODS = {
   "Session.Destroy": defineMethod(URGENT_WRITE, { id: stringSchema }, returns<void>()),
   /** Resets the session's TTL. Returns `undefined` if the session does not exist. */
   "Session.Renew": defineMethod(
-    { ...STORE_WRITE, isIdempotent: true },
+    { ...STORE_WRITE, isIdempotent: true, hasReceipt: false },
     { id: stringSchema },
     returns<Session | undefined>(),
   ),
@@ -596,7 +598,11 @@ export const RPC_METHODS = {
     returns<void>(),
   ),
   /** Returns the status of ACL replication from the primary datacenter. */
-  "Acl.Replication": defineMethod(STORE_WRITE, {}, returns<AclReplicationStatus>()),
+  "Acl.Replication": defineMethod(
+    { ...STORE_WRITE, isIdempotent: true, hasReceipt: false },
+    {},
+    returns<AclReplicationStatus>(),
+  ),
   /** Creates the initial management token. Succeeds only once. */
   "Acl.Bootstrap": defineMethod(
     STORE_WRITE,
@@ -649,7 +655,13 @@ export const RPC_METHODS = {
    * support. If the API request fails, the error is returned in the response.
    */
   "Swarm.Request": defineMethod(
-    { ...CONTROL, isDrained: false, flow: getEngineRequestFlow, pages: BODY_PAGES },
+    {
+      ...CONTROL,
+      hasReceipt: false,
+      isDrained: false,
+      flow: getEngineRequestFlow,
+      pages: BODY_PAGES,
+    },
     { request: engineRequest },
     returns<EngineResponse>(),
   ),
@@ -817,10 +829,21 @@ export const RPC_METHODS = {
 
   /**
    * Returns the `ip:port` of the leader's RPC listener, or an empty string if no leader is known.
+   * With `needsContact`, it is also empty while the leader's heartbeats are overdue.
    */
-  "Status.Leader": defineMethod(RAFT_STATUS, { datacenter: stringSchema }, returns<string>()),
+  "Status.Leader": defineMethod(
+    RAFT_STATUS,
+    { datacenter: stringSchema, needsContact: optional(booleanSchema) },
+    returns<string>(),
+  ),
   /** Returns the log version that all servers support. */
-  "Status.LogVersion": defineMethod(WRITE, {}, returns<number>()),
+  "Status.LogVersion": defineMethod(ACTION, {}, returns<number>()),
+  /** Returns the store's current point, or nothing while a server is too old for write IDs. */
+  "Status.WriteMark": defineMethod(
+    { ...LEADER_QUERY, rateLimits: "none" },
+    {},
+    returns<WriteMark | undefined>(),
+  ),
   "Status.Peers": defineMethod(
     RAFT_STATUS,
     { datacenter: stringSchema },
@@ -917,7 +940,7 @@ export const RPC_METHODS = {
    * empty. Rejects with code `unknown-server` if no server matches.
    */
   "Operator.RaftRemovePeer": defineMethod(
-    WRITE,
+    ACTION,
     { id: stringSchema, address: stringSchema, byAddress: optional(booleanSchema) },
     returns<void>(),
   ),
@@ -926,12 +949,12 @@ export const RPC_METHODS = {
    * caught up and is stable.
    */
   "Operator.RaftAddPeer": defineMethod(
-    WRITE,
+    ACTION,
     { address: stringSchema },
     returns<{ readonly id: string }>(),
   ),
   /** If `id` is empty, transfers leadership to the most up-to-date server. */
-  "Operator.RaftTransferLeader": defineMethod(WRITE, { id: stringSchema }, returns<void>()),
+  "Operator.RaftTransferLeader": defineMethod(ACTION, { id: stringSchema }, returns<void>()),
   /** Has all servers compare their replicas and reread their files. */
   "Operator.Verify": defineMethod(
     { ...REPORT, isIdempotent: true, timeoutMs: 3 * REPLICA_CHECK_TIMEOUT_MS },

@@ -9,7 +9,7 @@ import {
 } from "../lib/util/schema.ts";
 import type { ObjectRow } from "./changes.ts";
 import { defineMethod, returns } from "./method.ts";
-import { LEADER_QUERY, WRITE } from "./method-classes.ts";
+import { ACTION, LEADER_QUERY, WRITE } from "./method-classes.ts";
 
 export const RECEIVER_TYPES = ["webhook", "slack", "ntfy", "email", "heartbeat"] as const;
 type ReceiverType = (typeof RECEIVER_TYPES)[number];
@@ -155,7 +155,7 @@ export const NOTIFICATION_METHODS = {
   ),
   "Notify.DeleteReceiver": defineMethod(WRITE, { name: stringSchema }, returns<void>()),
   /** Sends a test message from the leader, without retries. */
-  "Notify.Test": defineMethod(WRITE, { name: stringSchema }, returns<DeliveryResult>()),
+  "Notify.Test": defineMethod(ACTION, { name: stringSchema }, returns<DeliveryResult>()),
   /** Creates or replaces a silence. */
   "Notify.SetSilence": defineMethod(
     WRITE,

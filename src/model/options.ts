@@ -1,4 +1,5 @@
 import type { PageStream } from "../lib/util/page-stream.ts";
+import type { CallerKey, WriteId } from "./writes/ids.ts";
 
 /** The consistency mode of a read, as defined by Consul. */
 export type ConsistencyMode = "default" | "stale" | "consistent";
@@ -42,6 +43,10 @@ export interface WriteOptions {
   readonly acceptsPages?: boolean;
   readonly datacenter: string;
   readonly token: string;
+  /** Set by the agent that first receives the write. */
+  readonly writeId?: WriteId | undefined;
+  /** Tells that agent to derive the identity from the caller's key. It is never sent. */
+  readonly callerKey?: CallerKey | undefined;
 }
 
 /** The options of a write to the local datacenter that carries no token of its own. */

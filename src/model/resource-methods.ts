@@ -17,7 +17,7 @@ import {
   type Kind,
 } from "./kubernetes/index.ts";
 import { defineMethod, returns } from "./method.ts";
-import { KUBERNETES_READ, LEADER_QUERY, WRITE } from "./method-classes.ts";
+import { ACTION, KUBERNETES_READ, LEADER_QUERY, WRITE } from "./method-classes.ts";
 import { listIn } from "./page-formats.ts";
 import type { ResourceChange, ResourceRow } from "./resources.ts";
 import type { KeyAccess } from "./workload/spec.ts";
@@ -95,7 +95,7 @@ export const RESOURCE_METHODS = {
    * `rotate` to generate a new bearer token.
    */
   "Kubernetes.Enable": defineMethod(
-    { ...WRITE, activation: "before" },
+    { ...ACTION, isIdempotent: true, activation: "before" },
     { rotate: booleanSchema },
     returns<{ readonly token: string }>(),
   ),
@@ -104,7 +104,7 @@ export const RESOURCE_METHODS = {
    * administrator's bearer token, which the server reads from its store.
    */
   "Kubernetes.Announce": defineMethod(
-    WRITE,
+    ACTION,
     { secret: stringSchema, agentId: stringSchema, host: stringSchema, port: nonNegativeIntSchema },
     returns<undefined>(),
   ),

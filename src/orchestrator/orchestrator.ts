@@ -183,9 +183,9 @@ export function createOrchestrator(
     "Stream.KeepAlive": ({ key }) => relay.keepAlive(key),
     "Stream.Close": ({ key }) => relay.close(key),
     "Transfer.Start": ({ request, options }) =>
-      requests.run({ caller: options.token }, () => transfers.start(request)),
+      requests.run({ caller: options.token }, () => transfers.start(request, options.writeId)),
     "Transfer.Get": ({ volume }) => transfers.get(volume),
-    "Transfer.Cancel": (request) => transfers.cancel(request),
+    "Transfer.Cancel": (request) => transfers.cancel(request, request.options.writeId),
     "Transfer.Sync": (request) => transfers.sync(request),
     "Delivery.Request": (request) => deliveries.request(context.view(), request, askSenders),
     "Delivery.Offer": (request) => deliveries.offer(context.view(), request),

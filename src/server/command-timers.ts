@@ -104,6 +104,7 @@ export class CommandTimers implements CommandObserver {
       case "restore":
         return this.#getTimer("restore", body.step);
       case "checkpoint":
+      case "write.settle":
       case "version.raise":
         return this.#getTimer("version");
       default:

@@ -2,7 +2,7 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { FairQueue, Logger, Platform } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
-import { DATA_WRITE, type Explanation, type WriteLabels } from "../model/index.ts";
+import { DATA_WRITE, type Explanation, type WriteId, type WriteLabels } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
 import type { BootstrapVoteTracker } from "./bootstrap-votes.ts";
@@ -29,6 +29,7 @@ import {
 } from "./state/index.ts";
 import type { UsageStore } from "./usage/store.ts";
 import type { ReplicaVerifier } from "./verification/replica-verifier.ts";
+import { checkClaimResult, createClaim, type WriteOrigin } from "./writes/claims.ts";
 
 /** Dependencies shared by a server's endpoints and leader loops. */
 export interface ServerContext {
@@ -62,39 +63,45 @@ export interface ServerContext {
   readonly backupFailures: Map<string, Explanation>;
   /** Resource usage samples. Only the leader stores any. */
   readonly usage: UsageStore;
+  /** Set on a copy of the context that serves one ACL write. */
+  readonly writeId?: WriteId | undefined;
 }
 
 /**
  * Proposes a command and resolves with the state machine's result. Rejects with the errors of
  * `RaftNode.propose` and `encodeCommand`, or with code `quota` if the store has no room for it.
- * `caller` is the secret of the client's token, whose accessor ID the history of keys shows.
  */
 export async function propose<T extends CommandType>(
   context: ServerContext,
   type: T,
   body: CommandBodies[T],
   labels: WriteLabels = DATA_WRITE,
-  caller?: string,
+  origin?: WriteOrigin,
 ): Promise<CommandResults[T]> {
   if (!context.logVersions.hasMinimum) await context.logVersions.waitForMinimum();
+  const { quota, raft, logVersions, platform } = context;
+  const caller = origin?.token;
   const writer = caller === undefined ? "" : context.access.tokens.findAccessorId(caller);
-  const stamp = { timeMs: Math.floor(context.platform.clock.wall()), writer };
-  const reserved = context.quota.reserve(type, body, labels);
-  if (reserved === undefined)
-    return (await context.quota.proposeByNetGrowth(
-      type,
-      body,
-      caller ?? "",
-      stamp,
-    )) as CommandResults[T];
+  const stamp = {
+    timeMs: Math.floor(platform.clock.wall()),
+    writer,
+    claim: origin && createClaim(origin),
+  };
+  const reserved = quota.reserve(type, body, labels);
+  let isProposed = reserved !== undefined;
   try {
+    const result = await (reserved === undefined
+      ? quota.proposeByNetGrowth(type, body, caller ?? "", stamp, () => {
+          isProposed = true;
+        })
+      : raft.propose(encodeCommand({ type, body }, logVersions.common, stamp)));
+    // The quota answers a write whose condition fails without a command.
+    if (isProposed && origin?.writeId !== undefined) checkClaimResult(origin.writeId, result);
     // The cast is safe because `CommandResults` describes what the state machine returns for each
     // command.
-    return (await context.raft.propose(
-      encodeCommand({ type, body }, context.logVersions.common, stamp),
-    )) as CommandResults[T];
+    return result as CommandResults[T];
   } finally {
-    context.quota.release(reserved);
+    if (reserved !== undefined) quota.release(reserved);
   }
 }
 

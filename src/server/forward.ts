@@ -1,5 +1,7 @@
-import type { Deadline, DeadlineScheduler } from "../cluster/rpc/index.ts";
+import type { DeadlineScheduler } from "../cluster/rpc/index.ts";
 import type { Clock, Counter, RandomSource } from "../lib/platform/index.ts";
+import { crashOnBug } from "../lib/util/assert.ts";
+import { runInBackground } from "../lib/util/async/background.ts";
 import {
   type ErrorCode,
   KvorumError,
@@ -13,11 +15,8 @@ import type { LeadershipTracker } from "./leadership.ts";
 
 /** Maximum random delay before retrying a call that was interrupted by a leader change. */
 const FORWARD_RETRY_DELAY_MS = 100;
-/**
- * After a new leader is elected, a forwarded write waits this long for the old leader's response,
- * which may still be in flight.
- */
-const LEADER_CHANGE_GRACE_MS = 500;
+/** How often a server with pending calls checks whether they need a relay. */
+const RELAY_CHECK_INTERVAL_MS = 250;
 /** Errors that guarantee that the call had no effect, so any call may be retried. */
 const RETRYABLE_CODES = new Set<ErrorCode>(["no-leader", "not-leader", "unavailable"]);
 /** Errors after which a write may have been applied, so only reads are retried. */
@@ -28,28 +27,29 @@ const UNKNOWN_OUTCOME_CODES = new Set<ErrorCode>(["leadership-lost"]);
  */
 const HOLD_RESET_MS = 1_000;
 
+export interface ForwardTarget {
+  readonly id: NodeId;
+  readonly address: string;
+}
+
 export interface ForwardedCall<T> {
   /** Runs the call on this server when it is the leader. */
   readonly runLocally: () => Promise<T>;
   /** Sends the call to a remote leader. `onCancel` cancels that RPC. */
-  readonly runOnLeader: (
-    leader: { readonly id: NodeId; readonly address: string },
-    onCancel: (run: () => void) => void,
-  ) => Promise<T>;
+  readonly runOnLeader: (leader: ForwardTarget, onCancel: (run: () => void) => void) => Promise<T>;
   /** True if the call is read-only, or as safe to repeat as a read. */
   readonly reads: boolean;
+  /** True if the agent that received the write repeats it after an unknown outcome. */
+  readonly hasWriteId?: boolean;
   /** If true, remote errors are passed through without a prefix, as Consul does for snapshots. */
   readonly plain?: boolean;
   readonly cancel: CallCancellation;
 }
 
-/** A call that is waiting for the response of a remote leader. */
+/** A call that is waiting for the response of another server. */
 interface RemoteAttempt {
-  readonly leaderId: NodeId;
-  readonly graceMs: number;
+  readonly targetId: NodeId;
   readonly cancel: CallCancellation;
-  /** Set once another server is the leader. */
-  grace: Deadline | undefined;
   isAbandoned: boolean;
 }
 
@@ -67,6 +67,11 @@ export class LeaderForwarder {
   readonly #holdMs: number;
   readonly #forwarded: Counter;
   readonly #attempts = new Set<RemoteAttempt>();
+  readonly #findRelay: (() => Promise<ForwardTarget | undefined>) | undefined;
+  /** The follower that passes calls on while this server cannot reach the leader. */
+  #relay: ForwardTarget | undefined;
+  #isCheckingRelay = false;
+  #lastAttemptAt = 0;
   #subscription: Disposable | undefined;
   #closed = false;
 
@@ -77,11 +82,13 @@ export class LeaderForwarder {
     readonly random: RandomSource;
     readonly holdMs: number;
     readonly forwarded: Counter;
+    readonly findRelay?: () => Promise<ForwardTarget | undefined>;
   }) {
     this.#leadership = options.leadership;
     this.#deadlines = options.deadlines;
     this.#clock = options.clock;
     this.#random = options.random;
+    this.#findRelay = options.findRelay;
     this.#holdMs = options.holdMs;
     this.#forwarded = options.forwarded;
   }
@@ -116,18 +123,20 @@ export class LeaderForwarder {
 
   async #attempt<T>(call: ForwardedCall<T>): Promise<T> {
     if (this.#leadership.isLeader) return call.runLocally();
-    const { leader } = this.#leadership.view;
+    this.#lastAttemptAt = this.#clock.now();
+    this.#scheduleRelayCheck();
+    // Streams are not relayed.
+    const leader = (call.plain === true ? undefined : this.#relay) ?? this.#leadership.view.leader;
     if (leader === undefined) throw new NoLeaderError();
     this.#forwarded.add(1);
     const attempt: RemoteAttempt = {
-      leaderId: leader.id,
-      graceMs: call.reads ? 0 : LEADER_CHANGE_GRACE_MS,
+      targetId: leader.id,
       cancel: new CallCancellation(),
-      grace: undefined,
       isAbandoned: false,
     };
     call.cancel.onCancel(attempt.cancel.fire);
-    this.#attempts.add(attempt);
+    // A write without an identity cannot be repeated, so it waits for whatever its target replies.
+    if (call.reads || call.hasWriteId === true) this.#attempts.add(attempt);
     this.#watchLeader();
     try {
       return await call.runOnLeader(leader, attempt.cancel.onCancel);
@@ -145,31 +154,51 @@ export class LeaderForwarder {
       });
     } finally {
       this.#attempts.delete(attempt);
-      if (attempt.grace !== undefined) this.#deadlines.cancel(attempt.grace);
     }
   }
 
-  /**
-   * Abandons a forwarded call when its target loses leadership, because the old leader may be
-   * unreachable. A read is abandoned immediately and retried on the new leader. A write cannot be
-   * retried safely, so it first waits `graceMs` for a response. All calls share one subscription.
-   */
+  /** Subscribes to the next leadership change, once for all calls. */
   #watchLeader(): void {
-    this.#subscription ??= this.#leadership.onceChanged(this.#onLeadershipChange);
+    this.#subscription ??= this.#leadership.onceChanged(() => {
+      this.#subscription = undefined;
+      const { leader } = this.#leadership.view;
+      if (leader !== undefined) {
+        this.#relay = undefined;
+        this.#redirect(leader);
+      }
+      if (this.#attempts.size > 0) this.#watchLeader();
+    });
   }
 
-  readonly #onLeadershipChange = (): void => {
-    this.#subscription = undefined;
-    const { leader } = this.#leadership.view;
+  /** Abandons the attempts on other servers, which may be unreachable, so that they are repeated. */
+  #redirect(target: ForwardTarget): void {
     for (const attempt of this.#attempts) {
-      if (leader === undefined || leader.id === attempt.leaderId) continue;
-      attempt.grace ??= this.#deadlines.add(attempt.graceMs, () => {
-        attempt.isAbandoned = true;
-        attempt.cancel.fire();
-      });
+      if (attempt.targetId === target.id || attempt.isAbandoned) continue;
+      attempt.isAbandoned = true;
+      // The scheduler spreads thousands of cancellations over several ticks.
+      this.#deadlines.add(0, attempt.cancel.fire);
     }
-    if (this.#attempts.size > 0) this.#watchLeader();
-  };
+  }
+
+  #scheduleRelayCheck(): void {
+    if (this.#isCheckingRelay || this.#closed || this.#findRelay === undefined) return;
+    this.#isCheckingRelay = true;
+    this.#deadlines.add(RELAY_CHECK_INTERVAL_MS, () =>
+      runInBackground(this.#checkRelay(), crashOnBug),
+    );
+  }
+
+  async #checkRelay(): Promise<void> {
+    const relay = await this.#findRelay?.();
+    const target = relay ?? this.#leadership.view.leader;
+    if (target !== undefined && relay?.id !== this.#relay?.id) this.#redirect(target);
+    const isInUse =
+      this.#attempts.size > 0 ||
+      (relay !== undefined && this.#clock.now() - this.#lastAttemptAt < this.#holdMs);
+    this.#relay = isInUse ? relay : undefined;
+    this.#isCheckingRelay = false;
+    if (isInUse) this.#scheduleRelayCheck();
+  }
 
   #mayRetry(
     error: unknown,
@@ -187,7 +216,7 @@ export class LeaderForwarder {
     const known = this.#leadership.view.leader !== undefined;
     const ms = known
       ? Math.min(remainingMs, 1 + this.#random.int(FORWARD_RETRY_DELAY_MS))
-      : remainingMs;
+      : Math.min(remainingMs, RELAY_CHECK_INTERVAL_MS);
     return new Promise((resolve) => {
       const done = (): void => {
         changed[Symbol.dispose]();

@@ -36,3 +36,5 @@ export {
   isOrchestratorInUse,
   PREVIEW_NODE_VERSION,
 } from "./workload-activation.ts";
+export type { WriteOrigin } from "./writes/claims.ts";
+export { repeatWrites } from "./writes/repeater.ts";

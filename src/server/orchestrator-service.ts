@@ -24,6 +24,7 @@ import type {
 import type { AclEnforcer } from "./access/access.ts";
 import type { Member } from "./member.ts";
 import type { WorkloadStateView } from "./state/index.ts";
+import type { WriteOrigin } from "./writes/claims.ts";
 
 /** Streams the chunks that `produce` yields, within the server's limits for large reads. */
 export type ChunkStreamOpener = (
@@ -146,6 +147,8 @@ export interface OrchestratorContext {
     changes: readonly WorkloadChange[],
     options: {
       readonly atomic: boolean;
+      /** The client's write that an atomic batch completes. */
+      readonly origin?: WriteOrigin | undefined;
       readonly label?: ((change: WorkloadChange) => WriteLabel) | undefined;
     },
   ): Promise<WorkloadWriteResult>;

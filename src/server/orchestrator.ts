@@ -88,13 +88,19 @@ export function createOrchestratorContext(
 async function writeChanges(
   context: ServerContext,
   changes: readonly WorkloadChange[],
-  { atomic, label = labelLeaderChange }: Parameters<OrchestratorContext["write"]>[1],
+  { atomic, origin, label = labelLeaderChange }: Parameters<OrchestratorContext["write"]>[1],
 ): Promise<WorkloadWriteResult> {
   const at = context.platform.clock.wall();
   const write = async (batch: readonly WorkloadChange[]): Promise<WorkloadWriteResult> =>
     unwrapWriteOutcome(
       await context.restoreFence.pass(() =>
-        propose(context, "swarm.write", { changes: batch, whole: atomic, at }, batch.map(label)),
+        propose(
+          context,
+          "swarm.write",
+          { changes: batch, whole: atomic, at },
+          batch.map(label),
+          origin,
+        ),
       ),
     );
   try {

@@ -18,6 +18,7 @@ import { Scope } from "../lib/util/scope.ts";
 import {
   getCaller,
   getMethodFlow,
+  getWriteId,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
@@ -78,12 +79,16 @@ import type { ReadOrigin } from "./reads/decide.ts";
 import { createLocalStateReader, type LocalStateReader } from "./reads/local-reads.ts";
 import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
+import { findRelay, relayWhileInContact } from "./relay.ts";
 import { ReplicationMonitor } from "./replication-monitor.ts";
 import { RestoreFence } from "./restore-fence.ts";
 import { UsageStore } from "./usage/store.ts";
 import { registerUsageMetrics } from "./usage-metrics.ts";
 import { ReplicaVerifier } from "./verification/replica-verifier.ts";
 import { WriteDrainer } from "./write-drainer.ts";
+import { mayHaveRivals } from "./writes/claims.ts";
+import { repeatWrites } from "./writes/repeater.ts";
+import { authorizeRepeat, runOnce } from "./writes/run-once.ts";
 
 /** A server, which handles each RPC method locally or forwards it to the leader. */
 export interface Server extends AsyncDisposable {
@@ -126,6 +131,7 @@ export function createServer(options: ServerOptions): Server {
     random: platform.random,
     holdMs: settings.rpcHoldTimeoutMs,
     forwarded: context.metrics.crossForward,
+    findRelay: () => findRelay(context),
   });
   const blocking = new BlockingQueryManager({
     deadlines: rpc.deadlines,
@@ -173,9 +179,11 @@ export function createServer(options: ServerOptions): Server {
   scope.defer(async () => {
     await Promise.all([drainer.drain(), rpc.drainStreams()]);
   });
-  const external = drainer.track(dispatcher.backend("agent"));
+  const external = drainer.track(repeatWrites(dispatcher.backend("agent"), platform));
   rpc.serve(
-    drainer.track(dispatcher.backend("server")),
+    drainer.track(
+      relayWhileInContact(context, dispatcher.backend("server"), dispatcher.backend("agent")),
+    ),
     memoizeByObject(({ name, datacenter }) =>
       context.load.track(
         external,
@@ -186,7 +194,10 @@ export function createServer(options: ServerOptions): Server {
   scope.use(new PeerDialer(context, options.joins));
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
-    backend: context.load.track(dispatcher.backend("local"), settings.nodeName),
+    backend: context.load.track(
+      repeatWrites(dispatcher.backend("local"), platform),
+      settings.nodeName,
+    ),
     local: createLocalStateReader(context, reads, executions),
     members: () => context.members.members(),
     handOver: () => handOver(context),
@@ -503,6 +514,7 @@ class Dispatcher {
       runOnLeader: (leader, onCancelRemote) =>
         context.rpc.call(leader, method, request, { onCancel: onCancelRemote }),
       reads: isIdempotent,
+      hasWriteId: getWriteId(request) !== undefined,
       cancel,
     });
   }
@@ -525,7 +537,10 @@ class Dispatcher {
     if (!access.appliesTo(request)) return await this.#runEndpoint(method, request, onCancel);
     // On a new leader, the caller's token may be in the part of the log that is not applied yet.
     if (!raft.holdsLease()) await this.#reads.confirmLeadership();
-    return await access.call(method, request, () => this.#runEndpoint(method, request, onCancel));
+    const run = () => this.#runEndpoint(method, request, onCancel);
+    const id = getWriteId(request);
+    if (id === undefined || !mayHaveRivals(id)) return await access.call(method, request, run);
+    return await authorizeRepeat(this.#leaderDeps.context, { method, request, id }, run);
   }
 
   #runEndpoint<M extends LeaderMethodName>(
@@ -534,6 +549,11 @@ class Dispatcher {
     onCancel: CancelCallbackRegistrar,
   ): MethodResponse<M> | Promise<MethodResponse<M>> {
     const deps = this.#leaderDeps;
+    const id = RPC_METHODS[method].hasReceipt ? getWriteId(request) : undefined;
+    if (id !== undefined)
+      return runOnce(deps.context, { method, request, id }, () =>
+        handleLeaderCall(deps, method, request),
+      );
     if (getMethodFlow(method, request) !== "computed")
       return handleLeaderCall(deps, method, request);
     const queued = { caller: getCaller(request), kind: method, onCancel };
@@ -589,6 +609,7 @@ class Dispatcher {
     >({
       runLocally: async () => "here",
       runOnLeader: async (leader) => leader,
+      plain: true,
       reads: true,
       cancel,
     });

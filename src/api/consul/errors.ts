@@ -24,6 +24,8 @@ export const HTTP_STATUS_BY_ERROR_CODE = {
   "unknown-service": 500,
   internal: 500,
   quota: 507,
+  "expired-write": 412,
+  "reused-key": 422,
 } as const satisfies Record<ErrorCode, number>;
 
 /** The endpoint does not support the request method. The message matches Consul's. */

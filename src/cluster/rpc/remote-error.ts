@@ -22,6 +22,8 @@ const CODES: Readonly<Record<ErrorCode, true>> = {
   "unknown-service": true,
   internal: true,
   quota: true,
+  "expired-write": true,
+  "reused-key": true,
 };
 
 /**

@@ -8,13 +8,14 @@ import {
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import {
   acceptsPages,
   gatherPages,
   getMorePages,
+  hasFeature,
   isPagedMethod,
   LOG_VERSION,
   type MethodName,
@@ -235,7 +236,10 @@ export class RpcTransport implements AsyncDisposable {
   send(to: NodeId, address: string, message: unknown): void {
     if (this.#scope.closed) return;
     const peer = this.#peers.configured(to, address);
-    peer.send(this.#encode(message, peer.link?.isCompact === true));
+    const { link } = peer;
+    const isProbe = (message as WireMessage).kind === "probe";
+    if (isProbe && link !== undefined && !hasFeature(link.logVersion, "probes of servers")) return;
+    peer.send(this.#encode(message, link?.isCompact === true));
   }
 
   /** Encodes a Raft message, caching the last one because Raft sends it to several servers. */
@@ -251,6 +255,11 @@ export class RpcTransport implements AsyncDisposable {
   /** Returns why a server cannot be reached, if the last attempt to connect has failed. */
   getDialError(id: NodeId): string | undefined {
     return this.#peers.find(id)?.lastError;
+  }
+
+  /** Returns a server's log version, or 0 if there is no connection to it. */
+  getLogVersion(id: NodeId): number {
+    return this.#peers.find(id)?.link?.logVersion ?? 0;
   }
 
   /** Reports whether there is an open connection to the server. */
@@ -282,7 +291,7 @@ export class RpcTransport implements AsyncDisposable {
     options: RpcCallOptions = {},
   ): Promise<MethodResponse<M>> {
     const found = this.#getLink(to);
-    const link = found instanceof RpcConnection ? found : await found;
+    const link = found instanceof RpcConnection ? found : await waitForLink(found, options);
     if (link.logVersion < LOG_VERSION) checkRequestFields(method, request, link.logVersion);
     // Responses are not validated. The servers of a cluster already trust each other's log entries,
     // so they also trust each other's responses.
@@ -482,6 +491,17 @@ export class RpcTransport implements AsyncDisposable {
     if (link.hello !== undefined && link.purpose === "cluster")
       this.#peers.detach(link, link.hello.id);
   }
+}
+
+/** Waits for a connection. A cancellation ends the wait, but not the dial, which calls share. */
+function waitForLink(
+  dial: Promise<RpcConnection>,
+  { onCancel }: RpcCallOptions,
+): Promise<RpcConnection> {
+  return new Promise((resolve, reject) => {
+    dial.then(resolve, reject);
+    onCancel?.(() => reject(new CancelledError()));
+  });
 }
 
 /**

@@ -2,6 +2,7 @@ import { RpcTransport } from "../../cluster/rpc/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { RpcBackend } from "../../model/index.ts";
+import { repeatWrites } from "../../server/index.ts";
 import { isRelaying } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
 import { createAgentTokenBackend } from "./access/default-token.ts";
@@ -92,13 +93,13 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       noServersError: () => new KvorumError("internal", "No known Consul servers"),
     });
     scope.use(trackServers(pools, servers, remote, options));
-    scope.use(pools.lan.onSuspicion(({ name }) => remote.suspect(name)));
-    const relay = await openRelay(options, scope, pools, remote);
+    const repeating = repeatWrites(remote, platform);
+    const relay = await openRelay(options, scope, pools, repeating);
     const client = createRunningClient(options, {
       id,
       pools,
       servers,
-      backend: live.withRateLimit(relay?.backend ?? remote),
+      backend: live.withRateLimit(relay?.backend ?? repeating),
       live,
       stopping,
       security,

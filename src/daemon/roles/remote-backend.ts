@@ -2,6 +2,7 @@ import { ConnectionLostError, type RpcTransport } from "../../cluster/rpc/index.
 import type { Platform } from "../../lib/platform/index.ts";
 import { CancelledError, KvorumError, SERVER_STARTING_DETAIL } from "../../lib/util/errors.ts";
 import {
+  getWriteId,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
@@ -46,6 +47,7 @@ export interface RemoteBackendOptions {
 interface RetryPolicy {
   /** Whether the call may be retried if its outcome is unknown. */
   readonly isIdempotent: boolean;
+  readonly isBlocking?: boolean;
   /** Returns whether the client has cancelled the call. */
   readonly gone: () => boolean;
   /** Returns whether a request body that cannot be replayed has been consumed. */
@@ -58,8 +60,8 @@ interface RetryPolicy {
 
 /**
  * A backend that calls remote servers and fails over to the next if one is unreachable. A call with
- * an unknown outcome is retried only if it is idempotent. As in Consul, server errors are prefixed
- * with `rpc error making call: `.
+ * an unknown outcome is retried only if it is idempotent; `repeatWrites` repeats the others. As in
+ * Consul, server errors are prefixed with `rpc error making call: `.
  */
 export class RemoteBackend implements RpcBackend {
   readonly look = undefined;
@@ -92,15 +94,15 @@ export class RemoteBackend implements RpcBackend {
         ? !isBlocking && options?.consistency !== "stale"
         : by === "leader" && isDrained;
     const preferred = needsLeader ? this.#leaders.chooseServer(began) : undefined;
-    return this.#callWithRetries({ isIdempotent, gone, preferred }, async (server, isFirst) => {
+    const mayMove = isIdempotent ? timeoutMs === RPC_TIMEOUT_MS : getWriteId(request) !== undefined;
+    const interrupt = mayMove ? cancelAttempt : undefined;
+    // Reports and streams can be long polls.
+    const mayWait = isBlocking || (!isIdempotent && !isDrained);
+    return this.#callWithRetries({ isIdempotent, isBlocking, gone, preferred }, async (server) => {
       const adjusted = isBlocking
         ? this.#withRemainingWait(request, platform.clock.now() - began)
         : { request, waitMs: 0 };
-      // A read moves only once, so that a costly one cannot keep stalling one server after another.
-      // A blocking query can move repeatedly, because several servers may fail while it waits.
-      const mayMove = isIdempotent && (isFirst || isBlocking) && timeoutMs === RPC_TIMEOUT_MS;
-      const interrupt = mayMove ? cancelAttempt : undefined;
-      const id = this.#stalls.begin({ server, isBlocking, interrupt });
+      const id = this.#stalls.begin({ server, isBlocking: mayWait, interrupt });
       try {
         return await this.#floor.call(method, adjusted.request, (sent) =>
           rpc.call({ address: server.address, datacenter }, method, sent, {
@@ -112,11 +114,6 @@ export class RemoteBackend implements RpcBackend {
         this.#stalls.end(id);
       }
     });
-  }
-
-  /** Moves the pending reads away from the named member if it is a server that does not respond. */
-  suspect(name: string): void {
-    this.#stalls.suspect(name);
   }
 
   /** Shuffles the servers, and moves on if the new first one is silent or has no leader. */
@@ -161,7 +158,7 @@ export class RemoteBackend implements RpcBackend {
 
   async #callWithRetries<T>(
     call: RetryPolicy,
-    run: (server: KnownServer, isFirst: boolean) => Promise<T>,
+    run: (server: KnownServer) => Promise<T>,
   ): Promise<T> {
     const { servers, platform, holdMs, noServersError } = this.#options;
     let failingSince: number | undefined;
@@ -170,13 +167,18 @@ export class RemoteBackend implements RpcBackend {
       if (server === undefined) throw noServersError();
       const began = platform.clock.now();
       try {
-        const response = await run(server, tried === 1);
+        const response = await run(server);
         const meta = (response as { readonly meta?: ReadMeta } | undefined)?.meta;
         if (meta?.knownLeader === false) this.#stalls.check(server);
         return response;
       } catch (error) {
         const isInterrupted = error instanceof CancelledError && !call.gone();
         if (isInterrupted && call.isIdempotent) continue;
+        if (isInterrupted)
+          throw new KvorumError(
+            "leadership-lost",
+            "rpc error making call: the server stopped responding",
+          );
         if (!(error instanceof KvorumError)) throw error;
         const unsent = error.code === "unavailable" || error.detail === SERVER_STARTING_DETAIL;
         const broken = error instanceof ConnectionLostError;
@@ -186,8 +188,9 @@ export class RemoteBackend implements RpcBackend {
         const now = platform.clock.now();
         // A blocking query may have waited a long time before its server failed. In that case,
         // start the retry timeout now rather than at the start of the call.
+        const hasWaited = call.isBlocking === true || now - began > holdMs;
         if (failingSince === undefined || now - began > holdMs)
-          failingSince = now - began > holdMs ? now : began;
+          failingSince = hasWaited ? now : began;
         const mayRetry =
           call.isBodyConsumed?.() !== true &&
           (unsent || (broken && call.isIdempotent)) &&

@@ -1,22 +1,26 @@
-import type { Deadline, RpcTransport } from "../../cluster/rpc/index.ts";
+import type { RpcTransport } from "../../cluster/rpc/index.ts";
+import type { Platform } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { IdTable } from "../../lib/util/collections/id-table.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 
-/** Age of an unanswered call at which its server is probed. */
-const PROBE_AFTER_MS = 250;
-/** Together with `PROBE_AFTER_MS`, short enough that a DNS client's first retry succeeds. */
-const PROBE_TIMEOUT_MS = 500;
+/** A server is probed if it has not answered a call after one to two of these intervals. */
+const ROUND_MS = 150;
+/** Blocking queries are expected to wait, so their server is probed only in every third round. */
+const ROUNDS_PER_WATCH_PROBE = 3;
+/** By how much another server must beat the current one's response to a probe. */
+const HEAD_START_MS = 250;
+const PROBE_TIMEOUT_MS = 1_000;
 /**
- * Timeout of the second probe, after which blocking queries move too. There can be thousands, so a
- * short pause of their server must not send them all to the next one.
+ * Calls can be what stalls a server. So after this many moves in one period, calls stay for the rest
+ * of it, instead of stalling one server after another.
  */
-const CONFIRMATION_TIMEOUT_MS = 1_000;
-/** Interval for probing the servers of blocking queries, whose latency cannot reveal a stall. */
-const POLL_INTERVAL_MS = 5_000;
+const MAX_MOVES_PER_PERIOD = 4;
+const MOVE_PERIOD_MS = 4_000;
 
-type ServerHealth = "healthy" | "leaderless" | "silent";
+/** How well a server can serve. An `isolated` one answers, but has no contact with a leader. */
+const HEALTH = { silent: 0, isolated: 1, healthy: 2 } as const;
 
 interface PendingCall {
   readonly server: KnownServer;
@@ -29,76 +33,36 @@ interface StallDetectorOptions {
   readonly rpc: RpcTransport;
   readonly servers: ServerList;
   readonly datacenter: string;
+  readonly platform: Pick<Platform, "clock">;
 }
 
 /**
- * Sends calls elsewhere when a server loses its leader, or stops responding without closing its
- * connection. Gossip and the idle timeout miss the former, and take seconds to detect the latter.
- * Only idempotent calls are interrupted, so suspecting a healthy server fails no request.
+ * Moves calls from a silent, slow or isolated server to one that serves better. Only calls that can
+ * be repeated are interrupted, so suspecting a healthy server fails no request.
  */
 export class StallDetector {
   readonly #options: StallDetectorOptions;
-  /** The call that is being timed. One sample at a time is enough. */
-  #sample: { readonly id: number; readonly deadline: Deadline } | undefined;
-  #isPollScheduled = false;
-  /** The calls that may fail over to another server. */
-  readonly #reads = new IdTable<PendingCall>();
+  readonly #calls = new IdTable<{ readonly call: PendingCall; readonly round: number }>();
   #lastId = 0;
+  #round = 0;
+  #isRoundScheduled = false;
   /** The names of the servers that are being probed. */
   readonly #probed = new Set<string>();
+  #moveTimes: readonly number[] = [];
 
   constructor(options: StallDetectorOptions) {
     this.#options = options;
   }
 
-  /**
-   * Tracks a call until `end` is called with the returned ID. Probes the server if the call is late,
-   * and interrupts the call if the agent then fails over to another server.
-   */
+  /** Tracks a call until `end` is called with the returned ID. */
   begin(call: PendingCall): number {
-    const { rpc, servers } = this.#options;
-    const id = ++this.#lastId;
-    if (call.interrupt !== undefined) {
-      this.#reads.set(id, call);
-      if (call.isBlocking) this.#schedulePoll();
-    }
-    if (call.isBlocking || this.#sample !== undefined || servers.size < 2) return id;
-    const deadline = rpc.deadlines.add(PROBE_AFTER_MS, () => {
-      this.#sample = undefined;
-      this.check(call.server);
-    });
-    this.#sample = { id, deadline };
-    return id;
+    this.#calls.set(++this.#lastId, { call, round: this.#round });
+    this.#scheduleRound();
+    return this.#lastId;
   }
 
   end(id: number): void {
-    this.#reads.delete(id);
-    if (this.#sample?.id !== id) return;
-    this.#options.rpc.deadlines.cancel(this.#sample.deadline);
-    this.#sample = undefined;
-  }
-
-  /**
-   * Probes a server if reads are pending on it. A blocking query is expected to wait, so its
-   * latency does not show whether the server is unresponsive.
-   */
-  suspect(name: string): void {
-    const server = this.#options.servers.all.find((known) => known.name === name);
-    if (server !== undefined && this.#findReads(server).length > 0) this.check(server);
-  }
-
-  #findReads({ name }: KnownServer): readonly PendingCall[] {
-    return this.#reads.values().filter(({ server }) => server.name === name);
-  }
-
-  #schedulePoll(): void {
-    if (this.#isPollScheduled) return;
-    this.#isPollScheduled = true;
-    this.#options.rpc.deadlines.add(POLL_INTERVAL_MS, () => {
-      this.#isPollScheduled = false;
-      for (const { server } of this.#reads.values()) this.check(server);
-      if (this.#reads.size > 0) this.#schedulePoll();
-    });
+    this.#calls.delete(id);
   }
 
   /** Probes a server, and moves its calls if another server is in better health. */
@@ -111,60 +75,83 @@ export class StallDetector {
     runInBackground(done, crashOnBug);
   }
 
-  async #failOverIfStalled(server: KnownServer): Promise<void> {
-    const { servers, rpc } = this.#options;
-    const health = await this.#probe(server);
-    if (health === "healthy") return;
-    const next = await this.#findReplacement(server, health);
-    if (next !== undefined) {
-      servers.markFailed(server);
-      servers.prefer(next);
-      for (const read of this.#findReads(server)) if (!read.isBlocking) read.interrupt?.();
-    }
-    // The delay lets an election finish, and limits the probes while no server has a leader.
-    if (health === "leaderless")
-      await new Promise<void>((resolve) => rpc.deadlines.add(CONFIRMATION_TIMEOUT_MS, resolve));
-    if (next === undefined) return;
-    if ((await this.#probe(server, CONFIRMATION_TIMEOUT_MS)) === "healthy") return;
-    for (const read of this.#findReads(server)) read.interrupt?.();
+  #scheduleRound(): void {
+    if (this.#isRoundScheduled) return;
+    this.#isRoundScheduled = true;
+    this.#options.rpc.deadlines.add(ROUND_MS, () => {
+      this.#isRoundScheduled = false;
+      const probesWatches = this.#round % ROUNDS_PER_WATCH_PROBE === 0;
+      for (const { call, round } of this.#calls.values())
+        if (round < this.#round && (probesWatches || !call.isBlocking)) this.check(call.server);
+      this.#round += 1;
+      if (this.#calls.size > 0) this.#scheduleRound();
+    });
   }
 
-  /**
-   * Returns the first other server that has a leader. Failing that, a silent server is replaced by
-   * the one that had a leader last, which is more likely to be in an election than to be cut off.
-   */
-  async #findReplacement(
-    current: KnownServer,
-    health: ServerHealth,
-  ): Promise<KnownServer | undefined> {
-    const others = this.#options.servers.all.filter(({ name }) => name !== current.name);
-    const probes = others.map((server) => ({ server, result: this.#probe(server) }));
-    const leaderless: KnownServer[] = [];
-    for (const { server, result } of probes) {
-      const otherHealth = await result;
-      if (otherHealth === "healthy") return server;
-      if (otherHealth === "leaderless") leaderless.push(server);
-    }
-    if (health !== "silent") return undefined;
-    const contactsMs = await Promise.all(leaderless.map((one) => this.#fetchLastContactMs(one)));
-    return leaderless[contactsMs.indexOf(Math.min(...contactsMs))];
+  async #failOverIfStalled(server: KnownServer): Promise<void> {
+    const { servers, platform } = this.#options;
+    let health: number = HEALTH.silent;
+    const probed = this.#probe(server).then((result) => {
+      health = result;
+    });
+    await this.#waitAtMost(HEAD_START_MS, probed);
+    if (health === HEALTH.healthy) return;
+    const best = await this.#findBest(servers.all.filter(({ name }) => name !== server.name));
+    const now = platform.clock.now();
+    this.#moveTimes = this.#moveTimes.filter((at) => now - at < MOVE_PERIOD_MS);
+    // The server may have answered meanwhile, as when all servers are equally far away.
+    if (
+      best === undefined ||
+      best.health <= health ||
+      this.#moveTimes.length >= MAX_MOVES_PER_PERIOD
+    )
+      return this.#waitAtMost(ROUND_MS);
+    this.#moveTimes = [...this.#moveTimes, now];
+    servers.markFailed(server);
+    servers.prefer(best.server);
+    for (const { call } of this.#calls.values())
+      if (call.server.name === server.name) call.interrupt?.();
+  }
+
+  /** Returns the first server to answer that it is healthy, or else the first to answer at all. */
+  async #findBest(
+    candidates: readonly KnownServer[],
+  ): Promise<{ readonly server: KnownServer; readonly health: number } | undefined> {
+    const answers: { readonly server: KnownServer; readonly health: number }[] = [];
+    const probes = candidates.map(async (server) => {
+      const health = await this.#probe(server);
+      answers.push({ server, health });
+      return health;
+    });
+    await waitForHealth(probes, HEALTH.isolated);
+    await this.#waitAtMost(ROUND_MS, waitForHealth(probes, HEALTH.healthy));
+    return answers.toSorted((a, b) => b.health - a.health)[0];
   }
 
   /** Asks a server for its leader, which needs no token. */
-  async #probe({ address }: KnownServer, timeoutMs = PROBE_TIMEOUT_MS): Promise<ServerHealth> {
+  async #probe({ address }: KnownServer): Promise<number> {
     const { rpc, datacenter } = this.#options;
+    const request = { datacenter: "", needsContact: true };
     const leader = await rpc
-      .call({ address, datacenter }, "Status.Leader", { datacenter: "" }, { timeoutMs })
+      .call({ address, datacenter }, "Status.Leader", request, { timeoutMs: PROBE_TIMEOUT_MS })
       .catch(crashOnBug);
-    if (leader === undefined) return "silent";
-    return leader === "" ? "leaderless" : "healthy";
+    if (leader === undefined) return HEALTH.silent;
+    return leader === "" ? HEALTH.isolated : HEALTH.healthy;
   }
 
-  async #fetchLastContactMs({ address }: KnownServer): Promise<number> {
-    const { rpc, datacenter } = this.#options;
-    const stats = await rpc
-      .call({ address, datacenter }, "Status.Server", {}, { timeoutMs: PROBE_TIMEOUT_MS })
-      .catch(crashOnBug);
-    return stats?.lastContactMs ?? Number.POSITIVE_INFINITY;
+  #waitAtMost(ms: number, event?: Promise<void>): Promise<void> {
+    const { deadlines } = this.#options.rpc;
+    return new Promise((resolve, reject) => {
+      const deadline = deadlines.add(ms, resolve);
+      event?.then(() => resolve(deadlines.cancel(deadline)), reject);
+    });
   }
+}
+
+/** Resolves when a probe reports at least this health, or when all have ended. */
+function waitForHealth(probes: readonly Promise<number>[], least: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const checks = probes.map(async (probe) => ((await probe) >= least ? resolve() : undefined));
+    Promise.all(checks).then(() => resolve(), reject);
+  });
 }

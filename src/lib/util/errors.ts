@@ -19,6 +19,8 @@
  * - `unknown-service`: a check names a service that its node does not have in the catalog; nothing
  *   was done
  * - `quota`: the write would exceed the store quota (`limits.store_quota_bytes`); nothing was done
+ * - `expired-write`: the servers cannot tell whether the write is a repeat; this attempt did nothing
+ * - `reused-key`: the idempotency key belongs to another request; nothing was done
  * - `internal`: an error that Consul reports as HTTP 500 with its own message
  */
 export type ErrorCode =
@@ -42,7 +44,9 @@ export type ErrorCode =
   | "rate-limited"
   | "unknown-service"
   | "internal"
-  | "quota";
+  | "quota"
+  | "expired-write"
+  | "reused-key";
 
 /**
  * An operational error, caused by input or the environment rather than a bug. Its code is preserved

@@ -69,7 +69,11 @@ export const CONTROL_METHODS = {
    * Returns the leader's copy of a service spec, so that the caller can base an update on it.
    * Registry credentials are omitted.
    */
-  "Service.GetSpec": defineMethod(CONTROL, { target: stringSchema }, yields<ServiceSpec>()),
+  "Service.GetSpec": defineMethod(
+    { ...CONTROL, isIdempotent: true, hasReceipt: false },
+    { target: stringSchema },
+    yields<ServiceSpec>(),
+  ),
   /** Creates a service. Generates a name if the spec has none. */
   "Service.Create": defineMethod(CONTROL, { spec: serviceSpec }, yields<CreatedObject>()),
   /**

@@ -1,4 +1,5 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
+import { getWriteId } from "../../model/index.ts";
 import {
   ControlError,
   type ControlMethod,
@@ -99,7 +100,11 @@ export async function handleControlRequest<M extends ControlMethod>(
 ): Promise<ControlResult<ControlResponseValue<M>>> {
   try {
     const handle = HANDLERS[method];
-    return { value: await runTransaction(context, checkPrivilege, (tx) => handle(tx, request)) };
+    return await runTransaction(context, checkPrivilege, async (tx) => {
+      const response = { value: await handle(tx, request) };
+      tx.origin = { writeId: getWriteId(request), note: { response } };
+      return response;
+    });
   } catch (error) {
     if (error instanceof ControlError) return { error: error.failure };
     throw error;

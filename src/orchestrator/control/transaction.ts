@@ -16,7 +16,7 @@ import {
   type KeyAccess,
   type WorkloadPrivilege,
 } from "../../model/workload/index.ts";
-import type { OrchestratorContext } from "../../server/index.ts";
+import type { OrchestratorContext, WriteOrigin } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { listVolumeNodeIds } from "../../server/state/index.ts";
 import { isScaling } from "../plan/index.ts";
@@ -57,6 +57,9 @@ export class Transaction {
   isForClient = true;
   /** Labels the leader's own changes. By default, new rows are upkeep of the cluster. */
   label: ((change: WorkloadChange) => WriteLabel) | undefined;
+
+  /** The client's write that this transaction completes, with its response. */
+  origin: WriteOrigin | undefined;
 
   constructor(context: OrchestratorContext) {
     this.context = context;
@@ -138,6 +141,7 @@ export class Transaction {
     if (this.context.stateGeneration?.() !== this.#stateGeneration) return false;
     const { conflicts } = await this.context.write([...this.#changes.values()], {
       atomic: true,
+      origin: this.origin,
       label: this.isForClient ? (change) => labelClientChange(this.base, change) : this.label,
     });
     if (conflicts.length > 0) return false;

@@ -1,7 +1,7 @@
 import { InterruptibleSleeper, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { type MethodRequest, quote, withExplanations } from "../../model/index.ts";
+import { type MethodRequest, quote, type WriteId, withExplanations } from "../../model/index.ts";
 import {
   formatVolumeReference,
   getTransferJobId,
@@ -68,19 +68,21 @@ export class VolumeTransferManager {
     });
   }
 
-  async start(request: TransferRequest): Promise<StartedTransfers> {
-    const { volumeIds, warnings } = await runTransaction(this.#context, undefined, (tx) =>
-      startTransfers(tx, request),
-    );
-    return {
-      transfers: volumeIds.map((id) => this.get(id)),
-      warnings: warnings.map(({ Text }) => Text),
-      ...(warnings.length > 0 && { explanations: warnings }),
-    };
+  start(request: TransferRequest, writeId?: WriteId): Promise<StartedTransfers> {
+    return runTransaction(this.#context, undefined, async (tx) => {
+      const { volumeIds, warnings } = await startTransfers(tx, request);
+      const response = {
+        transfers: volumeIds.map((id) => this.get(id, tx.view)),
+        warnings: warnings.map(({ Text }) => Text),
+        ...(warnings.length > 0 && { explanations: warnings }),
+      };
+      tx.origin = { writeId, note: { response } };
+      return response;
+    });
   }
 
-  get(volume: string): TransferStatus {
-    const { row } = findVolumeCopy(this.#context.view(), volume);
+  get(volume: string, view = this.#context.view()): TransferStatus {
+    const { row } = findVolumeCopy(view, volume);
     if (row.transfer === undefined)
       throw createNotFoundError(`volume ${volume} has not been moved, exported or imported`);
     const { id, kind, phase, error, errorCode, warnings = [], target, staleCopy } = row.transfer;
@@ -98,11 +100,15 @@ export class VolumeTransferManager {
     });
   }
 
-  async cancel({ volume, id, reason }: Request<"Transfer.Cancel">): Promise<void> {
+  async cancel(
+    { volume, id, reason }: Request<"Transfer.Cancel">,
+    writeId?: WriteId,
+  ): Promise<void> {
     const hasBackupState = findVolumeCopy(this.#context.view(), volume).row.backup !== undefined;
     const backups = hasBackupState ? await loadBackups() : undefined;
     return runTransaction(this.#context, undefined, (tx) => {
       tx.isForClient = false;
+      tx.origin = { writeId, note: { response: undefined } };
       const { row } = findVolumeCopy(tx.view, volume);
       const name = formatVolumeReference(row);
       const active = this.#listActive().find(({ rows }) => rows.includes(row));

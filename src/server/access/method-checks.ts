@@ -320,6 +320,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Swarm.Nodes": operatorRead,
   "Status.Leader": OPEN,
   "Status.LogVersion": OPEN,
+  "Status.WriteMark": OPEN,
   "Status.Peers": OPEN,
   "Status.Pledge": OPEN,
   "Status.CheckReplica": OPEN, // needs the random ID of a checkpoint, which only the log holds

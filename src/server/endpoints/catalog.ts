@@ -26,7 +26,7 @@ const OMITTED_OUTPUT = "Output omitted: the store quota is exceeded";
  */
 export async function registerInCatalog(
   context: ServerContext,
-  { registration, heeds, sentAt }: MethodRequest<"Catalog.Register">,
+  { registration, heeds, sentAt, options }: MethodRequest<"Catalog.Register">,
 ): Promise<MethodResponse<"Catalog.Register">> {
   const normalized = normalizeRegistration(registration);
   const conflict = findNodeIdConflict(context, normalized.node);
@@ -35,15 +35,16 @@ export async function registerInCatalog(
   const startedAt = clock.now();
   // Only anti-entropy sends these fields.
   const isAgent = sentAt !== undefined || heeds !== undefined;
+  const origin = { writeId: options.writeId };
   const write = async (
     wanted: CatalogRegistration,
   ): Promise<MethodResponse<"Catalog.Register">> => {
     const labels = labelRegistration(context.state, wanted, isAgent);
     if (heeds === undefined)
-      return unwrapWriteOutcome(await propose(context, "catalog.register", wanted, labels));
+      return unwrapWriteOutcome(await propose(context, "catalog.register", wanted, labels, origin));
     const cutoffs = convertCutoffsToLeaderClock(heeds, sentAt, clock.wall());
     const body = { registration: wanted, heeds: cutoffs };
-    return unwrapWriteOutcome(await propose(context, "catalog.sync", body, labels));
+    return unwrapWriteOutcome(await propose(context, "catalog.sync", body, labels, origin));
   };
   let written: MethodResponse<"Catalog.Register">;
   try {
@@ -102,17 +103,18 @@ function shortenOutput(check: Pick<Check, "output">): string {
 /** Removes a node, service or check from the catalog. */
 export async function deregisterFromCatalog(
   context: ServerContext,
-  { node, serviceId, checkId, byOwner }: MethodRequest<"Catalog.Deregister">,
+  { node, serviceId, checkId, byOwner, options }: MethodRequest<"Catalog.Deregister">,
 ): Promise<void> {
   if (node === "") throw new KvorumError("internal", "Must provide node");
   const { clock } = context.platform;
   const startedAt = clock.now();
   const target = { node, serviceId, checkId };
+  const origin = { writeId: options.writeId };
   const wholeNode = serviceId === "" && checkId === "";
   unwrapWriteOutcome(
     await (byOwner === true || wholeNode
-      ? propose(context, "catalog.deregister", target)
-      : propose(context, "catalog.remove", { ...target, at: clock.wall() })),
+      ? propose(context, "catalog.deregister", target, undefined, origin)
+      : propose(context, "catalog.remove", { ...target, at: clock.wall() }, undefined, origin)),
   );
   context.metrics.catalogDeregister.observe(clock.now() - startedAt);
 }

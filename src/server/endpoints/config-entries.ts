@@ -6,21 +6,23 @@ import {
   buildConfigEntry,
   type ConfigEntryRows,
   getConfigEntryId,
+  LOCAL_WRITE,
   type MethodRequest,
   type TableChange,
   validateConfigEntry,
+  type WriteOptions,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 
 /** Creates or replaces an entry. Throws an error with code `bad-request` if it cannot be stored. */
 export function applyConfigEntry(
   context: ServerContext,
-  { entry: { kind, name, fields: text }, cas }: Omit<MethodRequest<"ConfigEntry.Apply">, "options">,
+  { entry: { kind, name, fields: text }, cas, options }: MethodRequest<"ConfigEntry.Apply">,
 ): Promise<boolean> {
   const fields = parseFields(text);
   const rejection = validateConfigEntry(kind, name, fields);
   if (rejection !== undefined) throw new KvorumError("bad-request", rejection);
-  return writeChange(context, {
+  return writeChange(context, options, {
     table: "configEntries",
     seen: cas,
     put: buildConfigEntry(kind, name, fields),
@@ -34,15 +36,15 @@ export function applyConfigEntry(
 export async function bootstrapConfigEntries(context: ServerContext): Promise<void> {
   for (const entry of context.settings.bootstrapConfigEntries ?? [])
     if (context.state.configEntries.find(entry.kind, entry.name).value.length === 0)
-      await applyConfigEntry(context, { entry, cas: 0 });
+      await applyConfigEntry(context, { entry, cas: 0, options: LOCAL_WRITE });
 }
 
 export async function deleteConfigEntry(
   context: ServerContext,
-  { kind, name, cas }: MethodRequest<"ConfigEntry.Delete">,
+  { kind, name, cas, options }: MethodRequest<"ConfigEntry.Delete">,
 ): Promise<boolean> {
   if (context.state.configEntries.find(kind, name).value.length === 0) return cas === undefined;
-  return writeChange(context, {
+  return writeChange(context, options, {
     table: "configEntries",
     seen: cas,
     delete: getConfigEntryId(kind, name),
@@ -52,10 +54,13 @@ export async function deleteConfigEntry(
 /** Applies a change, and returns false if its expected index does not match. */
 async function writeChange(
   context: ServerContext,
+  { writeId }: WriteOptions,
   change: TableChange<ConfigEntryRows>,
 ): Promise<boolean> {
   const batch = { changes: [change], whole: true, at: context.platform.clock.wall() };
-  return unwrapWriteOutcome(await propose(context, "config.write", batch)).conflicts.length === 0;
+  const origin = { writeId, note: { response: true } };
+  const outcome = await propose(context, "config.write", batch, undefined, origin);
+  return unwrapWriteOutcome(outcome).conflicts.length === 0;
 }
 
 function parseFields(text: string): JsonObject {

@@ -25,6 +25,7 @@ import {
   READ_PAGE_BYTES,
   type StateStore,
 } from "../state/index.ts";
+import type { WriteOrigin } from "../writes/claims.ts";
 import { splitBySize } from "./assemble.ts";
 import { normalizeTxn } from "./registration.ts";
 import { labelKvOp, labelTxnOp } from "./write-labels.ts";
@@ -51,10 +52,9 @@ export async function applyKv(
   const label = labelKvOp(context, write, options.token);
   const outcome =
     write.verb === "lock"
-      ? await applyLock(context, write, label, options.token)
-      : await propose(context, "kv.write", write, label, options.token);
-  const isApplied = unwrapWriteOutcome(outcome);
-  const result = wantsIndex === true ? (outcome.index ?? isApplied) : isApplied;
+      ? await applyLock(context, write, label, options)
+      : await propose(context, "kv.write", write, label, options);
+  const result = toKvResponse(outcome, wantsIndex);
   context.metrics.kvApply.observe(clock.now() - startedAt);
   if (write.verb !== "unlock") return result;
   // Wake the waiters before replying. Otherwise the previous holder would always reacquire the lock
@@ -62,6 +62,14 @@ export async function applyKv(
   await new Promise<void>((resolve) => clock.soon(resolve));
   context.lockHandover.recordRelease(context.state.kv.get(write.key).value, write.session);
   return result;
+}
+
+export function toKvResponse(
+  outcome: CommandResults["kv.write"],
+  wantsIndex = false,
+): boolean | number {
+  const isApplied = unwrapWriteOutcome(outcome);
+  return wantsIndex ? (outcome.index ?? isApplied) : isApplied;
 }
 
 /** Applies a transaction. Large results are returned in pages if the caller accepts those. */
@@ -85,7 +93,7 @@ async function applyLock(
   context: ServerContext,
   write: KvWriteOp & { readonly verb: "lock" },
   label: WriteLabel,
-  token: string,
+  origin: WriteOrigin,
 ): Promise<CommandResults["kv.write"]> {
   await context.lockHandover.waitForTurn(write.session, context.state.kv.get(write.key).value);
   const isUnavailable = (): boolean =>
@@ -96,7 +104,7 @@ async function applyLock(
     async () => {
       if (needsBarrier(context, [write])) await context.raft.readBarrier();
       if (isUnavailable()) return false;
-      outcome = await propose(context, "kv.write", write, label, token);
+      outcome = await propose(context, "kv.write", write, label, origin);
       return unwrapWriteOutcome(outcome);
     },
     isUnavailable,
@@ -169,14 +177,8 @@ async function commitTxn(
   );
   const labels = normalized.ops.map((op) => labelTxnOp(context, op, options.token));
   const response = await (removes
-    ? propose(
-        context,
-        "txn.remove",
-        { ops: normalized.ops, at: clock.wall() },
-        labels,
-        options.token,
-      )
-    : propose(context, "txn", { ops: normalized.ops }, labels, options.token));
+    ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() }, labels, options)
+    : propose(context, "txn", { ops: normalized.ops }, labels, options));
   context.metrics.txnApply.observe(clock.now() - startedAt);
   return response;
 }

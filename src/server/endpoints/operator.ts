@@ -113,9 +113,11 @@ function unknownServerError(named: string): KvorumError {
 
 export async function setAutopilotConfig(
   context: ServerContext,
-  { config, cas }: MethodRequest<"Operator.AutopilotSetConfig">,
+  { config, cas, options }: MethodRequest<"Operator.AutopilotSetConfig">,
 ): Promise<boolean> {
-  return unwrapWriteOutcome(await propose(context, "autopilot.set", { config, cas }));
+  return unwrapWriteOutcome(
+    await propose(context, "autopilot.set", { config, cas }, undefined, options),
+  );
 }
 
 async function fetchServerStats(context: ServerContext, address: string): Promise<ServerStats> {

@@ -9,7 +9,7 @@ import { validateQueryTemplate } from "./query-template.ts";
 /** Creates a prepared query and returns its generated ID. */
 export async function createQuery(
   context: ServerContext,
-  { query }: MethodRequest<"Query.Create">,
+  { query, options }: MethodRequest<"Query.Create">,
 ): Promise<string> {
   if (query.id !== "")
     throw new KvorumError("internal", "ID must be empty when creating a new prepared query");
@@ -17,25 +17,28 @@ export async function createQuery(
   let id = generateUuid(context.platform.random);
   while (context.state.queries.get(id).value !== undefined)
     id = generateUuid(context.platform.random);
-  await apply(context, () => propose(context, "query.set", { query: { ...query, id } }));
+  const origin = { writeId: options.writeId, note: { response: id } };
+  await apply(context, () =>
+    propose(context, "query.set", { query: { ...query, id } }, undefined, origin),
+  );
   return id;
 }
 
 export async function updateQuery(
   context: ServerContext,
-  { query }: MethodRequest<"Query.Update">,
+  { query, options }: MethodRequest<"Query.Update">,
 ): Promise<void> {
   requireQuery(context, query.id);
   validateQuery(context, query);
-  await apply(context, () => propose(context, "query.set", { query }));
+  await apply(context, () => propose(context, "query.set", { query }, undefined, options));
 }
 
 export async function deleteQuery(
   context: ServerContext,
-  { id }: MethodRequest<"Query.Delete">,
+  { id, options }: MethodRequest<"Query.Delete">,
 ): Promise<void> {
   requireQuery(context, id);
-  await apply(context, () => propose(context, "query.delete", { id }));
+  await apply(context, () => propose(context, "query.delete", { id }, undefined, options));
 }
 
 async function apply<T>(

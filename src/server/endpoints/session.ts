@@ -32,7 +32,9 @@ export async function createSession(
   const { clock } = context.platform;
   const startedAt = clock.now();
   const id = unwrapWriteOutcome(
-    await propose(context, "session.create", { session: created }, label),
+    await propose(context, "session.create", { session: created }, label, {
+      writeId: options.writeId,
+    }),
   );
   context.metrics.sessionApply.observe(clock.now() - startedAt);
   return id;
@@ -82,7 +84,7 @@ export async function destroySession(
   context.state.sessions.get(id);
   const { clock } = context.platform;
   const startedAt = clock.now();
-  unwrapWriteOutcome(await propose(context, "session.destroy", { id }, undefined, options.token));
+  unwrapWriteOutcome(await propose(context, "session.destroy", { id }, undefined, options));
   context.metrics.sessionApply.observe(clock.now() - startedAt);
 }
 

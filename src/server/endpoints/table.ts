@@ -1,4 +1,5 @@
 import {
+  getWriteId,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
@@ -31,11 +32,12 @@ import { readClusterOverview } from "../overview/overview.ts";
 import { readNodeUsageHistory, readServiceUsageHistory } from "../usage/history.ts";
 import { listNodeUsage, listServiceUsage, listTaskUsage } from "../usage/latest.ts";
 import type { VerificationCoordinator } from "../verification/coordinator.ts";
+import { readWriteMark } from "../writes/run-once.ts";
 import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
 import { createMissingBuiltInPolicies } from "./acl/built-in-policies.ts";
 import { login, logout } from "./acl/login.ts";
-import { shouldForwardAclDelete, shouldForwardAclWrite, withoutDatacenter } from "./acl/primary.ts";
+import { addressToPrimary, shouldForwardAclDelete, shouldForwardAclWrite } from "./acl/primary.ts";
 import { deleteAcl, writeAcl } from "./acl/table.ts";
 import { deregisterFromCatalog, registerInCatalog, updateCoordinate } from "./catalog.ts";
 import { applyConfigEntry, deleteConfigEntry } from "./config-entries.ts";
@@ -98,7 +100,8 @@ export const LOCAL_HANDLERS: {
   "Operator.RaftServers": fetchRaftServerStates,
   "Operator.RaftTrace": traceEntry,
   "Operator.Keyring": ({ pools }, request) => pools.keyring(request),
-  "Status.Leader": getLeaderAddress,
+  "Status.Leader": (context, { needsContact }) =>
+    needsContact === true && !context.raft.isInContact() ? "" : getLeaderAddress(context),
   "Status.Peers": getVoterAddresses,
   "Status.Server": getServerStats,
   "Status.Pledge": ({ promises }, request) => promises.requestPromise(request),
@@ -133,25 +136,27 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
     await logVersions.waitForMinimum();
     return logVersions.common;
   },
+  "Status.WriteMark": ({ context }) => readWriteMark(context),
   "Acl.Write": async ({ context, replicator }, request) => {
     const { primary } = replicator;
     if (primary === undefined) await createMissingBuiltInPolicies(context);
     return primary !== undefined && shouldForwardAclWrite(context, request)
-      ? primary.call("Acl.Write", withoutDatacenter(request))
-      : writeAcl(context, request);
+      ? primary.call("Acl.Write", addressToPrimary(request))
+      : writeAcl(forWrite(context, request), request);
   },
   "Acl.Delete": async ({ context, replicator }, request) =>
     shouldForwardAclDelete(context, request)
-      ? (replicator.primary?.call("Acl.Delete", withoutDatacenter(request)) ??
-        deleteAcl(context, request))
-      : deleteAcl(context, request),
+      ? (replicator.primary?.call("Acl.Delete", addressToPrimary(request)) ??
+        deleteAcl(forWrite(context, request), request))
+      : deleteAcl(forWrite(context, request), request),
   "Acl.Replication": ({ replicator }) => replicator.status,
   "Acl.Bootstrap": async ({ context, replicator }, request) =>
-    replicator.primary?.call("Acl.Bootstrap", withoutDatacenter(request)) ??
-    bootstrapAcl(context, request.secretId),
-  "Acl.Introduce": ({ context }, request) => authorizeAutoConfig(context, request),
-  "Acl.Login": ({ context }, request) => login(context, request),
-  "Acl.Logout": ({ context }, request) => logout(context, request),
+    replicator.primary?.call("Acl.Bootstrap", addressToPrimary(request)) ??
+    bootstrapAcl(forWrite(context, request), request.secretId),
+  "Acl.Introduce": ({ context }, request) =>
+    authorizeAutoConfig(forWrite(context, request), request),
+  "Acl.Login": ({ context }, request) => login(forWrite(context, request), request),
+  "Acl.Logout": ({ context }, request) => logout(forWrite(context, request), request),
   "Backup.Authorize": ({ context }, { options }) => context.access.checkSnapshots(options.token),
   "Swarm.Request": async (deps, request) => {
     const response = await callOrchestrator(deps, "Swarm.Request", request);
@@ -214,6 +219,10 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "Operator.AutopilotSetConfig": ({ context }, request) => setAutopilotConfig(context, request),
   "Operator.AutopilotHealth": ({ autopilot }) => autopilot.health(),
 };
+
+function forWrite(context: ServerContext, request: object): ServerContext {
+  return { ...context, writeId: getWriteId(request) };
+}
 
 export function isLocalMethod(method: MethodName): method is LocalMethodName {
   return Object.hasOwn(LOCAL_HANDLERS, method);

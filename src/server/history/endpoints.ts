@@ -107,17 +107,21 @@ export async function restoreKeys(
     const { session = "", modifyIndex = 0 } = getEntry(key) ?? {};
     return session === "" && modifyIndex === index;
   });
+  const listDifferent = (): readonly ByteString[] => {
+    const applied = new Set(pending);
+    return writes
+      .filter((write) => !applied.has(write) && !isResultOf(write, getEntry(write.key)))
+      .map(({ key }) => key);
+  };
   while (pending.length > 0) {
     const ops = pending.map((op) => ({ kind: "kv", op }) as const);
-    const { errors } = await propose(context, "txn", { ops }, DATA_WRITE, request.options.token);
+    const origin = { ...request.options, note: { response: listDifferent() } };
+    const { errors } = await propose(context, "txn", { ops }, DATA_WRITE, origin);
     if (errors.length === 0) break;
     const failed = new Set(errors.map(({ opIndex }) => opIndex));
     pending = pending.filter((_, at) => !failed.has(at));
   }
-  const applied = new Set(pending);
-  return writes
-    .filter((write) => !applied.has(write) && !isResultOf(write, getEntry(write.key)))
-    .map(({ key }) => key);
+  return listDifferent();
 }
 
 function validateRestore({ prefix, writes }: MethodRequest<"History.Restore">): RestoreWrite[] {
@@ -154,20 +158,20 @@ export async function listRules({
 
 export async function setRule(
   context: ServerContext,
-  { prefix, limits, omitted = [] }: MethodRequest<"History.Retain">,
+  { prefix, limits, omitted = [], options }: MethodRequest<"History.Retain">,
 ): Promise<void> {
   await context.raft.readBarrier();
   const rule = context.state.tables.retention.rows.get(prefix);
   const body = { prefix, limits: limits && { ...limits } };
   if (rule && body.limits) for (const name of omitted) body.limits[name] = rule[name];
-  unwrapWriteOutcome(await propose(context, "history.retain", body));
+  unwrapWriteOutcome(await propose(context, "history.retain", body, undefined, options));
 }
 
 export async function purge(
   context: ServerContext,
   { options, ...body }: MethodRequest<"History.Purge">,
 ): Promise<void> {
-  unwrapWriteOutcome(await propose(context, "history.purge", body, NEUTRAL_WRITE, options.token));
+  unwrapWriteOutcome(await propose(context, "history.purge", body, NEUTRAL_WRITE, options));
 }
 
 interface PastKeysOptions extends KeySelection {

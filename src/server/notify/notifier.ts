@@ -67,7 +67,7 @@ export class Notifier {
     };
   }
 
-  async setReceiver({ name, spec }: MethodRequest<"Notify.SetReceiver">): Promise<void> {
+  async setReceiver({ name, spec, options }: MethodRequest<"Notify.SetReceiver">): Promise<void> {
     validateReceiver(name, spec);
     const { notifications } = this.#context.state;
     await this.#context.raft.readBarrier();
@@ -78,13 +78,13 @@ export class Notifier {
     const keepsNotices = notifications.findReceiver(name)?.spec.type === spec.type;
     const change = { table: "receivers", seen: undefined, put: { id: name, spec } } as const;
     const deletions = keepsNotices ? [] : this.#buildNoticeDeletions(name);
-    await writeRows(this.#context, [change, ...deletions]);
+    await writeRows(this.#context, [change, ...deletions], options.writeId);
   }
 
-  async deleteReceiver({ name }: MethodRequest<"Notify.DeleteReceiver">): Promise<void> {
+  async deleteReceiver({ name, options }: MethodRequest<"Notify.DeleteReceiver">): Promise<void> {
     await this.#requireReceiver(name);
     const change = { table: "receivers", seen: undefined, delete: name } as const;
-    await writeRows(this.#context, [change, ...this.#buildNoticeDeletions(name)]);
+    await writeRows(this.#context, [change, ...this.#buildNoticeDeletions(name)], options.writeId);
   }
 
   async test({ name }: MethodRequest<"Notify.Test">): Promise<DeliveryResult> {
@@ -127,18 +127,19 @@ export class Notifier {
       (row) => ({ table: "silences", seen: row.modifyIndex, delete: row.id }) as const,
     );
     const change = { table: "silences", seen: undefined, put } as const;
-    await writeRows(this.#context, [...deletions, change]);
+    const status = describeSilence({ ...put, updatedAt: now });
+    await writeRows(this.#context, [...deletions, change], request.options.writeId, status);
     const problems = await listClusterProblems(this.#context, this.#orchestrator);
     const hasTarget = await new TimeSlicer(platform.clock).drive(
       hasSilenceTarget(id, state, problems),
     );
     return {
-      ...describeSilence({ ...put, updatedAt: now }),
+      ...status,
       ...(!hasTarget && { Unmatched: true }),
     };
   }
 
-  async deleteSilence({ match }: MethodRequest<"Notify.DeleteSilence">): Promise<void> {
+  async deleteSilence({ match, options }: MethodRequest<"Notify.DeleteSilence">): Promise<void> {
     const { raft, state } = this.#context;
     await raft.readBarrier();
     if (!state.notifications.listSilences().some(({ id }) => id === match))
@@ -147,7 +148,7 @@ export class Notifier {
         `No silence for ${JSON.stringify(match)}. Run "kvorum notify silences" to list them`,
       );
     const change = { table: "silences", seen: undefined, delete: match } as const;
-    await writeRows(this.#context, [change]);
+    await writeRows(this.#context, [change], options.writeId);
   }
 
   async #requireReceiver(name: string): Promise<ReceiverRow> {

@@ -1,4 +1,4 @@
-import type { NotificationRows, ReceiverRow, TableChange } from "../../model/index.ts";
+import type { NotificationRows, ReceiverRow, TableChange, WriteId } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { MAX_NOTICES_PER_WRITE } from "./limits.ts";
 import type { NoticeChange } from "./planner.ts";
@@ -8,9 +8,14 @@ import { isSilenceActive } from "./silences.ts";
 export async function writeRows(
   context: ServerContext,
   changes: readonly TableChange<NotificationRows>[],
+  writeId?: WriteId,
+  response?: unknown,
 ): Promise<void> {
+  const origin = { writeId, note: { response } };
   const at = Math.round(context.platform.clock.wall());
-  unwrapWriteOutcome(await propose(context, "notify.write", { changes, whole: false, at }));
+  unwrapWriteOutcome(
+    await propose(context, "notify.write", { changes, whole: false, at }, undefined, origin),
+  );
 }
 
 /** Stores the notices of a receiver, unless the receiver has been deleted. */

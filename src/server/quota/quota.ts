@@ -151,12 +151,14 @@ export class StoreQuota implements Disposable {
     body: CommandBodies[T],
     caller: string,
     stamp?: WriteStamp,
+    onPropose?: () => void,
   ): Promise<unknown> {
     const { raft, logVersions } = this.#options;
     return this.#nonGrowing.run({
       caller,
       decide: () => this.#decideByNetGrowth(body as ConditionalBody),
       commit: async (reservation) => {
+        onPropose?.();
         this.#freeingOps = "ops" in body ? body.ops : [];
         try {
           return await raft.propose(encodeCommand({ type, body }, logVersions.common, stamp));

@@ -3,7 +3,12 @@ import { BufferArena } from "../../lib/util/buffer-arena.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { Schema } from "../../lib/util/schema.ts";
-import { createUpgradeRequiredError, LOG_VERSION } from "../../model/index.ts";
+import {
+  createUpgradeRequiredError,
+  FEATURES,
+  hasFeature,
+  LOG_VERSION,
+} from "../../model/index.ts";
 import { raiseVersionCommandSchema } from "./cluster-version.ts";
 import {
   type Command,
@@ -12,9 +17,10 @@ import {
   STATE_MACHINE_COMMANDS,
 } from "./commands.ts";
 import { downgradeCommandBody } from "./downgrade.ts";
+import { measureClaim, skipClaim, writeClaim } from "./receipts/claim.ts";
 import { REPLAY_RULES } from "./replay-rules.ts";
 import { restoreStepSchema } from "./restore/step.ts";
-import { getCommandOffset, measureStamp, type WriteStamp, writeStamp } from "./write-stamp.ts";
+import { measureStamp, skipStamp, type WriteStamp, writeStamp } from "./write-stamp.ts";
 
 interface CommandEncoding {
   readonly number: number;
@@ -54,7 +60,9 @@ export function getCommandLogVersion(type: CommandType): number {
 /** Returns the log version that a log entry requires, or 0 if its command is unknown. */
 export function getEntryLogVersion(data: Uint8Array): number {
   const offset = getCommandOffset(data);
-  const stampVersion = offset > 0 ? REPLAY_RULES.stamps : 0;
+  const prefixVersion =
+    offset > skipStamp(data) ? FEATURES["write IDs"].since : REPLAY_RULES.stamps;
+  const stampVersion = offset > 0 ? prefixVersion : 0;
   const type = COMMAND_TYPES_BY_NUMBER.get(data[offset] ?? 0);
   if (type === undefined) return stampVersion;
   if (type !== "version.raise") return Math.max(stampVersion, getCommandLogVersion(type));
@@ -74,15 +82,19 @@ export function encodeCommand<T extends CommandType>(
   stamp?: WriteStamp,
 ): Uint8Array {
   const { number, pack, since, unchecked = false }: CommandEncoding = ENCODINGS[command.type];
+  if (stamp?.claim !== undefined && !hasFeature(version, "write IDs"))
+    throw new KvorumError("expired-write", "The cluster does not recognize repeated writes yet");
   if (since > version) throw createUpgradeRequiredError(`"${command.type}"`);
   const fields =
     version < LOG_VERSION
       ? downgradeCommandBody(command.type, command.body, version)
       : command.body;
   const body = encodeMsgpack(pack !== undefined ? pack(fields as never) : fields);
-  const offset = stamp !== undefined ? measureStamp(stamp) : 0;
+  const stampBytes = stamp === undefined ? 0 : measureStamp(stamp);
+  const offset = stampBytes + (stamp?.claim === undefined ? 0 : measureClaim(stamp.claim));
   const entry = ENTRY_ARENA.allocate(offset + 1 + body.length);
   if (stamp !== undefined) writeStamp(entry, stamp);
+  if (stamp?.claim !== undefined) writeClaim(entry, stampBytes, stamp.claim);
   entry[offset] = number;
   entry.set(body, offset + 1);
   if (!unchecked) DECODED_CACHE.set(entry, verifyDecodable(entry));
@@ -113,6 +125,11 @@ export function decodeCommand(data: Uint8Array): Command | undefined {
     type,
     body: ENCODINGS[type].body(decodeMsgpack(data.subarray(offset + 1)), type),
   } as Command;
+}
+
+/** Returns the offset of an entry's command number. */
+export function getCommandOffset(entry: Uint8Array): number {
+  return skipClaim(entry, skipStamp(entry));
 }
 
 function verifyDecodable(entry: Uint8Array): Command | undefined {

@@ -3,6 +3,7 @@ import type { RaiseVersionCommand } from "./cluster-version.ts";
 import { HISTORY_COMMANDS } from "./history/commands.ts";
 import { OBJECT_COMMANDS } from "./objects/commands.ts";
 import type { CommandOutcome } from "./outcome.ts";
+import { RECEIPT_COMMANDS } from "./receipts/commands.ts";
 import type { RestoreStep } from "./restore/step.ts";
 import { AUTOPILOT_COMMANDS } from "./tables/autopilot.ts";
 import { COORDINATE_COMMANDS } from "./tables/coordinates.ts";
@@ -28,6 +29,7 @@ export const STATE_MACHINE_COMMANDS = {
   ...OBJECT_COMMANDS,
   ...HISTORY_COMMANDS,
   ...CHECKPOINT_COMMANDS,
+  ...RECEIPT_COMMANDS,
 };
 
 type Commands = typeof STATE_MACHINE_COMMANDS;

@@ -20,6 +20,7 @@ export { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts
 export { findRowNamespace } from "./objects/namespaces.ts";
 export { isTaskAssigned, listVolumeNodeIds } from "./objects/workloads.ts";
 export { PageScan } from "./page-scan.ts";
+export { leavesReceipt, SkippedWrite } from "./receipts/table.ts";
 export { REPLAY_RULES } from "./replay-rules.ts";
 export { getRestoreIndex, isIndexDiscarded } from "./restore/discarded-indexes.ts";
 export { measureKvEntry, measureValue } from "./size.ts";

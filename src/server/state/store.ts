@@ -27,6 +27,7 @@ import {
   toRejectedOutcome,
 } from "./outcome.ts";
 import type { TableReadContext } from "./read-context.ts";
+import { readClaim, type WriteClaim } from "./receipts/claim.ts";
 import { REPLAY_RULES } from "./replay-rules.ts";
 import { getRestoreIndex, recordRestore } from "./restore/discarded-indexes.ts";
 import { applyRestoreRules } from "./restore/rules.ts";
@@ -60,7 +61,7 @@ import { WATCH_TOPICS } from "./topics.ts";
 import { WriteTx } from "./tx.ts";
 import { isReadOnlyOp, runTxn } from "./txn.ts";
 import { WatchHub, type WatchSet } from "./watch.ts";
-import { readStamp, type WriteStamp } from "./write-stamp.ts";
+import { readStamp, skipStamp, type WriteStamp } from "./write-stamp.ts";
 
 /** Is called before and after each command is applied. It must not change the state or throw. */
 export interface CommandObserver {
@@ -118,6 +119,8 @@ export class StateStore implements TableReadContext {
   #staging: StagedRestore | undefined;
   /** The remaining work of the command that `applyPart` has started. */
   #unfinished: Steps<unknown> | undefined;
+  /** The claim of the command that is being applied. */
+  #claim: WriteClaim | undefined;
   #generation = 0;
   /**
    * The cluster version recorded by `version.raise`. It describes the running servers, so restoring
@@ -271,9 +274,7 @@ export class StateStore implements TableReadContext {
   applyPart(raftIndex: number, data: Uint8Array): unknown {
     if (this.#unfinished !== undefined) {
       markActivity("command", "long command");
-      const result = this.#continue(this.#unfinished);
-      if (!this.isApplying) this.#options.observer?.end();
-      return result;
+      return this.#endPart(this.#continue(this.#unfinished));
     }
     const index = raftIndex + this.#indexOffset;
     assert(index > this.#lastIndex, "commands are applied once each, in order");
@@ -285,9 +286,23 @@ export class StateStore implements TableReadContext {
       return undefined;
     }
     markActivity("command", command.type);
+    const stamp = readStamp(data);
+    this.#claim = readClaim(data, skipStamp(data));
+    const skipped =
+      this.#claim && this.#tables.receipts.admit(this.#claim.id, this.#epoch, stamp.timeMs);
+    if (skipped !== undefined) {
+      this.#lastIndex = index;
+      return skipped;
+    }
     this.#options.observer?.begin(command, this);
-    const result = this.#startCommand(index, command, readStamp(data));
-    if (!this.isApplying) this.#options.observer?.end();
+    return this.#endPart(this.#startCommand(index, command, stamp));
+  }
+
+  /** Records the receipt in the same part in which the command becomes visible. */
+  #endPart(result: unknown): unknown {
+    if (this.isApplying) return result;
+    if (this.#claim !== undefined) this.#tables.receipts.add(this.#claim, result, this.#lastIndex);
+    this.#options.observer?.end();
     return result;
   }
 

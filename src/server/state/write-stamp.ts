@@ -1,11 +1,15 @@
 // A log entry can start with a stamp, which says when and for whom the leader proposed it: a marker
-// byte, the time in six bytes, the length of the writer, and the writer. The command follows.
+// byte, the time in six bytes, the length of the writer, and the writer. A claim or the command
+// follows.
+import type { WriteClaim } from "./receipts/claim.ts";
 
 export interface WriteStamp {
   /** The leader's wall clock in Unix milliseconds, or 0 if the entry has no stamp. */
   readonly timeMs: number;
   /** The accessor ID of the caller's token. Empty without ACLs, and for the leader's own writes. */
   readonly writer: string;
+  /** Written after the stamp. `readStamp` does not return it. */
+  readonly claim?: WriteClaim | undefined;
 }
 
 export const NO_STAMP: WriteStamp = { timeMs: 0, writer: "" };
@@ -36,13 +40,13 @@ export function writeStamp(entry: Uint8Array, stamp: WriteStamp): void {
   entry.set(lastWriter.bytes, HEADER_BYTES);
 }
 
-/** Returns the offset of an entry's command number, which is 0 unless the entry has a stamp. */
-export function getCommandOffset(entry: Uint8Array): number {
+/** Returns the offset after an entry's stamp, or 0 if it has none. */
+export function skipStamp(entry: Uint8Array): number {
   return entry[0] === MARKER ? HEADER_BYTES + (entry[HEADER_BYTES - 1] ?? 0) : 0;
 }
 
 export function readStamp(entry: Uint8Array): WriteStamp {
-  const end = getCommandOffset(entry);
+  const end = skipStamp(entry);
   if (end === 0) return NO_STAMP;
   let timeMs = 0;
   for (let at = 1; at <= TIME_BYTES; at++) timeMs = timeMs * 256 + (entry[at] ?? 0);

@@ -6,7 +6,7 @@ import type {
   MethodResponse,
   RpcBackend,
 } from "../../../src/model/index.ts";
-import { getCommandOffset } from "../../../src/server/state/write-stamp.ts";
+import { getCommandOffset } from "../../../src/server/state/command-codec.ts";
 import { runInSandbox, type WorldModules } from "../../sim/sandbox/sandbox.ts";
 import { planPlainCluster } from "../../sim/scenarios/scenario.ts";
 import type { AgentWorld } from "../../sim/world/world.ts";

@@ -18,6 +18,7 @@ const B = { id: asNodeId("b"), address: "b:1" };
 class Follower {
   readonly clock = new ManualClock();
   readonly forwarder: LeaderForwarder;
+  relay: typeof B | undefined;
   #notify: (view: LeadershipStatus) => void = () => undefined;
 
   constructor(leader: LeadershipStatus["leader"]) {
@@ -35,6 +36,7 @@ class Follower {
       clock: this.clock,
       random: { int: () => 0, bytes: (count) => new Uint8Array(count) },
       holdMs: 7_000,
+      findRelay: async () => this.relay,
       forwarded: { add: () => undefined },
     });
   }
@@ -188,19 +190,40 @@ describe("Forwarder", () => {
     assert.deepEqual(requested, ["a", "b"]);
   });
 
-  it("fails a write that is pending on a former leader after the grace period", async () => {
+  it("returns a write with an identity to its agent when the leader changes", async () => {
     const follower = new Follower(A);
-    const { call, asked: requested } = createCall(false, { b: async () => "done late" });
-    const failed = assert.rejects(follower.forwarder.run(call), { code: "leadership-lost" });
-    await follower.advanceTo(1_000);
-
+    const { call, asked } = createCall(false, { b: async () => "done twice" });
+    const response = follower.forwarder.run({ ...call, hasWriteId: true });
+    const failed = assert.rejects(response, { code: "leadership-lost" });
     follower.setLeader(B);
-    await follower.advanceTo(1_499);
-    await follower.advanceTo(1_501);
-
+    await follower.advanceTo(1);
     await failed;
-    assert.deepEqual(requested, ["a"]);
+    assert.deepEqual(asked, ["a"]);
   });
+
+  it("lets a write without an identity wait for the former leader's response", async () => {
+    const follower = new Follower(A);
+    const response = follower.forwarder.run({
+      ...createCall(false, {}).call,
+      runOnLeader: (_leader, onCancel) =>
+        new Promise<string>((resolve, reject) => {
+          follower.clock.after(2_000, () => resolve("done"));
+          onCancel(() => reject(new KvorumError("unavailable", "Call cancelled")));
+        }),
+    });
+    follower.setLeader(B);
+    await follower.advanceTo(2_000);
+    assert.equal(await response, "done");
+  });
+
+  for (const leader of [A, undefined])
+    it(`sends a call through a relay if the leader is ${leader ? "silent" : "unknown"}`, async () => {
+      const follower = new Follower(leader);
+      follower.relay = B;
+      const response = follower.forwarder.run(createCall(true, { b: async () => "done" }).call);
+      for (let ms = 0; ms < 1_000; ms += 50) await follower.advanceTo(ms);
+      assert.equal(await Promise.race([response, "pending"]), "done");
+    });
 
   it("does not retry a write after the hold timeout, even if the last attempt was slow", async () => {
     const follower = new Follower(A);

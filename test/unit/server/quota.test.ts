@@ -175,6 +175,7 @@ const AT_QUOTA: {
   "history.purge": { admitted: [{ key: key("a/"), recurse: true }] },
   restore: { admitted: [{ step: "begin", id: "r" }] },
   "version.raise": { admitted: [{ version: 2 }] },
+  "write.settle": { admitted: [{}] },
   checkpoint: { admitted: [{ id: "a" }] },
 };
 

@@ -14,6 +14,7 @@ import {
   writeKvKeyList,
   writeSingleKvEntryList,
 } from "../../../model/index.ts";
+import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
 import { type KeyListFormat, parseKeyRange, respondWithKeys } from "../key-pages.ts";
 import { KV_LIST_CACHE_MAX_BYTES, MAX_WHOLE_KEY_LIST_ROWS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
@@ -220,6 +221,7 @@ const kvPutRoute: Route = {
     queryParam("acquire", "text", "Acquire the key's lock for this session"),
     queryParam("release", "text", "Release the key's lock held by this session"),
     ...WRITE_PARAMETERS,
+    ...IDEMPOTENCY_PARAMETERS,
   ],
   body: {
     kind: "collect",
@@ -245,7 +247,7 @@ const kvPutRoute: Route = {
     if (!context.config.disableUnprintableCharFilter) rejectControlCharacters(key);
     rejectConflictingParams(call, ["acquire", "cas", "release"]);
     const write = addLifetime(parseKvWrite(key, call), call);
-    const options = parseWriteOptions(call, context);
+    const options = parseKeyedWriteOptions(call, context);
     const done = await context.writes.run(call, options.datacenter, () =>
       context.backend.call("KV.Apply", { write, wantsIndex: true, options }),
     );
@@ -262,6 +264,7 @@ const kvDeleteRoute: Route = {
     queryParam("recurse", "presence", "Delete all keys with this prefix"),
     queryParam("cas", "integer", "Delete only if the key's ModifyIndex equals this value"),
     ...WRITE_PARAMETERS,
+    ...IDEMPOTENCY_PARAMETERS,
   ],
   responses: {
     200: "true if the key was deleted or did not exist, otherwise false. X-Kvorum-Index has the write's index",
@@ -282,7 +285,7 @@ const kvDeleteRoute: Route = {
     const done = await context.backend.call("KV.Apply", {
       write,
       wantsIndex: true,
-      options: parseWriteOptions(call, context),
+      options: parseKeyedWriteOptions(call, context),
     });
     return done ? jsonResponse("true", buildWriteHeaders(done)) : FALSE_RESPONSE;
   },

@@ -7,6 +7,7 @@ import {
   writeSessions,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
+import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
@@ -43,7 +44,7 @@ export const sessionRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/session/create",
     description: "Create a session",
-    parameters: [LEASE, ...WRITE_PARAMETERS],
+    parameters: [LEASE, ...WRITE_PARAMETERS, ...IDEMPOTENCY_PARAMETERS],
     body: createJsonBodyRule(
       "Name, Node, LockDelay, Behavior, TTL, NodeChecks, ServiceChecks; all are optional",
     ),
@@ -59,7 +60,7 @@ export const sessionRoutes: readonly Route[] = [
       const session = buildSessionRequest(request, context.config.nodeName);
       const id = await context.backend.call("Session.Create", {
         session: call.query.has("lease") ? { ...session, isLease: true } : session,
-        options: parseWriteOptions(call, context),
+        options: parseKeyedWriteOptions(call, context),
       });
       return jsonResponse(`{"ID":${quoteJson(id)}}`);
     },
@@ -68,13 +69,13 @@ export const sessionRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/session/destroy/*session",
     description: "Destroy a session",
-    parameters: [SESSION, ...WRITE_PARAMETERS],
+    parameters: [SESSION, ...WRITE_PARAMETERS, ...IDEMPOTENCY_PARAMETERS],
     responses: { 200: "true, even if the session did not exist" },
     async handle(call, context) {
       rejectNamespaceParam(call);
       await context.backend.call("Session.Destroy", {
         id: requirePathParam(call, "session"),
-        options: parseWriteOptions(call, context),
+        options: parseKeyedWriteOptions(call, context),
       });
       return TRUE_RESPONSE;
     },

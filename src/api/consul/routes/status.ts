@@ -1,5 +1,6 @@
 import { quoteJson } from "../../../lib/util/json.ts";
-import { writeStringList } from "../../../model/index.ts";
+import { fetchWriteMark, IDEMPOTENCY_WINDOW_MS, writeStringList } from "../../../model/index.ts";
+import { formatMark } from "../idempotency.ts";
 import { parseReadOptions } from "../reads.ts";
 import { jsonResponse } from "../responses/route-response.ts";
 import { queryParam, type Route } from "../route.ts";
@@ -31,6 +32,21 @@ export const statusRoutes: readonly Route[] = [
       const { datacenter } = parseReadOptions(call, context);
       const peers = await context.backend.call("Status.Peers", { datacenter });
       return jsonResponse(writeStringList(peers));
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/status/idempotency",
+    description: "Tell whether writes honor Idempotency-Key",
+    parameters: [DC],
+    responses: { 200: "WindowSeconds, which is 0 while keys are ignored, and the mark Since" },
+    async handle(call, context) {
+      const mark = await fetchWriteMark(
+        context.backend,
+        parseReadOptions(call, context).datacenter,
+      );
+      const WindowSeconds = mark === undefined ? 0 : IDEMPOTENCY_WINDOW_MS / 1_000;
+      return jsonResponse(JSON.stringify({ WindowSeconds, Since: mark ? formatMark(mark) : "" }));
     },
   },
 ];

@@ -10,13 +10,9 @@ import {
   writeTxnResult,
 } from "../../../model/index.ts";
 import { decodeBody } from "../body.ts";
+import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
 import { addLiveAgentWarning } from "../live-agent.ts";
-import {
-  parseReadOptions,
-  parseWriteOptions,
-  READ_PARAMETERS,
-  readListFromBackend,
-} from "../reads.ts";
+import { parseReadOptions, READ_PARAMETERS, readListFromBackend } from "../reads.ts";
 import { type ListFormat, respondWithList, selectListRows } from "../responses/list-response.ts";
 import {
   buildQueryMetaHeaders,
@@ -32,7 +28,7 @@ const txnRoute: Route = {
   method: "PUT",
   path: "/v1/txn",
   description: "Apply a list of operations atomically",
-  parameters: READ_PARAMETERS,
+  parameters: [...READ_PARAMETERS, ...IDEMPOTENCY_PARAMETERS],
   body: {
     kind: "collect",
     type: "application/json",
@@ -61,8 +57,13 @@ const txnRoute: Route = {
       );
     for (const op of request.ops) rejectLargeValue(op, context);
     if (request.writes) {
-      const options = parseWriteOptions(call, context);
-      const paged = { datacenter: options.datacenter, token: options.token, acceptsPages: true };
+      const { callerKey, ...options } = parseKeyedWriteOptions(call, context);
+      const paged = {
+        datacenter: options.datacenter,
+        token: options.token,
+        acceptsPages: true,
+        callerKey,
+      };
       const { results, errors, more, index } = await context.writes.run(
         call,
         options.datacenter,

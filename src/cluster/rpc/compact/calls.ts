@@ -6,6 +6,7 @@ import type {
   MethodRequest,
   ReadOptions,
   ReadResponse,
+  WriteId,
   WriteOptions,
 } from "../../../model/index.ts";
 import type { Packed } from "./form.ts";
@@ -63,6 +64,7 @@ export const CALL_FORMS: readonly CallForm[] = [
       options.datacenter,
       options.token,
       options.acceptsPages,
+      options.writeId && packWriteId(options.writeId),
     ],
     unpackRequest: (fields) => ({
       write: Array.isArray(fields[0]) ? unpackSet(fields[0]) : fields[0],
@@ -71,7 +73,8 @@ export const CALL_FORMS: readonly CallForm[] = [
         datacenter: fields[2],
         token: fields[3],
         acceptsPages: fields[4],
-      } satisfies Unchecked<WriteOptions>,
+        writeId: Array.isArray(fields[5]) ? unpackWriteId(fields[5]) : fields[5],
+      } satisfies Unchecked<Omit<WriteOptions, "callerKey">>,
     }),
     response: undefined,
   }),
@@ -161,5 +164,20 @@ function unpackSet(fields: Packed): Unchecked<Extract<KvWriteOp, { readonly verb
     value: fields[1],
     flags: fields[2],
     expiresAfterMs: fields[3],
+  };
+}
+
+function packWriteId(id: WriteId): Packed {
+  return [id.kind, id.writer, id.sequence, id.epoch, id.index, id.isRepeat];
+}
+
+function unpackWriteId(fields: Packed): Unchecked<WriteId> {
+  return {
+    kind: fields[0],
+    writer: fields[1],
+    sequence: fields[2],
+    epoch: fields[3],
+    index: fields[4],
+    isRepeat: fields[5],
   };
 }

@@ -43,11 +43,13 @@ export function unpackMeta(fields: PackedMeta): ReadMeta {
     index: fields[0],
     lastContactMs: fields[1],
     knownLeader: fields[2],
-    epoch: fields[6],
-  } satisfies AllFields<Omit<ReadMeta, "dataIndex" | "filteredByAcls" | "penultimateKey">>;
+  } satisfies AllFields<
+    Omit<ReadMeta, "dataIndex" | "filteredByAcls" | "penultimateKey" | "epoch">
+  >;
   if (fields[3] !== undefined) row.dataIndex = fields[3];
   if (fields[4] !== undefined) row.filteredByAcls = fields[4];
   if (fields[5] !== undefined) row.penultimateKey = fields[5];
+  if (fields[6] !== undefined) row.epoch = fields[6];
   return row;
 }
 

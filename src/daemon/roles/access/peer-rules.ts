@@ -230,6 +230,7 @@ export const PEER_AUTHORIZATION_RULES: {
 
   "Status.Leader": open,
   "Status.LogVersion": open,
+  "Status.WriteMark": open,
   "Status.Peers": open,
   "Status.Server": open,
   "Status.Pledge": managers,

@@ -1,6 +1,7 @@
 import { type Clock, FairQueue, TimeSlicer } from "../../../lib/platform/index.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import {
+  getWriteId,
   listResources,
   type ResourceTarget,
   type ResourceWriteResult,
@@ -41,9 +42,10 @@ const getChargeQueue = memoizeByObject((clock: Clock) => new FairQueue("commits"
  */
 export async function planAndCommitWrite(
   context: RegistryContext,
-  { target, dryRun }: { readonly target: ResourceTarget; readonly dryRun: boolean },
+  request: { readonly target: ResourceTarget; readonly dryRun: boolean },
   plan: (view: WorkloadStateView) => WritePlan,
 ): Promise<ResourceWriteResult> {
+  const { target, dryRun } = request;
   const { clock } = context.platform;
   const commit = async (isQueued: boolean): Promise<ResourceWriteResult> => {
     for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
@@ -55,8 +57,10 @@ export async function planAndCommitWrite(
       // Charges take turns, because concurrent ones would keep conflicting on the quota's row.
       if (charges.length > 0 && !isQueued)
         return getChargeQueue(clock).run({ caller: target.namespace }, () => commit(true));
+      const subject = kind === "deleted" ? omitSecretData(object) : undefined;
       const { index, conflicts } = await context.write([...changes, ...charges], {
         atomic: true,
+        origin: { writeId: getWriteId(request), note: { subject } },
         label: (change) => labelClientChange(view, change),
       });
       if (conflicts.length === 0) return { kind, object, index };
@@ -64,6 +68,16 @@ export async function planAndCommitWrite(
     throw createConflictError(target);
   };
   return reportFailure(() => commit(false));
+}
+
+function omitSecretData(object: AnyKubeObject): object {
+  if (object.kind !== "Secret") return object;
+  const {
+    apiVersion,
+    kind,
+    metadata: { name, namespace, uid },
+  } = object;
+  return { apiVersion, kind, metadata: { name, namespace, uid } };
 }
 
 /** Runs a request, and returns a `StatusError` as a result, which can be sent over RPC. */

@@ -16,10 +16,11 @@ export async function bootstrapAcl(context: ServerContext, secretId = ""): Promi
   if (last !== 0 && (await reset?.read()) !== last) throw bootstrapNotAllowedError(last);
   const ids = allocateTokenIds(context, { accessorId: "", secretId });
   try {
-    await writeAcl(context, [
+    const changes = [
       buildManagementToken(ids, "Bootstrap Token (Global Management)"),
       ...buildConflictGuard(context),
-    ]);
+    ];
+    await writeAcl(context, changes, { subject: { table: "aclTokens", id: ids.id } });
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== "conflict") throw error;
     throw bootstrapNotAllowedError(state.acl.bootstrapIndex);

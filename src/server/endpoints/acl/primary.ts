@@ -1,3 +1,4 @@
+import { KvorumError } from "../../../lib/util/errors.ts";
 import type { MethodRequest, WriteOptions } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 
@@ -38,7 +39,15 @@ export function shouldForwardAclDelete(
   );
 }
 
-/** Clears the request's datacenter so that the receiver handles it locally. */
-export function withoutDatacenter<R extends { readonly options: WriteOptions }>(request: R): R {
-  return { ...request, options: { ...request.options, datacenter: "" } };
+/**
+ * Returns the request for the primary datacenter, whose server gives it a new identity. That server
+ * could not recognize a repeat, so this throws an error with code `timeout` for one.
+ */
+export function addressToPrimary<R extends { readonly options: WriteOptions }>(request: R): R {
+  if (request.options.writeId?.isRepeat === true)
+    throw new KvorumError(
+      "timeout",
+      "A server failed while it passed the write to the primary datacenter, which may have applied it",
+    );
+  return { ...request, options: { datacenter: "", token: request.options.token } };
 }

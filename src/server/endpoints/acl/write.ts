@@ -10,6 +10,7 @@ import {
 } from "../../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../../context.ts";
 import { MAX_ACL_BATCH_CHANGES, MAX_ACL_BATCH_RULE_LENGTH } from "../../limits.ts";
+import type { ReceiptNote } from "../../writes/claims.ts";
 import { readAclRow } from "./read.ts";
 
 /** A deletion fails after this many of its batches have conflicted with concurrent edits. */
@@ -17,22 +18,25 @@ const MAX_ACL_DELETE_CONFLICTS = 16;
 
 /**
  * Applies the changes atomically. Throws an error with code `conflict` if a row was modified
- * concurrently.
+ * concurrently. With `note`, the changes complete the context's write.
  */
 export async function writeAcl(
   context: ServerContext,
   changes: readonly AclChange[],
+  note?: ReceiptNote,
 ): Promise<void> {
-  if (!(await tryWriteAcl(context, changes))) throw createConflictError();
+  if (!(await tryWriteAcl(context, changes, note))) throw createConflictError();
 }
 
 async function tryWriteAcl(
   context: ServerContext,
   changes: readonly AclChange[],
+  note: ReceiptNote | undefined,
 ): Promise<boolean> {
   const at = context.platform.clock.wall();
   const labels = changes.map((change) => labelChange(context, change));
-  const outcome = await propose(context, "acl.write", { changes, whole: true, at }, labels);
+  const origin = note && { writeId: context.writeId, note };
+  const outcome = await propose(context, "acl.write", { changes, whole: true, at }, labels, origin);
   return unwrapWriteOutcome(outcome).conflicts.length === 0;
 }
 
@@ -81,7 +85,7 @@ export async function writeAclRow(
   context: ServerContext,
   change: Extract<AclChange, { readonly put: unknown }>,
 ): Promise<AclQueryResult> {
-  await writeAcl(context, [change]);
+  await writeAcl(context, [change], { subject: { table: change.table, id: change.put.id } });
   return readAclRow(context.state, change.table, change.put.id);
 }
 
@@ -102,7 +106,8 @@ export async function deleteAclRow(
     const changes = listDependentChanges(MAX_ACL_BATCH_CHANGES);
     const isLast = changes.length < MAX_ACL_BATCH_CHANGES;
     const batch = isLast ? [{ table, seen: undefined, delete: id }, ...changes] : changes;
-    if (!(await tryWriteAcl(context, batch))) conflicts += 1;
+    const note = isLast ? { response: undefined } : undefined;
+    if (!(await tryWriteAcl(context, batch, note))) conflicts += 1;
     else if (isLast) return;
   }
   throw createConflictError();

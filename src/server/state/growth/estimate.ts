@@ -93,6 +93,7 @@ const ESTIMATORS: { readonly [T in CommandType]: Estimator<CommandBodies[T]> } =
   restore: addsNothing,
   "version.raise": addsNothing,
   checkpoint: addsNothing,
+  "write.settle": addsNothing,
 };
 
 /**

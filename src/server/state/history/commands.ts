@@ -64,6 +64,9 @@ export const HISTORY_COMMANDS = {
     body: keySelectionSchema,
     apply: wrapVoidCommand((tx, body: KeySelection) => {
       tx.changes.push({ kind: "purge", ...body });
+      tx.tables.receipts.purge((key) =>
+        body.recurse ? key.startsWith(body.key) : key === body.key,
+      );
       tx.defer(purge(tx.tables, body));
     }),
   }),

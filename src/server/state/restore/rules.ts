@@ -50,6 +50,7 @@ const STORE_RULES: Readonly<Record<StoreTableName, "backup" | Merge>> = {
   autopilot: "backup",
   indexes: "backup",
   retention: "backup",
+  receipts: "backup",
   history: restartHistory,
   removals: ({ restored }) => markTombstonesRestored(restored),
   objects: mergeObjectTables,

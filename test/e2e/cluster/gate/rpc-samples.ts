@@ -18,6 +18,7 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Stream.Close",
   "Status.Leader",
   "Status.LogVersion",
+  "Status.WriteMark",
   "Status.Peers",
   "Status.Server",
   "Status.Pledge",

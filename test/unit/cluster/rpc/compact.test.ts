@@ -32,7 +32,8 @@ const instance = {
     },
   ],
 };
-const apply = { wantsIndex: true, options: named("datacenter token acceptsPages") };
+const writeId = named("kind writer sequence epoch index isRepeat");
+const apply = { wantsIndex: true, options: { ...named("datacenter token acceptsPages"), writeId } };
 const SAMPLES: Record<string, { requests: object[]; values: unknown[] }> = {
   "KV.Get": {
     requests: [{ key: "k", options }],
@@ -92,7 +93,7 @@ describe("compact forms", () => {
     ]);
     const layout = encodeMsgpack([calls, RAFT_MESSAGES.map(packRaftMessage)]);
     const hash = createHash("sha256").update(layout).digest("hex").slice(0, 12);
-    assert.deepEqual([COMPACT_FORMS_VERSION, hash], [2, "206bc45da129"]);
+    assert.deepEqual([COMPACT_FORMS_VERSION, hash], [2, "320bfd8eb635"]);
   });
 
   it("are used only with a peer that has the same ones", () => {

@@ -243,9 +243,7 @@ describe("RemoteBackend", () => {
     assert.deepEqual(floors, [0, 0, 9, 8, 9]);
   });
 
-  it("moves a blocking query to the server that has a leader", { timeout: 30_000 }, async (t) => {
-    const { deadlines } = options.rpc;
-    const add = deadlines.add.bind(deadlines);
+  it("moves a blocking query to the server that has a leader", { timeout: 30_000 }, async () => {
     servers.push(await startRpc(scope, 3));
     for (const [at, server] of servers.entries()) {
       server.serve(
@@ -256,10 +254,6 @@ describe("RemoteBackend", () => {
       );
       await options.rpc.greet(server.address);
     }
-    // Shorten the polling interval.
-    t.mock.method(deadlines, "add", (ms: number, run: () => void) =>
-      add(ms === 5_000 ? 10 : ms, run),
-    );
     addServers();
     const { meta } = await remote.call("Session.List", {
       options: { ...READ, consistency: "stale", minIndex: 5, maxWaitMs: 60_000 },

@@ -58,6 +58,7 @@ const LONG_BODIES: {
   "kv.write": { verb: "delete-tree", prefix: key("locks/") },
   "kv.expire": "its body limits its work",
   "kv.compact": TESTED_ELSEWHERE,
+  "write.settle": "changes no row",
   checkpoint: "changes no rows",
   "kv.reap": TESTED_ELSEWHERE,
   "session.create": BOUNDED,

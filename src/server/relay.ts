@@ -1,0 +1,50 @@
+// Lets a server that cannot reach the leader send its calls through a follower that can.
+
+import { crashOnBug } from "../lib/util/assert.ts";
+import { hasFeature, RPC_METHODS, type RpcBackend } from "../model/index.ts";
+import type { ServerContext } from "./context.ts";
+import type { ForwardTarget } from "./forward.ts";
+
+const PROBE_TIMEOUT_MS = 250;
+
+/** Returns a follower that is in contact with the leader, unless this server is so itself. */
+export async function findRelay({
+  raft,
+  rpc,
+  leadership,
+}: ServerContext): Promise<ForwardTarget | undefined> {
+  if (leadership.isLeader || raft.fault !== undefined || raft.isInContact()) return undefined;
+  const { id: self, leader, configuration } = raft.status();
+  const others = configuration.servers.filter(
+    ({ id }) =>
+      id !== self && id !== leader?.id && hasFeature(rpc.getLogVersion(id), "probes of servers"),
+  );
+  const request = { datacenter: "", needsContact: true };
+  const leaders = await Promise.all(
+    others.map((server) =>
+      rpc.call(server, "Status.Leader", request, { timeoutMs: PROBE_TIMEOUT_MS }).catch(crashOnBug),
+    ),
+  );
+  return raft.isInContact()
+    ? undefined
+    : others.find((_, at) => leaders[at] && leaders[at] !== rpc.address);
+}
+
+/**
+ * Returns the backend for other servers' calls, which are forwarded again only by a follower that is
+ * in contact with its leader. Each further hop leads to a later term, so a call cannot circle.
+ */
+export function relayWhileInContact(
+  { raft, leadership }: ServerContext,
+  final: RpcBackend,
+  forwarding: RpcBackend,
+): RpcBackend {
+  return {
+    ...final,
+    call(method, request, onCancel) {
+      const isRelayed =
+        !leadership.isLeader && RPC_METHODS[method].by !== "asked" && raft.isInContact();
+      return (isRelayed ? forwarding : final).call(method, request, onCancel);
+    },
+  };
+}

@@ -1,0 +1,155 @@
+// The agent's part of exactly-once writes. See the README.
+import { type Platform, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
+import {
+  type CallerKey,
+  getWriteId,
+  type MethodName,
+  type MethodResponse,
+  RPC_METHODS,
+  type RpcBackend,
+  WRITER_LENGTH,
+  type WriteId,
+  type WriteMark,
+  type WriteOptions,
+} from "../../model/index.ts";
+import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
+import { MarkCache } from "./marks.ts";
+
+/** The pause before the third and later attempts. The backend itself waits for a leader. */
+const REPEAT_DELAY_MS = 50;
+/** Errors that tell the caller that nothing was done, but are true of only one attempt. */
+const ATTEMPT_CODES: ReadonlySet<ErrorCode> = new Set([
+  "no-leader",
+  "not-leader",
+  "unavailable",
+  "unknown-datacenter",
+  "rate-limited",
+  "too-many-requests",
+  "expired-write",
+]);
+
+/** A writer with at most one write in flight, so that the servers need only its last receipt. */
+interface Slot {
+  readonly writer: string;
+  sequence: number;
+}
+
+interface WriteRequest {
+  readonly options: WriteOptions;
+}
+
+/** Returns a backend that gives each write an identity, and repeats it until its outcome is known. */
+export function repeatWrites(
+  backend: RpcBackend,
+  platform: Pick<Platform, "clock" | "random">,
+): RpcBackend {
+  const repeater = new WriteRepeater(backend, platform);
+  return {
+    call: (method, request, onCancel) =>
+      RPC_METHODS[method].hasReceipt && getWriteId(request) === undefined
+        ? repeater.write(method, request as WriteRequest, onCancel)
+        : backend.call(method, request, onCancel),
+    saveSnapshot: (request, onCancel) => backend.saveSnapshot(request, onCancel),
+    restoreSnapshot: (request, onCancel) => backend.restoreSnapshot(request, onCancel),
+  };
+}
+
+class WriteRepeater {
+  readonly #backend: RpcBackend;
+  readonly #platform: Pick<Platform, "clock" | "random">;
+  readonly #marks: MarkCache;
+  /** At most as many as there have been concurrent writes, which the listeners limit. */
+  readonly #freeSlots: Slot[] = [];
+
+  constructor(backend: RpcBackend, platform: Pick<Platform, "clock" | "random">) {
+    this.#backend = backend;
+    this.#platform = platform;
+    this.#marks = new MarkCache(backend, platform.clock);
+  }
+
+  async write<M extends MethodName>(
+    method: M,
+    request: WriteRequest,
+    onCancel: CancelCallbackRegistrar,
+  ): Promise<MethodResponse<M>> {
+    const { clock } = this.#platform;
+    const { datacenter, callerKey } = request.options;
+    const startedAt = clock.now();
+    const cancel = onCancel && new CallCancellation();
+    if (cancel !== undefined) onCancel?.(cancel.fire);
+    const cached = callerKey?.mark ? callerKey : this.#marks.find(datacenter, startedAt);
+    let mark = cached?.mark;
+    // A caller's key must not be ignored just because the servers were older a moment ago.
+    if (cached === undefined || (callerKey && !mark))
+      mark = await this.#marks.fetch(datacenter, cancel?.onCancel);
+    const slot = this.#takeSlot();
+    let isRepeat = false;
+    try {
+      for (let attempt = 1; ; attempt++) {
+        const id = mark && createWriteId(slot, callerKey, mark, isRepeat);
+        try {
+          return await this.#backend.call(
+            method,
+            withWriteId(request, id) as never,
+            cancel?.onCancel,
+          );
+        } catch (error) {
+          const isInTime =
+            !cancel?.fired && clock.now() - startedAt < RPC_METHODS[method].timeoutMs;
+          const next = chooseNextStep(error, isInTime ? id : undefined);
+          if (next === "fail") throw isRepeat ? reportUnknownOutcome(error) : error;
+          if (attempt > 1) await sleepUnlessAborted(clock, REPEAT_DELAY_MS);
+          if (next === "repeat") isRepeat = true;
+          else mark = await this.#marks.fetch(datacenter, cancel?.onCancel);
+        }
+      }
+    } finally {
+      this.#freeSlots.push(slot);
+    }
+  }
+
+  #takeSlot(): Slot {
+    const slot = this.#freeSlots.pop() ?? { writer: this.#createWriter(), sequence: 0 };
+    slot.sequence += 1;
+    return slot;
+  }
+
+  #createWriter(): string {
+    return Buffer.from(this.#platform.random.bytes((WRITER_LENGTH * 3) / 4)).toString("base64url");
+  }
+}
+
+function createWriteId(
+  slot: Slot,
+  key: CallerKey | undefined,
+  { epoch, index }: WriteMark,
+  isRepeat: boolean,
+): WriteId {
+  if (key === undefined)
+    return { kind: "slot", writer: slot.writer, sequence: slot.sequence, epoch, index, isRepeat };
+  const kind = key.mark === undefined ? "key" : "marked-key";
+  return { kind, writer: key.writer, sequence: key.requestHash, epoch, index, isRepeat };
+}
+
+function withWriteId(request: WriteRequest, writeId: WriteId | undefined): WriteRequest {
+  const options = { ...V8_SPREAD_WORKAROUND, ...request.options, writeId };
+  if (options.callerKey !== undefined) options.callerKey = undefined;
+  return { ...request, options };
+}
+
+function chooseNextStep(error: unknown, id: WriteId | undefined): "repeat" | "renew-mark" | "fail" {
+  if (!(error instanceof KvorumError) || id === undefined) return "fail";
+  if (error.code === "leadership-lost") return "repeat";
+  // A mark must precede every attempt that may have taken effect.
+  const mayRenew = !id.isRepeat && id.kind !== "marked-key";
+  return mayRenew && error.code === "expired-write" ? "renew-mark" : "fail";
+}
+
+function reportUnknownOutcome(error: unknown): unknown {
+  if (!(error instanceof KvorumError) || !ATTEMPT_CODES.has(error.code)) return error;
+  // Clients repeat a write after "No cluster leader", so the message must not quote that.
+  const message = `leadership lost during the write, which may have been applied (last attempt: ${error.code})`;
+  return new KvorumError("leadership-lost", message, { cause: error });
+}

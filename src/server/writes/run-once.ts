@@ -1,0 +1,139 @@
+// The leader's part of exactly-once writes. See the README.
+import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
+import {
+  hasFeature,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  NEUTRAL_WRITE,
+  type WriteId,
+  type WriteMark,
+} from "../../model/index.ts";
+import { propose, type ServerContext } from "../context.ts";
+import { hasLeftReceipt, mayHaveRivals, type ReceiptNote, WriteSkippedError } from "./claims.ts";
+import { answerSkippedWrite, describeResponse } from "./repeats.ts";
+
+/** Errors that end an attempt, but say nothing about the outcome of its write. */
+const INCONCLUSIVE_CODES: ReadonlySet<ErrorCode> = new Set([
+  "no-leader",
+  "not-leader",
+  "leadership-lost",
+  "timeout",
+  "unavailable",
+  "disk",
+]);
+
+interface WriteAttempt<M extends MethodName> {
+  readonly method: M;
+  readonly request: MethodRequest<M>;
+  readonly id: WriteId;
+}
+
+/** Returns the store's current point, or `undefined` if a server is too old for write IDs. */
+export async function readWriteMark({
+  raft,
+  state,
+  logVersions,
+}: ServerContext): Promise<WriteMark | undefined> {
+  await logVersions.waitForMinimum();
+  if (!raft.holdsLease()) await raft.readBarrier();
+  if (!hasFeature(logVersions.common, "write IDs")) return undefined;
+  return { epoch: state.epoch, index: state.lastIndex };
+}
+
+/** Runs the handler of a write, or returns the response of the attempt that has taken effect. */
+export async function runOnce<M extends MethodName>(
+  context: ServerContext,
+  { method, request, id }: WriteAttempt<M>,
+  handle: () => MethodResponse<M> | Promise<MethodResponse<M>>,
+): Promise<MethodResponse<M>> {
+  // A restarted leader may not have applied the entry that allows claims.
+  if (!hasFeature(context.logVersions.common, "write IDs")) await readWriteMark(context);
+  try {
+    rejectKnownWrite(context, id);
+    return await (mayHaveRivals(id)
+      ? runAndSettle(context, { method, request, id }, handle)
+      : handle());
+  } catch (error) {
+    if (!(error instanceof WriteSkippedError)) throw error;
+    return answerSkippedWrite(context.state, method, request, error.skipped);
+  }
+}
+
+function rejectKnownWrite({ state }: ServerContext, id: WriteId): void {
+  const skipped = id.epoch === state.epoch ? state.tables.receipts.find(id) : undefined;
+  if (skipped !== undefined) throw new WriteSkippedError(skipped);
+}
+
+/**
+ * Runs a handler, and records its outcome if no command has done so. An earlier attempt that is
+ * still on its way could otherwise take effect after the caller was told the opposite.
+ */
+async function runAndSettle<T>(
+  context: ServerContext,
+  { method, request, id }: WriteAttempt<MethodName>,
+  handle: () => T | Promise<T>,
+): Promise<T> {
+  const settle = (note: ReceiptNote): Promise<unknown> =>
+    propose(context, "write.settle", {}, NEUTRAL_WRITE, { writeId: id, note });
+  let response: T;
+  try {
+    response = await handle();
+  } catch (error) {
+    if (!isConclusive(error) || hasLeftReceipt(id)) throw error;
+    if (id.isRepeat || id.kind === "marked-key")
+      await settle({ error: [error.code, error.message] });
+    else {
+      // The caller may use its key again after an error, so the error is not recorded.
+      await context.raft.readBarrier();
+      rejectKnownWrite(context, id);
+    }
+    throw error;
+  }
+  const isDryRun = "dryRun" in request && request.dryRun === true;
+  if (!hasLeftReceipt(id) && !isDryRun) await settle(describeResponse(method, response));
+  return response;
+}
+
+function isConclusive(error: unknown): error is KvorumError {
+  const isOutcome = error instanceof KvorumError && !(error instanceof WriteSkippedError);
+  return isOutcome && !INCONCLUSIVE_CODES.has(error.code);
+}
+
+/**
+ * Runs an attempt that may have a predecessor under access control. The predecessor may have removed
+ * the very permission, as by deleting the caller's token, so a denial does not show the outcome.
+ */
+export async function authorizeRepeat<M extends MethodName>(
+  { access, state }: ServerContext,
+  { method, request, id }: WriteAttempt<M>,
+  run: () => MethodResponse<M> | Promise<MethodResponse<M>>,
+): Promise<MethodResponse<M>> {
+  let isAuthorized = false;
+  const outcome = access.call(method, request, () => {
+    isAuthorized = true;
+    return run();
+  });
+  await Promise.allSettled([outcome]);
+  if (isAuthorized) return outcome;
+  const skipped = state.tables.receipts.find(id);
+  if (skipped === undefined || typeof skipped.verdict === "string") {
+    if (!id.isRepeat) return outcome;
+    throw new KvorumError(
+      "timeout",
+      "A server failed during the write, and the token may not repeat it. It may have been applied",
+    );
+  }
+  const response = answerSkippedWrite(state, method, request, skipped);
+  // For a transaction without operations, the check only removes the results that are not readable.
+  if ("ops" in request) return access.call(method, { ...request, ops: [] }, () => response);
+  if (
+    typeof response !== "object" ||
+    Object.values(response ?? {}).every((one) => one === undefined)
+  )
+    return response;
+  throw new KvorumError(
+    "internal",
+    "The write was applied, but the token may no longer see its result",
+  );
+}

@@ -6,8 +6,11 @@ import type { FeatureRun, World } from "../world/interfaces.ts";
 import type { PlanOptions } from "../world/plan.ts";
 import type { AgentWorld } from "../world/world.ts";
 
-type ScenarioOptions = Pick<PlanOptions, "seed" | "featureNames" | "servers" | "clients"> &
-  FeatureRun;
+type ScenarioOptions = Pick<
+  PlanOptions,
+  "seed" | "featureNames" | "servers" | "clients" | "usesDefaults"
+> &
+  FeatureRun & { readonly onLine?: ((line: string) => void) | undefined };
 
 /** Plans three servers and two clients without faults, with only the given choices and features. */
 export function planPlainCluster(seed: number, featureNames: readonly string[] = []): PlanOptions {
@@ -16,11 +19,11 @@ export function planPlainCluster(seed: number, featureNames: readonly string[] =
 
 /** Forms a plain cluster, and runs a script on virtual time. */
 export function runScenario(
-  { seed, featureNames, servers = 3, clients = 2, ...hooks }: ScenarioOptions,
+  { seed, featureNames, servers = 3, clients = 2, usesDefaults, onLine, ...hooks }: ScenarioOptions,
   script: (world: AgentWorld, api: Api, modules: WorldModules) => Promise<void>,
 ): Promise<void> {
-  const plan = { ...planPlainCluster(seed, featureNames), servers, clients };
-  return runInSandbox({ seed, reusesModules: true }, async (modules, sandbox) => {
+  const plan = { ...planPlainCluster(seed, featureNames), servers, clients, usesDefaults };
+  return runInSandbox({ seed, onLine, reusesModules: true }, async (modules, sandbox) => {
     const world = new modules.AgentWorld(sandbox, plan);
     world.features.set("scenario", hooks);
     await world.form();

@@ -17,6 +17,8 @@ export interface WorldPlan {
   readonly seed: number;
   readonly servers: number;
   readonly clients: number;
+  /** Whether Raft, sessions and autopilot keep the product's default settings. */
+  readonly usesDefaults: boolean;
   /** Whether agents form the cluster with init and join, rather than from their configuration. */
   readonly swarm: boolean;
   /** Whether agents have an engine and run tasks. Implied by `swarm`. */

@@ -43,6 +43,7 @@ export interface PlanOptions {
   readonly clients?: number | undefined;
   readonly stormMs?: number | undefined;
   readonly convergesWithinMs?: number;
+  readonly usesDefaults?: boolean | undefined;
   /** Choices and features to force on or off. */
   readonly with?: readonly string[] | undefined;
   readonly without?: readonly string[] | undefined;
@@ -107,6 +108,7 @@ export function createPlan(options: PlanOptions, features: readonly Feature[]): 
     seed,
     servers: countServers(options, listChoices(features)),
     clients: options.clients ?? clients,
+    usesDefaults: options.usesDefaults ?? false,
     workloads,
     swarm: chosen.has("swarm"),
     acls: chosen.has("acls"),

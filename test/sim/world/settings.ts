@@ -23,10 +23,12 @@ export function buildSettings(world: World, agent: WorldAgent): Settings {
     engine: "none",
     http_config: { allow_admin_from: [`${CALLER_HOST}/32`] },
     leave_on_terminate: false,
-    performance: { raft_multiplier: random.pick([1, 2, 5]) },
-    raft_snapshot_threshold: world.has("small-logs") ? 24 : 120,
-    raft_trailing_logs: world.has("small-logs") ? 2 : 30,
-    session_ttl_min: "1s",
+    ...(!plan.usesDefaults && {
+      performance: { raft_multiplier: random.pick([1, 2, 5]) },
+      raft_snapshot_threshold: world.has("small-logs") ? 24 : 120,
+      raft_trailing_logs: world.has("small-logs") ? 2 : 30,
+      session_ttl_min: "1s",
+    }),
     ...(plan.quotaBytes !== undefined && { limits: { store_quota_bytes: plan.quotaBytes } }),
     ...(plan.acls && { acl: { tokens: { dns: token } } }),
     ...(!plan.swarm && buildClusterSettings(world, agent, random)),
@@ -45,7 +47,9 @@ function buildClusterSettings(world: World, agent: WorldAgent, random: SimRandom
     }),
     retry_join: servers.filter((server) => server !== agent).map(({ host }) => host),
     retry_interval: "2s",
-    autopilot: { cleanup_dead_servers: random.chance(0.5), server_stabilization_time: "1s" },
+    ...(!plan.usesDefaults && {
+      autopilot: { cleanup_dead_servers: random.chance(0.5), server_stabilization_time: "1s" },
+    }),
     ...(plan.acls && { acl: { enabled: true, default_policy: "deny", tokens } }),
   };
 }

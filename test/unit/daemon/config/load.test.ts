@@ -5,7 +5,7 @@ import { load, loadServerConfig } from "./support.ts";
 const BASE = { "a.json": '{"data_dir": "/d", "server": true}' };
 
 describe("loadConfig", () => {
-  it("uses the defaults of Consul 1.8.7", async () => {
+  it("uses the defaults of Consul 1.8.7, but faster elections", async () => {
     const config = await loadServerConfig({});
     assert.equal(config.nodeName, "host1");
     assert.equal(config.datacenter, "dc1");
@@ -15,7 +15,7 @@ describe("loadConfig", () => {
     assert.equal(config.rpcBind, "0.0.0.0:8300");
     assert.equal(config.rpcAdvertise, "10.1.2.3:8300");
     assert.deepEqual(config.raft, {
-      multiplier: 5,
+      multiplier: 2,
       snapshotThreshold: 16384,
       snapshotIntervalMs: 30000,
       trailingLogs: 10240,

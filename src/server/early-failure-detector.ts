@@ -109,12 +109,13 @@ export class EarlyFailureDetector {
       ({ forMs, accusers }) =>
         forMs >= SUSPECT_NODE_FAILOVER_DELAY_MS && accusers >= MIN_FAILURE_CONFIRMATIONS,
     );
-    const failed = (this.#pool?.members() ?? []).filter(({ status }) => status === "failed");
+    const members = this.#pool?.members() ?? [];
+    const failed = members.filter(({ status }) => status === "failed");
     const upIds = new Set(failed.length > 0 ? this.#listUpAgentIds() : []);
     const names = [...suspects, ...failed.filter(({ id }) => upIds.has(id))].map(
       ({ name }) => name,
     );
     this.#candidates = new Set(names);
-    this.#verifier?.track(names);
+    this.#verifier?.track(members.filter(({ name }) => this.#candidates.has(name)));
   }
 }

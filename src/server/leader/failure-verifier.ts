@@ -1,5 +1,5 @@
 import type { Clock } from "../../lib/platform/index.ts";
-import type { MemberSource } from "../interfaces.ts";
+import type { Member, MemberSource } from "../interfaces.ts";
 
 /** Each probe holds a TCP connection. Further members wait for a free slot. */
 const MAX_CONCURRENT_PROBES = 256;
@@ -7,6 +7,7 @@ const MAX_CONCURRENT_PROBES = 256;
 const PROBE_AGAIN_AFTER_MS = 1_000;
 
 interface Verification {
+  readonly address: string;
   state: "waiting" | "started" | "unreachable";
   retry?: Disposable;
 }
@@ -33,15 +34,16 @@ export class FailureVerifier implements Disposable {
   }
 
   /** Sets the members that appear to have failed. Probes the new ones, and forgets all others. */
-  track(names: readonly string[]): void {
-    const tracked = new Set(names);
-    for (const [name, { retry }] of this.#verifications) {
-      if (tracked.has(name)) continue;
+  track(members: readonly Pick<Member, "name" | "address">[]): void {
+    const addresses = new Map(members.map(({ name, address }) => [name, address]));
+    for (const [name, { address, retry }] of this.#verifications) {
+      if (addresses.get(name) === address) continue;
       retry?.[Symbol.dispose]();
       this.#verifications.delete(name);
     }
-    for (const name of tracked)
-      if (!this.#verifications.has(name)) this.#verifications.set(name, { state: "waiting" });
+    for (const [name, address] of addresses)
+      if (!this.#verifications.has(name))
+        this.#verifications.set(name, { address, state: "waiting" });
     this.#startProbes();
   }
 

@@ -320,8 +320,11 @@ export class MemberReconciler {
     const failed = members.filter(
       (member) => member.status === "failed" && this.#findNonCriticalNode(member) !== undefined,
     );
-    this.#verifier?.track(failed.map(({ name }) => name));
-    return failed.filter(({ name }) => this.#verifier?.isUnreachable(name));
+    this.#verifier?.track(failed);
+    const unreachable = failed.filter(({ name }) => this.#verifier?.isUnreachable(name));
+    // The member may have moved. Gossip accepts its new address only now that the old one failed.
+    if (unreachable.length < failed.length) this.#listSync.refresh();
+    return this.#listSync.delaysFailures ? [] : unreachable;
   }
 
   /**

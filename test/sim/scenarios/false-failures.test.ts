@@ -73,6 +73,25 @@ describe("a healthy client keeps its session [slow]", () => {
       }));
   }
 
+  it("when a server that missed its move to another address becomes the leader", () =>
+    runScenario({ seed: 1, settings }, async (world) => {
+      const [follower, client] = [findFollower(world), world.getAgent(3)];
+      const moved = world.addAgent(client.name);
+      moved.id = client.id;
+      {
+        using _cut = cutGossip(world, follower);
+        client.stop(true);
+        await expectWithin(world, 10_000, () => client.run === undefined);
+        moved.start();
+        await world.scheduler.sleep(2_000);
+        await createSession(moved);
+      }
+      assert.equal(await getStatus(follower, client), "alive");
+      await transferLeadership(world, follower);
+      await world.scheduler.sleep(40_000);
+      assert.equal(countSessions(world, moved), 1);
+    }));
+
   it("while it cannot reach only the leader, and loses it when it crashes", () =>
     runScenario({ seed: 1 }, async (world) => {
       const client = world.getAgent(3);

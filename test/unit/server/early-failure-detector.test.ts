@@ -23,7 +23,7 @@ const createMember = (name: string, status: Member["status"]): Member => ({
 });
 
 /** Creates a gossip pool whose suspicions the test controls. */
-function setUp(members: readonly Member[] = [], upIds: readonly string[] = []) {
+function setUp(members: readonly Member[], upIds: readonly string[] = []) {
   const reachable = new Set<string>();
   const clock = new ManualClock();
   const suspected = new Map<string, { readonly since: number; readonly accusers: number }>();
@@ -66,7 +66,7 @@ describe("EarlyFailureDetector", () => {
   ];
 
   it("reports a long-suspected member as failed until the member refutes the suspicion", async () => {
-    const { clock, accuse, refute, lost } = setUp();
+    const { clock, accuse, refute, lost } = setUp(members);
     let changes = 0;
     using _listening = lost.onChange(() => changes++);
     // Another listener must not disturb the first.
@@ -90,7 +90,7 @@ describe("EarlyFailureDetector", () => {
   });
 
   it("reports a change when a member is lost and recovers between two polls", async () => {
-    const { clock, accuse, refute, lost } = setUp();
+    const { clock, accuse, refute, lost } = setUp(members);
     let changes = 0;
     using _listening = lost.onChange(() => changes++);
     clock.advanceTo(1);

@@ -172,3 +172,22 @@ describe("Raft's admission", () => {
     assert.match(world.node("b").lastRepair?.damage ?? "", /old copy/);
   });
 });
+
+describe("a majority beside an outdated server", () => {
+  for (const holders of [["b"], ["b", "c"]])
+    it(`starts no term while elections are held on ${holders.join(" and ")}`, async () => {
+      const world = await form();
+      const { term } = world.node("a").status();
+      for (const name of NAMES) world.kill(name);
+      let isHeld = true;
+      for (const name of ["b", "c"])
+        await world.start(name, { holdsElections: () => isHeld && holders.includes(name) });
+      await world.clock.run(20_000);
+      assert.deepEqual(
+        ["b", "c"].map((name) => world.node(name).status().term),
+        [term, term],
+      );
+      isHeld = false;
+      await world.until(() => listLeaders(world).length === 1);
+    });
+});

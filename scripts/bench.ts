@@ -3,11 +3,12 @@
 //
 // Prints the median results after each section and again at the end. With --peer (a
 // Consul-compatible executable), both programs run in alternating rounds and the ratio Kvorum/peer
-// is printed. With --etcd, the `deployed`, `keys` and `streams` sections also measure etcd. Both
+// is printed. With --etcd, `deployed`, `keys`, `streams` and `availability` also measure etcd. Both
 // default to the installed program; `none` excludes it.
 //
 // With --page, a fixed selection runs with default settings, and the results replace
-// the generated parts of docs/reference/benchmarks.md and README.md.
+// the generated parts of docs/reference/benchmarks.md and README.md. The sections `mixed` and
+// `availability` have parts of their own, so --only can update them and leave the rest.
 //
 // bench/README.md lists the sections.
 
@@ -16,14 +17,14 @@ import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { findPeerProgram, getProgramFamily, PROGRAM } from "../test/support/programs.ts";
 import { benchAgents } from "./bench/agents.ts";
+import { benchAvailability } from "./bench/availability/index.ts";
 import type { BenchContext } from "./bench/contestants.ts";
 import { benchCosts } from "./bench/cpu-cost.ts";
-import { benchDeployed } from "./bench/deployed/index.ts";
+import { benchDeployed, benchMixed } from "./bench/deployed/index.ts";
 import { benchDiscovery } from "./bench/discovery.ts";
 import { benchDns } from "./bench/dns.ts";
 import { benchEncryption } from "./bench/encryption.ts";
 import { benchExpiry } from "./bench/expiry.ts";
-import { benchFailover } from "./bench/failover.ts";
 import { benchFlips } from "./bench/flips.ts";
 import { benchGossip } from "./bench/gossip.ts";
 import { GROWTH_SECTIONS } from "./bench/growth.ts";
@@ -36,7 +37,7 @@ import { benchLocks } from "./bench/locks.ts";
 import { benchLostRequests } from "./bench/lost-requests.ts";
 import { benchCutover, benchMigration } from "./bench/migration.ts";
 import { benchMillion } from "./bench/million.ts";
-import { PAGE_SECTIONS, ResultsPage } from "./bench/page.ts";
+import { PAGE_SECTION_NAMES, ResultsPage } from "./bench/page.ts";
 import { benchPlanning } from "./bench/planning.ts";
 import { benchPolicies } from "./bench/policies.ts";
 import { benchPressure } from "./bench/pressure/index.ts";
@@ -52,13 +53,14 @@ import { benchWaiting } from "./bench/waiting.ts";
 
 const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>> = {
   deployed: benchDeployed,
+  mixed: benchMixed,
   rates: benchRates,
   costs: benchCosts,
   keys: benchKeys,
   streams: benchStreams,
   waiting: benchWaiting,
   locks: benchLocks,
-  failover: benchFailover,
+  availability: benchAvailability,
   start: benchStart,
   gossip: benchGossip,
   million: benchMillion,
@@ -107,7 +109,8 @@ const contestants = programs.map((program, at) => ({
   name: at === 0 ? "kvorum" : getProgramFamily(program) === "consul" ? "consul" : "peer",
   program,
 }));
-const chosen = options.only?.split(",") ?? Object.keys(options.page ? PAGE_SECTIONS : SECTIONS);
+const chosen =
+  options.only?.split(",") ?? (options.page ? PAGE_SECTION_NAMES : Object.keys(SECTIONS));
 const rounds = Number(options.rounds ?? (options.page ? 3 : 5));
 const seconds = Number(options.seconds ?? (options.page ? 1 : 2));
 const figures = new BenchResults();

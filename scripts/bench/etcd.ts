@@ -3,6 +3,7 @@ import { connect } from "node:http2";
 import { join } from "node:path";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { Api } from "../../test/support/api.ts";
+import type { Network } from "../../test/support/network.ts";
 import {
   createTempDirectory,
   RunningProgram,
@@ -25,11 +26,11 @@ interface EtcdServer {
  * port that the load generator uses for the other programs.
  */
 export class Etcd implements AsyncDisposable {
-  readonly #servers: readonly EtcdServer[];
+  readonly servers: readonly EtcdServer[];
   readonly #directory: string;
 
   private constructor(servers: readonly EtcdServer[], directory: string) {
-    this.#servers = servers;
+    this.servers = servers;
     this.#directory = directory;
   }
 
@@ -37,10 +38,14 @@ export class Etcd implements AsyncDisposable {
   static async form(
     program: string,
     tls?: { readonly cert: string; readonly key: string },
+    network?: Network,
   ): Promise<Etcd> {
     const directory = createTempDirectory("etcd");
     const loopback = await freeLoopback();
-    const hosts = Array.from({ length: SERVERS }, (_, at) => `${loopback}.${at + 1}`);
+    const hosts = Array.from(
+      { length: SERVERS },
+      (_, at) => network?.hosts[at]?.address ?? `${loopback}.${at + 1}`,
+    );
     const scheme = tls === undefined ? "http" : "https";
     const members = hosts.map((host, at) => `e${at}=${scheme}://${host}:8300`).join();
     const servers = hosts.map((host, at) => {
@@ -73,6 +78,7 @@ export class Etcd implements AsyncDisposable {
         process: new RunningProgram({
           command: program,
           args,
+          namespace: network?.hosts[at]?.namespace,
           logFile: join(directory, `e${at}.log`),
         }),
       };
@@ -83,17 +89,17 @@ export class Etcd implements AsyncDisposable {
   }
 
   used(): number {
-    return this.#servers.reduce((sum, { process }) => sum + process.cpuTimeMs(), 0);
+    return this.servers.reduce((sum, { process }) => sum + process.cpuTimeMs(), 0);
   }
 
   memory(): number {
-    return this.#servers.reduce((sum, { process }) => sum + process.memory(), 0);
+    return this.servers.reduce((sum, { process }) => sum + process.memory(), 0);
   }
 
   /** Returns the leader's address. */
   leader(): Promise<string> {
     return until("etcd has a leader", async () => {
-      for (const { host } of this.#servers) {
+      for (const { host } of this.servers) {
         const api = new Api(host);
         const { header, leader } = (await api.json("POST", "/v3/maintenance/status", {
           body: "{}",
@@ -109,7 +115,7 @@ export class Etcd implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#servers.map(({ process }) => process.kill()));
+    await Promise.all(this.servers.map(({ process }) => process.kill()));
     removeDirectory(this.#directory);
   }
 }

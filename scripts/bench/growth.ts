@@ -1,9 +1,8 @@
 import type { Cluster } from "../../test/support/cluster.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
-import { until } from "../../test/support/until.ts";
+import { sleep, until } from "../../test/support/until.ts";
 import { type BenchContext, withClusters } from "./contestants.ts";
 import { processorMs } from "./cpu-cost.ts";
-import { waitForFirstWrite } from "./failover.ts";
 import { type GrowthDataKind, KINDS } from "./growth-kinds.ts";
 import type { LoadJob } from "./load.ts";
 import { measureMaxReadLatency } from "./million.ts";
@@ -143,4 +142,19 @@ async function killLeader(cluster: Cluster, note: Note): Promise<void> {
   );
   note("started again until it has caught up", "s", (performance.now() - startedAt) / 1000);
   await cluster.waitForVoters(TIMEOUT_MS);
+}
+
+/** Retries a write until it is acknowledged, and returns the time of the acknowledgment. */
+async function waitForFirstWrite(server: ServerProcess): Promise<number> {
+  for (let tries = 0; tries < 10_000; tries++) {
+    const response = await server.api
+      .request("PUT", "/v1/kv/failover", {
+        body: `${tries} ${performance.now()}`,
+        timeoutMs: 15_000,
+      })
+      .catch(() => undefined);
+    if (response?.status === 200) return performance.now();
+    await sleep(5);
+  }
+  throw new Error(`No write through ${server.name}`);
 }

@@ -4,24 +4,53 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 import { getProgramFamily } from "../../test/support/programs.ts";
+import {
+  AVAILABILITY_METHOD,
+  AVAILABILITY_SUMMARY,
+  renderAvailabilityTable,
+} from "./availability/report.ts";
 import type { BenchContext } from "./contestants.ts";
 import { MIN_DEPLOYED_ROUND_SECONDS, MIN_DEPLOYED_ROUNDS } from "./deployed/index.ts";
 import { WORKLOADS } from "./deployed/workloads.ts";
 import { type BenchResult, format, median, SECTION_PEERS } from "./results.ts";
 
-/** The sections of the page and their headings, in the order in which they run. */
-export const PAGE_SECTIONS: Readonly<Record<string, string>> = {
+/** The sections of the main results and their headings, in the order in which they run. */
+const PAGE_SECTIONS: Readonly<Record<string, string>> = {
   deployed: "Through a client agent, with TLS and ACLs",
   start: "Startup",
   keys: "Plain HTTP to the leader, three servers",
   costs: "Health queries on a follower, three servers",
   dns: "DNS over UDP, one server",
-  failover: "Failover, three servers",
   waiting: "Blocking queries, three servers",
   streams: "Change streams, three servers",
   expiry: "Expiring keys, one server",
   ingress: "Ingress proxy, beside Traefik",
 };
+
+/** A section with its own markers in both files, so that it can be measured without the others. */
+interface SeparateSection {
+  readonly summary: string;
+  /** Follows the table, on the benchmark page only. */
+  readonly method: string;
+  renderTable(rows: readonly BenchResult[]): string;
+}
+
+const SEPARATE_SECTIONS: Readonly<Record<string, SeparateSection>> = {
+  mixed: {
+    summary: `Gets share 16 connections with other requests. They go through a client agent, or
+      by HTTPS straight to the leader.`,
+    method: `Each figure is the median of at least ${MIN_DEPLOYED_ROUNDS} rounds, after one round of
+      warm-up. CPU time is that of all four agents.`,
+    renderTable,
+  },
+  availability: {
+    summary: AVAILABILITY_SUMMARY,
+    method: AVAILABILITY_METHOD,
+    renderTable: renderAvailabilityTable,
+  },
+};
+
+export const PAGE_SECTION_NAMES = Object.keys({ ...PAGE_SECTIONS, ...SEPARATE_SECTIONS });
 
 /** Explanations that follow a section's table. */
 const SECTION_NOTES: Readonly<Record<string, string>> = {
@@ -51,7 +80,6 @@ const HEADLINES = [
   ...WORKLOADS.map(({ name }) => name),
   "Client agent's memory, after the load",
   "Client agent's memory, 30 s later",
-  "Failover, from killing the leader to the next write",
   "Dev agent startup, to the first response",
   "Dev agent startup, to the first write",
   "Three idle servers: memory",
@@ -60,8 +88,7 @@ const HEADLINES = [
 
 /** Results that differ by less than this factor count as a tie. */
 const TIE_FACTOR = 1.1;
-const BEGIN_MARKER = "<!-- bench:begin -->";
-const END_MARKER = "<!-- bench:end -->";
+const PAGE_PATH = "docs/reference/benchmarks.md";
 
 type PageRun = Pick<BenchContext, "contestants" | "etcd" | "figures" | "rounds" | "seconds">;
 
@@ -98,7 +125,7 @@ export class ResultsPage {
 
   /** Runs a section and writes the page. If the section fails, logs the error and returns false. */
   async record(name: string, measure: () => Promise<void>): Promise<boolean> {
-    if (PAGE_SECTIONS[name] === undefined) throw new Error(`The page has no section "${name}"`);
+    if (!PAGE_SECTION_NAMES.includes(name)) throw new Error(`The page has no section "${name}"`);
     const { figures } = this.#run;
     const section: RecordedSection = {
       firstRow: figures.all().length,
@@ -117,24 +144,43 @@ export class ResultsPage {
     return section.completed;
   }
 
-  /** Writes the results so far to both files. Does nothing if there are no results yet. */
+  /** Writes the results so far to both files. A part without new results keeps its text. */
   write(): void {
-    if (this.#run.figures.all().length === 0) return;
-    replaceGenerated("docs/reference/benchmarks.md", this.#renderResults());
-    replaceGenerated("README.md", this.#renderHeadlines());
+    if (Object.keys(PAGE_SECTIONS).some((name) => this.#getRows(name).length > 0)) {
+      replaceGenerated(PAGE_PATH, "bench", this.#renderResults());
+      replaceGenerated("README.md", "bench", this.#renderHeadlines());
+    }
+    for (const [name, section] of Object.entries(SEPARATE_SECTIONS)) {
+      if (this.#sections.get(name)?.completed !== true) continue;
+      const table = section.renderTable(this.#getRows(name));
+      const blocks = [this.#describeRun(), wrap(section.summary), table, wrap(section.method)];
+      replaceGenerated(PAGE_PATH, `bench:${name}`, blocks);
+      const caption = `${section.summary} Measured with ${this.#versions}.`;
+      replaceGenerated("README.md", `bench:${name}`, [wrap(caption), table]);
+    }
+  }
+
+  #getRows(name: string): readonly BenchResult[] {
+    const section = this.#sections.get(name);
+    if (section === undefined) return [];
+    return this.#run.figures.all().slice(section.firstRow, section.endRow);
+  }
+
+  #describeRun(): string {
+    const args = process.argv.slice(2).map((each) => each.replace(/[^=]*\/.*/, "PATH"));
+    return [
+      `- Programs: ${this.#versions}; Node.js ${process.versions.node}`,
+      `- Machine: ${describeMachine()}; ${type()} ${release().split("-")[0]}`,
+      `- Date: ${this.#date}`,
+      `- Command: \`npm run bench -- ${args.join(" ")}\``,
+    ].join("\n");
   }
 
   #renderResults(): readonly string[] {
-    const { figures, rounds, seconds } = this.#run;
-    const command = ["npm run bench --", ...process.argv.slice(2)].join(" ");
+    const { rounds, seconds } = this.#run;
     const tiePercent = Math.round((TIE_FACTOR - 1) * 100);
     const blocks = [
-      [
-        `- Programs: ${this.#versions}; Node.js ${process.versions.node}`,
-        `- Machine: ${describeMachine()}; ${type()} ${release().split("-")[0]}`,
-        `- Date: ${this.#date}`,
-        `- Command: \`${command}\``,
-      ].join("\n"),
+      this.#describeRun(),
       wrap(`All programs use their default settings, except that the limit on connections per
         client is raised and Consul's update check is off. They take turns under the same load. Each
         figure is the median of at least ${rounds} rounds, and a round of load lasts ${seconds} s.
@@ -147,8 +193,7 @@ export class ResultsPage {
     ];
     for (const [name, heading] of Object.entries(PAGE_SECTIONS)) {
       const section = this.#sections.get(name);
-      const rows =
-        section === undefined ? [] : figures.all().slice(section.firstRow, section.endRow);
+      const rows = this.#getRows(name);
       blocks.push(`### ${heading}`);
       if (section === undefined || (section.completed && rows.length === 0))
         blocks.push("This section did not run.");
@@ -239,13 +284,15 @@ function wrap(text: string): string {
 }
 
 /** Replaces the text between the markers of a file, whose path is relative to the repository. */
-function replaceGenerated(path: string, blocks: readonly string[]): void {
+function replaceGenerated(path: string, part: string, blocks: readonly string[]): void {
+  const beginMarker = `<!-- ${part}:begin -->`;
+  const endMarker = `<!-- ${part}:end -->`;
   const file = new URL(`../../${path}`, import.meta.url);
   const text = readFileSync(file, "utf8");
-  const begin = text.indexOf(BEGIN_MARKER);
-  const end = text.indexOf(END_MARKER);
+  const begin = text.indexOf(beginMarker);
+  const end = text.indexOf(endMarker);
   if (begin < 0 || end < begin)
-    throw new Error(`${path} must contain ${BEGIN_MARKER}, followed by ${END_MARKER}`);
-  const generated = [BEGIN_MARKER, ...blocks].join("\n\n");
+    throw new Error(`${path} must contain ${beginMarker}, followed by ${endMarker}`);
+  const generated = [beginMarker, ...blocks].join("\n\n");
   writeFileSync(file, `${text.slice(0, begin)}${generated}\n\n${text.slice(end)}`);
 }

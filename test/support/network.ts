@@ -101,6 +101,24 @@ export class Network implements Disposable {
     run("ip", "-n", `${this.#tag}-sw`, "link", "set", `p${host + 1}`, state);
   }
 
+  /**
+   * Drops a percentage of the IP packets to and from a host, with nftables. The switch drops them,
+   * so that no sender gets an error.
+   */
+  dropAtSwitch(host: number, percent: number): void {
+    const port = `p${host + 1}`;
+    const chain = `bridge loss ${port}`;
+    const drop = `meta protocol ip numgen random mod 100 <= ${percent - 1} drop`;
+    const directions = percent === 0 ? [] : ["iifname", "oifname"];
+    const commands = [
+      "add table bridge loss",
+      `add chain ${chain} { type filter hook forward priority 0; }`,
+      `flush chain ${chain}`,
+      ...directions.map((direction) => `add rule ${chain} ${direction} ${port} ${drop}`),
+    ];
+    run("nsenter", `--net=/run/netns/${this.#tag}-sw`, "nft", commands.join("; "));
+  }
+
   /** Drops all packets between two hosts. */
   cut(one: number, other: number): void {
     this.cutOneWay(one, other);

@@ -2,11 +2,11 @@ import { resolve } from "node:path";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { sleep } from "../../../test/support/until.ts";
 import { alternate, type BenchContext, ETCD_COLUMN } from "../contestants.ts";
-import { createCertificates } from "./certificates.ts";
+import { type Certificates, createCertificates } from "./certificates.ts";
 import { startFloor } from "./floor.ts";
 import { startSecuredEtcd } from "./secured-etcd.ts";
 import { Site } from "./site.ts";
-import { type Target, WORKLOADS, type Workload } from "./workloads.ts";
+import { MIXED_WORKLOADS, type Target, WORKLOADS, type Workload } from "./workloads.ts";
 
 /** Shorter rounds depend on where a garbage collection or a snapshot falls. */
 export const MIN_DEPLOYED_ROUND_SECONDS = 3;
@@ -22,12 +22,7 @@ interface Entrant {
 /** Measures an application that uses its local client agent, in a cluster with TLS and ACLs. */
 export async function benchDeployed(bench: BenchContext): Promise<void> {
   await using scope = new Scope();
-  const programs = bench.contestants.map(({ program }) => resolve(program));
-  const certificates = scope.use(await createCertificates(programs[0] ?? ""));
-  const sites: Site[] = [];
-  for (const program of programs) sites.push(scope.use(await Site.create(program, certificates)));
-  await Promise.all(sites.map((site) => site.start()));
-  const agents = sites.map((target, column): Entrant => ({ column, target }));
+  const { certificates, sites, agents } = await startSites(bench, scope);
   const stores = [...agents];
   if (bench.etcd !== undefined) {
     const target = scope.use(await startSecuredEtcd(bench.etcd, certificates));
@@ -63,6 +58,32 @@ export async function benchDeployed(bench: BenchContext): Promise<void> {
       await measure(bench, floor, workload, `${workload.name}, bare relay`);
   }
   await rested;
+}
+
+/** Measures gets on connections that also carry other requests, in the same setup. */
+export async function benchMixed(bench: BenchContext): Promise<void> {
+  await using scope = new Scope();
+  const { sites, agents } = await startSites(bench, scope);
+  for (const site of sites) await site.registerApplication();
+  for (const workload of MIXED_WORKLOADS) {
+    for (const site of sites) await site.load(workload, MIN_DEPLOYED_ROUND_SECONDS);
+    await alternate(Math.max(MIN_DEPLOYED_ROUNDS, bench.rounds), agents, (entrant) =>
+      measure(bench, entrant, workload, workload.name),
+    );
+  }
+}
+
+async function startSites(
+  bench: BenchContext,
+  scope: Scope,
+): Promise<{ certificates: Certificates; sites: Site[]; agents: Entrant[] }> {
+  const programs = bench.contestants.map(({ program }) => resolve(program));
+  const certificates = scope.use(await createCertificates(programs[0] ?? ""));
+  const sites: Site[] = [];
+  for (const program of programs) sites.push(scope.use(await Site.create(program, certificates)));
+  await Promise.all(sites.map((site) => site.start()));
+  const agents = sites.map((target, column): Entrant => ({ column, target }));
+  return { certificates, sites, agents };
 }
 
 /**

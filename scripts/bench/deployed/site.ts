@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { parseAddress } from "../../../src/lib/platform/index.ts";
 import { freeLoopback } from "../../../test/support/addresses.ts";
 import { ServerProcess } from "../../../test/support/server-process.ts";
 import { sleep, until } from "../../../test/support/until.ts";
@@ -6,6 +7,8 @@ import { type Certificates, getKeyPair } from "./certificates.ts";
 import {
   APPLICATION_TOKEN,
   FOLDER_SIZE,
+  HTTPS_PORT,
+  REGISTRATION,
   SERVICES,
   sendLoad,
   type Target,
@@ -15,6 +18,7 @@ import {
 
 const MANAGEMENT_TOKEN = "00000000-0000-4000-8000-00000000aaaa";
 const RULES = `key_prefix "app/" { policy = "write" }
+service "app" { policy = "write" }
 service_prefix "" { policy = "read" }
 node_prefix "" { policy = "read" }`;
 const NODES = 100;
@@ -37,7 +41,9 @@ export class Site implements Target {
         default: APPLICATION_TOKEN,
       };
       const config = {
-        ...(role === "server" ? { bootstrap_expect: 3 } : { server: false }),
+        ...(role === "server"
+          ? { bootstrap_expect: 3, ports: { https: HTTPS_PORT } }
+          : { server: false }),
         retry_join: addresses,
         retry_interval: "1s",
         encrypt: Buffer.alloc(32, "k").toString("base64"),
@@ -95,8 +101,18 @@ export class Site implements Target {
     }
   }
 
-  load(workload: Workload, seconds: number): Promise<number> {
-    const { address: host, directory } = this.#client;
+  /** Registers the application's own service, which has a TTL check. */
+  async registerApplication(): Promise<void> {
+    const path = "/v1/agent/service/register";
+    const { status, body } = await this.#client.api.request("PUT", path, { body: REGISTRATION });
+    if (status !== 200) throw new Error(`Failed to register the application: ${body}`);
+  }
+
+  async load(workload: Workload, seconds: number): Promise<number> {
+    const { address, directory, api } = this.#client;
+    const host = workload.isDirect
+      ? parseAddress(String(await api.json("GET", "/v1/status/leader"))).host
+      : address;
     return sendLoad({ host, directory }, workload, seconds);
   }
 

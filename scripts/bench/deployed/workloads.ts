@@ -9,12 +9,19 @@ export const APPLICATION_TOKEN = "00000000-0000-4000-8000-00000000bbbb";
 /** The keys are `app/FOLDER/KEY`, with this many folders and this many keys in each. */
 export const FOLDER_SIZE = 100;
 export const SERVICES = 500;
+export const HTTPS_PORT = 8501;
+export const REGISTRATION = JSON.stringify({
+  Name: "app",
+  Check: { TTL: "1h", Status: "passing" },
+});
 export const VALUE = "x".repeat(100);
 
 export interface Workload {
   readonly name: string;
-  readonly kind: "put" | "get" | "mixed" | "health" | "dns";
+  readonly kind: keyof typeof REQUESTS | "dns";
   readonly connections: number;
+  /** Set if the requests go to the leader by HTTPS, instead of to the client agent. */
+  readonly isDirect?: true;
 }
 
 /** In the order in which they run. The first one meets agents that have served almost nothing. */
@@ -28,6 +35,18 @@ export const WORKLOADS: readonly Workload[] = [
   { name: "DNS SRV of 500 services", kind: "dns", connections: 16 },
 ];
 
+/** Gets that share their connections with other requests, as an application's do. */
+export const MIXED_WORKLOADS: readonly Workload[] = [
+  { name: "Gets with 5% TTL updates", kind: "ttl", connections: 16 },
+  { name: "Gets with 1% registrations", kind: "register", connections: 16 },
+  {
+    name: "Gets with 5% status requests, by HTTPS",
+    kind: "status",
+    connections: 16,
+    isDirect: true,
+  },
+];
+
 /** A running system under test. */
 export interface Target extends AsyncDisposable {
   /** Sends requests for this long, and returns their number. Rejects if any fails. */
@@ -39,10 +58,16 @@ export interface Target extends AsyncDisposable {
 const PICK = `math.random(0, ${FOLDER_SIZE - 1})`;
 const FOLDER = `"/v1/kv/app/" .. ${PICK} .. "/"`;
 const PUT = `wrk.format("PUT", ${FOLDER} .. ${PICK}, nil, "${VALUE.slice(9)}" .. math.random(1e9))`;
+const GET = `wrk.format("GET", ${FOLDER} .. ${PICK})`;
+const mixWithGets = (share: number, request: string): string =>
+  `math.random() < ${share} and wrk.format(${request}) or ${GET}`;
 /** Lua expressions for wrk. */
 const REQUESTS = {
   put: PUT,
-  get: `wrk.format("GET", ${FOLDER} .. ${PICK})`,
+  get: GET,
+  ttl: mixWithGets(0.05, `"PUT", "/v1/agent/check/pass/service:app", nil, ""`),
+  register: mixWithGets(0.01, `"PUT", "/v1/agent/service/register", nil, '${REGISTRATION}'`),
+  status: mixWithGets(0.05, `"GET", "/v1/status/leader"`),
   mixed: `math.random() < 0.5 and ${PUT} or wrk.format("GET", ${FOLDER} .. "?recurse")`,
   health: `wrk.format("GET", "/v1/health/service/s" .. math.random(0, ${SERVICES - 1}) .. "?passing")`,
 };
@@ -52,7 +77,7 @@ export const runCommand = promisify(execFile);
 /** Implements `Target.load` with wrk or dnsperf, which take little CPU time from the agents. */
 export async function sendLoad(
   { host, directory }: { readonly host: string; readonly directory: string },
-  { name, kind, connections }: Workload,
+  { name, kind, connections, isDirect }: Workload,
   seconds: number,
 ): Promise<number> {
   const file = join(directory, "requests");
@@ -78,7 +103,7 @@ export async function sendLoad(
         `-c${connections}`,
         `-d${seconds}`,
         `-s${file}`,
-        `http://${host}:8500`,
+        isDirect ? `https://${host}:${HTTPS_PORT}` : `http://${host}:8500`,
       ]));
   const count = (kind === "dns" ? /NOERROR (\d+) \(100/ : /(\d+) requests in/).exec(stdout)?.[1];
   if (count === undefined || /Non-2xx|Socket errors/.test(stdout))

@@ -49,6 +49,8 @@ const FILTER_ERROR_PREFIX = "Failed to create boolean expression evaluator: ";
 export class LocalAgent implements AsyncDisposable {
   readonly #scope: Scope;
   readonly #local: LocalState;
+  /** Cached because the ACL check of every TTL update looks up its service. */
+  readonly #serviceHashes = new WeakMap<LocalService, string>();
   readonly #registrar: ServiceRegistrar;
   readonly #maintenance: MaintenanceManager;
   readonly #runs: RunningChecks;
@@ -179,9 +181,10 @@ export class LocalAgent implements AsyncDisposable {
 
   service(id: string): { readonly service: LocalService; readonly hash: string } | undefined {
     const service = this.#local.service(id);
-    return service === undefined
-      ? undefined
-      : { service, hash: computeServiceContentHash(service) };
+    if (service === undefined) return undefined;
+    const hash = this.#serviceHashes.get(service) ?? computeServiceContentHash(service);
+    this.#serviceHashes.set(service, hash);
+    return { service, hash };
   }
 
   checks(filter = ""): readonly LocalCheck[] {

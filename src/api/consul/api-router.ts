@@ -15,8 +15,6 @@ import type { HttpEndpoint } from "./table.ts";
 /** The values that middleware stores in `ctx.state`. */
 export interface RequestState {
   target: Extract<ResolvedTarget, { readonly kind: "endpoint" | "other" }>;
-  /** Set on API routes only. */
-  call: HttpApiRequest;
 }
 
 /**
@@ -52,23 +50,20 @@ function createRouter(
   context: HttpContext,
 ): Router<RequestState> {
   const router = new Router<RequestState>({ sensitive: true, strict: true });
-  const parse = parseCall(context);
   // The first matching route handles the request, so the most specific ones come first.
   for (const endpoint of endpoints.toSorted((a, b) => b.pattern.length - a.pattern.length)) {
     const path = endpoint.subtree ? `${endpoint.pattern}{*rest}` : endpoint.pattern;
     // Register every HTTP method, so that `dispatchApiRequest` can apply the access rules before it
     // responds with 405.
-    router.register(path, METHODS, [
-      parse,
-      observeCall(endpoint, context),
-      handleCall(endpoint, context),
-    ]);
+    router.register(path, METHODS, handleCall(endpoint, context));
   }
   return router;
 }
 
-function parseCall({ responseOptions }: HttpContext): Middleware<RequestState> {
-  return (ctx, next) => {
+/** Returns a route's only middleware. The router composes a route's chain again for each request. */
+function handleCall(endpoint: HttpEndpoint, context: HttpContext): Middleware<RequestState> {
+  const { routeContext, gate, responseOptions } = context;
+  return async (ctx) => {
     const { target } = ctx.state;
     assert(target.kind === "endpoint", "the router and the route table match the same paths");
     const query = QueryParams.parse(target.rawQuery);
@@ -76,26 +71,11 @@ function parseCall({ responseOptions }: HttpContext): Middleware<RequestState> {
       appendHeaders(ctx, ["Vary", "Accept-Encoding", ...responseOptions.extraHeaders]);
       return setResponse(ctx, 500);
     }
-    ctx.state.call = new HttpApiRequest(
+    const call = new HttpApiRequest(
       { path: target.path, rest: target.rest, query },
       new NodeHttpTransportInfo(ctx.req, ctx.res),
     );
-    return next();
-  };
-}
-
-function observeCall(endpoint: HttpEndpoint, context: HttpContext): Middleware<RequestState> {
-  return async (ctx, next) => {
-    const startedAt = context.routeContext.platform.clock.now();
-    await next();
-    recordRequest(endpoint, ctx.state.call, ctx.status, startedAt, context);
-  };
-}
-
-function handleCall(endpoint: HttpEndpoint, context: HttpContext): Middleware<RequestState> {
-  const { routeContext, gate } = context;
-  return async (ctx) => {
-    const { call } = ctx.state;
+    const startedAt = routeContext.platform.clock.now();
     enableHalfOpenProbes(ctx.res);
     const response = await dispatchApiRequest(endpoint, call, ctx.req, routeContext, gate);
     const pretty = routeContext.config.alwaysPretty || call.query.has("pretty");
@@ -107,5 +87,6 @@ function handleCall(endpoint: HttpEndpoint, context: HttpContext): Middleware<Re
       if (ctx.headerSent) ctx.res.destroy();
       else await setRouteResponse(ctx, failure, pretty, context);
     }
+    recordRequest(endpoint, call, ctx.status, startedAt, context);
   };
 }

@@ -134,9 +134,9 @@ export class HttpConnection {
     if (fastPath === undefined) return false;
     const request = parseFastPathRequest(this.#input, this.#lastHeaders);
     if (request === undefined) return false;
+    this.#lastHeaders = request.headers;
     const exchange = fastPath.accept(request, this.#socket);
     if (exchange === undefined) return false;
-    this.#lastHeaders = request.headers;
     this.#consume(request.totalBytes);
     this.#exchange = exchange;
     exchange.run(this.#finishRequest);

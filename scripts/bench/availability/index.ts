@@ -51,7 +51,8 @@ async function warmUp(systems: readonly System[]): Promise<void> {
   // A get fails until its key exists.
   for (const send of operations) await until("a first request succeeds", send);
   await until("all requests are fast without a fault, which needs an idle machine", async () => {
-    const { slowSeconds } = await observe(operations, () => sleep(QUIET_MS));
+    const { slowSeconds, failures } = await observe(operations, () => sleep(QUIET_MS));
+    if (failures.length > 0) throw new Error(failures[0]);
     return slowSeconds === 0;
   });
 }

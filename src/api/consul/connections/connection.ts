@@ -59,7 +59,7 @@ export class HttpConnection {
     this.#options = options;
     this.#clock = platform.clock;
     const readsShared =
-      !("encrypted" in socket) &&
+      socket.readableLength === 0 &&
       enableSharedReadBuffer(socket, (bytes) => this.#onSharedRead(bytes), log);
     if (!readsShared) socket.on("data", (chunk: Buffer) => this.#onData(chunk));
     socket.on("end", () => this.#advance());
@@ -74,7 +74,8 @@ export class HttpConnection {
   }
 
   #onSharedRead(bytes: Buffer): boolean {
-    this.#onData(bytes);
+    // A write to a TLS socket can decrypt more input, even before this call returns.
+    this.#onData("encrypted" in this.#socket ? Buffer.from(bytes) : bytes);
     // The next read of any connection overwrites the shared buffer.
     if (this.#input.length > 0 && this.#input.buffer === bytes.buffer)
       this.#input = Buffer.from(this.#input);

@@ -29,6 +29,7 @@ export class FastPathHeaders {
 
   /** Parses a header block. Returns `undefined` if node:http should handle the request. */
   static parse(block: string): FastPathHeaders | undefined {
+    if (UNSUPPORTED_HEADER.test(block)) return undefined;
     const names: string[] = [];
     const values: string[] = [];
     for (const line of block.split("\r\n")) {
@@ -65,6 +66,7 @@ const NO_BODY = Buffer.alloc(0);
 /** Allows non-ASCII bytes, because clients such as curl send UTF-8 unescaped. */
 const REQUEST_LINE = /^(GET|PUT|DELETE) (\/v1\/[!-~\x80-\xff]*) HTTP\/1\.[1-9]$/;
 const RAW_LINE = /^([A-Z]+ [!-~\x80-\xff]* HTTP\/)0*1\.0*([0-9]+)$/;
+const UNSUPPORTED_HEADER = /^(?:transfer-encoding|expect|upgrade|te|trailer):/im;
 const RAW_BYTE = /[\x80-\xff]/g;
 const LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+):[ \t]*([ -~]*?)[ \t]*$/;
 
@@ -119,10 +121,7 @@ function escapeNonAscii(latin1: string): string {
   return latin1.replace(RAW_BYTE, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
-/**
- * Returns whether the fast path supports a header. It does not support other framing, protocol
- * upgrades or `Expect`.
- */
+/** Returns whether the fast path supports a header's value. */
 function isSupportedHeader(name: string, value: string): boolean {
   switch (name) {
     case "content-length":
@@ -131,12 +130,6 @@ function isSupportedHeader(name: string, value: string): boolean {
       return value.toLowerCase() === "keep-alive";
     case "host":
       return value !== "" && isValidHostHeader(value);
-    case "transfer-encoding":
-    case "expect":
-    case "upgrade":
-    case "te":
-    case "trailer":
-      return false;
     default:
       return true;
   }

@@ -1,10 +1,10 @@
 import { sleep } from "../../../test/support/until.ts";
-import type { Machine, System } from "./systems.ts";
+import type { FaultTargets, Machine } from "./systems.ts";
 
 export const FAULT_SECONDS = 20;
 
 /** Each fault resolves when it is over. A crashed server stays down. */
-export const FAULTS: Readonly<Record<string, (system: System) => Promise<void>>> = {
+export const FAULTS: Readonly<Record<string, (targets: FaultTargets) => Promise<void>>> = {
   "Leader crashes": ({ leader }) => crash(leader),
   "Leader is unplugged": ({ leader }) => losePackets(leader, 100),
   "Leader runs 0.1 s per second": ({ leader }) => starve(leader),

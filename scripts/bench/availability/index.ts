@@ -28,8 +28,9 @@ export async function benchAvailability(bench: BenchContext): Promise<void> {
     );
     await warmUp(running.map(({ system }) => system));
     const measurements = running.map(async ({ name, column, suffix, system }) => {
+      const targets = await system.chooseTargets();
       const { slowSeconds, failures } = await observe(system.operations, async () => {
-        await inject(system);
+        await inject(targets);
         await sleep(RECOVERY_SECONDS * 1000);
       });
       const lostSessions = await system.countLostSessions?.();

@@ -27,9 +27,14 @@ export interface Machine {
 /** Sends a request once, and rejects if it fails. */
 export type Operation = () => Promise<unknown>;
 
-export interface System {
+export interface FaultTargets {
   readonly leader: Machine;
   readonly follower: Machine;
+}
+
+export interface System {
+  /** Call this just before the fault, because the leader may have changed since the start. */
+  chooseTargets(): Promise<FaultTargets>;
   /** The put and the get of each application. */
   readonly operations: readonly Operation[];
   countLostSessions?(): Promise<number>;
@@ -71,27 +76,31 @@ export async function startAgents(scope: Scope, program: string, settings = {}):
     const create = () => send<{ ID: string }>(client, "PUT", "/v1/session/create");
     sessions.add((await until("the client has a session", create)).ID);
   }
-  const leader = await until("all servers vote", async () => {
-    const path = "/v1/operator/raft/configuration";
-    const { Servers: peers } = await send<RaftConfiguration>(clients[0] ?? "", "GET", path);
-    if (peers.filter((peer) => peer.Voter).length < SERVERS) return undefined;
-    return servers.find(({ name }) => name === peers.find((peer) => peer.Leader)?.Node);
-  });
-  const [first, second] = servers.filter((server) => server !== leader);
-  assert.ok(first !== undefined && second !== undefined);
-  const isFirstBusier =
-    (await countClients(first.namespace, clients)) >
-    (await countClients(second.namespace, clients));
-  const [follower, spared] = isFirstBusier ? [first, second] : [second, first];
+  const [observer = ""] = clients;
+  const findLeader = () =>
+    until("all servers vote", async () => {
+      const path = "/v1/operator/raft/configuration";
+      const { Servers: peers } = await send<RaftConfiguration>(observer, "GET", path);
+      if (peers.filter((peer) => peer.Voter).length < SERVERS) return undefined;
+      return servers.find(({ name }) => name === peers.find((peer) => peer.Leader)?.Node);
+    });
+  await findLeader();
   return {
-    leader,
-    follower,
+    async chooseTargets() {
+      const leader = await findLeader();
+      const [first, second] = servers.filter((server) => server !== leader);
+      assert.ok(first !== undefined && second !== undefined);
+      const isFirstBusier =
+        (await countClients(first.namespace, clients)) >
+        (await countClients(second.namespace, clients));
+      return { leader, follower: isFirstBusier ? first : second };
+    },
     operations: clients.flatMap((client) => [
       () => send(client, "PUT", `/v1/kv/${client}`, createValue()),
       () => send(client, "GET", `/v1/kv/${client}`),
     ]),
     async countLostSessions() {
-      const list = () => send<{ ID: string }[]>(spared.address, "GET", "/v1/session/list");
+      const list = () => send<{ ID: string }[]>(observer, "GET", "/v1/session/list");
       const remaining = await untilSucceeds("the sessions are listed", list);
       return [...sessions].filter((id) => !remaining.some(({ ID }) => ID === id)).length;
     },
@@ -106,18 +115,23 @@ export async function startEtcd(scope: Scope, program: string): Promise<System> 
     host,
     ...toMachine(network, at, process),
   }));
-  const leaderHost = await etcd.leader();
-  const leader = servers.find(({ host }) => host === leaderHost);
-  const [follower, spared] = servers.filter((server) => server !== leader);
-  assert.ok(leader !== undefined && follower !== undefined && spared !== undefined);
+  let endpoint = await etcd.leader();
+  const chooseTargets = async (): Promise<FaultTargets> => {
+    const leaderHost = await etcd.leader();
+    const leader = servers.find(({ host }) => host === leaderHost);
+    const [follower, spared] = servers.filter((server) => server !== leader);
+    assert.ok(leader !== undefined && follower !== undefined && spared !== undefined);
+    endpoint = spared.host;
+    return { leader, follower };
+  };
   const call = (method: string, request: object): Promise<unknown> =>
-    send(spared.host, "POST", `/v3/kv/${method}`, JSON.stringify(request));
+    send(endpoint, "POST", `/v3/kv/${method}`, JSON.stringify(request));
   const keys = Array.from({ length: APPLICATIONS }, (_, at) => btoa(`key${at}`));
   const operations = keys.flatMap((key) => [
     () => call("put", { key, value: btoa(createValue()) }),
     () => call("range", { key }),
   ]);
-  return { leader, follower, operations };
+  return { chooseTargets, operations };
 }
 
 function toMachine(network: Network, host: number, process: RunningProgram): Machine {

@@ -223,6 +223,8 @@ export class GossipEffectExecutor implements GossipDriverHooks {
           "A member answers on TCP but not on UDP: is UDP blocked?",
           { name },
         );
+      case "held-back":
+        return metrics.heldBack.add(1);
       case "confirmed":
       case "degraded":
         return;

@@ -46,6 +46,10 @@ export function createGossipMetrics(metrics: Metrics) {
       "memberlist.degraded.probe",
       "Probes that succeeded over TCP but not UDP",
     ),
+    heldBack: metrics.counter(
+      "memberlist.degraded.held_back",
+      "Reported failures that were held back until this node had checked them",
+    ),
     stalls: metrics.counter("memberlist.degraded.stall", "Event loop stalls"),
     badMessages: metrics.counter("memberlist.msg.bad", "Messages that could not be decoded"),
     oldMessages: metrics.counter(

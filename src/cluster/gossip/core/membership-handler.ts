@@ -137,6 +137,8 @@ export class MembershipMessageHandler {
     const row = members.get(message.node);
     if (row?.suspicion === undefined || message.incarnation < row.incarnation) return;
     row.incarnation = message.incarnation;
+    if (!row.suspicion.isReportedDead)
+      this.#shared.effects.push({ kind: "note", note: "held-back", name: row.name });
     row.suspicion.isReportedDead = true;
   }
 

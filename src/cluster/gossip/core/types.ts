@@ -146,6 +146,7 @@ export type GossipEffect =
         | "confirmed"
         | "probe-failed"
         | "only-stream-works"
-        | "degraded";
+        | "degraded"
+        | "held-back";
       readonly name: string;
     };

@@ -1,4 +1,4 @@
-import { randomUUID } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { Timer } from "../../lib/platform/dial/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type { AgentList, AgentTarget } from "./agent-list.ts";
@@ -223,7 +223,7 @@ function combineFailures<R extends Response>(earlier: R | Error, later: R | Erro
 
 function buildKeyHeaders(key: string | undefined, mark: string): Record<string, string> {
   if (key !== undefined) return { "idempotency-key": key };
-  return { "idempotency-key": randomUUID(), "idempotency-since": mark };
+  return { "idempotency-key": randomBytes(16).toString("hex"), "idempotency-since": mark };
 }
 
 function createUnsupportedError(support: KeySupport): KvorumError {

@@ -90,8 +90,17 @@ describe("a new leader that briefly loses its only follower", () => {
   const settings = () => ({ performance: { raft_multiplier: 1 } });
 
   for (const seed of SEEDS)
-    it(`runs services after it has succeeded itself, seed ${seed} [slow]`, () =>
-      runScenario({ seed, featureNames, settings }, async (world, api) => {
+    it(`runs services after it has succeeded itself, seed ${seed} [slow]`, (t) =>
+      runScenario({ seed, featureNames, settings }, async (world, api, { RpcTransport }) => {
+        // Lose the message with which the leader would make its follower win.
+        const { send } = RpcTransport.prototype;
+        t.mock.method(
+          RpcTransport.prototype,
+          "send",
+          function (this: never, ...args: Parameters<typeof send>) {
+            if ((args[2] as { kind: string }).kind !== "timeout-now") send.apply(this, args);
+          },
+        );
         const getTerm = (): number => world.leader()?.server?.raft.status().term ?? 0;
         const killed = world.leader();
         killed?.crash(false);

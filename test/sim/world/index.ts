@@ -3,6 +3,7 @@
 /** @public */
 export { Client } from "../../../src/client.ts";
 /** @public */
+export { RpcTransport } from "../../../src/cluster/rpc/index.ts";
 export { LockDelayTracker } from "../../../src/server/locks/lock-delays.ts";
 /** @public */
 export { ChangeLog } from "../../../src/server/state/change-log.ts";

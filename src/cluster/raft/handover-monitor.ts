@@ -6,7 +6,7 @@ import { DEFAULT_RAFT_MULTIPLIER, TICK_MS } from "./limits.ts";
 
 /** The interval between probes. A setting below the default does not shorten it. */
 const ROUND_TICKS = 5;
-const WINDOW_ROUNDS = 30;
+const WINDOW_ROUNDS = 24;
 const HALF_WINDOW_ROUNDS = WINDOW_ROUNDS / 2;
 /** In rounds: the delay that starts the probes, the mean that is bad, and the most that one counts. */
 const SUSPICIOUS_DELAY_ROUNDS = 1.5;

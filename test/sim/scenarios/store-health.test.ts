@@ -114,16 +114,27 @@ describe("the store's health [slow]", () => {
       const { body } = await api.send("GET", "snapshot");
       first.crash(true);
       const lost = `redundancy-lost ${first.name}`;
-      await expectStatus(world, second, 0, lost);
+      await expectStatus(world, second, 1, lost);
       assert.equal((await leader.http("PUT", "/v1/snapshot", { body })).status, 200);
-      await expectStatus(world, second, 0, lost);
-      for (const server of [leader, second]) server.restart();
+      await expectStatus(world, second, 1, lost);
+      for (const server of world.servers) if (server !== first) server.restart();
       await world.scheduler.sleep(20_000);
-      await expectStatus(world, second, 0, lost);
+      await expectStatus(world, second, 1, lost);
       first.start();
-      await expectStatus(world, second, 1);
+      await expectStatus(world, second, 2);
       first.stop(true);
-      await expectStatus(world, second, 0);
+      await expectStatus(world, second, 1);
+    }, 5));
+
+  it("regains its quorum when the first of two failed servers returns", () =>
+    run(async (world) => {
+      const { leader, first, second } = listServers(world);
+      first.crash(true);
+      await world.scheduler.sleep(40_000);
+      second.crash(true);
+      first.start();
+      const isWritable = async () => (await leader.http("PUT", "/v1/kv/key")).status === 200;
+      assert.ok(await world.until(isWritable, WITHIN_MS));
     }));
 
   for (const cleansUp of [true, false])

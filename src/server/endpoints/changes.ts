@@ -106,7 +106,7 @@ function getSubjectIndex(state: StateStore, subject: ChangeSubject, watch?: Watc
     subject.kind === "kv"
       ? state.kv.list(subject.prefix, watch, undefined, noRows)
       : state.health.serviceNodes({ service: subject.service, ...unfiltered }, watch, noRows);
-  return Math.max(index, state.restoreIndex);
+  return Math.max(index, state.maxRestoreIndex);
 }
 
 /**

@@ -2,22 +2,29 @@
 // agents before 0.6.0. A restore or recovery skips indexes, and records the range that it
 // discarded, so that an index alone usually tells which history it is from.
 import { KvorumError, UNKNOWN_INDEX_DETAIL } from "../../lib/util/errors.ts";
-import { type IndexedResult, isIndexDiscarded, type StateStore } from "../state/index.ts";
+import {
+  getRestoreIndex,
+  type IndexedResult,
+  isIndexDiscarded,
+  type StateStore,
+} from "../state/index.ts";
+
+type Tables = Pick<StateStore, "tables">;
 
 /**
  * Returns `ReadMeta.dataIndex`. Restored rows keep their old indexes, so it is raised to the start
  * of the epoch, which no server of the previous epoch reaches.
  */
 export function getDataIndex(
-  { restoreIndex }: StateStore,
+  { maxRestoreIndex }: StateStore,
   { index, shown = index, dataIndex }: IndexedResult<unknown>,
 ): number | undefined {
-  return restoreIndex > (dataIndex ?? shown) ? restoreIndex : dataIndex;
+  return maxRestoreIndex > (dataIndex ?? shown) ? maxRestoreIndex : dataIndex;
 }
 
 /** Reports whether a result differs from the one for which a client got `clientIndex`. */
 export function hasChangedSince(
-  state: Pick<StateStore, "tables">,
+  state: Tables,
   clientIndex: number,
   found: IndexedResult<unknown>,
 ): boolean {
@@ -28,8 +35,8 @@ export function hasChangedSince(
 }
 
 /** Reports whether an index is from before the last restore or recovery. */
-export function precedesEpoch(state: StateStore, index: number): boolean {
-  return index < state.restoreIndex;
+export function precedesEpoch(state: Tables, index: number): boolean {
+  return index < getRestoreIndex(state.tables);
 }
 
 /** Returns the error with which a leader makes a caller drop an index from a previous cluster. */

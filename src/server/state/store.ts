@@ -107,7 +107,7 @@ export class StateStore implements TableReadContext {
   #lastIndex = 0;
   #catalogIndex = 0;
   #compactionIndex = 0;
-  #restoreIndex = 0;
+  #maxRestoreIndex = 0;
   #appliedBytes = 0;
   /** Size of the command that is being applied. */
   #commandBytes = 0;
@@ -178,9 +178,12 @@ export class StateStore implements TableReadContext {
     return this.#compactionIndex;
   }
 
-  /** The index of the last restore or recovery, or 0. */
-  get restoreIndex(): number {
-    return this.#restoreIndex;
+  /**
+   * An upper bound on the index of the last restore. Log versions before 6 do not record restores,
+   * so any Raft snapshot of such a version may contain one.
+   */
+  get maxRestoreIndex(): number {
+    return this.#maxRestoreIndex;
   }
 
   /** Estimated memory of everything but history, which the quota treats separately. */
@@ -226,7 +229,7 @@ export class StateStore implements TableReadContext {
     view.#lastIndex = this.#lastIndex;
     view.#catalogIndex = this.#catalogIndex;
     view.#compactionIndex = this.#compactionIndex;
-    view.#restoreIndex = this.#restoreIndex;
+    view.#maxRestoreIndex = this.#maxRestoreIndex;
     view.#generation = this.#generation;
     view.#recordedVersion = this.#recordedVersion;
     view.#epoch = this.#epoch;
@@ -417,7 +420,8 @@ export class StateStore implements TableReadContext {
     this.#generation += 1;
     this.#catalogIndex = this.#lastIndex;
     this.#compactionIndex = tables.prefixIndexes.rows.size > 0 ? this.#lastIndex : 0;
-    this.#restoreIndex = getRestoreIndex(tables);
+    const recordsRestores = this.clusterVersion >= REPLAY_RULES.restoreRecord;
+    this.#maxRestoreIndex = recordsRestores ? getRestoreIndex(tables) : this.#lastIndex;
     this.hub.invalidateAll();
     this.#options.onEvents?.([{ kind: "restored" }]);
   }

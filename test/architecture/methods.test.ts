@@ -17,6 +17,7 @@ const COMPARISON = new RegExp(`(?:[=!]==|case) (${NAME})`, "g");
 const METHOD_SPECIFIC_STEPS = [
   'access.ts "Txn.Apply"',
   'access.ts "Txn.Read"',
+  'gated-backend.ts "Status.WriteMark"',
   'peer-authorization.ts "Swarm.Admit"',
   'peer-authorization.ts "Swarm.Assignments"',
   'peer-authorization.ts "Swarm.Report"',

@@ -16,9 +16,6 @@ import { callConsul, createNotRelayedError, isTranslated } from "./consul-calls.
 import { DEFAULT_WAIT_MS } from "./limits.ts";
 import type { StoreApi } from "./store-api.ts";
 
-/** Until the migration ends, any write may go to Consul, which ignores idempotency keys. */
-const UNSUPPORTED_METHODS: ReadonlySet<MethodName> = new Set(["Status.WriteMark"]);
-
 type OnCancel = (cancel: () => void) => void;
 
 export interface GatedBackendOptions {
@@ -47,7 +44,8 @@ export function createGatedBackend(options: GatedBackendOptions): RpcBackend {
     });
   return {
     call: (method, request, onCancel) =>
-      UNSUPPORTED_METHODS.has(method)
+      // Until the migration ends, any write may go to Consul, which ignores idempotency keys.
+      method === "Status.WriteMark"
         ? Promise.resolve(undefined as never)
         : run(
             classify(method, request),

@@ -220,7 +220,7 @@ describe("a final probe", () => {
   /** Returns a node that starts to probe `a` at 100 ms, and the probe's sequence number. */
   function reportDead(): { node: TestNode; seqNo: number } {
     const node = createNode("alive");
-    assert.deepEqual(node.receive(dead("a")), ["suspected a"]);
+    assert.deepEqual(node.receive(dead("a")), ["suspected a", "held-back a"]);
     assert.deepEqual(node.takeBroadcasts(), [suspect("a")]);
     assert.deepEqual(node.tick(100).slice(0, 3).sort(), [
       "indirect-ping to b",

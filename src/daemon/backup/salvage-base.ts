@@ -71,7 +71,9 @@ export async function loadSalvageBase(
     findings.uncertain.push(
       `Another snapshot supplied ${part}, which can be out of step with the rest`,
     );
-  return load([content], oldest.index);
+  const base = await load([content], oldest.index);
+  base.state.tables.receipts.tolerateGaps();
+  return base;
 }
 
 async function readSnapshot(

@@ -112,6 +112,7 @@ function replay(
   const noteGapBefore = (next: number): void => {
     if (next <= reached + 1) return;
     firstGap ??= reached;
+    state.tables.receipts.tolerateGaps();
     const time = timeMs === 0 ? "" : `, written after ${formatGoJsonTime(timeMs)}`;
     const range =
       next === reached + 2 ? `entry ${next - 1}` : `entries ${reached + 1} to ${next - 1}`;

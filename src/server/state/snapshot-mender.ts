@@ -43,12 +43,15 @@ export function mendSnapshot(
   others: readonly SnapshotBlocks[],
   raftIndex: number,
 ): MendedSnapshot {
-  const kvType = new StateTables().kv.record;
+  const { kv, receipts } = new StateTables();
+  const kvType = kv.record;
   const own = findIntactParts(base, kvType);
   const donors = others.map((blocks) => findIntactParts(blocks, kvType));
   const missing: string[] = [];
   const borrowed: string[] = [];
-  const tables = own.tables ?? donors.find((donor) => donor.tables !== undefined)?.tables;
+  const donated = donors.find((donor) => donor.tables !== undefined)?.tables;
+  // A newer snapshot's receipts would make the replay skip writes that these keys still lack.
+  const tables = own.tables ?? donated?.filter(({ type }) => type !== receipts.record);
   if (own.tables === undefined) (tables === undefined ? missing : borrowed).push(OTHER_TABLES);
   const parts: (readonly RawRecord[])[] = [];
   let reached = "";

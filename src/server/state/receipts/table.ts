@@ -78,6 +78,15 @@ export class ReceiptTable implements SnapshotTable {
   #stampMs = 0;
   #loading: Generation | undefined;
   #loadedBytes = 0;
+  #hasGaps = false;
+
+  /**
+   * Prepares a salvage that lacks earlier entries or rows. Its epoch and its clock can differ from
+   * those of the servers, so from now on only a receipt makes it skip a write.
+   */
+  tolerateGaps(): void {
+    this.#hasGaps = true;
+  }
 
   /** Returns why a write must not run, if its writer's receipt shows that. */
   find({ kind, writer, sequence }: WriteClaim["id"]): SkippedWrite | undefined {
@@ -100,8 +109,9 @@ export class ReceiptTable implements SnapshotTable {
       this.#stampMs = stampMs;
       for (const kind of WRITER_KINDS) this.#pools[kind].expire(this.#clockMs);
     }
-    if (id.epoch !== epoch) return new SkippedWrite("expired");
     const known = this.find(id);
+    if (this.#hasGaps) return known?.verdict === "reused" ? undefined : known;
+    if (id.epoch !== epoch) return new SkippedWrite("expired");
     if (known !== undefined) return known;
     if (id.index < pool.forgottenIndex) return new SkippedWrite("expired");
     return pool.isFull ? new SkippedWrite("full") : undefined;

@@ -51,7 +51,7 @@ async function writeCluster(fixture: StorageFixture, shape: ClusterShape) {
   }));
   const configuration = { servers, epoch };
   const value = "v".repeat(isCompacted ? 25_000 : 500);
-  const all = [raiseVersion(), ...KEYS.map((name) => put(name, value))];
+  const all = [raiseVersion(), ...KEYS.map((name, at) => put(name, value, 1_000, at + 1))];
   const entries: RaftLogEntry[] = [
     { kind: "config", term: asTerm(1), index: asLogIndex(1), configuration },
     ...all.map((data, at) => ({ ...command(at + 2), data })),
@@ -183,6 +183,15 @@ describe("salvage", () => {
       assert.deepEqual([listKeys(state), missing], [KEYS, []]);
     }
   });
+
+  for (const isCompacted of [false, true])
+    it(`applies later writes although the ${isCompacted ? "snapshot's header" : "entry"} with their epoch is lost`, async () => {
+      await using fixture = await StorageFixture.create();
+      const cluster = await writeCluster(fixture, { servers: 1, isCompacted });
+      zeroBlock(cluster.find(0, isCompacted ? /state\.bin$/ : /\.log$/), 0);
+      const { state } = await salvage({ ...cluster, skipsGaps: true });
+      assert.deepEqual([state.epoch, listKeys(state).slice(-10)], ["", KEYS.slice(-10)]);
+    });
 
   it("refuses directories of different epochs", async () => {
     await using fixture = await StorageFixture.create();

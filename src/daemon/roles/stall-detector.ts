@@ -14,7 +14,7 @@ const HEAD_START_MS = 250;
 const PROBE_TIMEOUT_MS = 1_000;
 /**
  * Calls can be what stalls a server. So after this many moves in one period, calls stay for the rest
- * of it, instead of stalling one server after another.
+ * of it or until the leader changes, instead of stalling one server after another.
  */
 const MAX_MOVES_PER_PERIOD = 4;
 const MOVE_PERIOD_MS = 4_000;
@@ -49,6 +49,8 @@ export class StallDetector {
   /** The names of the servers that are being probed. */
   readonly #probed = new Set<string>();
   #moveTimes: readonly number[] = [];
+  /** The leader that the last healthy server named. */
+  #leader = "";
 
   constructor(options: StallDetectorOptions) {
     this.#options = options;
@@ -136,7 +138,10 @@ export class StallDetector {
       .call({ address, datacenter }, "Status.Leader", request, { timeoutMs: PROBE_TIMEOUT_MS })
       .catch(crashOnBug);
     if (leader === undefined) return HEALTH.silent;
-    return leader === "" ? HEALTH.isolated : HEALTH.healthy;
+    if (leader === "") return HEALTH.isolated;
+    if (leader !== this.#leader) this.#moveTimes = [];
+    this.#leader = leader;
+    return HEALTH.healthy;
   }
 
   #waitAtMost(ms: number, event?: Promise<void>): Promise<void> {

@@ -342,7 +342,7 @@ function openCore(options: RaftOptions, { stored, snapshotBytes }: RestoredRaftS
   const { trailingBytes, maxBytes } = getLogBudget(options.heapLimitBytes);
   return new RaftCore({
     id: options.id,
-    timing: getRaftTiming(getTickMs(options)),
+    timing: getRaftTiming(getTickMs(options), options.maxRaftMultiplier),
     random: (below) => options.random.int(below),
     tail: { entries: options.tailEntries ?? TRAILING_LOG_ENTRIES, bytes: trailingBytes },
     maxLogBytes: maxBytes,

@@ -23,8 +23,8 @@ export const MAX_IDLE_HEARTBEAT_MS = 400;
 export const TIMER_MARGIN_MS = 1;
 /** Default value of `raft_multiplier`. Like etcd, it tolerates a silence of one second. */
 export const DEFAULT_RAFT_MULTIPLIER = 2;
-/** How long a server with the highest `raft_multiplier`, 10, withholds its vote. */
-export const MAX_WITHHOLD_MS: number = 10 * TICK_MS * DEFAULT_TIMING.withholdTicks;
+/** The highest `raft_multiplier` that any release accepts. */
+export const MAX_RAFT_MULTIPLIER = 10;
 /** By how much a heartbeat must be overdue before a server tells its callers to try another. */
 export const CONTACT_MARGIN_MS = 250;
 

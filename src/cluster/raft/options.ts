@@ -22,6 +22,8 @@ export interface RaftOptions {
    * leader. Heartbeats are sent every 100 ms. Servers may differ in it.
    */
   readonly raftMultiplier?: number;
+  /** The highest multiplier that any server may ever have. Defaults to `MAX_RAFT_MULTIPLIER`. */
+  readonly maxRaftMultiplier?: number;
   /**
    * Entries between snapshots (Consul's `raft_snapshot_threshold`). Defaults to
    * `SNAPSHOT_THRESHOLD_ENTRIES`.

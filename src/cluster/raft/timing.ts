@@ -3,7 +3,7 @@ import {
   DEFAULT_RAFT_MULTIPLIER,
   HEARTBEAT_MS,
   MAX_IDLE_HEARTBEAT_MS,
-  MAX_WITHHOLD_MS,
+  MAX_RAFT_MULTIPLIER,
   TICK_MS,
 } from "./limits.ts";
 import type { RaftOptions } from "./options.ts";
@@ -14,13 +14,13 @@ export function getTickMs({ raftMultiplier }: Pick<RaftOptions, "raftMultiplier"
 }
 
 /** Returns the timing for a tick length. Two heartbeats always fit within the leader lease. */
-export function getRaftTiming(tickMs: number): RaftTiming {
+export function getRaftTiming(tickMs: number, maxMultiplier = MAX_RAFT_MULTIPLIER): RaftTiming {
   const toTicks = (ms: number): number => Math.max(1, Math.floor(ms / tickMs));
   return {
     ...DEFAULT_TIMING,
     tickMs,
     electionSpreadTicks: DEFAULT_TIMING.electionTicks / 2,
-    maxWithholdTicks: Math.ceil(MAX_WITHHOLD_MS / tickMs),
+    maxWithholdTicks: Math.ceil((DEFAULT_TIMING.withholdTicks * TICK_MS * maxMultiplier) / tickMs),
     heartbeatTicks: toTicks(HEARTBEAT_MS),
     idleHeartbeatTicks: Math.min(toTicks(MAX_IDLE_HEARTBEAT_MS), DEFAULT_TIMING.leaseTicks / 2),
   };

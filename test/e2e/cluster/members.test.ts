@@ -99,7 +99,8 @@ describe("dev agents", { timeout: 400_000 }, () => {
 describe("a member", { timeout: 400_000 }, () => {
   let cluster: Cluster;
   before(async () => {
-    cluster = await Cluster.form({ servers: 3, config: SETTINGS });
+    // Autopilot keeps at least three voters.
+    cluster = await Cluster.form({ servers: 4, config: SETTINGS });
   });
   after(() => cluster[Symbol.asyncDispose]());
 
@@ -121,7 +122,7 @@ describe("a member", { timeout: 400_000 }, () => {
       await until(
         "the server is removed",
         async () =>
-          (await getVoterIds(witness)).length === 2 &&
+          (await getVoterIds(witness)).length === 3 &&
           !(await getSerfHealth(witness)).has(victim.name),
       );
       await until(
@@ -148,7 +149,7 @@ describe("a member", { timeout: 400_000 }, () => {
         "the server has left",
         async () => (await getMemberStatuses(witness)).get(leaver.name) === 3,
       );
-      await until("two voters remain", async () => (await getVoterIds(witness)).length === 2);
+      await until("three voters remain", async () => (await getVoterIds(witness)).length === 3);
       await until(
         "the server is deregistered",
         async () => !(await getSerfHealth(witness)).has(leaver.name),
@@ -174,7 +175,7 @@ describe("a member", { timeout: 400_000 }, () => {
     victim.start(cluster.servers.map(({ address }) => `-retry-join=${address}`));
     await until("the server is a voter with a new ID", async () => {
       const now = await getVoterIds(witness);
-      return now.length === 3 && now.some((id) => !before.includes(id));
+      return now.length === 4 && now.some((id) => !before.includes(id));
     });
     await until(
       "the server is passing",

@@ -39,6 +39,8 @@ export function openSimRaft(options: SimRaftOptions): Promise<RaftNode> {
     log: simLog(scheduler, process).logger.named("raft"),
     metrics: NO_METRICS,
     raftMultiplier: options.raftMultiplier,
+    // Otherwise servers that crash every second would never vote.
+    maxRaftMultiplier: options.raftMultiplier,
     snapshotEntries: 40,
     tailEntries: 10,
     onDiskFailure: (error) =>

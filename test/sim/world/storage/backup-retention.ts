@@ -60,7 +60,11 @@ export async function checkRetainedStates(
   for (const state of [retained[0], random.pick(retained)]) {
     const { epoch, lastIndex: index } = state;
     const built = await buildFromBackups({ files, directories, masters: [], epoch, at: { index } });
-    assert.equal(built.state.stateHash(), state.stateHash(), `the state at index ${index}`);
+    assert.equal(
+      built.state.freeze().stateHash(),
+      state.stateHash(),
+      `the state at index ${index}`,
+    );
     countRestore();
   }
 }

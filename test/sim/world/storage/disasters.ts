@@ -173,7 +173,7 @@ const lostDisks = defineDisaster(
       epoch: expected.epoch,
       at: { index: expected.lastIndex },
     });
-    assert.equal(built.state.stateHash(), expected.stateHash());
+    assert.equal(built.state.freeze().stateHash(), expected.stateHash());
     for (const agent of servers) await saveStateFile(platform, getRestorePath(agent), built);
     for (const agent of servers) agent.start();
   },

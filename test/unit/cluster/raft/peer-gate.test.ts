@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftStorage } from "../../../../src/cluster/raft/index.ts";
-import { MAX_WITHHOLD_MS } from "../../../../src/cluster/raft/limits.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { FakeDisk } from "./fakes.ts";
 import { World } from "./world.ts";
@@ -143,7 +142,7 @@ describe("Raft's admission", () => {
     await world.clock.run(10);
     world.kill("b");
     await world.start("b");
-    await world.clock.run(MAX_WITHHOLD_MS + 100);
+    await world.clock.run(3_000);
     const { term, lastLogIndex } = world.node("a").status();
     const grants = [lastLogIndex - 1, lastLogIndex].map((lastIndex) => {
       const request = { kind: "vote-request", pre: true, force: false, epoch: "" };

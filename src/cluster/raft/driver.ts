@@ -350,7 +350,8 @@ export class RaftDriver implements RaftNode {
     }
     this.#engine.closeUnusedSnapshots();
     this.#engine.space.tick(now);
-    this.#flush();
+    // Proposals wait for the running write to form a larger batch, but not for a slow disk.
+    if (writing === undefined || now - writing >= this.#tickMs) this.#flush();
   }
 
   #stalled(what: "disk" | "loop", ms: number): void {

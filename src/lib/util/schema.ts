@@ -105,11 +105,12 @@ export function oneOf<T extends string>(...words: readonly T[]): Schema<T> {
  */
 export function record<T extends object>(members: FieldSchemas<NoInfer<T>>): Schema<T> {
   const entries = Object.entries(members) as [string, Schema<unknown>][];
+  const fields = entries.map(([key, schema]) => ({ key, schema, suffix: `.${key}` }));
   return (value, path) => {
     const input = expectObject(value, path);
     const result: Record<string, unknown> = {};
-    for (const [key, schema] of entries) {
-      const member = schema(input[key], `${path}.${key}`);
+    for (const { key, schema, suffix } of fields) {
+      const member = schema(input[key], path + suffix);
       if (member !== undefined) result[key] = member;
     }
     return result as T;

@@ -2,8 +2,6 @@
 import {
   booleanSchema,
   nonNegativeIntSchema,
-  oneOf,
-  record,
   type Schema,
   SchemaError,
   stringSchema,
@@ -45,22 +43,26 @@ export interface CallerKey {
   readonly mark: WriteMark | undefined;
 }
 
-function matching(pattern: RegExp): Schema<string> {
-  return (value, path) => {
-    const text = stringSchema(value, path);
-    if (!pattern.test(text)) throw new SchemaError("a valid name", path);
-    return text;
-  };
-}
+const WRITER_PATTERN = new RegExp(`^[\\w-]{${WRITER_LENGTH}}$`);
+const EPOCH_PATTERN = new RegExp(`^\\w{0,${MAX_EPOCH_LENGTH}}$`);
 
-export const writeIdSchema = record<WriteId>({
-  kind: oneOf(...WRITER_KINDS),
-  writer: matching(new RegExp(`^[\\w-]{${WRITER_LENGTH}}$`)),
-  sequence: nonNegativeIntSchema,
-  epoch: matching(new RegExp(`^\\w{0,${MAX_EPOCH_LENGTH}}$`)),
-  index: nonNegativeIntSchema,
-  isRepeat: booleanSchema,
-});
+/** Every write passes this schema, so it avoids the generic `record`. */
+export const writeIdSchema: Schema<WriteId> = (value, path) => {
+  const fields = (value ?? {}) as Readonly<Record<keyof WriteId, unknown>>;
+  const kind = WRITER_KINDS[WRITER_KINDS.indexOf(fields.kind as WriterKind)];
+  const writer = stringSchema(fields.writer, path);
+  const epoch = stringSchema(fields.epoch, path);
+  if (kind === undefined || !WRITER_PATTERN.test(writer) || !EPOCH_PATTERN.test(epoch))
+    throw new SchemaError("a write ID", path);
+  return {
+    kind,
+    writer,
+    sequence: nonNegativeIntSchema(fields.sequence, path),
+    epoch,
+    index: nonNegativeIntSchema(fields.index, path),
+    isRepeat: booleanSchema(fields.isRepeat, path),
+  };
+};
 
 /** Returns the identity in a request's options, if it has one. */
 export function getWriteId(request: object): WriteId | undefined {

@@ -134,8 +134,12 @@ function createWriteId(
 }
 
 function withWriteId(request: WriteRequest, writeId: WriteId | undefined): WriteRequest {
-  const options = { ...V8_SPREAD_WORKAROUND, ...request.options, writeId };
-  if (options.callerKey !== undefined) options.callerKey = undefined;
+  const { datacenter, token, acceptsPages } = request.options;
+  // A spread is slow, and only the options of a paged call have more fields to keep.
+  const options =
+    acceptsPages === undefined
+      ? { datacenter, token, writeId }
+      : { ...V8_SPREAD_WORKAROUND, ...request.options, writeId, callerKey: undefined };
   return { ...request, options };
 }
 

@@ -1,4 +1,5 @@
 // The compact forms of the most frequent calls. Naming each field costs more than its value.
+
 import type {
   KvEntry,
   KvWriteOp,
@@ -9,6 +10,7 @@ import type {
   WriteId,
   WriteOptions,
 } from "../../../model/index.ts";
+import { WRITER_KINDS } from "../../../model/index.ts";
 import type { Packed } from "./form.ts";
 import {
   packEntry,
@@ -168,12 +170,12 @@ function unpackSet(fields: Packed): Unchecked<Extract<KvWriteOp, { readonly verb
 }
 
 function packWriteId(id: WriteId): Packed {
-  return [id.kind, id.writer, id.sequence, id.epoch, id.index, id.isRepeat];
+  return [WRITER_KINDS.indexOf(id.kind), id.writer, id.sequence, id.epoch, id.index, id.isRepeat];
 }
 
 function unpackWriteId(fields: Packed): Unchecked<WriteId> {
   return {
-    kind: fields[0],
+    kind: WRITER_KINDS[fields[0] as number],
     writer: fields[1],
     sequence: fields[2],
     epoch: fields[3],

@@ -23,6 +23,9 @@ const WRITER_AT = 22;
 const EPOCH_AT = WRITER_AT + WRITER_LENGTH;
 const NOTE_AT = EPOCH_AT + MAX_EPOCH_LENGTH;
 
+/** Consecutive entries nearly always have the same epoch, and then share this string. */
+let lastEpoch = "";
+
 /** Returns the number of bytes that `writeClaim` writes. */
 export function measureClaim({ note }: WriteClaim): number {
   return NOTE_AT + note.length;
@@ -36,7 +39,9 @@ export function writeClaim(entry: Uint8Array, start: number, claim: WriteClaim):
   bytes[start + KIND_AT] = WRITER_KINDS.indexOf(id.kind);
   bytes.writeDoubleBE(id.sequence, start + SEQUENCE_AT);
   bytes.writeDoubleBE(id.index, start + INDEX_AT);
-  bytes.write(id.writer + id.epoch.padEnd(MAX_EPOCH_LENGTH) + note, start + WRITER_AT, "latin1");
+  writeText(bytes, start + WRITER_AT, id.writer);
+  writeText(bytes, start + EPOCH_AT, id.epoch.padEnd(MAX_EPOCH_LENGTH));
+  if (note !== "") bytes.write(note, start + NOTE_AT, "latin1");
 }
 
 /** Returns the offset after the claim at `start`, or `start` itself if there is none. */
@@ -51,10 +56,23 @@ export function readClaim(entry: Uint8Array, start: number): WriteClaim | undefi
     kind: WRITER_KINDS[bytes[start + KIND_AT] ?? 0] ?? "slot",
     writer: bytes.toString("latin1", start + WRITER_AT, start + EPOCH_AT),
     sequence: bytes.readDoubleBE(start + SEQUENCE_AT),
-    epoch: bytes.toString("latin1", start + EPOCH_AT, start + NOTE_AT).trimEnd(),
+    epoch: readEpoch(bytes, start + EPOCH_AT),
     index: bytes.readDoubleBE(start + INDEX_AT),
   };
   return { id, note: bytes.toString("latin1", start + NOTE_AT, skipClaim(bytes, start)) };
+}
+
+/** Copies a short text, which is faster than a native call. */
+function writeText(bytes: Buffer, start: number, text: string): void {
+  for (let at = 0; at < text.length; at++) bytes[start + at] = text.charCodeAt(at);
+}
+
+function readEpoch(bytes: Buffer, start: number): string {
+  let at = 0;
+  while (at < MAX_EPOCH_LENGTH && bytes[start + at] === lastEpoch.charCodeAt(at)) at++;
+  if (at < MAX_EPOCH_LENGTH)
+    lastEpoch = bytes.toString("latin1", start, start + MAX_EPOCH_LENGTH).trimEnd();
+  return lastEpoch;
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {

@@ -158,8 +158,12 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
     return error === undefined ? [] : quote(`${label}: ${error}`);
   });
   const command = "kvorum operator raft recover -data-dir=DIRECTORY";
-  const recovery =
-    listVoterIds(context).length > 1 ? [explain("fix-lost-majority", { command })] : [];
+  // Servers that are refused for their version are not lost, and may have a leader of their own.
+  const { servers } = context.raft.status().configuration;
+  const mayBeLost =
+    listVoterIds(context).length > 1 &&
+    context.rpc.outdatedServers.findAdvice(servers) === undefined;
+  const recovery = mayBeLost ? [explain("fix-lost-majority", { command })] : [];
   return {
     ...buildNodeProblem("no-leader", ""),
     ...(causes.length > 0 && toProblemText(joinExplanations(causes))),

@@ -72,6 +72,11 @@ async function upgradeByMistake(scenario: Scenario, count: number): Promise<void
     assert.equal(status, 500);
     assert.match(body.toString(), ADVICE);
     assert.match(server.process.log(), ADVICE);
+    const overview = await server.api.request("GET", "/v1/internal/ui/overview", {
+      timeoutMs: 60_000,
+    });
+    assert.match(overview.body.toString(), ADVICE);
+    assert.doesNotMatch(overview.body.toString(), /raft recover/);
   };
   await Promise.all(upgraded.map(expectRefusal));
   await Promise.all(upgraded.map((server) => server.stop()));

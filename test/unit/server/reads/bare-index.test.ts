@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { getDataIndex, hasChangedSince, isUnknownIndexError, precedesEpoch } from "../../../../src/server/reads/bare-index.ts";
+import {
+  getDataIndex,
+  hasChangedSince,
+  isUnknownIndexError,
+  precedesEpoch,
+} from "../../../../src/server/reads/bare-index.ts";
 import { StateStore } from "../../../../src/server/state/index.ts";
 
 /** Returns a store that was recovered at index 10, and the first index of its new epoch. */
@@ -26,7 +31,9 @@ describe("an index without an epoch", () => {
   it("ends a blocking query if it is outdated or discarded, or has seen no data", () => {
     const { state, start } = recover();
     const selectEnded = (index: number) =>
-      [1, 4, 5, 8, 11, start].filter((sent) => hasChangedSince(state, sent, { index, shown: 8, value: null }));
+      [1, 4, 5, 8, 11, start].filter((sent) =>
+        hasChangedSince(state, sent, { index, shown: 8, value: null }),
+      );
     assert.deepEqual(selectEnded(5), [1, 4, 11]);
     assert.deepEqual(selectEnded(1), [1, 11]);
   });

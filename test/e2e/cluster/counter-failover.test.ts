@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import type { Api, ApiResponse } from "../../support/api.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { ServerProcess } from "../../support/server-process.ts";
-import { sleep, until } from "../../support/until.ts";
+import { until } from "../../support/until.ts";
 
 const LEADER_FAILURES = Number(process.env["LEADER_FAILURES"] ?? 4);
 const CALLERS = 64;
@@ -26,7 +26,9 @@ class CounterLoad implements AsyncDisposable {
 
   async waitForProgress(): Promise<void> {
     const wanted = this.increments + 10;
-    await until("the counter advances", () => this.increments >= wanted, TIMEOUT_MS);
+    const isDecided = () => this.increments >= wanted || this.failures.length > 0;
+    await until("the counter advances", isDecided, TIMEOUT_MS);
+    assert.deepEqual(this.failures, []);
   }
 
   async stop(): Promise<void> {
@@ -47,7 +49,7 @@ class CounterLoad implements AsyncDisposable {
         if (written.body.toString().trim() === "true") this.increments += 1;
       } catch (error) {
         this.failures.push(String(error));
-        await sleep(100);
+        return;
       }
     }
   }

@@ -7,7 +7,7 @@ import type { ForwardTarget } from "./forward.ts";
 
 const PROBE_TIMEOUT_MS = 250;
 
-/** Returns a follower that is in contact with the leader, unless this server is so itself. */
+/** Returns a follower that can reach the leader, or `undefined` if this server can reach it. */
 export async function findRelay({
   raft,
   rpc,

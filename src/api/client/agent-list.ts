@@ -20,7 +20,10 @@ export interface AgentTarget {
 /** A client's agents. The client stays with one of them until that fails. */
 export class AgentList implements Disposable {
   readonly primary: AgentTarget;
-  /** Whether an agent has accepted idempotency keys since a write last waited for one in vain. */
+  /**
+   * Whether an agent has accepted idempotency keys since a write last timed out waiting for an
+   * agent.
+   */
   isRestartExpected = false;
   /** Starts with the agent in use. */
   #targets: readonly AgentTarget[];

@@ -66,7 +66,7 @@ export interface CallOptions {
 
 const ROUTING = Symbol("routing");
 
-/** What `call` tells `open`, which a subclass may wrap. */
+/** Options that `call` passes to `open`, which a subclass may override. */
 interface RoutedOptions extends CallOptions {
   readonly [ROUTING]?: {
     /** The only agent to try. */

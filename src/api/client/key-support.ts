@@ -12,7 +12,7 @@ interface StatusResponse {
   readonly body: Buffer;
 }
 
-/** What an agent does with an `Idempotency-Key`. It is `unknown` if the agent cannot tell now. */
+/** Whether an agent supports `Idempotency-Key`, or `unknown` if it cannot currently tell. */
 export type KeySupport =
   | { readonly kind: "honored"; readonly windowMs: number; readonly mark: string }
   | { readonly kind: "ignored" }

@@ -252,7 +252,7 @@ export interface GossipService extends AsyncDisposable {
   /**
    * Pings a member of any status over UDP, over TCP and through relays. Resolves with false if it
    * is unknown or does not respond within the probe timeout. A response starts `exchangeWith`, so
-   * that the member can refute what this node believes. Never rejects.
+   * that the member can refute an outdated status. Never rejects.
    */
   probe(name: string): Promise<boolean>;
   /** Exchanges member lists with a member. Resolves with whether that succeeded. */

@@ -9,7 +9,7 @@ interface ProbeRound {
   readonly answeredAt: Map<NodeId, number>;
 }
 
-/** Keeps the latest rounds of probes, and computes how slowly this server would serve as leader. */
+/** A sliding window of probe rounds that estimates this server's commit latency as leader. */
 export class DelayWindow {
   readonly #capacity: number;
   readonly #maxDelayMs: number;

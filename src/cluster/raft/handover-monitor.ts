@@ -8,7 +8,10 @@ import { DEFAULT_RAFT_MULTIPLIER, TICK_MS } from "./limits.ts";
 const ROUND_TICKS = 5;
 const WINDOW_ROUNDS = 24;
 const HALF_WINDOW_ROUNDS = WINDOW_ROUNDS / 2;
-/** In rounds: the delay that starts the probes, the mean that is bad, and the most that one counts. */
+/**
+ * In probe intervals: the delay that starts probing, the mean delay at which a leader is slow, and
+ * the cap on one sample.
+ */
 const SUSPICIOUS_DELAY_ROUNDS = 1.5;
 const BAD_DELAY_ROUNDS = 0.75;
 const MAX_DELAY_ROUNDS = 5;
@@ -45,7 +48,7 @@ export class HandoverMonitor {
   #probesUntil = 0;
   /** This leader does not hand over before this time, unless it has served well meanwhile. */
   #staysUntil = 0;
-  /** The commit index at the start of the current and the previous half window. */
+  /** The last two samples of the commit index, taken every `HALF_WINDOW_ROUNDS` probe rounds. */
   #commitMarks: readonly [number, number] = [0, 0];
 
   constructor(options: HandoverMonitorOptions) {
@@ -54,7 +57,7 @@ export class HandoverMonitor {
     this.#window = new DelayWindow(WINDOW_ROUNDS, MAX_DELAY_ROUNDS * this.#roundMs);
   }
 
-  /** Reports how late a timer, disk write or heartbeat response was. Probes start if it is unusual. */
+  /** Starts probing if a timer, disk write or heartbeat response was unusually late. */
   observeDelay(delayMs: number): void {
     if (delayMs > SUSPICIOUS_DELAY_ROUNDS * this.#roundMs && this.#options.core.role === "leader")
       this.#keepProbing();

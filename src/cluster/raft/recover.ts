@@ -52,7 +52,7 @@ export async function restoreRaft({
   }
   try {
     await machine.restore(createSnapshotReader(source), snapshot);
-    // The entries go only now that the snapshot which replaces them is known to load.
+    // Discard the entries only after the snapshot that replaces them has loaded.
     if (entries.length < loaded.entries.length) {
       const last = loaded.entries[loaded.entries.length - 1];
       if (last !== undefined && last.index > snapshot.index) {

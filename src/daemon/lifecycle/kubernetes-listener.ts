@@ -133,7 +133,7 @@ export class KubernetesListener implements AsyncDisposable {
       await this.#agent.backend.call("Kubernetes.Announce", { ...own, secret, options });
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      // This is expected without a leader.
+      // The call fails during every election, so log it only at debug level.
       this.#logger.debug("Failed to announce the Kubernetes API", { error: error.message });
       this.#scheduleCheck(KUBERNETES_ANNOUNCE_RETRY_MS);
     }

@@ -323,7 +323,7 @@ async function startRaftNode(
     snapshotEntries: config.raft.snapshotThreshold,
     tailEntries: config.raft.trailingLogs,
     heapLimitBytes: platform.memory?.heapBytes,
-    // A leader would raise the data format, and so end the way back to the other servers' release.
+    // A leader would raise the data format, which prevents a downgrade to the others' release.
     holdsElections: ({ servers }) =>
       Math.max(storage.logVersion ?? 0, hub.state.clusterVersion) < PREVIOUS_RELEASE.logVersion &&
       rpc.outdatedServers.findAdvice(servers) !== undefined,

@@ -21,7 +21,10 @@ export interface ServerCondition {
   readonly knowsLeader: boolean;
   readonly lastContactMs: number;
   readonly holdsLease: boolean;
-  /** Whether committed entries are about to be applied. A follower may have shown them already. */
+  /**
+   * Whether committed entries are about to be applied here. A follower may already have served
+   * reads that include them.
+   */
   readonly hasBacklog: boolean;
   hasApplied(index: number): boolean;
   /** Reports whether the token is unknown, but may be in the log that has yet to be replayed. */
@@ -82,7 +85,7 @@ export function decideRead(server: ServerCondition, read: ReadDemand): ReadDecis
   }
   if (server.isLeader) return decideAsLeader(server, read);
   if (read.origin === "server") return { refuse: "not-leader" };
-  // This server may be cut off, so an agent that has already waited here had better ask the next.
+  // This server may be partitioned, so an agent that has already waited should try another.
   const shouldMove = read.origin === "agent" && read.stage !== "arrived" && !server.knowsLeader;
   return shouldMove ? { refuse: "no-leader" } : "forward";
 }

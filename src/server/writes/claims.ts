@@ -11,7 +11,7 @@ export type ReceiptNote =
   /** The input of the method's entry in `repeats.ts`. */
   | { readonly subject: unknown };
 
-/** Says for whom a command is proposed. A request's options are one. */
+/** Identifies the client request behind a command. Request options satisfy this interface. */
 export interface WriteOrigin {
   /** The secret of the client's token, whose accessor ID the history of keys shows. */
   readonly token?: string;
@@ -31,10 +31,10 @@ export class WriteSkippedError extends KvorumError {
   }
 }
 
-/** The attempts that have left their write's receipt, of those that `mayHaveRivals`. */
+/** The attempts that have stored a receipt. Tracked only if `mayHaveRivals` is true. */
 const RECORDED_ATTEMPTS = new WeakSet<WriteId>();
 
-/** Reports whether the caller may get this attempt's response although there was an earlier one. */
+/** Reports whether an earlier attempt of the same write may exist. */
 export function mayHaveRivals({ kind, isRepeat }: WriteId): boolean {
   return isRepeat || kind !== "slot";
 }
@@ -51,7 +51,7 @@ export function decodeNote(note: string): ReceiptNote | undefined {
   return note === "" ? undefined : (decodeMsgpack(Buffer.from(note, "latin1")) as ReceiptNote);
 }
 
-/** Takes note of the result of a command with a claim. Throws `WriteSkippedError`. */
+/** Records whether a command stored a receipt. Throws `WriteSkippedError` if it was skipped. */
 export function checkClaimResult(attempt: WriteId, result: unknown): void {
   if (result instanceof SkippedWrite) throw new WriteSkippedError(result);
   if (mayHaveRivals(attempt) && leavesReceipt(result)) RECORDED_ATTEMPTS.add(attempt);

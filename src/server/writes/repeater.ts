@@ -60,7 +60,7 @@ class WriteRepeater {
   readonly #backend: RpcBackend;
   readonly #platform: Pick<Platform, "clock" | "random">;
   readonly #marks: MarkCache;
-  /** At most as many as there have been concurrent writes, which the listeners limit. */
+  /** Bounded by the peak number of concurrent writes, which the listeners limit. */
   readonly #freeSlots: Slot[] = [];
 
   constructor(backend: RpcBackend, platform: Pick<Platform, "clock" | "random">) {

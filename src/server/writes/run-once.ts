@@ -29,7 +29,7 @@ interface WriteAttempt<M extends MethodName> {
   readonly id: WriteId;
 }
 
-/** Returns the store's current point, or `undefined` if a server is too old for write IDs. */
+/** Returns the current epoch and index, or `undefined` if a server is too old for write IDs. */
 export async function readWriteMark({
   raft,
   state,

@@ -133,7 +133,7 @@ describe("exactly-once writes [slow]", () => {
     assert.doesNotMatch((await send("GET kv/lock")).text, /Session/);
   });
 
-  it("returns the first response for a key, within the caller's token", async () => {
+  it("replays the response for an idempotency key only to the same token", async () => {
     const key = { "Idempotency-Key": "k1" };
     const [first, concurrent] = await Promise.all(
       [1, 2].map(() => send("PUT kv/a?cas=0&flags=1", 1, key)),

@@ -93,7 +93,7 @@ function deploymentRow(
   };
 }
 
-/** Stands in for the condition of a service that the overview lacks. */
+/** Derives a status from task counts, for a service that is missing from the overview. */
 function getCountStatus(running: number, wanted = 1): UiRowHealthStatus {
   if (wanted === 0) return "none";
   if (running === 0) return "critical";

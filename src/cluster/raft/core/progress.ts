@@ -49,7 +49,7 @@ export class Progress {
   contactTick: number;
   ackedSent = -1;
   readAck = 0;
-  /** The real time, in ticks, until which the peer helps to elect no other leader. */
+  /** The real time, in ticks, until which the peer refuses to vote for another candidate. */
   leaseUntil = 0;
   /** Whether the peer has responded in this term. */
   responded = false;

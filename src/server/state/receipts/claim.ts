@@ -9,7 +9,7 @@ import {
 
 export interface WriteClaim {
   readonly id: Omit<WriteId, "isRepeat">;
-  /** What a repeat needs besides the command's result, with one byte per character. */
+  /** Extra data for the response to a retry, encoded as Latin-1. */
   readonly note: string;
 }
 

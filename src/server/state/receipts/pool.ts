@@ -80,7 +80,7 @@ export class ReceiptPool {
   /** Forgets the older generation if the current one is old or full. */
   expire(clockMs: number): void {
     const isOld = clockMs - this.current.startMs >= GENERATION_MS;
-    // The repeat of a key without a mark would pass for a new write, so such keys never go early.
+    // Unmarked keys are never evicted early, because a retry would be applied as a new write.
     if (!isOld && (this.kind === "key" || !this.isFull)) return;
     this.forgottenIndex = this.previous.lastIndex;
     this.previous = this.current;

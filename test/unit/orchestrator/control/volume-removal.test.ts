@@ -215,7 +215,7 @@ describe("removing a service", () => {
     assert.equal(await release({ ...on("full"), ...BIND_MOUNT }), undefined);
   });
 
-  it("keeps requiring a volume that is shared, missing or busy", async () => {
+  it("keeps a volume marked as required if it is shared, missing or busy", async () => {
     assert.equal(await release(on("full"), ["reader"]), "required");
     for (const fields of [
       BIND_MOUNT,

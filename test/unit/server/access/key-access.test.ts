@@ -151,7 +151,7 @@ describe("a service's access to keys", () => {
     assert.deepEqual([getGrant(swarm), swarm.view.cluster?.taskKey], [undefined, undefined]);
   });
 
-  it("is refused without a network that leads to the agent", async () => {
+  it("is refused for a container that has no overlay network", async () => {
     await using swarm = createSwarm();
     const spec = buildSpec(LABELS, { ContainerSpec: { Image: "idle:1" } });
     await assert.rejects(call(swarm, "Service.Create", { spec }), /overlay network/);

@@ -194,7 +194,7 @@ describe("the condition of a server", () => {
     await assert.rejects(get({}), /recovered without this server/);
   });
 
-  it("leaves a local read to an RPC if its token is unknown or not compiled", (t) => {
+  it("falls back to an RPC if a local read's token is unknown or not compiled", (t) => {
     for (const method of ["lacksToken", "prepare"] as const) {
       const { access, local } = createServer(t, "follower");
       Object.assign(access, { [method]: () => true });

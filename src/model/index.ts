@@ -30,6 +30,7 @@ export * from "./operator.ts";
 export * from "./options.ts";
 export * from "./overview.ts";
 export * from "./pages.ts";
+export * from "./problem-table.ts";
 export * from "./problems.ts";
 export * from "./registration-ids.ts";
 export * from "./removals.ts";

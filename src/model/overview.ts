@@ -1,4 +1,5 @@
 import type { Explanation, Remedy } from "./explanations.ts";
+import type { ProblemCode } from "./problem-table.ts";
 import type { NodeCondition, ServiceCondition } from "./workload/conditions.ts";
 
 /**
@@ -57,63 +58,6 @@ export interface OverviewQuorum {
     readonly Healthy: boolean;
   }[];
 }
-
-export type ProblemCode =
-  | "no-leader"
-  | "commits-stalled"
-  | "redundancy-lost"
-  | "health-unknown"
-  | "calls-failing"
-  | "server-unhealthy"
-  | "data-damaged"
-  | "data-mismatch"
-  | "data-replaced"
-  | "disk-low"
-  | "store-full"
-  | "store-nearly-full"
-  | "history-dropped"
-  | "node-down"
-  | "node-draining"
-  | "node-drained"
-  | "engine-down"
-  | "disk-pressure"
-  | "backup-missed"
-  | "receiver-failing"
-  | "check-failing"
-  | "unschedulable"
-  | "dependency-unmet"
-  | "image-pull-failed"
-  | "out-of-memory"
-  | "crash-loop"
-  | "task-failed"
-  | "task-unhealthy"
-  | "task-unready"
-  | "replicas-missing"
-  | "update-paused"
-  | "update-stalled"
-  | "update-rolled-back"
-  | "rollback-paused"
-  | "job-failed"
-  | "backup-failing"
-  | "requests-failing"
-  | "overlay-failing"
-  | "proxy-failing"
-  | "dns-failing"
-  | "encryption-failing"
-  | "port-closed"
-  | "route-broken"
-  | "route-closed"
-  | "route-conflict"
-  | "policy-unenforced"
-  | "certificate-invalid"
-  | "certificate-expiring"
-  | "certificate-not-issued"
-  | "autoscaler-failing"
-  | "claim-unbound"
-  | "deletion-stuck"
-  | "schedule-blocked"
-  | "stop-stuck"
-  | "workload-invalid";
 
 /** A health problem in the cluster. `getProblemId` gives its identity. */
 export interface ClusterProblem {

@@ -1,90 +1,7 @@
 import { formatRemedies } from "./explanations.ts";
-import type { ClusterProblem, ProblemCode, ReportedProblem } from "./overview.ts";
+import type { ClusterProblem, ReportedProblem } from "./overview.ts";
+import { getProblemDefinition, PROBLEM_CODES, type ProblemCode } from "./problem-table.ts";
 import type { ServiceCondition } from "./workload/conditions.ts";
-
-const TITLES: Readonly<Record<ProblemCode, string>> = {
-  "no-leader": "No leader",
-  "commits-stalled": "Writes do not commit",
-  "redundancy-lost": "Redundancy lost",
-  "health-unknown": "Health unknown",
-  "calls-failing": "Node cannot call the servers",
-  "server-unhealthy": "Server unhealthy",
-  "data-damaged": "Damaged data",
-  "data-mismatch": "Replicas differ",
-  "data-replaced": "Server of a replaced history",
-  "disk-low": "Disk nearly full",
-  "store-full": "Store quota reached",
-  "store-nearly-full": "Store nearly full",
-  "history-dropped": "History dropped early",
-  "node-down": "Node down",
-  "node-draining": "Node draining",
-  "node-drained": "Node drained",
-  "engine-down": "Docker Engine down",
-  "disk-pressure": "Node short of disk space",
-  "backup-missed": "Backup missed",
-  "receiver-failing": "Notifications not delivered",
-  "check-failing": "Health check failing",
-  unschedulable: "Cannot be scheduled",
-  "dependency-unmet": "Waiting for dependency",
-  "image-pull-failed": "Image pull failed",
-  "out-of-memory": "Out of memory",
-  "crash-loop": "Crash loop",
-  "task-failed": "Task failed",
-  "task-unhealthy": "Task unhealthy",
-  "task-unready": "Task not ready",
-  "replicas-missing": "Replicas missing",
-  "update-paused": "Update paused",
-  "update-stalled": "Update stalled",
-  "update-rolled-back": "Update rolled back",
-  "rollback-paused": "Rollback paused",
-  "job-failed": "Job failed",
-  "backup-failing": "Backups failing",
-  "requests-failing": "Requests failing",
-  "overlay-failing": "Overlay network failing",
-  "proxy-failing": "Proxy does not answer",
-  "dns-failing": "DNS does not answer",
-  "encryption-failing": "Encryption key unusable",
-  "port-closed": "Port closed",
-  "route-broken": "Route broken",
-  "route-closed": "Route closed",
-  "route-conflict": "Route conflict",
-  "policy-unenforced": "Policy not enforced",
-  "certificate-invalid": "No valid certificate",
-  "certificate-expiring": "Certificate expires soon",
-  "certificate-not-issued": "Certificate not issued",
-  "autoscaler-failing": "Autoscaler failing",
-  "claim-unbound": "Claim has no volume",
-  "deletion-stuck": "Deletion stuck",
-  "schedule-blocked": "Schedule blocked",
-  "stop-stuck": "Task does not stop",
-  "workload-invalid": "Invalid workload",
-};
-
-/** The codes that say why the tasks of a service end. One turns into another as failures repeat. */
-const FAILURE_CODES: ReadonlySet<ProblemCode> = new Set([
-  "out-of-memory",
-  "crash-loop",
-  "task-failed",
-  "task-unhealthy",
-  "job-failed",
-]);
-
-/** The other codes whose task has run, so that its log may show the cause. */
-const CODES_WITH_LOGS: ReadonlySet<ProblemCode> = new Set([
-  "task-unready",
-  "update-paused",
-  "update-rolled-back",
-  "rollback-paused",
-]);
-
-/** Maps a code to the code of the same problem at another stage. */
-const STAGES: Readonly<Partial<Record<ProblemCode, ProblemCode>>> = {
-  "server-unhealthy": "node-down",
-  "node-drained": "node-draining",
-  "requests-failing": "route-broken",
-  "certificate-expiring": "certificate-invalid",
-  "store-nearly-full": "store-full",
-};
 
 /**
  * Returns a problem's identity, such as `service/web/failing`. It depends only on the subject and
@@ -102,11 +19,16 @@ export function getProblemId(problem: ClusterProblem): string {
 
 /** Reports whether a text can be the last part of a problem's ID. */
 export function isProblemCause(text: string): boolean {
-  return Object.keys(TITLES).some((code) => getCause(code as ProblemCode) === text);
+  return PROBLEM_CODES.some((code) => getCause(code) === text);
 }
 
 function getCause(code: ProblemCode): string {
-  return FAILURE_CODES.has(code) ? "failing" : (STAGES[code] ?? code);
+  return getProblemDefinition(code).cause ?? code;
+}
+
+/** Reports whether a problem concerns the cluster or a node, and reveals nothing about workloads. */
+export function isClusterProblem({ Code, Service, Resource, Volume }: ClusterProblem): boolean {
+  return getProblemDefinition(Code).area === "cluster" && !(Service || Resource || Volume);
 }
 
 /** Returns the condition of a service or an application that also has these problems. */
@@ -137,8 +59,7 @@ export function describeProblem(
   problem: ClusterProblem & Pick<ReportedProblem, "Effects">,
 ): ProblemText {
   const { Code, Service, Node, Resource, Volume, Message, Remedies = [], Effects = [] } = problem;
-  // A newer server may send a code that this version does not know.
-  const title = TITLES[Code] ?? Code;
+  const { title } = getProblemDefinition(Code);
   const subject = problem.Receiver ?? Volume ?? Resource ?? (Service || Node || "cluster");
   const facts = listFacts(problem).join(", ");
   const effects = Effects.map(describeProblem).flatMap(({ headline, details }) => [
@@ -172,16 +93,15 @@ function listFacts(problem: ClusterProblem): readonly string[] {
 
 /** Reports whether a problem's task has run, so that its log may show the cause. */
 export function hasTaskLogs({ Code, TaskID, NeverStarted }: ClusterProblem): boolean {
-  return (
-    TaskID !== undefined && !NeverStarted && (FAILURE_CODES.has(Code) || CODES_WITH_LOGS.has(Code))
-  );
+  return TaskID !== undefined && !NeverStarted && getProblemDefinition(Code).hasLogs === true;
 }
 
 function getProblemPath(problem: ClusterProblem): string {
   const { Code, Service, Node, TaskID, Container, PreviousRun } = problem;
   if (problem.Volume !== undefined) return `volumes/${encodeURIComponent(problem.Volume)}`;
   if (problem.Deleted === true) return "overview";
-  if (/^(certificate|route)-/.test(Code) && (Service || problem.Resource || !Node)) return "routes";
+  const { page } = getProblemDefinition(Code);
+  if (page !== undefined && (Service || problem.Resource || !Node)) return page;
   if (Service === "") {
     if (Node !== "") return `nodes/${encodeURIComponent(Node)}/health-checks`;
     const other = problem.Resource ?? problem.Receiver;

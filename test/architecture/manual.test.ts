@@ -5,6 +5,7 @@ import { describe, it } from "node:test";
 import { cliPage } from "../../scripts/manual/cli-page.ts";
 import { libraryPage } from "../../scripts/manual/library-page.ts";
 import { formatOverloadTable } from "../../scripts/manual/overload-table.ts";
+import { formatProblemTables } from "../../scripts/manual/problem-tables.ts";
 import { quotaTable } from "../../scripts/manual/quota-table.ts";
 import { settingsPage } from "../../scripts/manual/settings-page.ts";
 import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
@@ -17,6 +18,9 @@ describe("the manual", () => {
 
   it("lists the classes of writes in docs/reference/limits.md", () =>
     assertGeneratedBlock("docs/reference/limits.md", "write-classes", quotaTable()));
+
+  it("lists every problem code in docs/reference/monitoring.md", () =>
+    assertGeneratedBlock("docs/reference/monitoring.md", "problems", formatProblemTables()));
 
   it("documents every setting in docs/reference/configuration.md", () =>
     assertGeneratedSection("docs/reference/configuration.md", settingsPage()));

@@ -3,6 +3,7 @@ import {
   type ClusterProblem,
   type Explanation,
   explain,
+  getProblemDefinition,
   hasTaskLogs,
   orderRemedies,
 } from "../../model/index.ts";
@@ -31,16 +32,10 @@ function suggestInspection(problem: ClusterProblem, leader: string): Explanation
   if (name !== undefined) return suggest("why", name);
   const node = Node || leader;
   if (node === "") return suggest("members");
-  switch (Code) {
-    case "store-full":
-    case "store-nearly-full":
-      return suggest("operator", "load");
-    case "disk-low":
-    case "disk-pressure":
-      return explain("fix-inspect-node", { node, command: "df -h" });
-    case "engine-down":
-      return explain("fix-inspect-node", { node, command: "systemctl status docker" });
-    default:
-      return explain("fix-read-log", { node, command: "kvorum monitor" });
-  }
+  const { inspection } = getProblemDefinition(Code);
+  if (inspection === undefined) return explain("fix-read-log", { node, command: "kvorum monitor" });
+  const { command, onNode } = inspection;
+  return onNode
+    ? explain("fix-inspect-node", { node, command })
+    : explain("fix-inspect", { command });
 }

@@ -13,7 +13,9 @@ import {
   explain,
   getCaller,
   getCheckKey,
+  getProblemDefinition,
   getProblemId,
+  isClusterProblem,
   isHttpOrTcpCheck,
   isMaintenanceCheck,
   type MethodRequest,
@@ -35,7 +37,6 @@ import { MAX_OVERVIEW_ITEMS, MAX_OVERVIEW_NODES, MAX_PROBLEM_EFFECTS } from "../
 import type { OrchestratorService, WorkloadSummary } from "../orchestrator-service.ts";
 import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
-import { isDataProblem } from "../verification/problems.ts";
 import { fetchLeaderReport, listLeaderProblems } from "./leader-problems.ts";
 import { addNextStep } from "./next-step.ts";
 import {
@@ -53,14 +54,6 @@ import { createRunningCheckTest, isEsmCheck, isExternalNode } from "./unchecked-
  */
 const MAX_OVERVIEW_TASK_GROUPS = 3_000;
 const MAX_OVERVIEW_MESSAGE_LENGTH = 500;
-
-const DEGRADING_CODES: readonly ClusterProblem["Code"][] = [
-  "calls-failing",
-  "server-unhealthy",
-  "overlay-failing",
-  "proxy-failing",
-  "dns-failing",
-];
 
 const NO_WORKLOADS: WorkloadSummary = {
   problems: [],
@@ -126,7 +119,7 @@ export async function readClusterOverview(
   );
   const fetched = report.problems;
   const evidence = { ...report, canReadNode: (name: string) => canRead("node", name) };
-  const leaderProblems = workloads ? fetched : fetched.filter(isStoreProblem);
+  const leaderProblems = workloads ? fetched : fetched.filter(isClusterProblem);
   isPartial ||= leaderProblems.length < fetched.length;
   const otherProblems = [
     ...tenant.problems,
@@ -165,11 +158,6 @@ export async function readClusterOverview(
       },
     }),
   };
-}
-
-/** Reports whether a problem of the leader's reveals nothing about workloads. */
-function isStoreProblem(problem: ClusterProblem): boolean {
-  return isQuotaProblem(problem) || isDataProblem(problem);
 }
 
 /** Returns the services' conditions, including the problems that only the leader knows of. */
@@ -348,7 +336,7 @@ function markDegraded(
   nodes: readonly OverviewNode[],
   problems: readonly ClusterProblem[],
 ): OverviewNode[] {
-  const faults = problems.filter(({ Code }) => DEGRADING_CODES.includes(Code));
+  const faults = problems.filter(({ Code }) => getProblemDefinition(Code).degradesNode);
   const names = new Set(faults.map(({ Node }) => Node));
   return nodes.map((node) => (names.has(node.Name) ? { ...node, Condition: "degraded" } : node));
 }

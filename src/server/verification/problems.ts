@@ -3,15 +3,10 @@ import {
   type DataCondition,
   type Explanation,
   explain,
+  type ProblemCode,
   toProblemText,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-
-const DATA_PROBLEM_CODES = ["data-damaged", "data-mismatch", "data-replaced"] as const;
-
-export function isDataProblem({ Code }: ClusterProblem): boolean {
-  return DATA_PROBLEM_CODES.some((code) => code === Code);
-}
 
 /** Returns what is wrong with this server's data, if anything. */
 export function getDataCondition({
@@ -68,7 +63,7 @@ function describeCondition(
   condition: DataCondition,
   node: string,
   hasLeader: boolean,
-): readonly [(typeof DATA_PROBLEM_CODES)[number], Explanation, ...Explanation[]] {
+): readonly [ProblemCode, Explanation, ...Explanation[]] {
   const command = "kvorum operator verify";
   const salvage = explain("fix-salvage", {
     command: "kvorum operator raft salvage -out=FILE DIRECTORY...",

@@ -1,4 +1,4 @@
-import type { ProblemCode } from "../../model/index.ts";
+import type { ProblemCode, ProblemTable } from "../../model/index.ts";
 import type { Condition } from "../../model/workload/index.ts";
 import type { LocalizedMessage } from "./text.ts";
 
@@ -119,7 +119,9 @@ export const PROBLEM_MESSAGES = {
   },
   "stop-stuck": { en: "Task does not stop", ru: "Задача не останавливается", zh: "任务无法停止" },
   "workload-invalid": { en: "Invalid workload", ru: "Ошибка в описании", zh: "工作负载无效" },
-} as const satisfies Record<ProblemCode, LocalizedMessage>;
+} as const satisfies {
+  [Code in ProblemCode]: LocalizedMessage & { en: ProblemTable[Code]["title"] };
+};
 
 /** The states of services, tasks and nodes, and other words about problems. */
 export const CONDITION_MESSAGES = {

@@ -121,11 +121,15 @@ describe("the leader's problems", () => {
       computedReads: new FairQueue("computed", realClock),
     } as unknown as ServerContext;
     const request = { service: "", workloads: false, options: WRITE };
-    const isPartial = async () => (await readClusterOverview(context, request, undefined)).Partial;
-    assert.equal(await isPartial(), false);
-    const backupFailures = new Map([["snapshot", { Code: "text", Text: "disk full" }]]);
-    Object.assign(context, { backupFailures });
-    assert.equal(await isPartial(), true);
+    const isPartial = async (Code: ClusterProblem["Code"]) => {
+      const orchestrator = {
+        listNodeProblems: async () => [{ Code, Service: "", Node: "n1", Message: "" }],
+        listRequestProblems: async () => [],
+      } as unknown as OrchestratorService;
+      return (await readClusterOverview(context, request, orchestrator)).Partial;
+    };
+    assert.equal(await isPartial("backup-failing"), false);
+    assert.equal(await isPartial("port-closed"), true);
   });
 
   it("are visible to a tenant only for the Services of its namespace", () => {

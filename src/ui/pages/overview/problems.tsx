@@ -1,5 +1,10 @@
 import { useState } from "preact/hooks";
-import type { ClusterOverview, ClusterProblem, ReportedProblem } from "../../../model/index.ts";
+import type {
+  ClusterOverview,
+  ClusterProblem,
+  ProblemCodeWith,
+  ReportedProblem,
+} from "../../../model/index.ts";
 import { StatusBadge } from "../../components.tsx";
 import { PROBLEM_MESSAGES } from "../../messages/problems.ts";
 import { RemedyList } from "../../remedies.tsx";
@@ -13,17 +18,25 @@ import { ServiceLink } from "./service-link.tsx";
 /** The number of problems that are shown until the user expands the list. */
 const COLLAPSED_LENGTH = 10;
 /** The problem codes for which the task has already run, so its logs may show the cause. */
-const CODES_WITH_LOGS: ReadonlySet<ClusterProblem["Code"]> = new Set([
-  "out-of-memory",
-  "crash-loop",
-  "task-failed",
-  "task-unhealthy",
-  "task-unready",
-  "job-failed",
-  "update-paused",
-  "update-rolled-back",
-  "rollback-paused",
-]);
+const CODES_WITH_LOGS: Record<ProblemCodeWith<{ hasLogs: true }>, true> = {
+  "out-of-memory": true,
+  "crash-loop": true,
+  "task-failed": true,
+  "task-unhealthy": true,
+  "task-unready": true,
+  "job-failed": true,
+  "update-paused": true,
+  "update-rolled-back": true,
+  "rollback-paused": true,
+};
+const ROUTE_CODES: Record<ProblemCodeWith<{ page: "routes" }>, true> = {
+  "route-broken": true,
+  "route-closed": true,
+  "route-conflict": true,
+  "certificate-invalid": true,
+  "certificate-expiring": true,
+  "certificate-not-issued": true,
+};
 
 /** Lists everything that is unhealthy, with its cause. */
 export function ProblemList({
@@ -98,7 +111,7 @@ function Description({ problem }: { readonly problem: ClusterProblem }) {
 function LogsLink({ problem }: { readonly problem: ClusterProblem }) {
   const { Code, Service, TaskID, Container, PreviousRun } = problem;
   if (useIsTenant()) return null;
-  if (TaskID === undefined || problem.NeverStarted || !CODES_WITH_LOGS.has(Code)) return null;
+  if (TaskID === undefined || problem.NeverStarted || !(Code in CODES_WITH_LOGS)) return null;
   return <a href={buildLogsHref(Service, TaskID, Container, PreviousRun)}>{t("lastLogLines")}</a>;
 }
 
@@ -106,7 +119,7 @@ function Subject({ problem }: { readonly problem: ClusterProblem }) {
   const { Code, Service, Node, Resource, Volume, Receiver } = problem;
   if (Receiver !== undefined) return <a href={buildHref("notifications")}>{Receiver}</a>;
   if (Volume !== undefined) return <a href={buildHref("volumes", Volume)}>{Volume}</a>;
-  if (/^(certificate|route)-/.test(Code) && (Service || Resource))
+  if (Code in ROUTE_CODES && (Service || Resource))
     return <a href={buildHref("routes")}>{Resource ?? Service}</a>;
   if (Resource !== undefined || problem.Deleted) return <b>{Resource ?? Service}</b>;
   if (Service !== "" && Code !== "check-failing") return <ServiceLink name={Service} />;

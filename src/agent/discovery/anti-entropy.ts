@@ -1,4 +1,4 @@
-import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
+import type { Job, Logger, Platform } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
@@ -41,7 +41,7 @@ export interface AntiEntropyOptions {
   /** See `LocalAgentOptions.isTakeover`. */
   readonly isTakeover?: boolean | undefined;
   readonly backend: Pick<RpcBackend, "call">;
-  readonly platform: { readonly clock: Clock; readonly random: RandomSource };
+  readonly platform: Pick<Platform, "clock" | "random" | "jobs">;
   readonly logger: Logger;
   /** Returns the size of the LAN pool. Larger pools run full syncs less often. */
   readonly members: () => number;
@@ -77,6 +77,7 @@ export type SyncState = "full" | "partial" | "retry";
  */
 export class AntiEntropy implements Disposable {
   readonly #options: AntiEntropyOptions;
+  readonly #job: Job;
   #node: LocalNodeInfo;
   #state: SyncState = "full";
   #timer: Disposable | undefined;
@@ -107,6 +108,7 @@ export class AntiEntropy implements Disposable {
 
   constructor(options: AntiEntropyOptions) {
     this.#options = options;
+    this.#job = options.platform.jobs.add({ name: "catalog sync" });
     this.#node = options.node;
     this.#subscription = options.local.onChange(() => this.#changed());
   }
@@ -142,6 +144,7 @@ export class AntiEntropy implements Disposable {
 
   [Symbol.dispose](): void {
     this.#stopped = true;
+    this.#job[Symbol.dispose]();
     this.#timer?.[Symbol.dispose]();
     this.#subscription[Symbol.dispose]();
   }
@@ -159,7 +162,7 @@ export class AntiEntropy implements Disposable {
     this.#running = true;
     this.#changedDuringSync = false;
     this.#serverUpDuringSync = false;
-    const ended = run().catch((error: unknown) => {
+    const ended = this.#job.run(run).catch((error: unknown) => {
       crashOnBug(error);
       // Entries that the failed sync did not write stay out of sync until the next full sync.
       const level = isDenial(error) && this.#mayHaveLostTasks() ? "debug" : "error";

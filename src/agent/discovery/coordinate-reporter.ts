@@ -1,4 +1,4 @@
-import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
+import { type Logger, type Platform, RecurringTask } from "../../lib/platform/index.ts";
 import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
 import type { RpcBackend } from "../../model/index.ts";
 
@@ -13,7 +13,7 @@ export interface CoordinateReporterOptions {
   /** Target number of updates per second across the whole pool (`sync_coordinate_rate_target`). */
   readonly ratePerSecond: number;
   readonly backend: Pick<RpcBackend, "call">;
-  readonly platform: { readonly clock: Clock; readonly random: RandomSource };
+  readonly platform: Pick<Platform, "clock" | "random" | "jobs">;
   readonly logger: Logger;
 }
 
@@ -23,44 +23,39 @@ export interface CoordinateReporterOptions {
  */
 export class CoordinateReporter implements Disposable {
   readonly #options: CoordinateReporterOptions;
-  #timer: Disposable | undefined;
-  #stopped = false;
+  readonly #task: RecurringTask;
 
   constructor(options: CoordinateReporterOptions) {
+    const { platform, logger } = options;
     this.#options = options;
-    this.#scheduleNext();
+    this.#task = new RecurringTask({
+      clock: platform.clock,
+      job: platform.jobs.add({ name: "coordinate update" }),
+      run: () => this.#report(),
+      pauseMs: () => this.#choosePauseMs(),
+      failed: (error) => logger.warn("Failed to update the network coordinate", { error }),
+    });
+    this.#task.next(this.#choosePauseMs());
   }
 
   [Symbol.dispose](): void {
-    this.#stopped = true;
-    this.#timer?.[Symbol.dispose]();
+    this.#task[Symbol.dispose]();
   }
 
-  /**
-   * Schedules the next update after one to two intervals, to spread out nodes that started
-   * together.
-   */
-  #scheduleNext(): void {
-    if (this.#stopped) return;
+  /** Returns one to two intervals, to spread out nodes that started together. */
+  #choosePauseMs(): number {
     const { platform, members, intervalMinMs, ratePerSecond } = this.#options;
     const interval = Math.max(intervalMinMs, Math.ceil((members() / ratePerSecond) * 1_000));
-    this.#timer = platform.clock.after(
-      interval + platform.random.int(interval),
-      () => void this.#report().finally(() => this.#scheduleNext()),
-    );
+    return interval + platform.random.int(interval);
   }
 
   async #report(): Promise<void> {
-    const { nodeName, coordinate, backend, logger } = this.#options;
+    const { nodeName, coordinate, backend } = this.#options;
     const coord = coordinate();
     if (coord === undefined) return;
-    try {
-      await backend.call("Coordinate.Update", {
-        update: { node: nodeName, segment: "", coord },
-        options: { datacenter: "", token: "" },
-      });
-    } catch (error) {
-      logger.warn("Failed to update the network coordinate", { error });
-    }
+    await backend.call("Coordinate.Update", {
+      update: { node: nodeName, segment: "", coord },
+      options: { datacenter: "", token: "" },
+    });
   }
 }

@@ -56,7 +56,7 @@ export interface LocalAgentOptions {
    * result is empty, `serviceToken` is used.
    */
   readonly configFileToken?: () => string;
-  readonly platform: Pick<Platform, "clock" | "random" | "network"> & {
+  readonly platform: Pick<Platform, "clock" | "random" | "network" | "jobs"> & {
     readonly files: FileSystem;
     readonly web?: OutboundHttpClient;
     readonly processes?: ProcessRunner;

@@ -136,6 +136,7 @@ export {
   parseRfc3339Time,
 } from "./time/go-time.ts";
 export { formatHttpDate, getRetryAfterMs } from "./time/http-date.ts";
+export { type Job, JobSupervisor } from "./time/jobs.ts";
 export { ProcessPauseTracker } from "./time/pause-tracker.ts";
 export { getDelayUntilNextPeriodMs, RecurringTask } from "./time/recurring.ts";
 export { InterruptibleSleeper, sleepUnlessAborted, waitAtMost } from "./time/sleep.ts";

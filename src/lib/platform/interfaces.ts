@@ -1,6 +1,7 @@
 import type { Brand } from "../util/brand.ts";
 import type { EngineTransport } from "./net/engine-transport.ts";
 import type { TlsContext, TlsPeer } from "./net/tls-context.ts";
+import type { JobSupervisor } from "./time/jobs.ts";
 
 /** Monotonic time in milliseconds since an arbitrary origin. May be fractional. */
 export type MonotonicMs = Brand<number, "MonotonicMs">;
@@ -405,6 +406,7 @@ export interface Platform {
   readonly files: FileSystem;
   readonly log: LogBroadcaster;
   readonly metrics: Metrics;
+  readonly jobs: JobSupervisor;
   /** Undefined in simulations, where memory is unlimited. */
   readonly memory?: MemoryLimits | undefined;
   /**

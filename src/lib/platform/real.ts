@@ -45,6 +45,7 @@ import { V8Profiler } from "./profiler.ts";
 import { SystemRandom } from "./random.ts";
 import { TelemetryExporter, type TelemetryTargets } from "./telemetry/exporter.ts";
 import { realClock } from "./time/clock.ts";
+import { JobSupervisor } from "./time/jobs.ts";
 import type { ResourceUsageReader } from "./usage/interfaces.ts";
 import { createResourceUsageReader } from "./usage/reader.ts";
 
@@ -140,6 +141,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
     files: new LocalFileSystem(),
     log,
     metrics,
+    jobs: new JobSupervisor(realClock),
     memory: readMemoryLimits(),
     metricsView: metrics,
     loopLag,

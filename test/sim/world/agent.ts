@@ -7,6 +7,7 @@ import { type AgentProcess, startAgentProcess } from "../../../src/daemon/lifecy
 import type { RunningClient, RunningServer } from "../../../src/daemon/roles/index.ts";
 import type { OpenedStorage, OpenStorageOptions } from "../../../src/daemon/roles/options.ts";
 import { openNodeStorage } from "../../../src/daemon/roles/storage.ts";
+import { JobSupervisor } from "../../../src/lib/platform/index.ts";
 import type { Network, StopSignal } from "../../../src/lib/platform/interfaces.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
@@ -279,6 +280,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
       files: createProcessFiles(process),
       log: simLog(scheduler, process),
       metrics: NO_METRICS,
+      jobs: new JobSupervisor(process),
       signals: {
         onSignal(listener) {
           signalListeners.add(listener);

@@ -1,11 +1,14 @@
 import { crashOnBug } from "../../util/assert.ts";
 import type { Clock } from "../interfaces.ts";
+import type { Job } from "./jobs.ts";
 
 /** Maximum time by which a timer may fire ahead of its deadline. */
 const EARLY_MS = 2;
 
 export interface RecurringTaskOptions {
   readonly clock: Pick<Clock, "after">;
+  /** Records the outcome of each run. The task disposes of it. */
+  readonly job?: Job;
   readonly run: () => Promise<void> | void;
   /** Returns the delay between the end of one run and the start of the next. */
   readonly pauseMs: () => number;
@@ -45,6 +48,7 @@ export class RecurringTask implements Disposable {
 
   [Symbol.dispose](): void {
     this.#stopped = true;
+    this.#options.job?.[Symbol.dispose]();
     this.#timer?.[Symbol.dispose]();
   }
 
@@ -55,8 +59,9 @@ export class RecurringTask implements Disposable {
   async #run(): Promise<void> {
     this.#running = true;
     this.#nextMs = undefined;
+    const { job, run } = this.#options;
     try {
-      await this.#options.run();
+      await (job === undefined ? run() : job.run(run));
     } catch (error) {
       crashOnBug(error);
       if (!this.#stopped) this.#options.failed(error);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { CoordinateReporter, toAgentMember } from "../../../../src/agent/discovery/index.ts";
+import { JobSupervisor } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Coordinate } from "../../../../src/lib/util/net/network-coordinate.ts";
 import type { RpcBackend } from "../../../../src/model/index.ts";
@@ -33,6 +34,7 @@ function start(
     backend: { call: call as RpcBackend["call"] },
     platform: {
       clock,
+      jobs: new JobSupervisor(clock),
       random: { int: (below) => below - 1, bytes: (count) => new Uint8Array(count) },
     },
     logger: new TestLog().logger,

@@ -5,12 +5,13 @@ import {
 } from "../../../../src/agent/discovery/index.ts";
 import { EMPTY_CHECK_DEFINITION } from "../../../../src/agent/discovery/sidecar.ts";
 import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
-import type {
-  HttpClientRequest,
-  HttpClientResponse,
-  Network,
-  ProcessResult,
-  RunProcessOptions,
+import {
+  type HttpClientRequest,
+  type HttpClientResponse,
+  JobSupervisor,
+  type Network,
+  type ProcessResult,
+  type RunProcessOptions,
 } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type {
@@ -164,6 +165,7 @@ export async function startAgent(
     backend: options.backend ?? catalog.backend,
     platform: {
       clock,
+      jobs: new JobSupervisor(clock),
       random: { int: options.int ?? (() => 0), bytes: (count) => new Uint8Array(count) },
       network: {} as Network, // no check in these tests opens a connection
       files: new LocalFileSystem(),

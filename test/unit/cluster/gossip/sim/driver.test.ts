@@ -7,7 +7,7 @@ import {
   startGossip,
   WAN_TIMING,
 } from "../../../../../src/cluster/gossip/index.ts";
-import type { Logger } from "../../../../../src/lib/platform/index.ts";
+import { JobSupervisor, type Logger } from "../../../../../src/lib/platform/index.ts";
 import { SimDisk } from "../../../../sim/disk/disk.ts";
 import { loadStorageModules } from "../../../../sim/disk/load-storage.ts";
 import { SimProcess } from "../../../../sim/engine/process.ts";
@@ -65,6 +65,7 @@ class World {
       files: createProcessFiles(process),
       log: { ...log, logger },
       metrics: NO_METRICS,
+      jobs: new JobSupervisor(process),
     };
     const settings = {
       name: `n${at}`,

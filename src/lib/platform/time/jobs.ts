@@ -1,0 +1,152 @@
+// Records the outcomes of an agent's recurring work. It has no timers and performs no I/O: whether
+// a job is overdue is computed when a caller asks.
+
+import { crashOnBug } from "../../util/assert.ts";
+import { type ErrorCode, getErrorMessage, KvorumError } from "../../util/errors.ts";
+
+/** Outlasts an election, and the restart of a server or of Docker. */
+const DEFAULT_GRACE_MS = 30_000;
+const DEFAULT_TIMEOUT_MS = 120_000;
+
+/** Errors that affect all jobs at once, and that the cluster reports as problems of its own. */
+const CLUSTER_ERROR_CODES: readonly ErrorCode[] = [
+  "no-leader",
+  "not-leader",
+  "leadership-lost",
+  "quota",
+];
+
+interface MonotonicClock {
+  now(): number;
+}
+
+export interface JobSpec {
+  /** A short noun phrase that operators see, such as `catalog sync`. */
+  readonly name: string;
+  /** The code of the problem that reports the job. Defaults to `job-failing`. */
+  readonly problem?: string;
+  /** How long runs may keep failing. With 0, the first failure makes the job overdue. */
+  readonly graceMs?: number;
+  /** How long a run may take, and how long a failure may remain without a successful retry. */
+  readonly timeoutMs?: number;
+}
+
+/** Why a job is overdue. */
+export type JobFault =
+  | { readonly kind: "failing"; readonly error: string }
+  | { readonly kind: "hung"; readonly timeoutMs: number };
+
+export interface JobStatus {
+  readonly name: string;
+  readonly problem: string | undefined;
+  /** Time since the last success, or `undefined` if there has been none. */
+  readonly successAgeMs: number | undefined;
+  /** Set while the job is overdue. */
+  readonly fault: JobFault | undefined;
+}
+
+/** The failures since a job's last success. */
+interface FailureStreak {
+  readonly firstAt: number;
+  readonly lastAt: number;
+  readonly error: string;
+}
+
+/** One recurring job, whose runs do not overlap. Disposing removes it from its supervisor. */
+export class Job implements Disposable {
+  readonly #spec: JobSpec;
+  readonly #clock: MonotonicClock;
+  readonly #remove: () => void;
+  #succeededAt: number | undefined;
+  #failures: FailureStreak | undefined;
+  /** When the current run started or last made progress. */
+  #runningSince: number | undefined;
+  #hasRunFailed = false;
+
+  constructor(spec: JobSpec, clock: MonotonicClock, remove: () => void) {
+    this.#spec = spec;
+    this.#clock = clock;
+    this.#remove = remove;
+  }
+
+  /** Runs the job once and records the outcome. Returns the result of `work`, or rethrows. */
+  async run<T>(work: () => T | Promise<T>): Promise<T> {
+    this.#runningSince = this.#clock.now();
+    this.#hasRunFailed = false;
+    try {
+      const result = await work();
+      if (!this.#hasRunFailed) this.recordSuccess();
+      return result;
+    } catch (error) {
+      this.recordFailure(error);
+      throw error;
+    } finally {
+      this.#runningSince = undefined;
+    }
+  }
+
+  /** Clears the failures. In a long run, this reports progress and restarts the timeout. */
+  recordSuccess(): void {
+    this.#succeededAt = this.#clock.now();
+    this.#failures = undefined;
+    if (this.#runningSince !== undefined) this.#runningSince = this.#succeededAt;
+  }
+
+  /** Records an error that the job handles itself. The current run then counts as failed. */
+  recordFailure(error: unknown): void {
+    crashOnBug(error);
+    this.#hasRunFailed = true;
+    const lastAt = this.#clock.now();
+    const firstAt = this.#failures?.firstAt ?? lastAt;
+    this.#failures = isClusterError(error)
+      ? undefined
+      : { firstAt, lastAt, error: getErrorMessage(error) };
+  }
+
+  getStatus(): JobStatus {
+    const { name, problem } = this.#spec;
+    const now = this.#clock.now();
+    const successAgeMs = this.#succeededAt === undefined ? undefined : now - this.#succeededAt;
+    return { name, problem, successAgeMs, fault: this.#findFault(now) };
+  }
+
+  [Symbol.dispose](): void {
+    this.#remove();
+  }
+
+  #findFault(now: number): JobFault | undefined {
+    const { graceMs = DEFAULT_GRACE_MS, timeoutMs = DEFAULT_TIMEOUT_MS } = this.#spec;
+    if (now - (this.#runningSince ?? now) > timeoutMs) return { kind: "hung", timeoutMs };
+    if (this.#failures === undefined) return undefined;
+    const { firstAt, lastAt, error } = this.#failures;
+    const isOverdue = lastAt - firstAt >= graceMs || now - firstAt > timeoutMs;
+    return isOverdue ? { kind: "failing", error } : undefined;
+  }
+}
+
+/** Tracks the recurring jobs of one agent. */
+export class JobSupervisor {
+  readonly #clock: MonotonicClock;
+  readonly #jobs = new Set<Job>();
+
+  constructor(clock: MonotonicClock) {
+    this.#clock = clock;
+  }
+
+  /** Supervises a job until it is disposed. */
+  add(spec: JobSpec): Job {
+    const job: Job = new Job(spec, this.#clock, () => this.#jobs.delete(job));
+    this.#jobs.add(job);
+    return job;
+  }
+
+  /** Returns the status of each job, in the order in which they were added. */
+  list(): JobStatus[] {
+    return [...this.#jobs].map((job) => job.getStatus());
+  }
+}
+
+function isClusterError(error: unknown): boolean {
+  if (error instanceof KvorumError && CLUSTER_ERROR_CODES.includes(error.code)) return true;
+  return error instanceof Error && isClusterError(error.cause);
+}

@@ -1,5 +1,10 @@
 import { readMasterKeys } from "../../cluster/storage/index.ts";
-import { type BackupPoint, buildFromBackups, saveStateFile } from "../../daemon/backup/index.ts";
+import {
+  type BackupPoint,
+  buildFromBackups,
+  openDestination,
+  saveStateFile,
+} from "../../daemon/backup/index.ts";
 import { formatGoJsonTime, parseRfc3339Time } from "../../lib/platform/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { Command } from "../command.ts";
@@ -26,8 +31,9 @@ export const snapshotBuildCommand: Command = {
     if (path === "" || flags.rest.length === 0)
       throw new BadRequestError("specify -out=FILE, followed by at least one backup directory");
     const built = await buildFromBackups({
-      files,
-      directories: flags.rest,
+      destinations: await Promise.all(
+        flags.rest.map((location) => openDestination(location, { platform, env: terminal.env })),
+      ),
       masters: keyFile === "" ? [] : await readMasterKeys(files, keyFile),
       epoch: flags.string("epoch").toLowerCase(),
       at: parsePoint(flags.string("at")),

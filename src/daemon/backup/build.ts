@@ -1,10 +1,12 @@
 import type { MasterKey } from "../../cluster/storage/index.ts";
-import { type FileSystem, formatGoJsonTime } from "../../lib/platform/index.ts";
+import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { readStamp } from "../../server/state/index.ts";
-import { decodeCommands, type Frame, scanFrames } from "./frames.ts";
-import { type BackupFile, listBackupFiles, selectByIndex } from "./names.ts";
-import { loadStateFile, type OfflineState } from "./offline-state.ts";
+import type { Destination } from "./destination/interfaces.ts";
+import { decodeCommands, type Frame } from "./frames.ts";
+import { selectByIndex } from "./names.ts";
+import { type BackupObject, listBackups, readFrames } from "./objects.ts";
+import { loadState, type OfflineState } from "./offline-state.ts";
 
 /** The last index or time to include. Without either, everything is included. */
 export interface BackupPoint {
@@ -13,8 +15,7 @@ export interface BackupPoint {
 }
 
 export interface BuildOptions {
-  readonly files: FileSystem;
-  readonly directories: readonly string[];
+  readonly destinations: readonly Destination[];
   readonly masters: readonly MasterKey[];
   /** May be empty if the directories hold only one epoch. */
   readonly epoch: string;
@@ -33,15 +34,10 @@ export interface BuiltState extends OfflineState {
   readonly warnings: readonly string[];
 }
 
-/** Rebuilds the state at a point from backup directories. Rejects rather than skip a gap. */
+/** Rebuilds the state at a point from backup destinations. Rejects rather than skip a gap. */
 export async function buildFromBackups(options: BuildOptions): Promise<BuiltState> {
-  const { files, directories, at } = options;
-  const found: BackupFile[] = [];
-  for (const directory of directories) {
-    if ((await files.size(directory)) === undefined)
-      throw new KvorumError("not-found", `"${directory}" does not exist`);
-    found.push(...(await listBackupFiles(files, directory)));
-  }
+  const { destinations, at } = options;
+  const found = (await Promise.all(destinations.map(listBackups))).flat();
   const backups = selectEpoch(found, options.epoch);
   const built = await loadBase(backups, options);
   const logs = selectByIndex(backups, "log");
@@ -49,7 +45,7 @@ export async function buildFromBackups(options: BuildOptions): Promise<BuiltStat
   // A copy in a later file can fill a gap, after which the earlier file is usable again.
   for (let unread = logs, before = -1; before < built.index && !built.hasPassedPoint; ) {
     before = built.index;
-    const blocked: BackupFile[] = [];
+    const blocked: BackupObject[] = [];
     for (const log of unread) {
       const end = await applyLog(built, log, options);
       knownIndex = Math.max(knownIndex, end);
@@ -66,7 +62,7 @@ export async function buildFromBackups(options: BuildOptions): Promise<BuiltStat
   );
 }
 
-function selectEpoch(found: readonly BackupFile[], wanted: string): readonly BackupFile[] {
+function selectEpoch(found: readonly BackupObject[], wanted: string): readonly BackupObject[] {
   const named = found.filter(({ epoch }) => epoch !== "").sort((a, b) => a.savedAt - b.savedAt);
   const newest = new Map(named.map((file) => [file.epoch, file]));
   if (newest.size === 0)
@@ -85,14 +81,17 @@ function selectEpoch(found: readonly BackupFile[], wanted: string): readonly Bac
 
 /** Loads the newest intact snapshot that is not after the point. */
 async function loadBase(
-  backups: readonly BackupFile[],
-  { files, masters, at }: BuildOptions,
+  backups: readonly BackupObject[],
+  { masters, at }: BuildOptions,
 ): Promise<BuiltState> {
   const warnings: string[] = [];
-  for (const { path, index, savedAt } of selectByIndex(backups, "snap").reverse()) {
+  for (const { destination, name, path, index, savedAt } of selectByIndex(
+    backups,
+    "snap",
+  ).reverse()) {
     if (isAfter(at, index, savedAt)) continue;
     try {
-      const loaded = await loadStateFile(files, path, masters);
+      const loaded = await loadState(destination.get(name), path, masters);
       // The name has the time before the state was frozen, and the ID the time after it.
       const timeMs = Number(loaded.id.split("-").at(-1));
       if (!isAfter(at, index, timeMs))
@@ -108,11 +107,10 @@ async function loadBase(
 /** Applies the frames that continue the state, and returns the last index that the file proves. */
 async function applyLog(
   built: BuiltState,
-  log: BackupFile,
+  log: BackupObject,
   options: BuildOptions,
 ): Promise<number> {
-  const content = await options.files.read(log.path);
-  const { frames, endsWithDamage } = scanFrames(content ?? Buffer.alloc(0));
+  const { frames, endsWithDamage } = await readFrames(log);
   for (const frame of frames)
     if (!built.hasPassedPoint && frame.after <= built.index && frame.last > built.index)
       await applyFrame(built, frame, options);

@@ -1,5 +1,6 @@
 export { type BackupPoint, buildFromBackups } from "./build.ts";
 export { ChainChecker } from "./chain-checker.ts";
+export { openDestination } from "./destination/open.ts";
 export { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
 export { LogArchiver } from "./log-archiver.ts";
 export { listBackupFiles } from "./names.ts";

@@ -19,3 +19,10 @@ export const LOG_FILE_TARGET_BYTES = 16 * 1024 * 1024;
 export const OPEN_FILE_REREAD_MS = 60_000;
 /** How often it rereads the other files that lead to the latest write. */
 export const CLOSED_FILE_REREAD_MS = 15 * 60_000;
+
+/** Time after which an operation on a destination fails if it has made no progress. */
+export const DESTINATION_TIMEOUT_MS = 15_000;
+/** The slowest upload that meets its deadline, about one megabit per second. */
+export const MIN_UPLOAD_BYTES_PER_MS = 128;
+/** Concurrent operations on a directory. A hung one blocks one of Node's four I/O threads. */
+export const MAX_DIRECTORY_OPERATIONS = 2;

@@ -4,7 +4,6 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import type { ChainChecker } from "./chain-checker.ts";
-import { createBackupFile, listEpochFiles } from "./destination.ts";
 import { encodeFrame, scanFrames } from "./frames.ts";
 import {
   ARCHIVE_INTERVAL_MS,
@@ -12,6 +11,7 @@ import {
   BACKUP_CHECK_INTERVAL_MS,
   LOG_FILE_TARGET_BYTES,
 } from "./limits.ts";
+import { createBackupFile, listEpochFiles } from "./local-files.ts";
 import { type CommandBatch, type LogSource, LogTail } from "./log-tail.ts";
 import { formatBackupName, selectByIndex } from "./names.ts";
 import type { BackupOptions } from "./options.ts";

@@ -58,10 +58,10 @@ export async function listBackupFiles(files: FileSystem, directory: string): Pro
 }
 
 /** Returns the files of one kind, in the order of their indexes. */
-export function selectByIndex(
-  files: readonly BackupFile[],
-  kind: BackupFile["kind"],
-): BackupFile[] {
+export function selectByIndex<T extends BackupName>(
+  files: readonly T[],
+  kind: BackupName["kind"],
+): T[] {
   return files
     .filter((file) => file.kind === kind)
     .sort((a, b) => a.index - b.index || a.savedAt - b.savedAt);

@@ -25,13 +25,22 @@ export function createOfflineStore(): StateStore {
 }
 
 /** Loads one of Kvorum's snapshot files. Rejects if it is damaged, or if no key can decrypt it. */
-export async function loadStateFile(
+export function loadStateFile(
   files: Platform["files"],
   path: string,
   masters: readonly MasterKey[],
 ): Promise<OfflineState & ArchiveHeader> {
+  return loadState(readFileChunks(files, path), path, masters);
+}
+
+/** Loads a snapshot from a stream, as `loadStateFile` does. `path` names it in errors. */
+export async function loadState(
+  content: AsyncIterable<Uint8Array>,
+  path: string,
+  masters: readonly MasterKey[],
+): Promise<OfflineState & ArchiveHeader> {
   const state = createOfflineStore();
-  const archive = decryptBackup(readFileChunks(files, path), masters);
+  const archive = decryptBackup(content, masters);
   const header = await streamArchiveState(archive, async (chunks, unverified) => {
     checkStateFormat(unverified);
     if (unverified.stateFormat === undefined)

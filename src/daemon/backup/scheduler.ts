@@ -10,8 +10,8 @@ import { assert, crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import type { ChainChecker } from "./chain-checker.ts";
-import { createBackupFile, inspectBackup, listEpochFiles } from "./destination.ts";
 import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
+import { createBackupFile, inspectBackup, listEpochFiles } from "./local-files.ts";
 import { type BackupFile, formatBackupName, parseBackupName, selectByIndex } from "./names.ts";
 import type { BackupOptions } from "./options.ts";
 

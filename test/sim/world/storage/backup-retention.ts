@@ -1,7 +1,7 @@
 // Lets a continuous backup expire its files, and checks that the rest still restores.
 import assert from "node:assert/strict";
 import { basename } from "node:path";
-import { buildFromBackups } from "../../../../src/daemon/backup/index.ts";
+import { buildFromBackups, openDestination } from "../../../../src/daemon/backup/index.ts";
 import { parseBackupName } from "../../../../src/daemon/backup/names.ts";
 import type { StateStore } from "../../../../src/server/state/index.ts";
 import type { SimRandom } from "../../engine/random.ts";
@@ -51,15 +51,15 @@ export async function checkRetainedStates(
   states: readonly FrozenState[],
   random: SimRandom,
 ): Promise<void> {
-  const { files } = world.createOperatorPlatform([leader]);
-  const directories = [getBackupDirectory(leader)];
+  const platform = world.createOperatorPlatform([leader]);
+  const destinations = [await openDestination(getBackupDirectory(leader), { platform })];
   const retained = states.filter(
     ({ epoch, lastIndex }) => lastIndex > findOldestSnapshotIndex(leader, epoch),
   );
   assert.ok(retained[0] !== undefined, "the backup retains a recent write");
   for (const state of [retained[0], random.pick(retained)]) {
     const { epoch, lastIndex: index } = state;
-    const built = await buildFromBackups({ files, directories, masters: [], epoch, at: { index } });
+    const built = await buildFromBackups({ destinations, masters: [], epoch, at: { index } });
     assert.equal(
       built.state.freeze().stateHash(),
       state.stateHash(),

@@ -1,7 +1,12 @@
 // Disasters that strike after a seed's faults and checks, each with the operator's recovery.
 import assert from "node:assert/strict";
 import { DataEncryption } from "../../../../src/cluster/storage/index.ts";
-import { buildFromBackups, salvage, saveStateFile } from "../../../../src/daemon/backup/index.ts";
+import {
+  buildFromBackups,
+  openDestination,
+  salvage,
+  saveStateFile,
+} from "../../../../src/daemon/backup/index.ts";
 import { recoverCluster, recoverFromSnapshot } from "../../../../src/daemon/roles/index.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import type { Feature, FeatureRun, OperatorPlatform, World, WorldAgent } from "../interfaces.ts";
@@ -167,8 +172,9 @@ const lostDisks = defineDisaster(
     const platform = world.createOperatorPlatform(servers);
     for (const agent of servers) await platform.files.makeDirectory(getBackupDirectory(agent));
     const built = await buildFromBackups({
-      files: platform.files,
-      directories: servers.map(getBackupDirectory),
+      destinations: await Promise.all(
+        servers.map((agent) => openDestination(getBackupDirectory(agent), { platform })),
+      ),
       masters: [],
       epoch: expected.epoch,
       at: { index: expected.lastIndex },

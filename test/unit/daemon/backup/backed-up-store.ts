@@ -10,6 +10,7 @@ import {
   buildFromBackups,
   ChainChecker,
   LogArchiver,
+  openDestination,
 } from "../../../../src/daemon/backup/index.ts";
 import { createOfflineStore } from "../../../../src/daemon/backup/offline-state.ts";
 import type { Clock } from "../../../../src/lib/platform/index.ts";
@@ -127,8 +128,7 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
       listKeys(
         (
           await buildFromBackups({
-            files,
-            directories: [from],
+            destinations: [await openDestination(from, fixture)],
             masters: [control.master],
             epoch,
             at,

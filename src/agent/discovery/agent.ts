@@ -25,6 +25,7 @@ import {
   toApiDefinition,
 } from "../../model/index.ts";
 import { AntiEntropy, type SyncState } from "./anti-entropy.ts";
+import { FirstRunPacer } from "./checks/first-run-pacer.ts";
 import type { CheckResult } from "./checks/types.ts";
 import { computeServiceContentHash } from "./content-hash.ts";
 import {
@@ -77,6 +78,7 @@ export class LocalAgent implements AsyncDisposable {
       local,
       backend,
       nodeName: node.node,
+      firstRuns: new FirstRunPacer(clock),
       networkSlots: createSlots(NETWORK_CHECK_CONCURRENCY),
       programSlots: createSlots(SCRIPT_CHECK_CONCURRENCY),
       dockerHost: options.dockerHost ?? "",

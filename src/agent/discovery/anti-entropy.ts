@@ -303,7 +303,7 @@ export class AntiEntropy implements Disposable {
     // Compare with the latest local node info, because the node metadata may have changed during
     // the queries.
     this.#nodeInSync = found.value !== undefined && isSameCatalogNode(found.value.node, this.#node);
-    if (this.#options.isTakeover && !this.#hasCompared) adoptCatalogStatuses(local, checks);
+    if (!this.#hasCompared) adoptCatalogStatuses(local, checks, this.#options.isTakeover);
     this.#hasCompared = true;
     markCatalogDifferences(local, {
       services: found.value?.services ?? [],

@@ -1,5 +1,10 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { CatalogNode, LocalCheck, LocalService } from "../../model/index.ts";
+import {
+  type CatalogNode,
+  isMaintenanceCheck,
+  type LocalCheck,
+  type LocalService,
+} from "../../model/index.ts";
 import type { LocalState } from "./local-state.ts";
 
 /** The node fields that an agent sends with every registration. */
@@ -113,12 +118,23 @@ function sameService(own: LocalService, theirs: LocalService): boolean {
   );
 }
 
-/** Gives each check that has no result yet the status that it has in the catalog. */
-export function adoptCatalogStatuses(local: LocalState, checks: readonly LocalCheck[]): void {
-  for (const { checkId, status, output } of checks) {
-    const entry = local.checkEntry(checkId);
-    if (entry?.value.status !== "critical" || entry.criticalSince !== undefined) continue;
-    // The output of a TTL check that was restored as critical is a result too.
-    if (entry.value.output === "") local.updateCheck(checkId, status, output);
-  }
+/**
+ * Gives each check that has no result yet the status that it has in the catalog, so that a restart
+ * of the agent neither removes instances from discovery nor adds any.
+ */
+export function adoptCatalogStatuses(
+  local: LocalState,
+  checks: readonly LocalCheck[],
+  isTakeover = false,
+): void {
+  // The instances of a failed node are out of discovery, and their statuses may be outdated.
+  const isOutdated = isMarkedFailed(checks) && !isTakeover;
+  const adopted = checks.filter(({ checkId, status }) => {
+    const own = local.check(checkId);
+    if (own === undefined || isMaintenanceCheck(checkId)) return false;
+    // A TTL check is restored from its last update, unless Consul received that update.
+    if (own.type === "ttl") return isTakeover && own.status === "critical" && own.output === "";
+    return !isOutdated || status === "critical";
+  });
+  local.finishStartup(adopted);
 }

@@ -85,6 +85,8 @@ export class LocalState {
   readonly #dirtyChecks = new Set<string>();
   /** Timers for the delayed sync of checks whose output changed but whose status did not. */
   readonly #deferred = new Map<string, Disposable>();
+  /** The checks without a result since the agent started. Tracked until `finishStartup`. */
+  #awaitingResult: Set<string> | undefined = new Set();
   readonly #listeners = new Listeners<void>();
   readonly #serviceWatchers = new SetMap<string, () => void>();
   readonly #checkWatchers = new SetMap<string, () => void>();
@@ -143,6 +145,7 @@ export class LocalState {
     const old = this.#checks.get(check.checkId);
     const value = this.discardOutput ? { ...check, output: "" } : check;
     const entry = this.#createEntry(value, token, removalCutoff);
+    if (old === undefined) this.#awaitingResult?.add(check.checkId);
     if (old !== undefined && old.token === token && deepEqual(old.value, value)) {
       this.#checks.set(check.checkId, { ...old, ...entry });
       this.#markCheck(check.checkId);
@@ -179,12 +182,31 @@ export class LocalState {
     const old = this.#checks.get(id);
     if (old === undefined) return;
     this.#checks.delete(id);
+    this.#awaitingResult?.delete(id);
     this.#checkIds.delete(old.value.serviceId, id);
     this.#dirtyChecks.delete(id);
     this.#cancelDeferredSync(id);
     this.#removedChecks.set(id, { token: old.token, serviceId: old.value.serviceId });
     this.#notify(this.#checkWatchers, old.value.serviceId);
     this.#listeners.emit();
+  }
+
+  /** Reports whether a check has no result yet, and may still inherit the catalog's status. */
+  isAwaitingResult(id: string): boolean {
+    return this.#awaitingResult?.has(id) ?? false;
+  }
+
+  /** Gives each check without a result its status and output from before the agent started. */
+  finishStartup(previous: readonly LocalCheck[]): void {
+    for (const { checkId, status, output } of previous) {
+      const entry = this.#checks.get(checkId);
+      if (entry === undefined || !this.isAwaitingResult(checkId)) continue;
+      const value = { ...entry.value, status, output: this.discardOutput ? "" : output };
+      this.#checks.set(checkId, { ...entry, value });
+    }
+    this.#awaitingResult = undefined;
+    // Every local alias check watches the node's checks.
+    this.#notify(this.#checkWatchers, "");
   }
 
   /** Clears a check's `criticalSince` timestamp. Called when the check is restarted. */
@@ -201,6 +223,7 @@ export class LocalState {
   updateCheck(id: string, status: string, rawOutput: string): void {
     const before = this.#checks.get(id);
     if (before === undefined) return;
+    this.#awaitingResult?.delete(id);
     const criticalSince =
       status === "critical" ? (before.criticalSince ?? this.#options.clock.now()) : undefined;
     const old = before.criticalSince === criticalSince ? before : { ...before, criticalSince };

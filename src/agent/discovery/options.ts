@@ -43,7 +43,7 @@ export interface LocalAgentOptions {
   readonly identity?: TlsIdentity | undefined;
   /** The data directory, or empty to disable persistence. */
   readonly directory: string;
-  /** Keeps the catalog's status of each check until it has run, so that its sessions survive. */
+  /** Whether the agent replaces Consul's. TTL checks then keep the catalog's status too. */
   readonly isTakeover?: boolean;
   readonly backend: Pick<RpcBackend, "call">;
   /**

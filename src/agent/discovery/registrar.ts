@@ -203,17 +203,16 @@ export class ServiceRegistrar {
   }
 
   /**
-   * Restores the last status of a TTL check, if it is a node check defined in a configuration file.
-   * The status stays valid for the rest of its TTL. As in Consul, the status of a service check is
-   * not restored.
+   * Restores the last status of a TTL check that is defined in a configuration file. The status
+   * stays valid for the rest of its TTL.
    */
   #resume(report: RestoredTtlCheckState): void {
     const definition = this.#options.runs.definition(report.checkId);
-    if (definition === undefined || definition.ttlMs === 0 || definition.serviceId !== "") return;
+    if (definition === undefined || definition.ttlMs === 0) return;
     if (this.#checks.get(report.checkId)?.source !== "config") return;
     this.#addCheck(definition, {
       source: "config",
-      service: undefined,
+      service: this.#options.local.service(definition.serviceId),
       old: undefined,
       restored: { at: this.#options.wall(), report },
     });
@@ -398,7 +397,7 @@ export class ServiceRegistrar {
     const { id } = definition;
     const { old } = options;
     const report = options.restored?.report;
-    // After a restart, a check is critical until it has run.
+    // After a restart, a check is critical until it has run or inherits the catalog's status.
     const first =
       options.restored === undefined && definition.status !== "" ? definition.status : "critical";
     const check: LocalCheck = {

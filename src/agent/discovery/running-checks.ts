@@ -1,8 +1,9 @@
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { CheckDefinition } from "../../model/index.ts";
 import { startCheck } from "./checks/index.ts";
 import { getCheckKind } from "./checks/kind.ts";
 import { TtlCheck } from "./checks/ttl.ts";
-import type { CheckDependencies, CheckJob, CheckRunner } from "./checks/types.ts";
+import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./checks/types.ts";
 
 /** Default limit on a check's output. Matches Consul's `check_output_max_size`. */
 const CHECK_OUTPUT_MAX_BYTES = 4096;
@@ -11,6 +12,7 @@ const CHECK_OUTPUT_MAX_BYTES = 4096;
  * `check_deregister_interval_min`.
  */
 const DEREGISTER_CRITICAL_AFTER_MIN_MS = 60_000;
+const MAX_LOGGED_OUTPUT_LENGTH = 256;
 
 interface Run {
   readonly definition: CheckDefinition;
@@ -38,14 +40,31 @@ export class RunningChecks implements Disposable {
 
   /** Starts or restarts a check. `remainingMs` is the time left on a TTL check. */
   start(id: string, serviceId: string, definition: CheckDefinition, remainingMs?: number): void {
+    const isPassing = this.#dependencies.local.check(id)?.status === "passing";
+    const isRenewal = isPassing && deepEqual(this.definition(id), definition);
     this.stop(id);
     // After shutdown, run nothing, but keep the definition for an in-flight request to persist.
     if (this.#closed) return void this.#runs.set(id, { definition, runner: undefined });
-    const report: CheckJob["report"] = ({ status, output }) =>
-      this.#dependencies.local.updateCheck(id, status, output);
-    const runner = this.createRunner({ id, serviceId, definition, report }, remainingMs);
+    const report: CheckJob["report"] = (result) => this.#record(id, result);
+    const runner = this.createRunner({ id, serviceId, definition, isRenewal, report }, remainingMs);
     this.#runs.set(id, { definition, runner });
     this.#dependencies.local.resetCriticalSince(id);
+  }
+
+  /** Stores a result, and logs it if it changes the status or is the check's first failure. */
+  #record(id: string, { status, output }: CheckResult): void {
+    const { local, logger } = this.#dependencies;
+    const before = local.checkEntry(id);
+    if (before === undefined) return;
+    local.updateCheck(id, status, output);
+    const isFirstFailure = status === "critical" && before.criticalSince === undefined;
+    if (status === before.value.status && !isFirstFailure) return;
+    const { serviceId } = before.value;
+    logger[status === "passing" ? "info" : "warn"](`Check is now ${status}`, {
+      check: id,
+      ...(serviceId !== "" && { service: serviceId }),
+      ...(!local.discardOutput && { output: output.trim().slice(0, MAX_LOGGED_OUTPUT_LENGTH) }),
+    });
   }
 
   /** Starts a check that the caller owns. Returns `undefined` if it is not runnable. */

@@ -24,11 +24,14 @@ function watchLocal(job: CheckJob, { local, clock }: CheckDependencies): CheckRu
       ...(aliasService === "" ? [] : local.getChecksByService(aliasService)),
     ];
     const checks = candidates.filter(({ checkId }) => checkId !== job.id);
-    job.report(
+    const result =
       aliasService !== "" && local.service(aliasService) === undefined
         ? notFound(aliasService, aliasNode)
-        : getWorstCheckResult(checks),
-    );
+        : getWorstCheckResult(checks);
+    // While the agent starts, the target may be critical only because it has not run yet.
+    const isUnchanged = local.check(job.id)?.status === result.status;
+    if (result.status === "critical" && isUnchanged && local.isAwaitingResult(job.id)) return;
+    job.report(result);
   };
   // Listeners fire in the middle of a state update, so defer the evaluation until the update has
   // finished.

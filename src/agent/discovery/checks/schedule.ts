@@ -14,9 +14,9 @@ const CHECK_INTERVAL_MIN_MS = 1_000;
 export type CheckFunction = (signal: AbortSignal) => Promise<CheckResult>;
 
 /**
- * Runs a check periodically. The first run is delayed by a random fraction of the interval to
- * spread out checks that were registered together. Later runs start one interval after the previous
- * run ends. A run that throws is reported as critical with the error message.
+ * Runs a check at once, and then periodically. The first pause is a random fraction of the interval,
+ * to spread out checks that were registered together. Later runs start one interval after the
+ * previous run ends. A run that throws is reported as critical with the error message.
  */
 export function schedulePeriodicCheck(
   job: CheckJob,
@@ -44,13 +44,20 @@ export function schedulePeriodicCheck(
         found: result.status,
       });
   };
+  const jitterMs = dependencies.random.int(Math.trunc(intervalMs));
+  const firstDelayMs = job.isRenewal ? undefined : dependencies.firstRuns.reserve(intervalMs);
+  let nextPauseMs = firstDelayMs === undefined ? intervalMs : intervalMs - jitterMs;
   const runs = new RecurringTask({
     clock: dependencies.clock,
     run: runOnce,
-    pauseMs: () => intervalMs,
+    pauseMs: () => {
+      const pauseMs = nextPauseMs;
+      nextPauseMs = intervalMs;
+      return pauseMs;
+    },
     failed: (error) => dependencies.logger.error("Check failed to run", { check: job.id, error }),
   });
-  runs.next(dependencies.random.int(Math.max(1, Math.trunc(intervalMs))));
+  runs.next(firstDelayMs ?? jitterMs);
   return {
     [Symbol.dispose]() {
       stopped = true;

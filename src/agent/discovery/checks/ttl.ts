@@ -42,9 +42,6 @@ export class TtlCheck implements CheckRunner {
     this.#timer = this.#dependencies.clock.after(ms, () => {
       const lostMs = Math.min(this.#dependencies.lost.totalMs - before, ms);
       if (lostMs > 0) return this.#wait(lostMs);
-      this.#dependencies.logger.warn("Check missed its TTL, is now critical", {
-        check: this.#job.id,
-      });
       const last =
         this.#lastOutput === "" ? "" : ` (last output before timeout follows): ${this.#lastOutput}`;
       this.#job.report({ status: "critical", output: `TTL expired${last}` });

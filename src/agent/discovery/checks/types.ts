@@ -12,6 +12,7 @@ import type {
 import type { ConcurrencyLimiter } from "../../../lib/util/async/concurrency-limiter.ts";
 import type { CheckDefinition, RpcBackend } from "../../../model/index.ts";
 import type { LocalState } from "../local-state.ts";
+import type { FirstRunPacer } from "./first-run-pacer.ts";
 
 /** The result of one check run. */
 export interface CheckResult {
@@ -50,6 +51,7 @@ export interface CheckDependencies {
   readonly local: LocalState;
   readonly backend: Pick<RpcBackend, "call">;
   readonly nodeName: string;
+  readonly firstRuns: FirstRunPacer;
   readonly networkSlots: ConcurrencyLimiter;
   readonly programSlots: ConcurrencyLimiter;
   /** The Docker Engine address in `DOCKER_HOST` format, or empty for the default socket. */
@@ -63,6 +65,8 @@ export interface CheckJob {
   readonly serviceId: string;
   readonly definition: CheckDefinition;
   readonly outputMaxBytes: number;
+  /** Whether the same check was passing when it was registered again, so its next run can wait. */
+  readonly isRenewal?: boolean;
   /** Receives the result of each run. */
   readonly report: (result: CheckResult) => void;
 }

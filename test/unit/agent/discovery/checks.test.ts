@@ -50,7 +50,7 @@ describe("health checks", () => {
     assert.deepEqual(lengths, [undefined, undefined, "0", "0", "2"]);
   });
 
-  it("spreads the first runs over the interval", async () => {
+  it("paces the first runs, and spreads the second runs over the interval", async () => {
     let started = 0;
     let counter = 0;
     const { agent, clock } = await startAgent({
@@ -62,13 +62,16 @@ describe("health checks", () => {
     });
     for (let number = 0; number < 300; number++)
       await agent.registerCheck({ ...HTTP, id: `h${number}` });
+    await clock.pass(0);
+    assert.equal(started, 32);
+    await clock.pass(600);
+    assert.equal(agent.checks("Status == passing").length, 300);
+    started = 0;
     await clock.pass(1_000);
     assert(
       started > 6 && started < 75,
       `expected about a tenth of the checks to have started, got ${started}`,
     );
-    await clock.pass(9_000);
-    assert.equal(agent.checks("Status == passing").length, 300);
   });
 
   it("limits the number of concurrent script checks, and does not let hung scripts block other checks", async () => {
@@ -91,9 +94,9 @@ describe("health checks", () => {
     for (let number = 0; number < SCRIPT_CHECK_CONCURRENCY + 2; number++)
       await agent.registerCheck(script(`disk${number}`, ["hangs"]));
     await agent.registerCheck(script("web", ["works"]));
-    await clock.pass(0);
+    await clock.pass(CHECK_SLOT_TIMEOUT_MS - 1);
     assert.equal(started, SCRIPT_CHECK_CONCURRENCY);
-    await clock.pass(CHECK_SLOT_TIMEOUT_MS);
+    await clock.pass(1);
     assert.equal(started, SCRIPT_CHECK_CONCURRENCY + 2);
     assert.deepEqual(
       agent.checks("Status == passing").map(({ checkId }) => checkId),

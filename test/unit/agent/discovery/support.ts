@@ -142,6 +142,7 @@ export async function startAgent(
     readonly directory?: string;
     readonly settings?: Partial<LocalAgentSettings>;
     readonly definitions?: LocalAgentOptions["definitions"];
+    readonly logger?: LocalAgentOptions["logger"];
     readonly members?: number;
     readonly web?: (
       url: string,
@@ -189,7 +190,7 @@ export async function startAgent(
             },
           }),
     },
-    logger: new TestLog().logger,
+    logger: options.logger ?? new TestLog().logger,
     members: () => options.members ?? 1,
   });
   await clock.pass(0);

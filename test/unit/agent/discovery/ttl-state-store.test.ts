@@ -62,7 +62,7 @@ describe("checks after an agent restart", () => {
     assert.deepEqual(outputs(afterStop), []);
   });
 
-  it("restores the last update of a configured node check, as Consul 1.8.7 does", async () => {
+  it("restores the last update of a configured node check or service check", async () => {
     const sharedDir = await createTempDir();
     const definitions = {
       services: [{ name: "db", check: { id: "db", ttl: "1m" } }],
@@ -82,7 +82,7 @@ describe("checks after an agent restart", () => {
         .checks()
         .map(({ checkId, status, output }) => `${checkId} ${status} ${output}`.trim())
         .sort();
-    assert.deepEqual(statuses(), ["db critical", "disk warning hm"]);
+    assert.deepEqual(statuses(), ["db warning hm", "disk warning hm"]);
     await clock.pass(10_000);
     assert.equal(agent.checks('CheckID == "disk"')[0]?.status, "critical");
   });

@@ -15,7 +15,7 @@ import type {
   DnsLookupGenerator,
   DnsResponseContext,
 } from "./response-context.ts";
-import { buildServiceRecords, filterHealthyInstances } from "./service-records.ts";
+import { buildServiceRecords, selectInstances } from "./service-records.ts";
 import { getServiceTtlSeconds } from "./settings.ts";
 import { truncateReply } from "./truncate.ts";
 
@@ -169,7 +169,7 @@ function* fillService(
     datacenter,
   };
   if (found.kind !== "instances") return setServerFailure(reply);
-  const instances = filterHealthyInstances(found.instances, context.settings.onlyPassing);
+  const instances = selectInstances(found.instances, context.settings);
   yield* fillInstances(
     reply,
     question,
@@ -317,7 +317,7 @@ function* nameServers(
   const glue: DnsRecord[] = [];
   if (found.kind !== "instances") return [servers, glue];
   for (const { node } of shuffleOnDemand(
-    filterHealthyInstances(found.instances, context.settings.onlyPassing),
+    selectInstances(found.instances, context.settings),
     context,
   )) {
     // Skip node names that are not valid host names, since clients could not query them.

@@ -3,7 +3,7 @@ import type { DnsQuestion } from "./question.ts";
 import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";
 import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
 import type { DnsResponseContext } from "./response-context.ts";
-import { truncateReply } from "./truncate.ts";
+import { truncateWorkloadReply } from "./truncate.ts";
 
 /**
  * Maximum number of CNAME records to follow. The limit also prevents an endless loop on a CNAME
@@ -63,7 +63,7 @@ export async function buildZoneReply(
   // Set the RA flag, because without it some resolvers treat an empty response as a referral.
   reply.recursionAvailable = true;
   reply.answers = [...aliases, ...records];
-  truncateReply(reply, question, context);
+  truncateWorkloadReply(reply, question, context);
   reply.edns = buildEdnsReply(question, reply);
   return reply;
 }
@@ -128,7 +128,7 @@ export function buildPerClientDnsReply(
     answers.push(...answers.splice(context.randomInt(left), 1));
   reply.answers = answers;
   reply.recursionAvailable = context.settings.recursors.length > 0;
-  truncateReply(reply, question, context);
+  truncateWorkloadReply(reply, question, context);
   reply.edns = buildEdnsReply(question, reply);
   return reply;
 }

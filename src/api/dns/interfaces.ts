@@ -91,5 +91,5 @@ export interface DnsMemberList {
 export interface DnsRegistrations {
   services(): readonly Pick<ServiceInstance, "service" | "tags">[];
   /** Returns the checks of an instance and of the node. */
-  checksOf(serviceId: string): readonly { readonly status: string }[];
+  checksOf(serviceId: string): readonly { readonly checkId: string; readonly status: string }[];
 }

@@ -4,6 +4,7 @@ import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import {
   type InstanceWithChecks,
+  isMaintenanceCheck,
   MAX_SMALL_LOOKUP_ROWS,
   SERF_CHECK_ID,
   type ServiceInstance,
@@ -246,11 +247,24 @@ export class LastAnswers {
 
   #applyLocalKnowledge(lookup: RemoteLookup, entry: Entry): LookupResult {
     const newest = this.#selectNewest(lookup, entry);
-    const found = this.#omitUnavailable(newest, lookup.datacenter);
+    let found = this.#omitUnavailable(newest, lookup.datacenter);
+    if (lookup.settings.failOpen && newest.kind === "instances" && !hasHealthyInstance(found)) {
+      const isLocal = lookup.datacenter === this.#options.datacenter;
+      const instances = newest.instances.filter((each) => !isLocal || !this.#isWithdrawn(each));
+      found = { ...newest, instances };
+    }
     if (countRows(found) > 0) return found;
     // Other instances may have replaced the dead ones, so the name is not known to be absent. A new
     // local instance is not served, because only the servers know whether DNS may read it.
     return countRows(newest) > 0 || this.#isRegisteredHere(lookup) ? FAILED_LOOKUP : found;
+  }
+
+  /** Reports whether an instance's node has left, or the instance is in maintenance mode here. */
+  #isWithdrawn({ node, service }: InstanceWithChecks): boolean {
+    const { members, registrations, nodeName } = this.#options;
+    if (node.node !== nodeName) return members?.member(node.node)?.status === "left";
+    const checks = registrations?.checksOf(service.id) ?? [];
+    return checks.some(({ checkId }) => isMaintenanceCheck(checkId));
   }
 
   #isRegisteredHere({ selection }: RemoteLookup): boolean {
@@ -300,6 +314,12 @@ function isNewer(entry: Entry, other: Entry): boolean {
 
 function listInstances({ found }: Entry): readonly InstanceWithChecks[] {
   return found.kind === "instances" ? found.instances : [];
+}
+
+function hasHealthyInstance(found: LookupResult): boolean {
+  return (
+    found.kind === "instances" && found.instances.some(({ checks }) => !checks.some(isCritical))
+  );
 }
 
 function hasTag({ tags }: Pick<ServiceInstance, "tags">, tag: string): boolean {

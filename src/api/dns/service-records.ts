@@ -11,6 +11,7 @@ import { buildNodeMetaRecords, matchesQueryType, stripTrailingDot } from "./node
 import type { DnsQuestion } from "./question.ts";
 import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";
 import type { CnameResolveContext, DnsLookupGenerator } from "./response-context.ts";
+import type { DnsSettings } from "./settings.ts";
 import { computeRecordLimit } from "./truncate.ts";
 
 /**
@@ -26,27 +27,32 @@ export interface ServiceDnsRecords {
 
 const NO_RECORDS: ServiceDnsRecords = { answers: [], additionals: [] };
 
-/** The healthy instances of large lists, which many queries share. */
-const healthyInstances = new WeakMap<
+/** The selected instances of large lists, which many queries share. */
+const selections = new WeakMap<
   readonly InstanceWithChecks[],
-  { readonly onlyPassing: boolean; readonly healthy: readonly InstanceWithChecks[] }
+  { readonly settings: DnsSettings; readonly selected: readonly InstanceWithChecks[] }
 >();
 
 /**
- * Returns the instances without critical checks. With `onlyPassing`, all checks must be passing.
+ * Returns the instances without critical checks. With `onlyPassing`, all checks must be passing. If
+ * there are none, `failOpen` selects the instances that are not in maintenance mode.
  */
-export function filterHealthyInstances(
+export function selectInstances(
   instances: readonly InstanceWithChecks[],
-  onlyPassing: boolean,
+  settings: DnsSettings,
 ): readonly InstanceWithChecks[] {
-  const known = healthyInstances.get(instances);
-  if (known?.onlyPassing === onlyPassing) return known.healthy;
+  const known = selections.get(instances);
+  if (known?.settings === settings) return known.selected;
+  const { onlyPassing, failOpen } = settings;
   const healthy = instances.filter(({ checks }) =>
     checks.every(({ status }) => status !== "critical" && (!onlyPassing || status === "passing")),
   );
-  if (instances.length > MAX_SMALL_LOOKUP_ROWS)
-    healthyInstances.set(instances, { onlyPassing, healthy });
-  return healthy;
+  const selected =
+    failOpen && healthy.length === 0
+      ? instances.filter(({ checks }) => !checks.some(({ checkId }) => isMaintenanceCheck(checkId)))
+      : healthy;
+  if (instances.length > MAX_SMALL_LOOKUP_ROWS) selections.set(instances, { settings, selected });
+  return selected;
 }
 
 /**
@@ -217,20 +223,29 @@ function srv(
     name,
     type: RECORD_TYPE.SRV,
     ttl,
-    data: { kind: "srv", priority: 1, weight: getSrvWeight(instance), port, target },
+    data: {
+      kind: "srv",
+      priority: 1,
+      weight: getSrvWeight(instance, context.settings),
+      port,
+      target,
+    },
   };
 }
 
 /**
  * Returns the SRV weight for the instance's health status, or 0 if it is critical or in
- * maintenance.
+ * maintenance. With `failOpen` it keeps its weight, because load balancers skip a weight of 0.
  */
-function getSrvWeight({ service, checks }: InstanceWithChecks): number {
+function getSrvWeight({ service, checks }: InstanceWithChecks, { failOpen }: DnsSettings): number {
   const { passing, warning } = service.weights;
   const own = checks.filter(
     ({ serviceName }) => serviceName === "" || serviceName === service.service,
   );
-  if (own.some(({ status, checkId }) => status === "critical" || isMaintenanceCheck(checkId)))
+  if (
+    !failOpen &&
+    own.some(({ status, checkId }) => status === "critical" || isMaintenanceCheck(checkId))
+  )
     return 0;
   const weight = own.some(({ status }) => status === "warning") ? warning : passing;
   return Math.min(0xffff, Math.max(0, weight));

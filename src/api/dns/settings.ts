@@ -13,7 +13,11 @@ export interface DnsSettings {
    */
   readonly serviceTtlS: Readonly<Record<string, number>>;
   readonly onlyPassing: boolean;
+  /** Whether a service without healthy instances resolves to those that are not in maintenance. */
+  readonly failOpen?: boolean;
   readonly enableTruncate: boolean;
+  /** Whether no TCP listener exists, so that a client could not retry a truncated response. */
+  readonly isUdpOnly?: boolean;
   readonly disableCompression: boolean;
   /** Maximum addresses in A, AAAA and ANY responses, or 0 for no limit. */
   readonly aRecordLimit: number;

@@ -13,34 +13,62 @@ const UDP_ANSWERS_MAX = 8;
 /** Bytes reserved at the end of a truncated response, as in Consul. */
 const TRUNCATION_RESERVE_BYTES = 7;
 
+type TruncationContext = Pick<DnsResponseContext, "settings" | "transport">;
+
 /**
- * Truncates a reply to the transport's size limit. Over UDP without EDNS, also limits the reply to
- * `udp_answer_limit` records. The records are already shuffled, so the retained records are a
- * random sample. Additional records are retained only for the retained answers. Sets the TC bit if
- * `enable_truncate` is on (RFC 2181 §9).
+ * Truncates a reply from the catalog as Consul does. Over UDP without EDNS, it has at most
+ * `udp_answer_limit` records. Sets the TC bit only if `enable_truncate` is on.
  */
 export function truncateReply(
   reply: DnsReply,
   question: DnsQuestion,
-  context: Pick<DnsResponseContext, "settings" | "transport">,
+  { settings, transport }: TruncationContext,
 ): void {
-  const { settings, transport } = context;
   const before = reply.answers.length;
+  const maxPlainAnswers = Math.min(UDP_ANSWERS_MAX, settings.udpAnswerLimit);
+  fitReply(reply, question, { transport, maxPlainAnswers, compress: !settings.disableCompression });
+  if (reply.answers.length < before && settings.enableTruncate) reply.truncated = true;
+}
+
+/**
+ * Truncates a reply for a workload's name. It keeps all records that fit, and sets the TC bit if
+ * any do not, so that the client retries over TCP (RFC 2181 §9).
+ */
+export function truncateWorkloadReply(
+  reply: DnsReply,
+  question: DnsQuestion,
+  { settings, transport }: TruncationContext,
+): void {
+  const before = reply.answers.length;
+  fitReply(reply, question, { transport, maxPlainAnswers: before, compress: true });
+  if (reply.answers.length < before && !settings.isUdpOnly) reply.truncated = true;
+}
+
+interface FitOptions {
+  readonly transport: "udp" | "tcp";
+  /** Maximum number of answers over UDP without EDNS. */
+  readonly maxPlainAnswers: number;
+  readonly compress: boolean;
+}
+
+/**
+ * Drops the records that exceed the transport's limits. The records are already shuffled, so the
+ * retained records are a random sample. Additional records are retained only for retained answers.
+ */
+function fitReply(reply: DnsReply, question: DnsQuestion, options: FitOptions): void {
+  const { transport, maxPlainAnswers } = options;
   const byName = additionalsByName(reply.additionals);
   const keep = (count: number): void => {
     reply.answers = reply.answers.slice(0, count);
     if (byName !== undefined) reply.additionals = selectAdditionals(reply.answers, byName);
   };
-  let compress = !settings.disableCompression;
+  let { compress } = options;
   const limit = getSizeLimit(question, transport);
-  if (transport === "udp") {
-    const max = Math.min(UDP_ANSWERS_MAX, settings.udpAnswerLimit);
-    if (limit.offered === UDP_DEFAULT_BYTES && before > max) {
-      keep(Math.max(0, max));
-      // As in Consul, measure the uncompressed size, so that the response still fits if a forwarder
-      // expands the names.
-      compress = false;
-    }
+  if (limit.offered === UDP_DEFAULT_BYTES && reply.answers.length > maxPlainAnswers) {
+    keep(Math.max(0, maxPlainAnswers));
+    // As in Consul, measure the uncompressed size, so that the response still fits if a forwarder
+    // expands the names.
+    compress = false;
   }
   const min = transport === "udp" ? 1 : 0;
   const length =
@@ -68,7 +96,6 @@ export function truncateReply(
     reply.answers = all;
     keep(fitting);
   }
-  if (reply.answers.length < before && settings.enableTruncate) reply.truncated = true;
 }
 
 /**

@@ -29,6 +29,7 @@ export class RelayingResponder {
     this.#options = options;
     this.#server = startDnsServer({
       ...options,
+      settings: { ...options.settings, isUdpOnly: true },
       listenAddresses: [],
       clientNames: this.#table.names,
       clientZone: createEndpointZone(scope, this.#table.endpointNames),

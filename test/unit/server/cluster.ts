@@ -133,6 +133,7 @@ export function createServerConfig(
       nodeTtlS: 0,
       serviceTtlS: {},
       onlyPassing: false,
+      failOpen: false,
       enableTruncate: false,
       disableCompression: false,
       aRecordLimit: 0,

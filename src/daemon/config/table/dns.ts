@@ -25,6 +25,11 @@ export const DNS_SETTINGS = {
     "Excludes instances with warning checks, in addition to those with critical checks.",
     { reloads: true, shown: "DNSOnlyPassing" },
   ),
+  failOpen: boolSetting(
+    "dns_config.fail_open",
+    "If a service has no healthy instance, returns all instances that are not in maintenance mode.",
+    { reloads: true, own: true },
+  ),
   enableTruncate: boolSetting(
     "dns_config.enable_truncate",
     "Sets the truncated (TC) flag on truncated responses, so that clients retry over TCP.",

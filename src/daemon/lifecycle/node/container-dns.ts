@@ -9,12 +9,8 @@ import { createEndpointZone, DnsProxySupervisor } from "../../dns-proxy/index.ts
 import { type RunningClient, type RunningServer, withDefaultToken } from "../../roles/index.ts";
 import type { RunTasksOptions } from "./task-runner.ts";
 
-/**
- * Maximum number of addresses in a UDP DNS response to a container. The value is high enough that
- * the packet size is the real limit. Consul returns only three addresses, for compatibility with
- * old resolvers.
- */
-const CONTAINER_DNS_ANSWER_LIMIT = 100;
+/** The highest effective `udp_answer_limit`, for the catalog names that containers query. */
+const CONTAINER_DNS_ANSWER_LIMIT = 8;
 /**
  * Files that list the system's name servers. With systemd-resolved, the first has only the local
  * stub and the second has the upstream servers.

@@ -142,8 +142,12 @@ describe("last DNS answers that the agent knows to be outdated", () => {
       service: { ...one.service, address: "", tags: ["Main"] },
     }));
 
-  async function start(t: TestContext) {
-    const own = { status: "passing", instances: [] as readonly InstanceWithChecks[] };
+  async function start(t: TestContext, settings: Partial<DnsSettings> = {}) {
+    const own = {
+      checkId: "pg",
+      status: "passing",
+      instances: [] as readonly InstanceWithChecks[],
+    };
     let stored: readonly InstanceWithChecks[] | undefined;
     const catalog = {
       get pg() {
@@ -156,7 +160,7 @@ describe("last DNS answers that the agent knows to be outdated", () => {
       checksOf: () => [own],
     };
     const members = { member: () => ({ status: "alive" }) };
-    const dns = await TestDns.start(catalog, {}, { members, registrations });
+    const dns = await TestDns.start(catalog, settings, { members, registrations });
     t.after(() => dns[Symbol.asyncDispose]());
     /** Returns the response as text. Without `instances`, the servers fail. */
     const ask = async (name: string, instances?: typeof stored): Promise<string> => {
@@ -187,6 +191,15 @@ describe("last DNS answers that the agent knows to be outdated", () => {
     assert.deepEqual((await ask("pg")).match(/10\.0\.0\.\d/g), ["10.0.0.2"]);
     own.status = "passing";
     assert.match(await ask("pg"), /10\.0\.0\.1/);
+  });
+
+  it("fail open for a critical local instance, unless it is in maintenance mode", async (t) => {
+    const { own, ask } = await start(t, { failOpen: true });
+    await ask("pg", place("self", "10.0.0.1"));
+    own.status = "critical";
+    assert.match(await ask("pg"), /10\.0\.0\.1/);
+    own.checkId = "_node_maintenance";
+    assert.match(await ask("pg"), /SERVFAIL/);
   });
 
   it("do not deny a service that was registered locally", async (t) => {

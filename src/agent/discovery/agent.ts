@@ -92,6 +92,7 @@ export class LocalAgent implements AsyncDisposable {
     const shared = { nodeName: node.node, local, registrationFiles, wall: () => clock.wall() };
     this.#maintenance = new MaintenanceManager(shared);
     this.#registrar = new ServiceRegistrar({
+      clock,
       ...shared,
       reports: this.#scope.use(new TtlCheckStateStore({ clock, registrationFiles, logger })),
       maintenance: this.#maintenance,
@@ -123,6 +124,7 @@ export class LocalAgent implements AsyncDisposable {
         local,
         runs: this.#runs,
         deregister,
+        hasLiveOwner: (id) => this.#registrar.hasLiveOwner(id),
         intervalMs: settings.reapIntervalMs,
       }),
     );
@@ -212,7 +214,11 @@ export class LocalAgent implements AsyncDisposable {
 
   registerService(
     definition: ServiceDefinition,
-    options: { readonly replaceExistingChecks: boolean; readonly isTask?: boolean },
+    options: {
+      readonly replaceExistingChecks: boolean;
+      readonly isTask?: boolean;
+      readonly owner?: string;
+    },
   ): Promise<void> {
     return this.#registrar.registerService(definition, { source: "remote", ...options });
   }
@@ -225,8 +231,8 @@ export class LocalAgent implements AsyncDisposable {
     return this.#registrar.isTask(id);
   }
 
-  deregisterService(id: string): Promise<void> {
-    return this.#registrar.deregisterService(id);
+  deregisterService(id: string, owner?: string): Promise<void> {
+    return this.#registrar.deregisterService(id, owner);
   }
 
   registerCheck(definition: CheckDefinition): Promise<void> {
@@ -248,8 +254,13 @@ export class LocalAgent implements AsyncDisposable {
     return this.#registrar.deregisterCheck(id);
   }
 
-  report(checkId: string, status: CheckResult["status"], text: string): Promise<void> {
-    return this.#registrar.report(checkId, status, text);
+  report(
+    checkId: string,
+    status: CheckResult["status"],
+    text: string,
+    owner?: string,
+  ): Promise<void> {
+    return this.#registrar.report(checkId, status, text, owner);
   }
 
   serviceMaintenance(id: string, request: MaintenanceRequest): Promise<void> {

@@ -14,6 +14,8 @@ export interface CriticalServiceReaperOptions {
   readonly logger: Logger;
   readonly local: LocalState;
   readonly runs: RunningChecks;
+  /** A live owner would only register its service again. */
+  readonly hasLiveOwner: (serviceId: string) => boolean;
   readonly deregister: (serviceId: string) => Promise<void>;
   /** Interval between scans, or 0 for the default. */
   readonly intervalMs: number;
@@ -34,13 +36,21 @@ export function startCriticalServiceReaper(options: CriticalServiceReaperOptions
   return { [Symbol.dispose]: () => timer[Symbol.dispose]() };
 }
 
-function reap({ runs, local, clock, logger, deregister }: CriticalServiceReaperOptions): void {
+function reap({
+  runs,
+  local,
+  clock,
+  logger,
+  deregister,
+  hasLiveOwner,
+}: CriticalServiceReaperOptions): void {
   for (const { id, afterMs } of runs.reapable()) {
     const entry = local.checkEntry(id);
     if (
       entry?.criticalSince === undefined ||
       entry.value.serviceId === "" ||
-      clock.now() - entry.criticalSince <= afterMs
+      clock.now() - entry.criticalSince <= afterMs ||
+      hasLiveOwner(entry.value.serviceId)
     )
       continue;
     const service = entry.value.serviceId;

@@ -1,3 +1,4 @@
+import type { Clock } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
@@ -15,6 +16,7 @@ import type { CheckResult } from "./checks/types.ts";
 import type { MaintenanceManager, MaintenanceManagerDeps } from "./maintenance.ts";
 import type { RunningChecks } from "./running-checks.ts";
 import { toLocalService } from "./service-defaults.ts";
+import { ServiceOwners } from "./service-owners.ts";
 import {
   assertValidCheck,
   type InvalidDefinitionInfo,
@@ -34,6 +36,7 @@ import type { RestoredTtlCheckState, TtlCheckStateStore } from "./ttl-state-stor
 export type RegistrationSource = "config" | "remote";
 
 export interface ServiceRegistrarOptions extends MaintenanceManagerDeps {
+  readonly clock: Clock;
   readonly runs: RunningChecks;
   readonly reports: TtlCheckStateStore;
   readonly maintenance: MaintenanceManager;
@@ -66,6 +69,7 @@ export class ServiceRegistrar {
   readonly #options: ServiceRegistrarOptions;
   readonly #services = new Map<string, ServiceRegistration>();
   readonly #checks = new Map<string, Omit<Registration, "sidecar">>();
+  readonly #owners = new Map<string, ServiceOwners>();
 
   constructor(options: ServiceRegistrarOptions) {
     this.#options = options;
@@ -82,12 +86,14 @@ export class ServiceRegistrar {
       readonly source: RegistrationSource;
       readonly replaceExistingChecks?: boolean;
       readonly isTask?: boolean;
+      readonly owner?: string;
     },
   ): Promise<void> {
     validateService(requested);
     const sidecar = this.#buildSidecar(requested);
     for (const check of [...requested.checks, ...(sidecar?.checks ?? [])])
       this.#assertScriptsAllowed(check, options.source);
+    this.#recordOwner(requested, options.owner);
     const connect = requested.connect && { native: requested.connect.native, sidecar: undefined };
     // Add the service and its sidecar synchronously, so that no other registration can take the
     // sidecar's port.
@@ -98,14 +104,23 @@ export class ServiceRegistrar {
 
   /**
    * Deregisters a service with its checks and sidecar. An unknown ID is ignored. Throws an error
-   * with code `internal` if the ID is empty.
+   * with code `internal` if the ID is empty. With `owner`, the service stays if it has another one.
    */
-  async deregisterService(id: string): Promise<void> {
+  async deregisterService(id: string, owner = ""): Promise<void> {
     if (id === "") throw new KvorumError("internal", "ServiceID missing");
+    if (owner !== "") {
+      this.#owners.get(id)?.release(owner);
+      if (this.hasLiveOwner(id)) return this.#persistService(id);
+    }
     const sidecar = getSidecarServiceId(id);
     const removed = [this.#removeService(id)];
     if (this.#services.get(sidecar)?.sidecar === true) removed.push(this.#removeService(sidecar));
     await Promise.all(removed);
+  }
+
+  /** Reports whether a process that registered the service still sends heartbeats. */
+  hasLiveOwner(id: string): boolean {
+    return this.#owners.get(id)?.hasLiveOwner === true;
   }
 
   /**
@@ -150,9 +165,9 @@ export class ServiceRegistrar {
 
   /**
    * Updates a TTL check. Throws an error with code `internal` if there is no TTL check with this
-   * ID.
+   * ID, or with code `conflict` if `owner` must register its service again.
    */
-  async report(id: string, status: CheckResult["status"], text: string): Promise<void> {
+  async report(id: string, status: CheckResult["status"], text: string, owner = ""): Promise<void> {
     const check = this.#options.runs.ttl(id);
     if (check === undefined)
       throw new KvorumError(
@@ -160,7 +175,38 @@ export class ServiceRegistrar {
         `CheckID ${quoteGoString(id)} does not have associated TTL`,
       );
     const output = check.report(status, text);
-    await this.#options.reports.record(id, { status, output, ttlMs: check.ttlMs });
+    const recorded = this.#options.reports.record(id, { status, output, ttlMs: check.ttlMs });
+    if (owner === "") return recorded;
+    await Promise.all([recorded, this.#renewOwner(id, owner, check.ttlMs)]);
+  }
+
+  /** Adds the owner of a new definition. A registration without an owner ends all leases. */
+  #recordOwner(definition: ServiceDefinition, owner = ""): void {
+    const id = definition.id || definition.name;
+    if (owner === "") this.#owners.delete(id);
+    else this.#updateOwners(id, (owners) => owners.register(owner, definition.checks));
+  }
+
+  async #renewOwner(checkId: string, owner: string, ttlMs: number): Promise<void> {
+    const id = this.#options.local.check(checkId)?.serviceId ?? "";
+    if (!this.#isPersisted(id))
+      throw new BadRequestError("Only a service that was registered over HTTP can have an owner");
+    const hasChanged = this.#updateOwners(id, (owners) => owners.renew(owner, ttlMs));
+    if (hasChanged) await this.#persistService(id);
+    // The definition may have the port or the tags of a deploy that was rolled back.
+    if (this.#owners.get(id)?.hasLostAuthor)
+      throw new KvorumError(
+        "conflict",
+        `The owner that registered ${quoteGoString(id)} has left. Register the service again`,
+      );
+  }
+
+  /** Applies a change to a service's owners. Creates no entry if the change throws. */
+  #updateOwners<T>(id: string, change: (owners: ServiceOwners) => T): T {
+    const owners = this.#owners.get(id) ?? new ServiceOwners(this.#options.clock);
+    const result = change(owners);
+    this.#owners.set(id, owners);
+    return result;
   }
 
   /** Restores the persisted registrations. Definitions in the configuration take precedence. */
@@ -181,13 +227,14 @@ export class ServiceRegistrar {
       });
     };
     for (const stored of await registrationFiles.services()) {
-      const { definition, checks, sidecar, isTask, at, checksAt } = stored;
+      const { definition, checks, sidecar, isTask, at, checksAt, owners } = stored;
       const id = definition.id || definition.name;
       if (this.#services.get(id)?.source === "config") {
         await registrationFiles.deleteService(id);
         continue;
       }
       this.#setService(definition, { source: "remote", sidecar, isTask, at, removalCutoff: at });
+      if (owners) this.#updateOwners(id, (restored) => restored.restore(owners, checks));
       for (const [index, check] of checks.entries()) add(check, checksAt[index] ?? at);
     }
     for (const stored of await registrationFiles.checks()) {
@@ -352,7 +399,8 @@ export class ServiceRegistrar {
       .getChecksByService(id)
       .flatMap(({ checkId }) => runs.definition(checkId) ?? []);
     const checksAt = checks.map((check) => this.#checks.get(check.id)?.at ?? registration.at);
-    await registrationFiles.saveService(id, { ...registration, checks, checksAt });
+    const owners = this.#owners.get(id)?.toPersisted();
+    await registrationFiles.saveService(id, { ...registration, checks, checksAt, owners });
   }
 
   async #persistCheck(id: string): Promise<void> {
@@ -378,6 +426,7 @@ export class ServiceRegistrar {
     const removed = local.getChecksByService(id).map((check) => this.#removeCheck(check.checkId));
     local.removeService(id);
     this.#services.delete(id);
+    this.#owners.delete(id);
     await Promise.all([...removed, registrationFiles.deleteService(id)]);
   }
 

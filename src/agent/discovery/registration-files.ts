@@ -18,6 +18,7 @@ import {
   type ServiceDefinition,
 } from "../../model/index.ts";
 import { REGISTRATION_FILE_CONCURRENCY } from "./limits.ts";
+import type { PersistedOwners } from "./service-owners.ts";
 
 export interface PersistedService {
   readonly definition: ServiceDefinition;
@@ -33,6 +34,7 @@ export interface PersistedService {
    */
   readonly at: number;
   readonly checksAt: readonly number[];
+  readonly owners?: PersistedOwners | undefined;
 }
 
 /**
@@ -86,7 +88,7 @@ export class RegistrationFileStore {
 
   saveService(
     id: string,
-    { definition, checks, sidecar, isTask, at, checksAt }: PersistedService,
+    { definition, checks, sidecar, isTask, at, checksAt, owners }: PersistedService,
   ): Promise<void> {
     return this.#save("services", id, {
       Service: encodeServiceDefinition(definition),
@@ -95,6 +97,7 @@ export class RegistrationFileStore {
       Task: isTask ?? null,
       Registered: at,
       ChecksRegistered: checksAt,
+      ...(owners && { Owners: owners.names, Author: owners.author }),
     });
   }
 
@@ -132,13 +135,16 @@ export class RegistrationFileStore {
   services(): Promise<readonly PersistedService[]> {
     return this.#load(
       "services",
-      ({ Service, Checks, Sidecar, Task, Registered, ChecksRegistered }) => ({
+      ({ Service, Checks, Sidecar, Task, Registered, ChecksRegistered, Owners, Author }) => ({
         definition: decodeServiceDefinition(Service ?? null),
         checks: isJsonArray(Checks) ? Checks.map(decodeCheckDefinition) : [],
         sidecar: Sidecar === true,
         isTask: typeof Task === "boolean" ? Task : undefined,
         at: toTimestamp(Registered),
         checksAt: isJsonArray(ChecksRegistered) ? ChecksRegistered.map(toTimestamp) : [],
+        ...(isJsonArray(Owners) && {
+          owners: { names: Owners.map(asString), author: asString(Author) },
+        }),
       }),
     );
   }

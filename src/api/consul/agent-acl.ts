@@ -173,9 +173,9 @@ function guardedLocal(
       authorizeScriptChecks(checksOf(service));
       return local.registerService(service, how);
     },
-    async deregisterService(id) {
+    async deregisterService(id, owner) {
       authorizeExistingService(id);
-      return local.deregisterService(id);
+      return local.deregisterService(id, owner);
     },
     async registerCheck(check) {
       authorizeCheck(check);
@@ -188,9 +188,9 @@ function guardedLocal(
       authorizeExistingCheck(id);
       return local.deregisterCheck(id);
     },
-    async report(checkId, status, text) {
+    async report(checkId, status, text, owner) {
       authorizeExistingCheck(checkId);
-      return local.report(checkId, status, text);
+      return local.report(checkId, status, text, owner);
     },
     transitions(checkId) {
       const check = local.checks("").find((one) => one.checkId === checkId);

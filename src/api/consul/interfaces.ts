@@ -98,13 +98,19 @@ export interface LocalServiceRegistry {
   onService(id: string, run: () => void): Disposable;
   registerService(
     service: ServiceDefinition,
-    options: { readonly replaceExistingChecks: boolean },
+    options: { readonly replaceExistingChecks: boolean; readonly owner?: string },
   ): Promise<void>;
-  deregisterService(id: string): Promise<void>;
+  /** With `owner`, the service stays if it has another one. */
+  deregisterService(id: string, owner?: string): Promise<void>;
   registerCheck(check: CheckDefinition): Promise<void>;
   deregisterCheck(id: string): Promise<void>;
   /** Updates the status and output of a TTL check. */
-  report(checkId: string, status: "passing" | "warning" | "critical", text: string): Promise<void>;
+  report(
+    checkId: string,
+    status: "passing" | "warning" | "critical",
+    text: string,
+    owner?: string,
+  ): Promise<void>;
   /**
    * Returns a check's recent status changes, oldest first, or `undefined` if the check does not
    * exist.

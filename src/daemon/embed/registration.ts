@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import {
   isTransient,
   normalizeFieldCase,
@@ -59,6 +60,7 @@ class HeartbeatRegistration implements Registration {
   readonly #options: RegistrationOptions;
   readonly #ttlMs: number;
   readonly #checkId: string;
+  readonly #writeOptions = { owner: randomUUID(), timeoutMs: REQUEST_TIMEOUT_MS };
   readonly #stop = new AbortController();
   /** The request in flight, which must not register the instance again after its removal. */
   #sending: Promise<void> = Promise.resolve();
@@ -97,7 +99,7 @@ class HeartbeatRegistration implements Registration {
     await this.#sending;
     // If this fails, the TTL ends and the agent removes the instance.
     await this.#agent
-      .deregisterService(this.id, { timeoutMs: REQUEST_TIMEOUT_MS })
+      .deregisterService(this.id, this.#writeOptions)
       .catch((error: unknown) => this.#report(error));
   }
 
@@ -122,10 +124,10 @@ class HeartbeatRegistration implements Registration {
     await this.#readMaintenance();
     if (!this.#isRegistered) return this.#register(result);
     try {
-      await this.#agent.updateCheck(this.#checkId, result, { timeoutMs: REQUEST_TIMEOUT_MS });
+      await this.#agent.updateCheck(this.#checkId, result, this.#writeOptions);
     } catch (error) {
       if (!(error instanceof StatusError)) throw error;
-      // The agent no longer has the check, for example because it restarted without its data.
+      // The agent has lost the check, or has the definition of an owner that has left.
       await this.#register(result);
     }
   }
@@ -156,7 +158,7 @@ class HeartbeatRegistration implements Registration {
       DeregisterCriticalServiceAfter: DEREGISTER_CRITICAL_AFTER,
     };
     const Checks = [...(this.#service.Checks ?? []), heartbeat];
-    const options = { signal, timeoutMs: REQUEST_TIMEOUT_MS };
+    const options = { ...this.#writeOptions, signal };
     await this.#agent.registerService({ ...this.#service, ID: this.id, Checks }, options);
     if (reason !== undefined)
       await this.#agent.setMaintenance(true, { ...options, serviceId: this.id, reason });

@@ -20,10 +20,10 @@ import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 const ID = pathParam("id", "The check's id");
 const localRoutes = createLocalRegistryRoutes({
   kind: "check",
-  id: ID,
+  removeParameters: [ID],
   summarySuffix: "",
   list: (context, filter) => writeAgentChecks(context.agent.local.checks(filter)),
-  remove: (context, id) => context.agent.local.deregisterCheck(id),
+  remove: (context, call) => context.agent.local.deregisterCheck(call.name),
 });
 const STATUSES = ["passing", "warning", "critical"] as const;
 
@@ -85,11 +85,15 @@ export const agentCheckRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/agent/check/update/*id",
     description: "Set the status and output of a TTL check",
-    parameters: [ID],
+    parameters: [
+      ID,
+      queryParam("owner", "text", "Renew this owner's lease on the check's service"),
+    ],
     body: createJsonBodyRule("Status, Output"),
     responses: {
       200: "The check was updated",
       400: "The status is invalid",
+      409: "The check was updated, but `owner` must register its service again",
       500: "The check does not exist or is not a TTL check",
     },
     async handle(call, context) {
@@ -98,7 +102,7 @@ export const agentCheckRoutes: readonly Route[] = [
       const status = STATUSES.find((known) => known === input.status);
       if (status === undefined)
         throw new BadRequestError(`Invalid check status: '${input.status}'`);
-      await context.agent.local.report(call.name, status, input.output);
+      await context.agent.local.report(call.name, status, input.output, call.query.get("owner"));
       return emptyResponse(200);
     },
   },

@@ -12,8 +12,8 @@ interface LocalResource {
   readonly kind: "service" | "check";
   /** Returns the entries that match the filter, as JSON. */
   list(context: RouteContext, filter: string): string;
-  remove(context: RouteContext, id: string): Promise<void>;
-  readonly id: Route["parameters"][number];
+  remove(context: RouteContext, call: HttpApiRequest): Promise<void>;
+  readonly removeParameters: Route["parameters"];
   /**
    * Text appended to the route summary. It lists the related objects that are also deregistered.
    */
@@ -25,7 +25,7 @@ export function createLocalRegistryRoutes({
   kind,
   list,
   remove,
-  id,
+  removeParameters,
   summarySuffix,
 }: LocalResource): {
   readonly listRoute: Route;
@@ -49,11 +49,11 @@ export function createLocalRegistryRoutes({
     method: "PUT",
     path: `/v1/agent/${kind}/deregister/*id`,
     description: `Deregister a ${kind}${summarySuffix}`,
-    parameters: [id],
+    parameters: removeParameters,
     responses: { 200: "The entry is no longer registered" },
     async handle(call, context): Promise<RouteResponse> {
       rejectNamespaceParam(call);
-      await remove(context, call.name);
+      await remove(context, call);
       return emptyResponse(200);
     },
   };

@@ -27,10 +27,18 @@ const ID = pathParam("id", "The service's id");
 
 const localRoutes = createLocalRegistryRoutes({
   kind: "service",
-  id: ID,
+  removeParameters: [
+    ID,
+    queryParam(
+      "owner",
+      "text",
+      "End only this owner's lease. The service stays if it has another owner",
+    ),
+  ],
   summarySuffix: ", with its checks and its sidecar",
   list: (context, filter) => writeAgentServices(context.agent.local.services(filter)),
-  remove: (context, id) => context.agent.local.deregisterService(id),
+  remove: (context, call) =>
+    context.agent.local.deregisterService(call.name, call.query.get("owner")),
 });
 
 export const agentServiceRoutes: readonly Route[] = [
@@ -73,6 +81,11 @@ export const agentServiceRoutes: readonly Route[] = [
         "boolean",
         "Deregister the service's existing checks that are not in the request body",
       ),
+      queryParam(
+        "owner",
+        "text",
+        "A unique name of the calling process, which gets a lease on the service. Needs a TTL check",
+      ),
     ],
     body: createJsonBodyRule(
       "Name, ID, Kind, Tags, Address, TaggedAddresses, Meta, Port, Weights, EnableTagOverride, Check, Checks, Proxy, Connect, Token",
@@ -94,6 +107,7 @@ export const agentServiceRoutes: readonly Route[] = [
         call.query.has("replace-existing-checks") && (replace === "" || replace === "true");
       await context.agent.local.registerService(applyRequestToken(definition, call), {
         replaceExistingChecks,
+        owner: call.query.get("owner"),
       });
       return emptyResponse(200);
     },

@@ -12,6 +12,11 @@ import type {
 
 type FilterOptions = RequestOptions & Pick<ReadOptions, "filter">;
 
+interface OwnerOptions extends RequestOptions {
+  /** Identifies one of the processes that share an instance. Consul and older agents ignore it. */
+  readonly owner?: string | undefined;
+}
+
 /** The services and checks of the agent that the client is connected to. */
 export class AgentApi {
   readonly #client: Client;
@@ -37,8 +42,8 @@ export class AgentApi {
   }
 
   /** Registers a service, or replaces the one with the same ID together with its checks. */
-  async registerService(service: ServiceDefinition, options: RequestOptions = {}): Promise<void> {
-    const query = { "replace-existing-checks": "true" };
+  async registerService(service: ServiceDefinition, options: OwnerOptions = {}): Promise<void> {
+    const query = { "replace-existing-checks": "true", owner: options.owner };
     await write(
       this.#client,
       { path: "/v1/agent/service/register", query, body: service },
@@ -47,9 +52,9 @@ export class AgentApi {
   }
 
   /** Removes a service and its checks. */
-  async deregisterService(id: string, options: RequestOptions = {}): Promise<void> {
+  async deregisterService(id: string, options: OwnerOptions = {}): Promise<void> {
     const path = `/v1/agent/service/deregister/${encodeURIComponent(id)}`;
-    await write(this.#client, { path }, options);
+    await write(this.#client, { path, query: { owner: options.owner } }, options);
   }
 
   /** Registers a check of the node, or of the service named by `ServiceID`. */
@@ -74,10 +79,11 @@ export class AgentApi {
   async updateCheck(
     id: string,
     result: { readonly Status: CheckStatus; readonly Output?: string },
-    options: RequestOptions = {},
+    options: OwnerOptions = {},
   ): Promise<void> {
     const path = `/v1/agent/check/update/${encodeURIComponent(id)}`;
-    await write(this.#client, { path, body: result, urgent: true }, options);
+    const query = { owner: options.owner };
+    await write(this.#client, { path, query, body: result, urgent: true }, options);
   }
 
   /** Turns maintenance mode on or off, for the service named by `serviceId` or for the node. */

@@ -49,6 +49,9 @@ export type {
   WorkloadApi,
   WorkloadTask,
 } from "./daemon/embed/apis/workloads.ts";
+export type { ServiceCallOptions } from "./daemon/embed/calls/custom-call.ts";
+export type { ServiceFetchOptions } from "./daemon/embed/calls/fetch.ts";
+export type { RetryOptions } from "./daemon/embed/calls/service-call.ts";
 export type {
   ChangeOptions,
   KeyChange,
@@ -58,10 +61,15 @@ export type {
   ServiceEvent,
 } from "./daemon/embed/changes.ts";
 export { Client } from "./daemon/embed/client.ts";
+export type { DrainOptions } from "./daemon/embed/drain.ts";
 export type { ElectionOptions } from "./daemon/embed/election.ts";
 export type { Lock, LockOptions } from "./daemon/embed/lock.ts";
 export type { Mirror, MirrorOptions } from "./daemon/embed/mirror.ts";
-export type { Registration, RegistrationOptions } from "./daemon/embed/registration.ts";
+export type {
+  Registration,
+  RegistrationDefinition,
+  RegistrationOptions,
+} from "./daemon/embed/registration.ts";
 export type { Instance, Resolver, ResolverOptions } from "./daemon/embed/resolver.ts";
 export type { KeyUpdate } from "./daemon/embed/update.ts";
 export type { WatchOptions, WatchRequest } from "./daemon/embed/watch.ts";

@@ -47,6 +47,6 @@ export { acquireLock } from "./lock/acquire.ts";
 export type { HeldLock } from "./lock/held-lock.ts";
 export { LOCK_FLAGS } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
-export { loadClock, sleepUnlessAborted } from "./sleep.ts";
+export { loadClock, type MonotonicClock, sleepUnlessAborted } from "./sleep.ts";
 export { parseArrayInBatches } from "./split-array.ts";
 export { toBytes } from "./values.ts";

@@ -19,7 +19,6 @@ import type { RequestOptions, WriteOptions } from "./apis/request.ts";
 import { SessionApi } from "./apis/sessions.ts";
 import { StatusApi } from "./apis/status.ts";
 import { type KvOperation, runTransaction, type TransactionResult } from "./apis/transactions.ts";
-import type { ServiceDefinition } from "./apis/types.ts";
 import { WorkloadApi } from "./apis/workloads.ts";
 import { startCancelable } from "./cancelable.ts";
 import {
@@ -37,6 +36,7 @@ import { type Lock, type LockOptions, lockKey } from "./lock.ts";
 import { type Mirror, type MirrorOptions, mirrorPrefix, watchEntries } from "./mirror.ts";
 import {
   type Registration,
+  type RegistrationDefinition,
   type RegistrationOptions,
   registerWithHeartbeat,
 } from "./registration.ts";
@@ -104,15 +104,18 @@ export class Client extends HttpClient {
    *
    * Example: `await using registration = await client.register({ Name: "web", Port: 8080 });`
    */
-  register(service: ServiceDefinition, options: RegistrationOptions = {}): Promise<Registration> {
-    return registerWithHeartbeat(this.#apis.agent, service, options);
+  register(
+    service: RegistrationDefinition,
+    options: RegistrationOptions = {},
+  ): Promise<Registration> {
+    return registerWithHeartbeat(this.#apis, service, options);
   }
 
   /**
    * Keeps the healthy instances of a service current, and serves the last known ones while the
-   * agent is unavailable.
+   * agent is unavailable. The result's `fetch` and `call` spread requests and retry them.
    *
-   * Example: `await using database = await client.resolve("db"); connect(database.pick());`
+   * Example: `await using users = await client.resolve("users"); await users.fetch("/users/1");`
    */
   resolve(service: string, options: ResolverOptions = {}): Promise<Resolver> {
     return resolveService(this, service, options);
@@ -199,7 +202,7 @@ export class Client extends HttpClient {
     prefix: string,
     options: WatchOptions & Pick<ChangeOptions, "stream"> = {},
   ): AsyncGenerator<readonly KvPair[], void, undefined> {
-    const feedOptions = { stale: false, ...options, index: undefined };
+    const feedOptions = { ...options, index: undefined };
     const feed = createFeed(this, { kind: "kv", name: prefix }, feedOptions);
     return startCancelable(options.signal, (signal) => watchEntries(feed, signal));
   }

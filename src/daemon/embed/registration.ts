@@ -6,26 +6,49 @@ import {
   sleepUnlessAborted,
   warnOfUnknownFields,
 } from "../../api/client/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { AgentApi } from "./apis/agent.ts";
+import type { HealthApi } from "./apis/catalog.ts";
 import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
 import { runCallback } from "./callbacks.ts";
-import { RETRY_DELAY_MS } from "./retry.ts";
+import { type DrainableServer, type DrainOptions, drainServer } from "./drain.ts";
+import { RETRY_DELAY_MS, waitToRetry } from "./retry.ts";
 
 export interface RegistrationOptions {
   /** Cancels the initial registration. To end a registration, dispose of it. */
   readonly signal?: AbortSignal;
   /** The instance becomes critical this long after its last heartbeat. Defaults to 15 seconds. */
   readonly ttlMs?: number;
-  /** Runs before each heartbeat. The instance is critical if it returns false, throws or hangs. */
+  /**
+   * Runs before each heartbeat. The instance is critical if it throws, hangs, or returns false or a
+   * `Response` with a status of 400 or above.
+   */
   readonly check?: () => unknown;
-  /** Receives the error of each failed heartbeat. The heartbeats continue. */
+  /** Receives the error of each failed heartbeat or deregistration. The heartbeats continue. */
   readonly onError?: (error: KvorumError) => void;
 }
 
-/** A service instance that stays registered. Disposing of it deregisters the instance. */
+/**
+ * A service instance that stays registered. Disposing of it deregisters the instance, unless another
+ * live process has registered the same ID.
+ */
 export interface Registration extends AsyncDisposable {
   readonly id: string;
+  /**
+   * Deregisters, waits for callers to notice, and closes the server once its requests have ended.
+   * Returns false if connections were still open at the timeout.
+   */
+  drain(server?: DrainableServer, options?: DrainOptions): Promise<boolean>;
+}
+
+/** A service whose port can also be text, such as the value of an environment variable. */
+export interface RegistrationDefinition extends Omit<ServiceDefinition, "Port"> {
+  readonly Port?: number | string;
+}
+
+interface RegistrationApis {
+  readonly agent: AgentApi;
+  readonly health: HealthApi;
 }
 
 interface CheckResult {
@@ -42,20 +65,28 @@ const REQUEST_TIMEOUT_MS = 10_000;
 
 /** Registers a service with a TTL check, and sends heartbeats until the result is disposed of. */
 export async function registerWithHeartbeat(
-  agent: AgentApi,
-  service: ServiceDefinition,
+  apis: RegistrationApis,
+  service: RegistrationDefinition,
   options: RegistrationOptions,
 ): Promise<Registration> {
   warnOfUnknownFields("register", options, ["signal", "ttlMs", "check", "onError"]);
-  const definition = normalizeFieldCase(service, ["Name", "Port", "ID", "Checks"]);
-  const registration = new HeartbeatRegistration(agent, definition, options);
+  const { Port, ...rest } = normalizeFieldCase(service, ["Name", "Port", "ID", "Checks"]);
+  const definition = Port === undefined ? rest : { ...rest, Port: parsePort(Port) };
+  const registration = new HeartbeatRegistration(apis, definition, options);
   await registration.start();
   return registration;
+}
+
+function parsePort(port: number | string): number {
+  if (typeof port !== "string") return port;
+  if (/^\d+$/.test(port.trim())) return Number(port);
+  throw new BadRequestError(`Port must be a number, not ${JSON.stringify(port)}`);
 }
 
 class HeartbeatRegistration implements Registration {
   readonly id: string;
   readonly #agent: AgentApi;
+  readonly #health: HealthApi;
   readonly #service: ServiceDefinition;
   readonly #options: RegistrationOptions;
   readonly #ttlMs: number;
@@ -67,11 +98,18 @@ class HeartbeatRegistration implements Registration {
   /** Set while the instance is in maintenance mode, which registering it again would end. */
   #maintenanceReason: string | undefined;
   #isRegistered = false;
+  /** Settles when `drain` has removed the instance, or has given up. */
+  #leaving: Promise<void> | undefined;
 
-  constructor(agent: AgentApi, service: ServiceDefinition, options: RegistrationOptions) {
+  constructor(
+    { agent, health }: RegistrationApis,
+    service: ServiceDefinition,
+    options: RegistrationOptions,
+  ) {
     const { Name, Port, ID = Port === undefined ? Name : `${Name}-${Port}` } = service;
     this.id = ID;
     this.#agent = agent;
+    this.#health = health;
     this.#service = service;
     this.#options = options;
     this.#ttlMs = options.ttlMs ?? DEFAULT_TTL_MS;
@@ -94,13 +132,52 @@ class HeartbeatRegistration implements Registration {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#stop.signal.aborted) return;
+    if (this.#stop.signal.aborted) return this.#leaving;
     this.#stop.abort();
     await this.#sending;
     // If this fails, the TTL ends and the agent removes the instance.
     await this.#agent
       .deregisterService(this.id, this.#writeOptions)
       .catch((error: unknown) => this.#report(error));
+  }
+
+  drain(server?: DrainableServer, options: DrainOptions = {}): Promise<boolean> {
+    return drainServer(server, options, (deadline) => {
+      this.#leaving ??= this.#leaveCatalog(deadline);
+      return this.#leaving;
+    });
+  }
+
+  /** Deregisters and waits for the catalog, retrying through an agent restart or an election. */
+  async #leaveCatalog(signal: AbortSignal): Promise<void> {
+    if (this.#stop.signal.aborted) return;
+    this.#stop.abort();
+    await this.#sending;
+    let node: string | undefined;
+    let isDeregistered = false;
+    while (!signal.aborted) {
+      try {
+        node ??= (await this.#readChecks(signal))[this.#checkId]?.Node;
+        if (!isDeregistered)
+          await this.#agent.deregisterService(this.id, { ...this.#writeOptions, signal });
+        isDeregistered = true;
+        const hasOtherOwner = this.#checkId in (await this.#readChecks(signal));
+        if (node !== undefined && !hasOtherOwner) await this.#waitForRemoval(node, signal);
+        return;
+      } catch (error) {
+        this.#report(error);
+        if (!isTransient(error)) return;
+        await waitToRetry(signal);
+      }
+    }
+  }
+
+  /** Waits until the catalog lacks the heartbeat check, which it also hides without `node:read`. */
+  async #waitForRemoval(node: string, signal: AbortSignal): Promise<void> {
+    const options = { filter: `CheckID == ${JSON.stringify(this.#checkId)}`, signal };
+    let checks = await this.#health.node(node, options);
+    while (checks.value.length > 0)
+      checks = await this.#health.node(node, { ...options, index: checks.index });
   }
 
   async #sendHeartbeats(): Promise<void> {
@@ -135,14 +212,20 @@ class HeartbeatRegistration implements Registration {
   /** Records the maintenance mode. Keeps the last known one if the agent has lost the instance. */
   async #readMaintenance(signal?: AbortSignal): Promise<void> {
     if (!this.#isRegistered && this.#maintenanceReason !== undefined) return;
+    const checks = await this.#readChecks(signal);
+    if (Object.keys(checks).length > 0)
+      this.#maintenanceReason = checks[`_service_maintenance:${this.id}`]?.Notes;
+  }
+
+  /** Returns the agent's checks of this instance, or none if the agent refuses the read. */
+  async #readChecks(signal?: AbortSignal): ReturnType<AgentApi["checks"]> {
     const filter = `ServiceID == ${JSON.stringify(this.id)}`;
     try {
-      const checks = await this.#agent.checks({ filter, signal, timeoutMs: REQUEST_TIMEOUT_MS });
-      if (Object.keys(checks).length > 0)
-        this.#maintenanceReason = checks[`_service_maintenance:${this.id}`]?.Notes;
+      return await this.#agent.checks({ filter, signal, timeoutMs: REQUEST_TIMEOUT_MS });
     } catch (error) {
       // The write that follows reports a refusal.
       if (!(error instanceof StatusError)) throw error;
+      return {};
     }
   }
 
@@ -180,8 +263,10 @@ class HeartbeatRegistration implements Registration {
 
   async #callCheck(): Promise<CheckResult> {
     try {
-      const isHealthy = (await this.#options.check?.()) !== false;
-      return { Status: isHealthy ? "passing" : "critical", Output: "" };
+      const result = await this.#options.check?.();
+      if (isResponse(result) && result.status >= 400)
+        return { Status: "critical", Output: `The check returned HTTP status ${result.status}` };
+      return { Status: result === false ? "critical" : "passing", Output: "" };
     } catch (error) {
       return { Status: "critical", Output: getErrorMessage(error) };
     }
@@ -191,4 +276,9 @@ class HeartbeatRegistration implements Registration {
     if (!(error instanceof KvorumError)) throw error;
     runCallback(this.#options.onError, error);
   }
+}
+
+/** Also recognizes the responses of other `fetch` implementations. */
+function isResponse(value: unknown): value is Response {
+  return Object.prototype.toString.call(value) === "[object Response]";
 }

@@ -1,17 +1,34 @@
-import { ChangeFeed, type Client, warnOfUnknownFields } from "../../api/client/index.ts";
+import {
+  ChangeFeed,
+  Client,
+  loadClock,
+  type MonotonicClock,
+  warnOfUnknownFields,
+} from "../../api/client/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import { isMaintenanceCheck } from "../../model/index.ts";
 import type { InstanceOptions } from "./apis/catalog.ts";
 import type { Metadata, ServiceHealth } from "./apis/types.ts";
 import { runCallback } from "./callbacks.ts";
+import { Balancer, type Weighted } from "./calls/balancer.ts";
+import { callService, type ServiceCallOptions } from "./calls/custom-call.ts";
+import { fetchFromService, type ServiceFetchOptions } from "./calls/fetch.ts";
+import { RetryBudget } from "./calls/retry-budget.ts";
+import { type CallContext, type RetryOptions, validateRetryOptions } from "./calls/service-call.ts";
 import { decodeServiceEvent, type ServiceChange, type ServiceEvent } from "./changes.ts";
 import { subscribe } from "./subscription.ts";
 
 export interface ResolverOptions
-  extends Pick<InstanceOptions, "tags" | "near" | "filter" | "datacenter"> {
+  extends Pick<InstanceOptions, "tags" | "near" | "filter" | "datacenter">,
+    RetryOptions {
+  /** If no instance is healthy, uses all that are not in maintenance mode. */
+  readonly failOpen?: boolean | undefined;
+  /** The scheme of `fetch`. Defaults to `http`. */
+  readonly scheme?: "http" | "https" | undefined;
   /** Omits instances with a warning, like `dns_config.only_passing`. */
   readonly onlyPassing?: boolean | undefined;
-  /** Allows any server to respond, even without a leader. Defaults to true, as for DNS. */
+  /** Allows any server to respond. Defaults to the client's option, or else to true, as for DNS. */
   readonly stale?: boolean | undefined;
   /** If false, uses blocking queries instead of a change stream. */
   readonly stream?: boolean | undefined;
@@ -21,7 +38,7 @@ export interface ResolverOptions
   readonly onChange?: (instances: readonly Instance[]) => void;
 }
 
-/** An instance of a service that has no critical check. */
+/** An instance of a service. */
 export interface Instance {
   readonly id: string;
   readonly node: string;
@@ -38,11 +55,26 @@ export interface Resolver extends AsyncDisposable {
   readonly instances: readonly Instance[];
   /** Why `instances` may be out of date or hidden, or `undefined` if the last query succeeded. */
   readonly error: KvorumError | undefined;
+  /** Whether `instances` are unhealthy, and are listed only because of `failOpen`. */
+  readonly isFailingOpen: boolean;
   /**
    * Returns the instances in turn, in proportion to their weights, or `undefined` if there are
    * none. A weight of 0 gets turns only if all instances have it.
    */
   pick(): Instance | undefined;
+  /**
+   * Like the global `fetch`, for a path on one of the instances. Tries another instance after a
+   * failure if that is safe. Rejects with code `unavailable` if there is no instance.
+   */
+  readonly fetch: (path: string, options?: ServiceFetchOptions) => Promise<Response>;
+  /**
+   * Like `fetch`, for any protocol. `attempt` must release its resources when its signal aborts,
+   * which happens unless the call returns its result.
+   */
+  call<T>(
+    attempt: (instance: Instance, signal: AbortSignal) => T | Promise<T>,
+    options?: ServiceCallOptions,
+  ): Promise<T>;
 }
 
 const OPTIONS = [
@@ -53,15 +85,16 @@ const OPTIONS = [
   "stale",
   "stream",
   "onlyPassing",
+  "failOpen",
+  "scheme",
+  "maxAttempts",
+  "hedgeAfterMs",
   "signal",
   "onChange",
 ];
 
-interface Candidate {
-  readonly instance: Instance;
-  readonly weight: number;
-  /** Grows by the weight with each pick, and falls when this instance is picked. */
-  credit: number;
+interface Candidate extends Weighted<Instance> {
+  readonly isHealthy: boolean;
 }
 
 /** Starts a resolver. Rejects if the first query fails; later queries are retried. */
@@ -71,26 +104,41 @@ export async function resolveService(
   options: ResolverOptions,
 ): Promise<Resolver> {
   warnOfUnknownFields("A resolver", options, OPTIONS);
-  const resolver = new WatchingResolver(options);
-  await resolver.connect(client, name);
+  validateRetryOptions(options);
+  if (![undefined, "http", "https"].includes(options.scheme))
+    throw new BadRequestError(`scheme must be "http" or "https", not "${options.scheme}"`);
+  const resolver = new WatchingResolver(name, options, await loadClock());
+  await resolver.connect(client);
   return resolver;
 }
 
 class WatchingResolver implements Resolver {
   instances: readonly Instance[] = [];
   error: KvorumError | undefined;
+  isFailingOpen = false;
+  readonly #name: string;
   readonly #options: ResolverOptions;
   /** The selected instances by node and ID. It is incomplete during a listing. */
   readonly #selected = new Map<string, Candidate>();
-  #candidates = new Map<string, Candidate>();
+  readonly #calls: CallContext<Instance>;
   #subscription: AsyncDisposable | undefined;
 
-  constructor(options: ResolverOptions) {
+  constructor(name: string, options: ResolverOptions, clock: MonotonicClock) {
+    this.#name = name;
     this.#options = options;
+    this.#calls = {
+      balancer: new Balancer(clock, { isRandom: !options.near }),
+      budget: new RetryBudget(clock),
+      clock,
+      defaults: options,
+      createNoInstanceError: () => this.#createNoInstanceError(),
+    };
   }
 
-  async connect(client: Client, name: string): Promise<void> {
-    const { near, filter, datacenter, stale = true, stream, signal } = this.#options;
+  async connect(client: Client): Promise<void> {
+    const name = this.#name;
+    const { near, filter, datacenter, stream, signal } = this.#options;
+    const stale = this.#options.stale ?? Client.getOptions(client).stale ?? true;
     const query = { near, filter, dc: datacenter, stale };
     const onError = (error: KvorumError): void => {
       this.error = error;
@@ -102,21 +150,28 @@ class WatchingResolver implements Resolver {
     });
   }
 
-  /** Uses smooth weighted round-robin, which spreads an instance's turns evenly. */
   pick(): Instance | undefined {
-    let best: Candidate | undefined;
-    let totalWeight = 0;
-    for (const candidate of this.#candidates.values()) {
-      candidate.credit += candidate.weight;
-      totalWeight += candidate.weight;
-      if (best === undefined || candidate.credit > best.credit) best = candidate;
-    }
-    if (best !== undefined) best.credit -= totalWeight;
-    return best?.instance;
+    return this.#calls.balancer.pick()?.instance;
+  }
+
+  readonly fetch: Resolver["fetch"] = (path, options) =>
+    fetchFromService(this.#calls, this.#options.scheme ?? "http", path, options);
+
+  call<T>(
+    attempt: (instance: Instance, signal: AbortSignal) => T | Promise<T>,
+    options: ServiceCallOptions = {},
+  ): Promise<T> {
+    return callService(this.#calls, attempt, options);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#subscription?.[Symbol.asyncDispose]();
+  }
+
+  #createNoInstanceError(): KvorumError {
+    const reason = this.error === undefined ? "" : `: ${this.error.message}`;
+    const message = `Found no healthy instance of the service "${this.#name}"${reason}`;
+    return new KvorumError("unavailable", message, { cause: this.error });
   }
 
   #apply(event: ServiceEvent): void {
@@ -133,23 +188,17 @@ class WatchingResolver implements Resolver {
 
   #select(entry: ServiceHealth): void {
     const key = buildKey(entry.Node.Node, entry.Service.ID);
-    const weight = getWeight(entry, this.#options);
-    if (weight === undefined) this.#selected.delete(key);
-    else this.#selected.set(key, { instance: toInstance(entry), weight, credit: 0 });
+    const candidate = toCandidate(entry, this.#options);
+    if (candidate === undefined) this.#selected.delete(key);
+    else this.#selected.set(key, candidate);
   }
 
   #publish(): void {
-    const selected = [...this.#selected];
+    const healthy = [...this.#selected].filter(([, { isHealthy }]) => isHealthy);
+    this.isFailingOpen = healthy.length === 0 && this.#selected.size > 0;
+    const selected = this.isFailingOpen ? [...this.#selected] : healthy;
     if (!this.#options.near) selected.sort(([a], [b]) => (a < b ? -1 : 1));
-    const weighted = selected.filter(([, { weight }]) => weight > 0);
-    const maxCredit = selected.reduce((sum, [, { weight }]) => sum + (weight || 1), 0);
-    const previous = this.#candidates;
-    this.#candidates = new Map();
-    for (const [key, { instance, weight }] of weighted.length > 0 ? weighted : selected) {
-      // Frequent changes must not restart the rotation, but credit from larger weights must go.
-      const credit = Math.max(-maxCredit, Math.min(previous.get(key)?.credit ?? 0, maxCredit));
-      this.#candidates.set(key, { instance, weight: weight || 1, credit });
-    }
+    this.#calls.balancer.update(selected);
     const instances = selected.map(([, { instance }]) => instance);
     if (deepEqual(instances, this.instances)) return;
     this.instances = instances;
@@ -162,18 +211,20 @@ function buildKey(node: string, id: string): string {
   return `${node}\0${id}`.toLowerCase();
 }
 
-/** Returns the weight of an instance's SRV record, or `undefined` if DNS would omit it. */
-function getWeight(
-  { Service, Checks }: ServiceHealth,
-  options: ResolverOptions,
-): number | undefined {
+/** Returns an instance with its weight, or `undefined` if the options exclude it. */
+function toCandidate(entry: ServiceHealth, options: ResolverOptions): Candidate | undefined {
+  const { Service, Checks } = entry;
   const ownTags = (Service.Tags ?? []).map((tag) => tag.toLowerCase());
   // Untyped callers also pass a single tag.
   const wantedTags = [options.tags ?? []].flat();
   if (!wantedTags.every((tag) => ownTags.includes(String(tag).toLowerCase()))) return undefined;
-  if (Checks.every(({ Status }) => Status === "passing")) return Service.Weights.Passing;
-  if (options.onlyPassing || Checks.some(({ Status }) => Status === "critical")) return undefined;
-  return Service.Weights.Warning;
+  const isPassing = Checks.every(({ Status }) => Status === "passing");
+  const isCritical = Checks.some(({ Status }) => Status === "critical");
+  const isHealthy = options.onlyPassing ? isPassing : !isCritical;
+  const isInMaintenance = Checks.some(({ CheckID }) => isMaintenanceCheck(CheckID));
+  if (!isHealthy && (!options.failOpen || isInMaintenance)) return undefined;
+  const weight = isHealthy && !isPassing ? Service.Weights.Warning : Service.Weights.Passing;
+  return { instance: toInstance(entry), weight, isHealthy };
 }
 
 function toInstance({ Node, Service }: ServiceHealth): Instance {

@@ -76,7 +76,12 @@ export async function* watchQuery<T>(
     seen: undefined,
     fireAtStart: true,
   });
-  const question = { ...plan.question, query: { ...plan.question.query, wait: WAIT } };
+  const inheritsStale = "stale" in plan.question.query && request.stale === undefined;
+  const consistency = inheritsStale ? client.readQuery : {};
+  const question = {
+    ...plan.question,
+    query: { ...plan.question.query, ...consistency, wait: WAIT },
+  };
   const query = (index: string | undefined): ReturnType<typeof runBlockingQuery> =>
     runBlockingQuery(client, question, { index, signal, timeoutMs: QUERY_TIMEOUT_MS });
   // Undefined until the first response.

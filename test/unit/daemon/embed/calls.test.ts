@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { Balancer } from "../../../../src/daemon/embed/calls/balancer.ts";
+import { callService } from "../../../../src/daemon/embed/calls/custom-call.ts";
+import { RetryBudget } from "../../../../src/daemon/embed/calls/retry-budget.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+
+const IDEMPOTENT = { idempotent: true };
+const REFUSED = Object.assign(new Error("refused"), { syscall: "connect" });
+
+/** Creates a service with one instance for each letter. */
+function createService(letters: string, isRandom = false) {
+  const clock = new ManualClock();
+  const balancer = new Balancer<string>(clock, { isRandom });
+  balancer.update([...letters].map((instance) => [instance, { instance, weight: 1 }]));
+  const pick = () => balancer.pick()?.instance;
+  return {
+    clock,
+    balancer,
+    budget: new RetryBudget(clock),
+    defaults: {},
+    createNoInstanceError: () => new Error("no instance"),
+    pick,
+    listRotation: () => [...new Set(Array.from({ length: 20 }, pick))].sort().join(""),
+  };
+}
+
+const hang = () => new Promise<never>(() => undefined);
+
+describe("a call of a service", () => {
+  it("starts at a random instance", () => {
+    const firstPicks = Array.from({ length: 200 }, () => createService("abcd", true).pick());
+    assert.equal(new Set(firstPicks).size, 4);
+  });
+
+  it("skips a failed instance for 5 s, and for 10 s after the next failure", async () => {
+    const service = createService("ab");
+    const failOnA = (name: string) => (name === "a" ? assert.fail("broken") : name);
+    for (const returnsAt of [5_000, 15_000]) {
+      for (let calls = 0; calls < 3; calls++)
+        assert.equal(await callService(service, failOnA, IDEMPOTENT), "b");
+      service.clock.advanceTo(returnsAt - 1);
+      assert.equal(service.listRotation(), "b");
+      service.clock.advanceTo(returnsAt);
+      assert.equal(service.listRotation(), "ab");
+    }
+  });
+
+  it("ejects at most half of the instances if it fails everywhere", async (t) => {
+    const service = createService("abcd");
+    const attempt = t.mock.fn(() => assert.fail("broken"));
+    await assert.rejects(callService(service, attempt, IDEMPOTENT), /broken/);
+    assert.equal(attempt.mock.callCount(), 3);
+    assert.equal(service.listRotation(), "cd");
+  });
+
+  it("does not count refused connections as attempts", async () => {
+    const service = createService("abcdef");
+    const attempt = (name: string) => (name === "f" ? name : Promise.reject(REFUSED));
+    assert.equal(await callService(service, attempt, IDEMPOTENT), "f");
+    assert.equal(service.listRotation(), "f");
+  });
+
+  it("runs once unless it is idempotent and the instance is at fault", async (t) => {
+    for (const options of [{}, { ...IDEMPOTENT, isFailure: () => false }]) {
+      const service = createService("ab");
+      const attempt = t.mock.fn(() => assert.fail("broken"));
+      await assert.rejects(callService(service, attempt, options), /broken/);
+      assert.equal(attempt.mock.callCount(), 1);
+    }
+  });
+
+  it("stops retrying when the budget is exhausted, until it has recovered", async () => {
+    const service = createService("abcd");
+    const error = new Error("overloaded");
+    const countAttempts = async (calls: number) => {
+      let count = 0;
+      const attempt = () => {
+        count++;
+        throw error;
+      };
+      for (let call = 0; call < calls; call++)
+        await assert.rejects(callService(service, attempt, IDEMPOTENT));
+      return count;
+    };
+    assert.equal(await countAttempts(102), 102 + 100 + 20);
+    service.clock.advanceTo(1_000);
+    assert.equal(await countAttempts(1), 3);
+  });
+
+  it("hedges after 2 s, and aborts and ejects only the hung instance", async () => {
+    const service = createService("ab");
+    const signals: AbortSignal[] = [];
+    const attempt = (name: string, signal: AbortSignal) =>
+      signals.push(signal) === 1 ? hang() : name;
+    const result = callService(service, attempt, IDEMPOTENT);
+    service.clock.advanceTo(1_999);
+    assert.equal(signals.length, 1);
+    service.clock.advanceTo(2_000);
+    assert.equal(await result, "b");
+    assert.deepEqual(
+      signals.map(({ aborted }) => aborted),
+      [true, false],
+    );
+    assert.equal(service.listRotation(), "b");
+  });
+
+  it("waits for a slow attempt if the hedged one fails", async () => {
+    const service = createService("ab");
+    const slow = new Promise((resolve) => service.clock.after(9_000, () => resolve("slow")));
+    const result = callService(
+      service,
+      (name) => (name === "a" ? slow : Promise.reject(REFUSED)),
+      IDEMPOTENT,
+    );
+    service.clock.advanceTo(2_000);
+    await setImmediate();
+    service.clock.advanceTo(9_000);
+    assert.equal(await result, "slow");
+  });
+
+  for (const [name, rotation] of [
+    ["TimeoutError", "b"],
+    ["AbortError", "ab"],
+  ])
+    it(`rejects with its signal's ${name}, and is not hedged unless idempotent`, async (t) => {
+      const service = createService("ab");
+      const stop = new AbortController();
+      const attempt = t.mock.fn(hang);
+      const result = callService(service, attempt, { signal: stop.signal });
+      service.clock.advanceTo(60_000);
+      stop.abort(new DOMException("stopped", name));
+      await assert.rejects(result, { name });
+      assert.equal(attempt.mock.callCount(), 1);
+      assert.equal(service.listRotation(), rotation);
+    });
+});

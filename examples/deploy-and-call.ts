@@ -1,7 +1,7 @@
 // Registers itself, becomes the leader, deploys a web server as a plain process, finds it and calls
 // it. The agent must allow process tasks, as `npm start` does.
 import { setTimeout } from "node:timers/promises";
-import { Client, clientOptionsOf, type Instance } from "kvorum";
+import { Client, clientOptionsOf, type Resolver } from "kvorum";
 
 const SERVER = `require("node:http")
   .createServer((_, response) => response.end("Hello"))
@@ -10,7 +10,9 @@ const SERVER = `require("node:http")
 using client = new Client(clientOptionsOf(process.env));
 await using registration = await client.register({ Name: "deployer" });
 await using leadership = await client.elect("example/deployer", { value: registration.id });
-const options = { signal: leadership.lost };
+const stop = new AbortController();
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stop.abort());
+const options = { signal: AbortSignal.any([leadership.lost, stop.signal]) };
 
 const web = { image: "process", command: [process.execPath, "-e", SERVER], ports: ["80"] };
 const project = { name: "hello", compose: { services: { web } } };
@@ -19,18 +21,16 @@ for (const { action, kind, name } of objects) console.log(`${action} ${kind} ${n
 
 try {
   await using servers = await client.resolve("hello_web", options);
-  console.log(await callUntilReady(() => servers.pick()));
+  console.log(await callUntilReady(servers));
 } finally {
   await client.workloads.remove("hello");
 }
 
 /** Calls an instance, and retries while there is none or its process does not listen yet. */
-async function callUntilReady(pick: () => Instance | undefined): Promise<string> {
+async function callUntilReady(servers: Resolver): Promise<string> {
   for (;;) {
-    const instance = pick();
-    const url = instance && `http://${instance.address}:${instance.port}/`;
-    const response = url && (await fetch(url).catch(() => undefined));
-    if (response) return `${url} says ${await response.text()}`;
+    const response = await servers.fetch("/", options).catch(() => undefined);
+    if (response) return `${response.url} says ${await response.text()}`;
     await setTimeout(100, undefined, options);
   }
 }

@@ -6,7 +6,7 @@ import { Client, clientOptionsOf } from "kvorum";
 const [name = `process ${process.pid}`] = process.argv.slice(2);
 using client = new Client(clientOptionsOf(process.env));
 const stop = new AbortController();
-process.once("SIGINT", () => stop.abort());
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stop.abort());
 
 while (!stop.signal.aborted) {
   console.log(`${name} waits`);

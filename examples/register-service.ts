@@ -13,7 +13,7 @@ const server = createServer((_, response) => response.end("Hello\n")).listen(
 await once(server, "listening");
 const { port } = server.address() as AddressInfo;
 
-const interrupted = once(process, "SIGINT");
+const stopped = Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]);
 const report = (instances: readonly Instance[]): void =>
   console.log(`${instances.length} instances of web`);
 await using registration = await client.register({ Name: "web", Address: "127.0.0.1", Port: port });
@@ -21,5 +21,5 @@ await using web = await client.resolve("web", { onChange: report });
 console.log(`registered as ${registration.id}`);
 report(web.instances);
 
-await interrupted;
-server.close();
+await stopped;
+await registration.drain(server);

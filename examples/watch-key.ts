@@ -4,7 +4,7 @@ import { Client, clientOptionsOf } from "kvorum";
 const [key = "config/limit"] = process.argv.slice(2);
 using client = new Client(clientOptionsOf(process.env));
 const stop = new AbortController();
-process.once("SIGINT", () => stop.abort());
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stop.abort());
 
 for await (const pair of client.watchKey(key, stop)) {
   console.log(pair === undefined ? `${key} is not there` : `${key} = ${pair.value.toString()}`);

@@ -36,8 +36,8 @@ describe("the examples", () => {
       if (program.running) return false;
       throw new Error(`the example exited: ${program.log()}`);
     });
-  async function interrupt(program: RunningProgram): Promise<void> {
-    program.signal("SIGINT");
+  async function terminate(program: RunningProgram): Promise<void> {
+    program.signal("SIGTERM");
     assert.deepEqual(await program.exited, { code: 0, signal: null }, program.log());
   }
 
@@ -58,7 +58,7 @@ describe("the examples", () => {
     await waitForOutput(program, "config/limit is not there");
     await agent.client().kv.put("config/limit", "10");
     await waitForOutput(program, "config/limit = 10");
-    await interrupt(program);
+    await terminate(program);
   });
 
   it("elect a leader and fail over when it exits", async () => {
@@ -69,15 +69,15 @@ describe("the examples", () => {
     );
     const [other] = programs.filter((program) => program !== leader);
     assert(other !== undefined && !other.log().includes("leads"));
-    await interrupt(leader);
+    await terminate(leader);
     await waitForOutput(other, "leads");
-    await interrupt(other);
+    await terminate(other);
   });
 
   it("register and deregister a service", async () => {
     const program = start("register-service.ts");
     await waitForOutput(program, "1 instances of web");
-    await interrupt(program);
+    await terminate(program);
     assert.deepEqual(await agent.client().json("GET", "/v1/catalog/service/web"), []);
   });
 

@@ -44,6 +44,7 @@ import { benchPressure } from "./bench/pressure/index.ts";
 import { benchRates } from "./bench/rates.ts";
 import { type BenchResult, BenchResults, printTable, SECTION_PEERS } from "./bench/results.ts";
 import { benchScheduling } from "./bench/scheduling.ts";
+import { benchServiceCalls } from "./bench/service-calls.ts";
 import { benchStart } from "./bench/start.ts";
 import { benchStreams } from "./bench/streams.ts";
 import { benchTraffic } from "./bench/traffic.ts";
@@ -71,6 +72,7 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   cutover: benchCutover,
   ...GROWTH_SECTIONS,
   discovery: benchDiscovery,
+  "service-calls": benchServiceCalls,
   flips: benchFlips,
   agents: benchAgents,
   dns: benchDns,

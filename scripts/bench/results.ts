@@ -13,6 +13,7 @@ export interface BenchResult {
 export const SECTION_PEERS: Readonly<Record<string, string>> = {
   ingress: "Traefik",
   kubernetes: "Kubernetes",
+  "service-calls": "fetch",
   volumes: "tar",
 };
 

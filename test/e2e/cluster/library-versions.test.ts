@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { describe, it } from "node:test";
 import { Client, loadConfig, startAgent } from "../../../src/index.ts";
 import { Cluster } from "../../support/cluster.ts";
-import { oldProgram } from "../../support/old-builds.ts";
+import { cannotRun } from "../../support/missing.ts";
+import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
+import { findPeerProgram } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
 describe("the library's helpers across versions", () => {
@@ -28,4 +32,29 @@ describe("the library's helpers across versions", () => {
       await until("both are current", () => mirror.size === 1 && resolver.instances.length === 1);
     }
   });
+
+  for (const peer of ["the previous release", "Consul"])
+    it(`call and drain a service through ${peer}`, async (t) => {
+      const isConsul = peer === "Consul";
+      const program = isConsul
+        ? findPeerProgram("usr/bin/consul")
+        : await oldProgram(t, PREVIOUS_BUILD);
+      if (program === undefined)
+        return isConsul ? cannotRun(t, "Consul is not installed") : undefined;
+      await using cluster = await Cluster.form({ servers: 1, program });
+      const { address } = await cluster.leader();
+      using client = new Client({ address: `${address}:8500` });
+      const server = createServer((_request, response) => response.end("ok"));
+      t.after(() => server.close());
+      await once(server.listen(9000, address), "listening");
+      const errors: Error[] = [];
+      const options = { check: () => false, onError: (error: Error) => errors.push(error) };
+      await using registration = await client.register({ Name: "web", Port: 9000 }, options);
+      await using web = await client.resolve("web", { failOpen: true });
+      await until("the instance is listed", () => web.isFailingOpen);
+      assert.equal(await (await web.fetch("/")).text(), "ok");
+      assert.equal(await registration.drain(server, { delayMs: 0 }), true);
+      assert.deepEqual((await client.health.service("web")).value, []);
+      assert.deepEqual(errors, []);
+    });
 });

@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
 import { until } from "../../support/until.ts";
+import { CLIENT_PACKAGE_FILES } from "./client-package.ts";
 import { Lab } from "./lab.ts";
 
 const MISSING =
@@ -22,6 +23,7 @@ describe("the manual", { timeout: 600_000 }, () => {
       await using lab = new Lab(1);
       await lab.boot();
       const machine = lab.machine("node-1");
+      for (const [path, text] of CLIENT_PACKAGE_FILES) machine.write(path, text);
       await machine.startAgent(["-dev", "-ui"]);
       await until("the node is in the catalog", () =>
         machine.run("kvorum catalog nodes | grep node-1"),

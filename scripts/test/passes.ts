@@ -21,7 +21,10 @@ const listFiles = (directory: string, names: string): string[] =>
  */
 export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
   ["store", ["test/", "test/e2e/docker/leader-loss.test.ts"]],
-  ["upgrade", ["test/e2e/cluster/stored-", "test/e2e/cluster/upgrade-from-previous.test.ts"]],
+  [
+    "upgrade",
+    ["test/e2e/cluster/stored-", ...listFiles("cluster", "upgrade-from-previous upgrade-hold")],
+  ],
   [
     "journeys",
     [

@@ -182,6 +182,10 @@ const operator: CommandGroup = {
   help: "Tools for cluster operators. Incorrect use can cause an outage or data loss.",
   commands: {
     autopilot,
+    "finalize-upgrade": createLeafCommand(
+      "Switches a held upgrade to the new data format (Kvorum only)",
+      async () => (await import("./consul/operator-finalize.ts")).finalizeUpgradeCommand,
+    ),
     load: fromOperatorLoad("loadCommand", "Lists the busiest tokens, agents and key prefixes"),
     raft,
     usage,

@@ -6,6 +6,7 @@ import { formatTooManyArgsError, withApiClient } from "./command-helpers.ts";
 import { formatHumanDuration } from "./docker/display.ts";
 import { escapeControlCharacters, escapeToSingleLine } from "./escape.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "./json-format.ts";
+import { formatUpgradeStatus } from "./upgrade-status.ts";
 
 /** The results of a Nagios plugin. The position is the exit code. */
 const VERDICTS = ["ok", "warning", "critical", "unknown"] as const;
@@ -83,7 +84,7 @@ function formatOverview(overview: ClusterOverview, verdict: Verdict): readonly s
       ({ Service, State, Updated, Desired }) =>
         `${Service}: ${State.replace("-", " ")}, ${Updated} of ${Desired} updated`,
     ),
-    formatCluster(overview),
+    [...formatCluster(overview), ...formatUpgradeStatus(overview.Upgrade)],
   ];
   return sections
     .filter(({ length }) => length > 0)

@@ -85,7 +85,7 @@ export function createUpgradeRequiredError(feature: string): KvorumError {
   return new KvorumError(
     "unavailable",
     `Cannot use ${feature}: a server of this cluster runs an older version of Kvorum or has not reported its version. ` +
-      "Upgrade or remove that server, then try again",
+      "Upgrade or remove that server, finalize the upgrade if it is held, then try again",
     { detail: UPGRADE_REQUIRED_DETAIL },
   );
 }

@@ -1,5 +1,6 @@
 import type { Explanation, Remedy } from "./explanations.ts";
 import type { ProblemCode } from "./problem-table.ts";
+import type { UpgradeStatus } from "./upgrade.ts";
 import type { NodeCondition, ServiceCondition } from "./workload/conditions.ts";
 
 /**
@@ -10,6 +11,8 @@ export interface ClusterOverview {
   /** The time on the server that built the overview. */
   readonly Now: number;
   readonly Quorum: OverviewQuorum;
+  /** Set if the token has `operator:read` and the server has caught up. */
+  readonly Upgrade?: UpgradeStatus;
   /** True if the cluster uses the orchestrator and the token may read its objects. */
   readonly Orchestrated: boolean;
   /** Set if the caller may read Kubernetes namespaces, but no other workloads. */

@@ -176,6 +176,8 @@ export interface ServerOptions {
   /** The auth methods for ACL login. If omitted, login is unavailable. */
   readonly logins?: AuthMethodService | undefined;
   readonly notifications?: NotificationOptions;
+  /** Saves a snapshot in the previous release's format, before an upgrade is finalized. */
+  readonly saveUpgradeSnapshot?: (signal: AbortSignal) => Promise<void>;
   /** Restarts this server without its data, because a majority has other data. */
   readonly refill?: ((reason: string) => void) | undefined;
 }

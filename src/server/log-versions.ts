@@ -9,12 +9,19 @@ import { deriveEpochId, encodeCommand, type StateStore } from "./state/index.ts"
 import { generateUuid } from "./uuid.ts";
 
 const MIN_VERSION = PREVIOUS_RELEASE.logVersion;
+/** The delay after a failure, which is long because each attempt writes a snapshot. */
+const FINALIZE_RETRY_MS = 15_000;
+const FINALIZE_TIMEOUT_MS = 600_000;
 
 interface LogVersionOptions {
   readonly raft: Pick<RaftNode, "status" | "readBarrier" | "propose">;
-  readonly state: Pick<StateStore, "clusterVersion">;
-  readonly platform: Pick<Platform, "clock" | "random" | "log">;
+  readonly state: Pick<StateStore, "clusterVersion" | "tables">;
+  readonly platform: Pick<Platform, "clock" | "random" | "log" | "jobs">;
   readonly fetchStats: (server: RaftConfigurationServer) => Promise<ServerStats>;
+  /** Reports whether the upgrade is held, or a failed server was removed and may still return. */
+  readonly isPostponed: () => boolean;
+  /** Saves a snapshot in the current format, before the version rises. */
+  readonly saveSnapshot: ((signal: AbortSignal) => Promise<void>) | undefined;
 }
 
 /**
@@ -25,6 +32,7 @@ export class LogVersionTracker {
   readonly #options: LogVersionOptions;
   /** The version of a raise that is proposed but not applied, or 0. */
   #proposed = 0;
+  #pauses = 0;
   #firstRaise: Promise<void> | undefined;
 
   constructor(options: LogVersionOptions) {
@@ -55,18 +63,34 @@ export class LogVersionTracker {
 
   /** Starts a leadership term, in which the version rises once all servers are upgraded. */
   async start(term: Scope): Promise<void> {
-    const { clock, log } = this.#options.platform;
+    const { clock, log, jobs } = this.#options.platform;
     await this.waitForMinimum();
     if (term.closed) return;
     term.spawn("cluster version", async (signal) => {
+      using job = jobs.add({ name: "upgrade finalization", timeoutMs: FINALIZE_TIMEOUT_MS });
       while (!signal.aborted && this.common < LOG_VERSION) {
-        await this.#raise().catch((error: unknown) => {
-          crashOnBug(error);
-          log.logger.named("server").debug("Failed to raise the cluster version", { error });
-        });
-        await sleepUnlessAborted(clock, VERSION_POLL_MS, signal);
+        let pauseMs = VERSION_POLL_MS;
+        await job
+          .run(() => this.#finalize(signal))
+          .catch((error: unknown) => {
+            crashOnBug(error);
+            pauseMs = FINALIZE_RETRY_MS;
+            if (!signal.aborted)
+              log.logger.named("server").warn("Failed to finalize the upgrade", { error });
+          });
+        await sleepUnlessAborted(clock, pauseMs, signal);
       }
     });
+  }
+
+  /** Prevents finalizing until the result is disposed. */
+  pause(): Disposable {
+    this.#pauses += 1;
+    return {
+      [Symbol.dispose]: () => {
+        this.#pauses -= 1;
+      },
+    };
   }
 
   /** Throws an error with code `conflict` if the server could not read this cluster's log. */
@@ -83,7 +107,10 @@ export class LogVersionTracker {
   async #raiseToMinimum(): Promise<void> {
     try {
       await this.#options.raft.readBarrier();
-      if (!this.hasMinimum) await this.#raise();
+      if (this.hasMinimum) return;
+      const canFinalize = await this.#pollServers();
+      const isNewCluster = this.#isStoreUnused() && canFinalize();
+      await this.#raise(isNewCluster ? LOG_VERSION : MIN_VERSION);
     } catch (error) {
       if (!(error instanceof KvorumError) || error.code !== "leadership-lost") throw error;
       // Only the outcome of the raise is unknown. The writes that wait for it have had no effect.
@@ -91,24 +118,46 @@ export class LogVersionTracker {
     }
   }
 
+  /** Reports whether the store has never had a node or a key. */
+  #isStoreUnused(): boolean {
+    return this.#options.state.tables.indexOf("nodes", "kvs") === 0;
+  }
+
+  /** Saves a snapshot and raises the cluster to this build's version, if that is allowed now. */
+  async #finalize(signal: AbortSignal): Promise<void> {
+    const canStart = await this.#pollServers();
+    if (!canStart()) return;
+    if (!this.#isStoreUnused()) await this.#options.saveSnapshot?.(signal);
+    const canFinish = await this.#pollServers();
+    if (canFinish() && !signal.aborted) await this.#raise(LOG_VERSION);
+  }
+
   /**
-   * Raises the cluster version to the lowest that the servers report now. Earlier responses are not
-   * reused, because a server may have been downgraded.
+   * Queries the servers' versions. Earlier responses are not reused, because a server may have been
+   * downgraded. Returns a function that reports whether the upgrade may be finalized. The caller
+   * must not yield between that check and the raise, because an older server could join.
    */
-  async #raise(): Promise<void> {
-    const { raft, state, platform, fetchStats } = this.#options;
+  async #pollServers(): Promise<() => boolean> {
+    const { raft, fetchStats, isPostponed } = this.#options;
+    if (isPostponed()) return () => false;
     const { configuration, configurationIndex, peers, term } = raft.status();
     const stats = await Promise.all(
       configuration.servers.map((server) => fetchStats(server).catch(crashOnBug)),
     );
-    const now = raft.status();
-    // A removed server receives entries until it learns of its removal.
-    const hasAskedAll =
-      now.term === term &&
-      now.configurationIndex === configurationIndex &&
-      peers.every((peer) => configuration.servers.some(({ id }) => id === peer.id));
-    const lowest = Math.min(LOG_VERSION, ...stats.map((one) => one?.logVersion ?? 0));
-    const version = Math.max(MIN_VERSION, hasAskedAll ? lowest : 0);
+    const areAllUpgraded = stats.every((one) => (one?.logVersion ?? 0) >= LOG_VERSION);
+    return () => {
+      const now = raft.status();
+      // A removed server receives entries until it learns of its removal.
+      const hasAskedAll =
+        now.term === term &&
+        now.configurationIndex === configurationIndex &&
+        peers.every((peer) => configuration.servers.some(({ id }) => id === peer.id));
+      return hasAskedAll && areAllUpgraded && this.#pauses === 0 && !isPostponed();
+    };
+  }
+
+  async #raise(version: number): Promise<void> {
+    const { raft, state, platform } = this.#options;
     if (version <= state.clusterVersion) return;
     const body = { version, epoch: deriveEpochId(generateUuid(platform.random)) };
     this.#proposed = version;

@@ -41,7 +41,7 @@ import { createNoopGossipPoolService } from "./endpoints/pools.ts";
 import { PreparedQueryExecutor } from "./endpoints/query-execute.ts";
 import { isReadMethod } from "./endpoints/reads.ts";
 import { SnapshotEndpoint } from "./endpoints/snapshot.ts";
-import { getServerStats } from "./endpoints/status.ts";
+import { fetchPeerStats } from "./endpoints/status.ts";
 import {
   handleLeaderCall,
   isLocalMethod,
@@ -59,6 +59,7 @@ import {
   type FileRestorer,
   isAwaitingSnapshot,
 } from "./leader/initial-snapshot.ts";
+import { findServerLoss } from "./leader/server-losses.ts";
 import { startLeaderTasks } from "./leader/start.ts";
 import { watchLeaderContactLoss } from "./leader-contact.ts";
 import { LeadershipTracker } from "./leadership.ts";
@@ -82,6 +83,7 @@ import { ReadRouter } from "./reads/reads.ts";
 import { findRelay, relayWhileInContact } from "./relay.ts";
 import { ReplicationMonitor } from "./replication-monitor.ts";
 import { RestoreFence } from "./restore-fence.ts";
+import { isUpgradeHeld } from "./upgrade/hold.ts";
 import { UsageStore } from "./usage/store.ts";
 import { registerUsageMetrics } from "./usage-metrics.ts";
 import { ReplicaVerifier } from "./verification/replica-verifier.ts";
@@ -223,6 +225,7 @@ function createContext({
   pools,
   logins,
   refill,
+  saveUpgradeSnapshot,
 }: ServerOptions): ServerContext {
   const leadership = new LeadershipTracker(raft, platform.clock);
   const { clock } = platform;
@@ -244,8 +247,10 @@ function createContext({
     raft,
     state: hub.state,
     platform,
-    fetchStats: async ({ id, address }) =>
-      id === settings.id ? getServerStats(context) : rpc.call({ id, address }, "Status.Server", {}),
+    fetchStats: (server) => fetchPeerStats(context, server),
+    isPostponed: (): boolean =>
+      isUpgradeHeld(context) || findServerLoss(context).servers.length > 0,
+    saveSnapshot: saveUpgradeSnapshot,
   });
   const context: ServerContext = {
     settings,

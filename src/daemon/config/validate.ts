@@ -108,7 +108,7 @@ function checkUi(reader: ConfigReader): void {
 function checkBootstrap(reader: ConfigReader, devMode: boolean): void {
   const expect = reader.number("bootstrap_expect", 0);
   const server = reader.bool("server");
-  if (expect > 0 && devMode)
+  if (expect > 1 && devMode)
     throw new ConfigError("'bootstrap_expect > 0' not allowed in dev mode");
   if (expect < 0)
     throw new ConfigError(

@@ -9,6 +9,7 @@ import type {
 } from "../../model/workload/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import type { AgentIdentity } from "../roles/index.ts";
+import { UPGRADE_SNAPSHOT_FILE } from "../roles/index.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";
 
 /** The persisted result of `swarm init` or `swarm join`: the agent's swarm and how to rejoin it. */
@@ -135,9 +136,10 @@ export class MembershipFile {
     return this.#remove("acl-tokens.json");
   }
 
-  /** Deletes a server's Raft data. */
-  deleteRaftData(): Promise<void> {
-    return this.#remove("raft");
+  /** Deletes a server's Raft data, and the snapshot of it that an upgrade has saved. */
+  async deleteRaftData(): Promise<void> {
+    await this.#remove("raft");
+    await this.#remove(UPGRADE_SNAPSHOT_FILE);
   }
 
   async #remove(name: string): Promise<void> {

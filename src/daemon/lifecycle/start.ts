@@ -106,7 +106,16 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     const swarm = createOnDemandMember({ inner: () => inner, runtime: () => runtime, startNode });
     const beforeStop = async (cause: "signal" | "leave"): Promise<void> =>
       runtime?.node.announceStop(cause);
-    const agentOptions = { ...options, platform, encryption, swarm, beforeStop, startNode };
+    const plainFiles = options.platform.files;
+    const agentOptions = {
+      ...options,
+      platform,
+      encryption,
+      plainFiles,
+      swarm,
+      beforeStop,
+      startNode,
+    };
     const running = scope.use(await RestartableAgent.start(agentOptions, state, id));
     inner = running;
     markStarted(running);

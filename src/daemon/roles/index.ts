@@ -33,4 +33,5 @@ export { disposeWithinTimeout, StartupAbortedError } from "./shutdown.ts";
 export { recoverFromSnapshot } from "./snapshot-recovery.ts";
 export { startAgent } from "./start.ts";
 export { openNodeStorage } from "./storage.ts";
+export { UPGRADE_SNAPSHOT_FILE } from "./upgrade-snapshot.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";

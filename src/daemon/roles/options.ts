@@ -92,6 +92,8 @@ export interface NodeOptions {
    * default, it is configured from `data_key_file`.
    */
   readonly encryption?: DataEncryption | undefined;
+  /** The file system that `encryption` wraps. */
+  readonly plainFiles?: NodePlatform["files"];
   /**
    * Re-reads the configuration for `agent/reload` and SIGHUP. Throws a `config` error if the new
    * configuration is invalid, in which case the old configuration stays in effect.

@@ -46,6 +46,7 @@ import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
 import { isAwaitingRestore, startBackups } from "./start-backups.ts";
 import { openNodeStorage } from "./storage.ts";
+import { saveUpgradeSnapshot } from "./upgrade-snapshot.ts";
 
 /**
  * Starts a server: storage, RPC port, Raft, gossip, endpoints and HTTP, in that order. They stop in
@@ -197,7 +198,7 @@ interface ServerComponents {
 }
 
 function buildServer(
-  { config, platform, orchestrator, identity, logVersion, readFloors, restart }: NodeOptions,
+  options: NodeOptions,
   {
     storage,
     rpc,
@@ -212,6 +213,7 @@ function buildServer(
     readonly awaitsRestore: boolean;
   },
 ): Server {
+  const { config, platform, orchestrator, identity, logVersion, readFloors, restart } = options;
   const { datacenter } = config;
   const remoteDatacenters =
     pools === undefined
@@ -224,7 +226,7 @@ function buildServer(
           holdMs: config.rpcHoldTimeoutMs,
           defaultWaitMs: config.defaultQueryTimeMs,
         });
-  return createServer({
+  const server: Server = createServer({
     settings: {
       ...buildServerSettings(config, { id: storage.id, files: platform.files, replicationToken }),
       usesSwarmCertificates: identity !== undefined,
@@ -246,6 +248,7 @@ function buildServer(
     admit: (method) => requestLimiter.admit(method),
     orchestrator,
     logins: createAuthMethods(platform.clock, platform.web),
+    saveUpgradeSnapshot: (signal) => saveUpgradeSnapshot(options, server, signal),
     notifications: { web: platform.web, directory: config.dataDir },
     ...(pools === undefined || remoteDatacenters === undefined
       ? {}
@@ -255,6 +258,7 @@ function buildServer(
           pools: createServerGossipOperations(pools, remoteDatacenters, datacenter),
         }),
   });
+  return server;
 }
 
 /**

@@ -35,6 +35,7 @@ import {
   writeArchive,
 } from "../snapshot-archive/index.ts";
 import { inspectSnapshot, measureSnapshot, type StateSnapshot } from "../state/index.ts";
+import { preserveUpgradeHold } from "../upgrade/hold.ts";
 import { generateUuid } from "../uuid.ts";
 import { describeRestoreLosses } from "./restore-losses.ts";
 
@@ -193,7 +194,8 @@ export class SnapshotEndpoint {
     // The restore restarts the leader tasks, which forget the quotas of the other servers.
     const limit = quota.memory.getStatus();
     const { services, volumes } = this.#context.state.workloads.view();
-    await this.#replicate(id, converter?.convert(archive.chunks()) ?? archive.chunks(), tokenId);
+    const chunks = converter?.convert(archive.chunks()) ?? archive.chunks();
+    await preserveUpgradeHold(this.#context, () => this.#replicate(id, chunks, tokenId));
     logger.info("Snapshot restored", { id: archive.header.id });
     const losses = await new TimeSlicer(this.#context.platform.clock).drive(
       describeRestoreLosses({ services, volumes }, this.#context.state.workloads.view()),

@@ -1,3 +1,4 @@
+import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
 import type { ServerStats } from "../../model/index.ts";
 import { LOG_VERSION } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
@@ -13,6 +14,15 @@ export function getVoterAddresses(context: ServerContext): readonly string[] {
     .status()
     .configuration.servers.filter((server) => server.suffrage === "voter")
     .map((server) => server.address);
+}
+
+/** Fetches the status of a server, which may be this one. */
+export async function fetchPeerStats(
+  context: ServerContext,
+  { id, address }: Pick<RaftConfigurationServer, "id" | "address">,
+): Promise<ServerStats> {
+  if (id === context.settings.id) return getServerStats(context);
+  return context.rpc.call({ id, address }, "Status.Server", {});
 }
 
 /**

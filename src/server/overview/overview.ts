@@ -37,6 +37,7 @@ import { MAX_OVERVIEW_ITEMS, MAX_OVERVIEW_NODES, MAX_PROBLEM_EFFECTS } from "../
 import type { OrchestratorService, WorkloadSummary } from "../orchestrator-service.ts";
 import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
+import { readUpgradeStatus } from "../upgrade/status.ts";
 import { fetchLeaderReport, listLeaderProblems } from "./leader-problems.ts";
 import { addNextStep } from "./next-step.ts";
 import {
@@ -133,9 +134,11 @@ export async function readClusterOverview(
       ? found.problems
       : await new TimeSlicer(platform.clock).drive(narrow(found.problems, service));
   const selectedRollouts = rollouts.filter((each) => service === "" || isAbout(each, service));
+  const Upgrade = canReadOperator ? await readUpgradeStatus(context) : undefined;
   return {
     Now: Math.round(platform.clock.wall()),
     Quorum: found.quorum,
+    ...(Upgrade && { Upgrade }),
     Orchestrated: summary !== undefined,
     Partial: isPartial,
     ...(workloads && isTenant && { Tenant: true }),

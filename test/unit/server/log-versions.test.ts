@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { JobSupervisor } from "../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { LOG_VERSION, PREVIOUS_RELEASE } from "../../../src/model/index.ts";
@@ -24,10 +25,12 @@ function createLeader(storedVersion: number, reported: (number | undefined)[]) {
   const written: string[] = [];
   const servers = reported.map((_, id) => ({ id }));
   const status = { term: 1, configurationIndex: 1, configuration: { servers }, peers: [] };
-  const logger = { named: () => logger, info() {}, debug() {} };
+  const logger = { named: () => logger, info() {}, warn() {} };
+  const jobs = new JobSupervisor(clock);
+  const policy = { isPostponed: false, onSnapshot: (): void => undefined };
   const options = {
     state: harness.store,
-    platform: { clock, random: { bytes: randomBytes }, log: { logger } },
+    platform: { clock, jobs, random: { bytes: randomBytes }, log: { logger } },
     quota: { reserve: () => 0, release() {} },
     raft: {
       status: () => ({ ...status }),
@@ -37,6 +40,11 @@ function createLeader(storedVersion: number, reported: (number | undefined)[]) {
         return harness.store.apply(++harness.index, entry);
       },
     },
+    isPostponed: () => policy.isPostponed,
+    async saveSnapshot() {
+      policy.onSnapshot();
+      written.push(`snapshot at ${harness.store.clusterVersion}`);
+    },
     fetchStats: async ({ id }: { id: number }) => {
       if (reported[id] === undefined) throw new KvorumError("unavailable", "down");
       return { logVersion: reported[id] };
@@ -44,7 +52,7 @@ function createLeader(storedVersion: number, reported: (number | undefined)[]) {
   };
   const versions = new LogVersionTracker(options as never);
   const context = { ...options, logVersions: versions } as unknown as ServerContext;
-  return { versions, context, clock, status, written, store: harness.store };
+  return { versions, context, clock, jobs, policy, status, written, store: harness.store };
 }
 
 describe("LogVersionTracker", () => {
@@ -55,7 +63,7 @@ describe("LogVersionTracker", () => {
     [PREVIOUS, PREVIOUS],
     [undefined, PREVIOUS],
   ])
-    it(`raises an old store to ${expected} before any write if a server reports ${other}`, async () => {
+    it(`raises an unused store to ${expected} before any write if a server reports ${other}`, async () => {
       const { context, written, store } = createLeader(2, [LOG_VERSION, other]);
       await Promise.all([propose(context, "kv.write", write), propose(context, "kv.write", write)]);
       assert.deepEqual(written, ["version.raise", "kv.write", "kv.write"]);
@@ -79,6 +87,62 @@ describe("LogVersionTracker", () => {
       code: "conflict",
       message: /Upgrade it first/,
     });
+  });
+
+  /** Returns an upgraded leader whose store has data in the previous format. */
+  async function createUpgradedLeader() {
+    const reported = [LOG_VERSION, LOG_VERSION];
+    const leader = createLeader(PREVIOUS, reported);
+    await propose(leader.context, "kv.write", write);
+    leader.written.length = 0;
+    const runPolls = async (count: number): Promise<void> => {
+      for (let poll = 0; poll < count; poll++) {
+        leader.clock.advanceTo(leader.clock.now() + VERSION_POLL_MS);
+        await setImmediate();
+      }
+    };
+    return { ...leader, reported, runPolls };
+  }
+
+  it("saves a snapshot and raises the version only after the hold ends", async () => {
+    const { versions, policy, written, runPolls } = await createUpgradedLeader();
+    policy.isPostponed = true;
+    await using term = new Scope();
+    await versions.start(term);
+    await runPolls(3);
+    assert.deepEqual(written, []);
+    policy.isPostponed = false;
+    await runPolls(3);
+    assert.deepEqual(written, [`snapshot at ${PREVIOUS}`, "version.raise"]);
+  });
+
+  for (const event of ["hold", "downgrade", "pause"] as const)
+    it(`keeps the version after a ${event} during the snapshot`, async () => {
+      const { versions, policy, reported, written, runPolls } = await createUpgradedLeader();
+      policy.onSnapshot = {
+        hold: () => (policy.isPostponed = true),
+        downgrade: () => reported.fill(PREVIOUS),
+        pause: () => versions.pause(),
+      }[event];
+      await using term = new Scope();
+      await versions.start(term);
+      await runPolls(3);
+      assert.deepEqual(written, [`snapshot at ${PREVIOUS}`]);
+    });
+
+  it("keeps the version and reports the error while the snapshot fails", async () => {
+    const { versions, policy, jobs, runPolls } = await createUpgradedLeader();
+    policy.onSnapshot = () => {
+      throw new KvorumError("disk", "full");
+    };
+    await using term = new Scope();
+    await versions.start(term);
+    await runPolls(100);
+    assert.equal(versions.common, PREVIOUS);
+    assert.deepEqual(jobs.list()[0]?.fault, { kind: "failing", error: "full" });
+    policy.onSnapshot = () => undefined;
+    await runPolls(40);
+    assert.equal(versions.common, LOG_VERSION);
   });
 
   it("ignores a poll during which the servers changed", async () => {

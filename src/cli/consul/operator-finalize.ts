@@ -1,0 +1,59 @@
+import { setTimeout } from "node:timers/promises";
+import type { Client } from "../../api/client/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { type ClusterOverview, UPGRADE_HOLD_KEY, type UpgradeStatus } from "../../model/index.ts";
+import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
+import type { Command } from "../command.ts";
+import { failCommand, formatTooManyArgsError, runWithClient } from "../command-helpers.ts";
+import { escapeToSingleLine } from "../escape.ts";
+import { formatServerVersions } from "../upgrade-status.ts";
+
+const POLL_MS = 500;
+/** Allows for the snapshot of a large store. */
+const TIMEOUT_MS = 120_000;
+
+export const finalizeUpgradeCommand: Command = {
+  usage: "operator finalize-upgrade [options]",
+  help: `Ends the trial of an upgrade. Checks that every server is upgraded, deletes the key ${UPGRADE_HOLD_KEY}, and waits until the cluster uses the new data format. The previous release cannot read that format.`,
+  api: [...CLIENT_FLAGS, ...SERVER_FLAGS.filter(({ name }) => name === "datacenter")],
+  flags: [],
+  run: runWithClient("Error finalizing the upgrade", async (client, flags, terminal) => {
+    if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
+    const upgrade = await fetchUpgradeStatus(client);
+    checkCanFinalize(upgrade);
+    await client.ask("DELETE", `/v1/kv/${UPGRADE_HOLD_KEY}`);
+    await waitUntilFinalized(client);
+    terminal.print(escapeToSingleLine(`The upgrade to ${upgrade.Version} is final`));
+    return 0;
+  }),
+};
+
+async function fetchUpgradeStatus(client: Client): Promise<UpgradeStatus | undefined> {
+  const { body } = await client.ask("GET", "/v1/internal/ui/overview", { query: client.readQuery });
+  return (JSON.parse(body.toString("utf8")) as ClusterOverview).Upgrade;
+}
+
+function checkCanFinalize(upgrade: UpgradeStatus | undefined): asserts upgrade is UpgradeStatus {
+  if (upgrade === undefined)
+    throw new KvorumError(
+      "unavailable",
+      "Cannot read the servers' versions. Check that every server is upgraded, that the cluster has a leader, and that the token has operator:read",
+    );
+  if (upgrade.Outdated.length === 0 && upgrade.Unreachable.length === 0) return;
+  const versions = escapeToSingleLine(formatServerVersions(upgrade));
+  throw new KvorumError(
+    "conflict",
+    `Not every server runs the new version (${versions}). Upgrade, start or remove those servers first`,
+  );
+}
+
+async function waitUntilFinalized(client: Client): Promise<void> {
+  for (let waitedMs = 0; waitedMs < TIMEOUT_MS; waitedMs += POLL_MS) {
+    if ((await fetchUpgradeStatus(client))?.Finalized === true) return;
+    await setTimeout(POLL_MS);
+  }
+  throw new KvorumError(
+    "timeout",
+    'The hold is removed, but the leader has not finished and keeps trying. Run "kvorum status" for the reason',
+  );
+}

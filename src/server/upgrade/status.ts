@@ -1,0 +1,60 @@
+import { waitAtMost } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import {
+  KVORUM_VERSION,
+  LOG_VERSION,
+  PREVIOUS_RELEASE,
+  type UpgradeStatus,
+} from "../../model/index.ts";
+import type { ServerContext } from "../context.ts";
+import { fetchPeerStats } from "../endpoints/status.ts";
+import { findServerLoss } from "../leader/server-losses.ts";
+import { isUpgradeHeld } from "./hold.ts";
+
+const VERSION_QUERY_TIMEOUT_MS = 2_000;
+
+interface ServerVersion {
+  readonly name: string;
+  readonly state: "upgraded" | "outdated" | "unreachable";
+}
+
+/**
+ * Returns the progress of the upgrade, or `undefined` if this server's state may be too old to
+ * tell. It queries the servers directly, because the leader may run the previous release.
+ */
+export async function readUpgradeStatus(
+  context: ServerContext,
+): Promise<UpgradeStatus | undefined> {
+  const { leader, appliedIndex, catchUpIndex } = context.raft.status();
+  const Finalized = context.logVersions.common >= LOG_VERSION;
+  const isCurrent =
+    context.logVersions.hasMinimum && leader !== undefined && appliedIndex >= catchUpIndex;
+  if (!Finalized && !isCurrent) return undefined;
+  const servers = Finalized ? [] : await fetchServerVersions(context);
+  const listNames = (wanted: ServerVersion["state"]): string[] =>
+    servers.flatMap(({ name, state }) => (state === wanted ? name : [])).sort();
+  return {
+    Version: KVORUM_VERSION,
+    PreviousVersion: PREVIOUS_RELEASE.name,
+    Finalized,
+    Held: isUpgradeHeld(context),
+    Upgraded: listNames("upgraded"),
+    Outdated: listNames("outdated"),
+    Unreachable: listNames("unreachable"),
+  };
+}
+
+async function fetchServerVersions(context: ServerContext): Promise<readonly ServerVersion[]> {
+  const { servers } = context.raft.status().configuration;
+  const members = servers.map(async (server): Promise<ServerVersion> => {
+    const { name } = server;
+    const call = fetchPeerStats(context, server).catch(crashOnBug);
+    const stats = await waitAtMost(context.platform.clock, VERSION_QUERY_TIMEOUT_MS, call);
+    if (stats === undefined) return { name, state: "unreachable" };
+    return { name, state: (stats.logVersion ?? 0) < LOG_VERSION ? "outdated" : "upgraded" };
+  });
+  const removed = findServerLoss(context)
+    .servers.filter((lost) => !servers.some(({ name }) => name === lost.name))
+    .map(({ name }): ServerVersion => ({ name, state: "unreachable" }));
+  return [...(await Promise.all(members)), ...removed];
+}

@@ -184,7 +184,7 @@ const operator: CommandGroup = {
     autopilot,
     "finalize-upgrade": createLeafCommand(
       "Switches a held upgrade to the new data format (Kvorum only)",
-      async () => (await import("./consul/operator-finalize.ts")).finalizeUpgradeCommand,
+      async () => (await import("./upgrade/finalize.ts")).finalizeUpgradeCommand,
     ),
     load: fromOperatorLoad("loadCommand", "Lists the busiest tokens, agents and key prefixes"),
     raft,

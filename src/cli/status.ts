@@ -6,7 +6,7 @@ import { formatTooManyArgsError, withApiClient } from "./command-helpers.ts";
 import { formatHumanDuration } from "./docker/display.ts";
 import { escapeControlCharacters, escapeToSingleLine } from "./escape.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "./json-format.ts";
-import { formatUpgradeStatus } from "./upgrade-status.ts";
+import { formatUpgradeStatus } from "./upgrade/format.ts";
 
 /** The results of a Nagios plugin. The position is the exit code. */
 const VERDICTS = ["ok", "warning", "critical", "unknown"] as const;

@@ -11,6 +11,12 @@ export const LOG_VERSION = 10;
 export const PREVIOUS_RELEASE = { name: "0.5.0", logVersion: 9 } as const;
 
 /**
+ * While this key exists, the cluster keeps the data format of the previous release. The hold is a
+ * key because the previous release can store one, but would reject a new setting or log command.
+ */
+export const UPGRADE_HOLD_KEY = "kvorum/upgrade/hold";
+
+/**
  * Specifies what the sender does with a field that the receiver is too old to know.
  *
  * With `keep`, it sends the field, which the receiver ignores. In the log, use this only for advisory

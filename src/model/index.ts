@@ -50,7 +50,6 @@ export {
 export type * from "./session.ts";
 export * from "./stored-explanations.ts";
 export type * from "./txn.ts";
-export * from "./upgrade.ts";
 export * from "./usage/buffers.ts";
 export * from "./usage/limits.ts";
 export * from "./usage/methods.ts";

@@ -1,6 +1,5 @@
 import type { Explanation, Remedy } from "./explanations.ts";
 import type { ProblemCode } from "./problem-table.ts";
-import type { UpgradeStatus } from "./upgrade.ts";
 import type { NodeCondition, ServiceCondition } from "./workload/conditions.ts";
 
 /**
@@ -31,6 +30,20 @@ export interface ClusterOverview {
     readonly Services: readonly NamedCondition<ServiceCondition>[];
     readonly Nodes: readonly NamedCondition<NodeCondition>[];
   };
+}
+
+/** The progress of an upgrade from the previous release. */
+export interface UpgradeStatus {
+  /** The release of the server that responded. */
+  readonly Version: string;
+  readonly PreviousVersion: string;
+  /** True if the cluster uses the new data format, which the previous release cannot read. */
+  readonly Finalized: boolean;
+  readonly Held: boolean;
+  /** The servers' names by their release. All three lists are empty after finalizing. */
+  readonly Upgraded: readonly string[];
+  readonly Outdated: readonly string[];
+  readonly Unreachable: readonly string[];
 }
 
 export interface NamedCondition<C> {

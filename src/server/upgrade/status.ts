@@ -26,9 +26,12 @@ export async function readUpgradeStatus(
   context: ServerContext,
 ): Promise<UpgradeStatus | undefined> {
   const { leader, appliedIndex, catchUpIndex } = context.raft.status();
-  const Finalized = context.logVersions.common >= LOG_VERSION;
+  const { clusterVersion } = context.state;
+  const Finalized = clusterVersion >= LOG_VERSION;
   const isCurrent =
-    context.logVersions.hasMinimum && leader !== undefined && appliedIndex >= catchUpIndex;
+    clusterVersion >= PREVIOUS_RELEASE.logVersion &&
+    leader !== undefined &&
+    appliedIndex >= catchUpIndex;
   if (!Finalized && !isCurrent) return undefined;
   const servers = Finalized ? [] : await fetchServerVersions(context);
   const listNames = (wanted: ServerVersion["state"]): string[] =>

@@ -6,7 +6,7 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, formatTooManyArgsError, runWithClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
-import { formatServerVersions } from "../upgrade-status.ts";
+import { formatServerVersions } from "./format.ts";
 
 const POLL_MS = 500;
 /** Allows for the snapshot of a large store. */

@@ -1,4 +1,4 @@
-import type { UpgradeStatus } from "../model/index.ts";
+import type { UpgradeStatus } from "../../model/index.ts";
 
 /** Lists the servers by release, as in `0.6.0 on a, b; 0.5.0 on c`. */
 export function formatServerVersions(upgrade: UpgradeStatus): string {

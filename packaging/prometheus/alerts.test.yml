@@ -161,6 +161,16 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'consul_problems{job="dc1",severity="warning"}', values: 1+0x30 }
+      - { series: 'consul_problems{job="dc1",severity="critical"}', values: 0+0x29 1 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumProblems",alertstate="firing",severity="warning",job="dc1"}' }
+
+  - interval: 1m
+    input_series:
       - { series: 'consul_store_problems{job="broken",code="commits-stalled"}', values: 1+0x30 }
       - { series: 'consul_store_problems{job="working",code="commits-stalled"}', values: 0+0x30 }
     promql_expr_test:

@@ -30,6 +30,13 @@ groups:
 
   - name: kvorum-outcomes
     rules:
+      - alert: KvorumProblems
+        expr: max by (job, severity) (consul_problems) > 0
+        for: 5m
+        annotations:
+          summary: "Cluster {{ $labels.job }} has problems"
+          description: "See: kvorum status"
+
       - alert: KvorumCommitsStalled
         expr: max by (job) (consul_store_problems{code="commits-stalled"}) > 0
         labels:

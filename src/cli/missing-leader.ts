@@ -5,6 +5,8 @@ import type { Terminal } from "./command.ts";
 import { escapeToSingleLine } from "./escape.ts";
 
 const OPTIONS = { timeoutMs: 1_000 };
+/** Without a leader, the overview waits 1.5 s for servers that do not respond. */
+const OVERVIEW_OPTIONS = { timeoutMs: 2_500 };
 
 /**
  * Says on standard error why the agent is cut off from the servers, if it knows. Gossip alone lists
@@ -18,7 +20,9 @@ export async function explainMissingLeader(client: Client, terminal: Terminal): 
 async function findCause(client: Client): Promise<string> {
   try {
     if ((await client.json("GET", "/v1/status/leader", OPTIONS)) !== "") return "";
-    const overview = asJsonObject(await client.json("GET", "/v1/internal/ui/overview", OPTIONS));
+    const overview = asJsonObject(
+      await client.json("GET", "/v1/internal/ui/overview", OVERVIEW_OPTIONS),
+    );
     const problem = asJsonObjects(overview["Problems"]).find(({ Code }) => Code === "no-leader");
     return asString(problem?.["Message"]);
   } catch (error) {

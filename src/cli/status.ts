@@ -1,11 +1,18 @@
 import { StatusError } from "../api/client/index.ts";
-import { type ClusterOverview, describeProblem, type ReportedProblem } from "../model/index.ts";
+import {
+  type ClusterOverview,
+  describeProblem,
+  getProblemDefinition,
+  type ReportedProblem,
+  type SurveyedServer,
+} from "../model/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "./api-flags.ts";
 import type { Command } from "./command.ts";
 import { formatTooManyArgsError, withApiClient } from "./command-helpers.ts";
 import { formatHumanDuration } from "./docker/display.ts";
 import { escapeControlCharacters, escapeToSingleLine } from "./escape.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "./json-format.ts";
+import { formatColumns } from "./table.ts";
 import { formatUpgradeStatus } from "./upgrade/format.ts";
 
 /** The results of a Nagios plugin. The position is the exit code. */
@@ -77,13 +84,14 @@ function formatOverview(overview: ClusterOverview, verdict: Verdict): readonly s
   const sections = [
     [`${verdict.toUpperCase()}: ${summarize(overview)}`],
     [
-      ...Problems.flatMap((problem) => formatProblem(problem, Now)),
+      ...omitRepeatedRemedies(Problems).flatMap((problem) => formatProblem(problem, Now)),
       ...(omitted > 0 ? [`… and ${omitted} more`] : []),
     ],
     Rollouts.map(
       ({ Service, State, Updated, Desired }) =>
         `${Service}: ${State.replace("-", " ")}, ${Updated} of ${Desired} updated`,
     ),
+    overview.Survey === undefined ? [] : formatSurvey(overview.Survey),
     [...formatCluster(overview), ...formatUpgradeStatus(overview.Upgrade)],
   ];
   return sections
@@ -93,7 +101,8 @@ function formatOverview(overview: ClusterOverview, verdict: Verdict): readonly s
 }
 
 function summarize(overview: ClusterOverview): string {
-  const recovered = overview.Problems.length - listCurrent(overview).length;
+  const recovered =
+    overview.Totals.Recovered ?? overview.Problems.length - listCurrent(overview).length;
   const count = overview.Totals.Problems - recovered;
   if (!isPartial(overview)) return count === 0 ? "no problems" : countOf(count, "problem");
   // A server without a leader may not have loaded its nodes and tokens, so no token would help.
@@ -104,11 +113,33 @@ function summarize(overview: ClusterOverview): string {
   return count === 0 ? hidden : `${countOf(count, "problem")}, and ${hidden}`;
 }
 
+/** Keeps each remedy only in the first problem that has it. */
+function omitRepeatedRemedies(problems: readonly ReportedProblem[]): readonly ReportedProblem[] {
+  const given = new Set<string>();
+  return problems.map((problem) => {
+    const Remedies = problem.Remedies?.filter(({ Text }) => !given.has(Text)) ?? [];
+    for (const { Text } of Remedies) given.add(Text);
+    return { ...problem, Remedies };
+  });
+}
+
+function formatSurvey(servers: readonly SurveyedServer[]): readonly string[] {
+  const rows = servers.map(({ Name, Address, Membership, State }) => {
+    const identity = [escapeToSingleLine(Name || Address), Membership];
+    if (State === undefined) return [...identity, "-", "-", "-", "Unreachable"];
+    const { Role, Epoch, LastIndex, Problems } = State;
+    const condition = Problems.map((code) => getProblemDefinition(code).title).join(", ");
+    return [...identity, Role, Epoch || "-", `${LastIndex}`, condition || "Running"];
+  });
+  const header = ["Server", "Membership", "Role", "Epoch", "Last index", "Condition"];
+  return formatColumns([header, ...rows]).split("\n");
+}
+
 function formatProblem(problem: ReportedProblem, now: number): readonly string[] {
   const { headline, details } = describeProblem(problem);
   const ageMs = now - (problem.Since ?? now);
-  // A server dates a problem with an unknown start from the first request that finds it.
-  const began = ageMs < 1_000 ? "" : `, began ${formatHumanDuration(ageMs).toLowerCase()} ago`;
+  const verb = problem.MayBeOlder ? "first seen" : "began";
+  const began = ageMs < 1_000 ? "" : `, ${verb} ${formatHumanDuration(ageMs).toLowerCase()} ago`;
   const label = problem.Recovered === true ? "past" : problem.Severity;
   const indent = " ".repeat("critical  ".length);
   return [

@@ -169,3 +169,7 @@ export function formatRemedies(remedies: readonly Remedy[]): readonly string[] {
 export function suggestAgentStart(node: string): Explanation {
   return explain("fix-start-node", { node, command: "sudo systemctl start kvorum" });
 }
+
+export function suggestRecovery(): Explanation {
+  return explain("fix-recover", { command: "kvorum recover" });
+}

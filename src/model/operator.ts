@@ -1,5 +1,6 @@
 import type { ObjectRow } from "./changes.ts";
 import type { DataCondition } from "./integrity/verification.ts";
+import type { ClusterProblem } from "./overview.ts";
 
 /** Autopilot configuration, as in Consul's `operator/autopilot` API. */
 export interface AutopilotConfig {
@@ -114,8 +115,18 @@ export interface ServerStats {
   /** The epoch of the server's log. Absent if the log is empty, or began before epochs. */
   readonly epoch?: string;
   readonly condition?: DataCondition;
+  /** The problems that the server has found in itself. Version 0.5.0 sends only `condition`. */
+  readonly problems?: readonly ClusterProblem[];
+  /** Set while the server knows no leader. */
+  readonly leaderless?: LeaderlessPeriod;
   /** Only a leader sets this. */
   readonly replication?: ReplicationHealth;
+}
+
+export interface LeaderlessPeriod {
+  readonly durationMs: number;
+  /** True if the server has not had a leader since it started. */
+  readonly isSinceStart: boolean;
 }
 
 /**
@@ -128,6 +139,8 @@ export type ReplicaState = "current" | "unconfirmed" | "behind" | "silent";
 export interface ReplicationHealth {
   /** True if a write is overdue for being committed and applied. */
   readonly isStalled: boolean;
+  /** During a stall, how long the leader has applied nothing. */
+  readonly stalledForMs?: number;
   /** The state of each follower, by ID. */
   readonly followers: Readonly<Record<string, ReplicaState>>;
 }

@@ -12,6 +12,8 @@ export interface ClusterOverview {
   readonly Quorum: OverviewQuorum;
   /** Set if the token has `operator:read` and the server has caught up. */
   readonly Upgrade?: UpgradeStatus;
+  /** The state of each server, while no leader commits writes. */
+  readonly Survey?: readonly SurveyedServer[];
   /** True if the cluster uses the orchestrator and the token may read its objects. */
   readonly Orchestrated: boolean;
   /** Set if the caller may read Kubernetes namespaces, but no other workloads. */
@@ -53,6 +55,8 @@ export interface NamedCondition<C> {
 
 interface OverviewTotals {
   readonly Problems: number;
+  /** How many of the problems have recovered, if any have. */
+  readonly Recovered?: number;
   readonly Rollouts: number;
   readonly Nodes: number;
   /** Services of the orchestrator. */
@@ -73,6 +77,21 @@ export interface OverviewQuorum {
     readonly Voter: boolean;
     readonly Healthy: boolean;
   }[];
+}
+
+export interface SurveyedServer {
+  /** Empty if the token may not read the node. */
+  readonly Name: string;
+  readonly Address: string;
+  /** The server's place in the Raft configuration of the server that built the overview. */
+  readonly Membership: "voter" | "learner" | "none";
+  /** Absent if the server did not respond. */
+  readonly State?: {
+    readonly Role: string;
+    readonly Epoch: string;
+    readonly LastIndex: number;
+    readonly Problems: readonly ProblemCode[];
+  };
 }
 
 /** A health problem in the cluster. `getProblemId` gives its identity. */
@@ -98,6 +117,8 @@ export interface ClusterProblem {
   readonly At?: number;
   /** When the problem began, if the replicated state shows it. */
   readonly Since?: number;
+  /** True if `Since` is only the time at which a server first saw the problem. */
+  readonly MayBeOlder?: true;
   /** True if the failure is only history, because all replicas have been ready again for a while. */
   readonly Recovered?: boolean;
   /** True if the failed job no longer exists, and therefore has no page. */

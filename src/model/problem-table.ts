@@ -46,6 +46,14 @@ const PROBLEMS = {
     meaning: "No server accepts a client agent's calls",
     degradesNode: true,
   },
+  "disk-stalled": {
+    title: "Disk stalled",
+    area: "cluster",
+    meaning: "A write to a server's disk has not finished within 10 s",
+    cause: "node-down",
+    degradesNode: true,
+    inspection: { command: "sudo dmesg", onNode: true },
+  },
   "server-unhealthy": {
     title: "Server unhealthy",
     area: "cluster",

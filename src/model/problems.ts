@@ -1,7 +1,10 @@
-import { formatRemedies } from "./explanations.ts";
+import { formatRemedies, type Remedy } from "./explanations.ts";
 import type { ClusterProblem, ReportedProblem } from "./overview.ts";
 import { getProblemDefinition, PROBLEM_CODES, type ProblemCode } from "./problem-table.ts";
 import type { ServiceCondition } from "./workload/conditions.ts";
+
+/** With more effects than this, those of one kind are summarized. */
+const MAX_DETAILED_EFFECTS = 2;
 
 /**
  * Returns a problem's identity, such as `service/web/failing`. It depends only on the subject and
@@ -49,7 +52,7 @@ export interface ProblemText {
   readonly subject: string;
   /** The subject, title and facts, such as `web: Crash loop (on node-1, exit code 3)`. */
   readonly headline: string;
-  /** The reason, the remedies, and the same for each effect. */
+  /** The reason, the remedies, and the effects. */
   readonly details: readonly string[];
   /** The page that shows the cause, relative to `/ui/DATACENTER/`. */
   readonly path: string;
@@ -62,10 +65,7 @@ export function describeProblem(
   const { title } = getProblemDefinition(Code);
   const subject = problem.Receiver ?? Volume ?? Resource ?? (Service || Node || "cluster");
   const facts = listFacts(problem).join(", ");
-  const effects = Effects.map(describeProblem).flatMap(({ headline, details }) => [
-    headline,
-    ...details.map((line) => `  ${line}`),
-  ]);
+  const effects = describeEffects(Effects, Remedies);
   return {
     title,
     subject,
@@ -73,6 +73,35 @@ export function describeProblem(
     details: [...(Message === "" ? [] : [Message]), ...formatRemedies(Remedies), ...effects],
     path: getProblemPath(problem),
   };
+}
+
+/**
+ * Describes the effects of a problem, and gives each remedy once. If there are many effects, the
+ * first of each kind serves as an example, and the others are only named.
+ */
+function describeEffects(effects: readonly ClusterProblem[], ofCause: readonly Remedy[]): string[] {
+  const isSummary = effects.length > MAX_DETAILED_EFFECTS;
+  const kinds = new Map<string, [ClusterProblem, ...ClusterProblem[]]>();
+  for (const [index, effect] of effects.entries()) {
+    const remedies = effect.Remedies?.map(({ Code }) => Code);
+    const kind = isSummary
+      ? [effect.Code, effect.Severity, effect.Recovered, remedies].join()
+      : `${index}`;
+    if (kinds.has(kind)) kinds.get(kind)?.push(effect);
+    else kinds.set(kind, [effect]);
+  }
+  const getKey = ({ Code, Text }: Remedy): string => (isSummary ? Code : Text);
+  const given = new Set(ofCause.map(getKey));
+  const lines = [...kinds.values()].flatMap(([first, ...others]) => {
+    const Remedies = first.Remedies?.filter((remedy) => !given.has(getKey(remedy))) ?? [];
+    for (const remedy of Remedies) given.add(getKey(remedy));
+    const { headline, details } = describeProblem({ ...first, Remedies });
+    const names = others.map((other) => describeProblem(other).subject).join(", ");
+    const similar = names === "" ? [] : [`  Also affected: ${names}`];
+    return [headline, ...details.map((line) => `  ${line}`), ...similar];
+  });
+  const hasMore = isSummary && effects.some(({ Service }) => Service !== "");
+  return hasMore ? [...lines, "For the details of one service, run: kvorum why NAME"] : lines;
 }
 
 function listFacts(problem: ClusterProblem): readonly string[] {

@@ -9,6 +9,9 @@ export const COMPOSED_SENTENCES = {
   "commits-stalled": "A write has waited at least {n} s for these servers: {names}",
   "server-behind":
     "It responds, but has not stored a write on its disk for at least {n} s. The disk is stalled or too slow, or the server is still catching up",
+  "fix-recover":
+    "To find out whether waiting is enough, and to recover if it is not, run on a server: {command}",
+  "disk-stalled": "A write to its data directory has not finished for at least {n} s",
   "server-silent": "It does not respond to the leader",
   "servers-unconfirmed": "These servers have not stored a write of the new leader yet: {names}",
   "leader-silent": "The leader has not reported on the cluster, so problems may be missing",
@@ -52,10 +55,6 @@ export const COMPOSED_SENTENCES = {
   "fix-agent-certificate": "Replace the certificate on {node}, then run there: {command}",
   "fix-rejoin":
     "If its certificate is too old to be renewed, move its data directory aside, and join it again as shown by: {command}",
-  "fix-lost-majority": {
-    text: 'If most servers or their data are gone for good, see "Lost majority" in the manual. Stop a survivor, and preview its recovery with: {command}',
-    losesData: true,
-  },
   "fix-check-type":
     "Agents run only the HTTP and TCP checks of external nodes, so the status of any other check may be wrong. Change its type, or register it with an agent",
   "fix-roll-back": "To undo the update, run: {command}",
@@ -465,11 +464,6 @@ export const RECOGNIZED_SENTENCES = {
     "Check the disk and memory of {node}, and then verify the data again: {command}",
   "fix-mismatch":
     "Start all servers, so that a majority can repair the others, and compare again: {command}",
-  "fix-replaced": "Stop {node}, move raft out of its data directory, and start it again",
-  "fix-salvage":
-    "If no majority has intact data, combine what is left, without changing it: {command}",
-  "fix-build-snapshot":
-    "If other servers still have data, start them, and recover one if they are not a majority. If all are empty, build a snapshot, and restart them with migration.snapshot set to it: {command}",
   "backup-diverged":
     "The store lacks acknowledged writes that its backup has, as after a start from old disks. That backup is now in {text}. Build a snapshot from it if you need them, and then move it away",
   "backup-log-failed": "The continuous backup is behind: {text}",

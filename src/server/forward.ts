@@ -68,6 +68,7 @@ export class LeaderForwarder {
   readonly #forwarded: Counter;
   readonly #attempts = new Set<RemoteAttempt>();
   readonly #findRelay: (() => Promise<ForwardTarget | undefined>) | undefined;
+  readonly #describeFault: (() => string | undefined) | undefined;
   /** The follower that passes calls on while this server cannot reach the leader. */
   #relay: ForwardTarget | undefined;
   #isCheckingRelay = false;
@@ -83,12 +84,15 @@ export class LeaderForwarder {
     readonly holdMs: number;
     readonly forwarded: Counter;
     readonly findRelay?: () => Promise<ForwardTarget | undefined>;
+    /** Returns a fault of this server, which is added to the error `No cluster leader`. */
+    readonly describeFault?: () => string | undefined;
   }) {
     this.#leadership = options.leadership;
     this.#deadlines = options.deadlines;
     this.#clock = options.clock;
     this.#random = options.random;
     this.#findRelay = options.findRelay;
+    this.#describeFault = options.describeFault;
     this.#holdMs = options.holdMs;
     this.#forwarded = options.forwarded;
   }
@@ -115,7 +119,8 @@ export class LeaderForwarder {
         if (!call.reads) failingSince = start;
         else if (failingSince === undefined || now - attemptStart > HOLD_RESET_MS)
           failingSince = now;
-        if (now - failingSince >= this.#holdMs) throw createHoldTimeoutError(error);
+        if (now - failingSince >= this.#holdMs)
+          throw createHoldTimeoutError(error, this.#describeFault?.());
         await this.#pause(failingSince + this.#holdMs - now, call.cancel);
       }
     }
@@ -234,10 +239,10 @@ export class LeaderForwarder {
  * Returns the error for a call that has run out of retries. An overload has the same code as a
  * missing leader, which tells callers that nothing was applied and that they may try again later.
  */
-function createHoldTimeoutError(lastError: unknown): NoLeaderError {
+function createHoldTimeoutError(lastError: unknown, fault: string | undefined): NoLeaderError {
   if (lastError instanceof KvorumError && lastError.detail === UPGRADE_REQUIRED_DETAIL)
     return new NoLeaderError(lastError.message);
   return lastError instanceof KvorumError && lastError.detail === LEADER_OVERLOADED_DETAIL
     ? new NoLeaderError("The leader has too many pending writes. Retry later, or write less")
-    : new NoLeaderError();
+    : new NoLeaderError(fault && `No cluster leader. ${fault}`);
 }

@@ -1,18 +1,10 @@
 import { type GaugeReading, TimeSlicer } from "../lib/platform/index.ts";
 import { filterInSteps } from "../lib/util/steps.ts";
-import type { ProblemCode } from "../model/index.ts";
+import { PROBLEM_CODES } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 import type { LeaderDeps } from "./endpoints/table.ts";
 import type { OrchestratorService } from "./orchestrator-service.ts";
-import { getLocalEvidence, listStoreProblems } from "./overview/store-health.ts";
-
-/** These codes have a series even while they have no problem. */
-const STORE_PROBLEM_CODES: readonly ProblemCode[] = [
-  "commits-stalled",
-  "server-unhealthy",
-  "redundancy-lost",
-  "calls-failing",
-];
+import { listClusterProblems } from "./overview/overview.ts";
 
 /**
  * Registers the gauges that the alert rules use. Dispose of the returned handle to unregister the
@@ -28,7 +20,7 @@ export function registerHealthMetrics({
     ...listKeyGauges(context, context.leadership.isLeader ? keyExpiry.getOverdueMs() : 0),
     // Only the leader exports the problem gauges. Otherwise every server would raise an alert for
     // the same problem.
-    ...(context.leadership.isLeader ? listStoreProblemGauges(context) : []),
+    ...(context.leadership.isLeader ? await countProblems(context, orchestrator) : []),
     ...(context.leadership.isLeader ? await listProblemGauges(context, orchestrator) : []),
   ]);
   return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };
@@ -76,14 +68,32 @@ function listKeyGauges({ state }: ServerContext, overdueMs: number): readonly Ga
   ];
 }
 
-function listStoreProblemGauges(context: ServerContext): readonly GaugeReading[] {
-  const codes = listStoreProblems(context, getLocalEvidence(context)).map(({ Code }) => Code);
-  return [...new Set([...STORE_PROBLEM_CODES, ...codes])].map((code) => ({
-    name: "store.problems",
-    help: "Current problems of the store with this code",
-    labels: { code },
-    value: codes.filter((each) => each === code).length,
-  }));
+/** Counts the problems that `kvorum status` counts, by code and by severity. */
+async function countProblems(
+  context: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+): Promise<readonly GaugeReading[]> {
+  const byCode = new Map(PROBLEM_CODES.map((code) => [code, 0]));
+  const bySeverity = { critical: 0, warning: 0 };
+  for (const { Code, Severity, Recovered } of await listClusterProblems(context, orchestrator)) {
+    if (Recovered === true) continue;
+    byCode.set(Code, (byCode.get(Code) ?? 0) + 1);
+    bySeverity[Severity] += 1;
+  }
+  return [
+    ...[...byCode].map(([code, value]) => ({
+      name: "store.problems",
+      help: "Current problems with this code",
+      labels: { code },
+      value,
+    })),
+    ...Object.entries(bySeverity).map(([severity, value]) => ({
+      name: "problems",
+      help: "Current problems with this severity",
+      labels: { severity },
+      value,
+    })),
+  ];
 }
 
 async function listProblemGauges(

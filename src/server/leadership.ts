@@ -1,19 +1,26 @@
 import type { LeadershipStatus, RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
+import type { LeaderlessPeriod } from "../model/index.ts";
 
 /** Caches Raft's view of the leader, which every call needs. */
 export class LeadershipTracker implements Disposable {
   #view: LeadershipStatus;
   #leaderlessSince: number;
+  #hasHadLeader = false;
+  readonly #clock: Clock;
   readonly #waiters = new Set<() => void>();
   readonly #subscriptions: readonly Disposable[];
 
   constructor(raft: RaftNode, clock: Clock) {
     const { role, term, leader } = raft.status();
     this.#view = { role, term, leader };
-    this.#leaderlessSince = clock.wall();
+    this.#clock = clock;
+    this.#leaderlessSince = clock.now();
     const setView = (view: LeadershipStatus): void => {
-      if (this.#view.leader !== undefined) this.#leaderlessSince = clock.wall();
+      if (this.#view.leader !== undefined) {
+        this.#leaderlessSince = clock.now();
+        this.#hasHadLeader = true;
+      }
       this.#view = view;
     };
     this.#subscriptions = [
@@ -38,9 +45,11 @@ export class LeadershipTracker implements Disposable {
     return this.#view;
   }
 
-  /** The Unix time in milliseconds since which this server knows no leader, if it knows none. */
-  get leaderlessSince(): number | undefined {
-    return this.#view.leader === undefined ? this.#leaderlessSince : undefined;
+  /** How long this server has known no leader, if it knows none. */
+  get leaderless(): LeaderlessPeriod | undefined {
+    if (this.#view.leader !== undefined) return undefined;
+    const durationMs = Math.round(this.#clock.now() - this.#leaderlessSince);
+    return { durationMs, isSinceStart: !this.#hasHadLeader };
   }
 
   /** Calls `wake` once, at the next leadership change. */

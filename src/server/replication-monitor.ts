@@ -1,6 +1,6 @@
 import type { RaftNode, RaftStatus } from "../cluster/raft/index.ts";
 import { type Clock, getDelayUntilNextPeriodMs } from "../lib/platform/index.ts";
-import type { ReplicaState, ReplicationHealth } from "../model/index.ts";
+import type { ReplicaState, ReplicationHealth, ServerStats } from "../model/index.ts";
 
 /** A write is overdue after this time. A busy disk takes a few seconds at most. */
 export const WRITE_OVERDUE_MS = 10_000;
@@ -14,12 +14,16 @@ const OVERDUE_SAMPLES = WRITE_OVERDUE_MS / SAMPLE_INTERVAL_MS;
  * after a commit.
  */
 export class ReplicationMonitor implements Disposable {
+  /** The other servers' responses to autopilot's last poll. Empty unless this server leads. */
+  peerStats: readonly ServerStats[] = [];
   readonly #raft: Pick<RaftNode, "status" | "onLeadership">;
   readonly #clock: Clock;
   readonly #subscription: Disposable;
   #timer: Disposable | undefined;
   /** The recent samples of this term, oldest first. */
   #samples: readonly RaftStatus[] = [];
+  /** The time of the last sample before which the leader had applied a write, or had none. */
+  #progressedAt = 0;
 
   constructor(raft: Pick<RaftNode, "status" | "onLeadership">, clock: Clock) {
     this.#raft = raft;
@@ -44,8 +48,10 @@ export class ReplicationMonitor implements Disposable {
       if (lastContactMs === undefined || lastContactMs >= WRITE_OVERDUE_MS) return "silent";
       return matchIndex < dueIndex ? "behind" : "current";
     };
+    const isStalled = appliedIndex < dueIndex;
     return {
-      isStalled: appliedIndex < dueIndex,
+      isStalled,
+      ...(isStalled && { stalledForMs: Math.round(this.#clock.now() - this.#progressedAt) }),
       followers: Object.fromEntries(peers.map((peer) => [peer.id, judge(peer)])),
     };
   }
@@ -58,7 +64,16 @@ export class ReplicationMonitor implements Disposable {
   #sample(): void {
     this.#timer?.[Symbol.dispose]();
     const status = this.#raft.status();
-    if (status.role !== "leader") return;
+    if (status.role !== "leader") {
+      this.peerStats = [];
+      return;
+    }
+    const previous = this.#samples.at(-1);
+    const isWaiting =
+      previous?.term === status.term &&
+      previous.appliedIndex === status.appliedIndex &&
+      previous.lastLogIndex > status.appliedIndex;
+    if (!isWaiting) this.#progressedAt = this.#clock.now();
     const ofTerm = this.#samples.filter(({ term }) => term === status.term);
     this.#samples = [...ofTerm.slice(-OVERDUE_SAMPLES), status];
     const delayMs = getDelayUntilNextPeriodMs(this.#clock.now(), SAMPLE_INTERVAL_MS);

@@ -26,6 +26,7 @@ import {
   RPC_METHODS,
   type RpcBackend,
   type StreamingRpcMethods,
+  suggestRecovery,
 } from "../model/index.ts";
 import { AclEnforcer } from "./access/access.ts";
 import type { KubernetesAuthority } from "./access/kubernetes/authority.ts";
@@ -71,6 +72,7 @@ import { LogVersionTracker } from "./log-versions.ts";
 import { ClusterMemberList } from "./members.ts";
 import { createServerMetrics } from "./metrics.ts";
 import { normalizeUuids } from "./normalize-uuids.ts";
+import { describeMissingData } from "./overview/local-problems.ts";
 import { ProblemStartTracker } from "./overview/problem-starts.ts";
 import { PeerDialer } from "./peer-dialer.ts";
 import { StoreQuota } from "./quota/quota.ts";
@@ -133,6 +135,7 @@ export function createServer(options: ServerOptions): Server {
     random: platform.random,
     holdMs: settings.rpcHoldTimeoutMs,
     forwarded: context.metrics.crossForward,
+    describeFault: () => describeMissingData(context),
     findRelay: () => findRelay(context),
   });
   const blocking = new BlockingQueryManager({
@@ -641,7 +644,7 @@ function explainIncompleteState(error: unknown, reason: string): never {
   if (!(error instanceof KvorumError) || error.code !== "no-leader") throw error;
   throw new KvorumError(
     "no-leader",
-    `${error.message}. This server ${reason}, so its snapshot would be incomplete. Start a majority of the servers. If they are lost, stop this one, and make a snapshot of its files with "kvorum operator raft salvage"`,
+    `${error.message}. This server ${reason}, so its snapshot would be incomplete. ${suggestRecovery().Text}`,
   );
 }
 

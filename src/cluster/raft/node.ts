@@ -33,6 +33,8 @@ export interface RaftStatus extends LeadershipStatus {
    * followers' `lastContactMs` without being a sign of a problem.
    */
   readonly heartbeatPostponedMs: number;
+  /** How long the disk write in progress has taken, or 0 if there is none. */
+  readonly diskWriteMs: number;
   /** Replication status of each peer. Empty on non-leaders. */
   readonly peers: readonly PeerStatus[];
 }

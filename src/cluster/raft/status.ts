@@ -15,7 +15,7 @@ export function getRaftLeader(core: RaftCore): RaftStatus["leader"] {
 
 export function buildRaftStatus(
   options: RaftOptions,
-  { core, applier }: RaftEngine,
+  { core, applier, disk }: RaftEngine,
   contacts: LastContactTracker,
 ): RaftStatus {
   return {
@@ -34,6 +34,7 @@ export function buildRaftStatus(
     configurationIndex: core.configurationIndex,
     lastContactMs: core.role === "leader" ? 0 : contacts.leaderMs,
     heartbeatPostponedMs: core.postponedTicks * getTickMs(options),
+    diskWriteMs: disk.startedAt === undefined ? 0 : options.clock.now() - disk.startedAt,
     peers: core.peers.map((peer) => ({ ...peer, lastContactMs: contacts.peerMs(peer.id) })),
   };
 }

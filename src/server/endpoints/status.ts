@@ -2,6 +2,7 @@ import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
 import type { ServerStats } from "../../model/index.ts";
 import { LOG_VERSION } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
+import { listLocalProblems } from "../overview/local-problems.ts";
 import { getDataCondition } from "../verification/problems.ts";
 
 /** Returns the leader's `ip:port`, or an empty string if there is no known leader. */
@@ -34,6 +35,7 @@ export function getServerStats(context: ServerContext): ServerStats {
   const { settings, rpc } = context;
   const replication = context.replication.getHealth();
   const { epoch } = status.configuration;
+  const { leaderless } = context.leadership;
   const condition = getDataCondition(context);
   return {
     id: settings.id,
@@ -58,6 +60,8 @@ export function getServerStats(context: ServerContext): ServerStats {
     ...(replication && { replication }),
     ...(epoch !== undefined && { epoch }),
     ...(condition && { condition }),
+    problems: listLocalProblems(context),
+    ...(leaderless && { leaderless }),
     // A server that has lost its data must not pass for a new one, which could bootstrap a cluster.
     empty: status.lastLogIndex === 0 && condition?.kind !== "damaged",
   };

@@ -152,9 +152,7 @@ export class Autopilot {
     const stats = await Promise.all(
       members.map((member) => (member.id === context.settings.id ? own : this.#fetchStats(member))),
     );
-    context.verifier.peerConditions = new Map(
-      members.map(({ id }, at) => [id, stats[at]?.condition]),
-    );
+    context.replication.peerStats = stats.flatMap((each) => (each === own ? [] : (each ?? [])));
     const config = this.config();
     const tracked = new Map<NodeId, TrackedHealth>();
     members.forEach((member, at) => {

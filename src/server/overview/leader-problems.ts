@@ -13,7 +13,8 @@ import type { ServerContext } from "../context.ts";
 import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "../limits.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { listQuotaProblems } from "../quota/problems.ts";
-import { listDataProblems } from "../verification/problems.ts";
+import { listLocalProblems, listReportedProblems } from "./local-problems.ts";
+import { surveyServers } from "./server-survey.ts";
 import type { StoreEvidence } from "./store-health.ts";
 
 /** Returns the problems that this server knows of because it is the leader. */
@@ -23,7 +24,8 @@ export async function listLeaderProblems(
 ): Promise<readonly ClusterProblem[]> {
   return [
     ...listQuotaProblems(context.quota),
-    ...listDataProblems(context),
+    ...listLocalProblems(context),
+    ...context.replication.peerStats.flatMap((stats) => listReportedProblems(context, stats)),
     ...listBackupProblems(context),
     ...((await orchestrator?.listNodeProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),
     ...((await orchestrator?.listRequestProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),
@@ -50,8 +52,26 @@ type LeaderReport = Omit<StoreEvidence, "canReadNode"> & {
   readonly problems: readonly ClusterProblem[];
 };
 
+/**
+ * Returns the leader's report and, given a caller's `options`, its problems. Unless the leader
+ * commits writes, its knowledge of the other servers may be out of date, so they are asked too.
+ */
+export async function fetchClusterReport(
+  context: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+  options: WriteOptions | undefined,
+): Promise<LeaderReport> {
+  const report = await fetchLeaderReport(context, orchestrator, options);
+  if (!report.isLeaderSilent && report.replication?.isStalled !== true) return report;
+  const survey = await surveyServers(context);
+  const reported = survey.flatMap(({ stats }) =>
+    stats && options ? listReportedProblems(context, stats) : [],
+  );
+  return { ...report, survey, problems: [...reported, ...report.problems] };
+}
+
 /** Asks the leader about replication and, given a caller's `options`, for its problems. */
-export async function fetchLeaderReport(
+async function fetchLeaderReport(
   context: ServerContext,
   orchestrator: OrchestratorService | undefined,
   options: WriteOptions | undefined,

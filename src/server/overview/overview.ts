@@ -38,10 +38,12 @@ import type { OrchestratorService, WorkloadSummary } from "../orchestrator-servi
 import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
 import { readUpgradeStatus } from "../upgrade/status.ts";
-import { fetchLeaderReport, listLeaderProblems } from "./leader-problems.ts";
+import { fetchClusterReport, listLeaderProblems } from "./leader-problems.ts";
 import { addNextStep } from "./next-step.ts";
+import { presentSurvey } from "./server-survey.ts";
 import {
   buildNodeProblem,
+  getFailureStart,
   getLocalEvidence,
   getQuorum,
   listStoreProblems,
@@ -113,7 +115,7 @@ export async function readClusterOverview(
   const scheduled = summary ?? tenant;
   const { rollouts, services, runningTasks } = scheduled;
   const mayListProblems = canReadOperator || (workloads && isTenant === true);
-  const report = await fetchLeaderReport(
+  const report = await fetchClusterReport(
     context,
     orchestrator,
     mayListProblems ? options : undefined,
@@ -135,10 +137,14 @@ export async function readClusterOverview(
       : await new TimeSlicer(platform.clock).drive(narrow(found.problems, service));
   const selectedRollouts = rollouts.filter((each) => service === "" || isAbout(each, service));
   const Upgrade = canReadOperator ? await readUpgradeStatus(context) : undefined;
+  const Recovered = problems.filter((problem) => problem.Recovered).length;
+  // Without a leader, a server may be unable to check any token.
+  const survey = canReadOperator || found.quorum.Leader === "" ? report.survey : undefined;
   return {
     Now: Math.round(platform.clock.wall()),
     Quorum: found.quorum,
     ...(Upgrade && { Upgrade }),
+    ...(survey && { Survey: presentSurvey(context, survey, evidence.canReadNode) }),
     Orchestrated: summary !== undefined,
     Partial: isPartial,
     ...(workloads && isTenant && { Tenant: true }),
@@ -147,6 +153,7 @@ export async function readClusterOverview(
     Nodes: service === "" ? limitNodes(found.nodes) : [],
     Totals: {
       Problems: problems.length,
+      ...(Recovered > 0 && { Recovered }),
       Rollouts: selectedRollouts.length,
       Nodes: found.nodes.length,
       Services: services,
@@ -341,7 +348,9 @@ function markDegraded(
 ): OverviewNode[] {
   const faults = problems.filter(({ Code }) => getProblemDefinition(Code).degradesNode);
   const names = new Set(faults.map(({ Node }) => Node));
-  return nodes.map((node) => (names.has(node.Name) ? { ...node, Condition: "degraded" } : node));
+  return nodes.map((node) =>
+    names.has(node.Name) && !isAbsent(node) ? { ...node, Condition: "degraded" } : node,
+  );
 }
 
 function isDown({ Status }: OverviewNode): boolean {
@@ -358,9 +367,11 @@ function isAbsent({ Condition }: OverviewNode): boolean {
 }
 
 function listAgentDownProblems(
-  { members }: ServerContext,
+  context: ServerContext,
   agents: readonly OverviewNode[],
 ): readonly ClusterProblem[] {
+  const { members } = context;
+  const byName = new Map(members.members().map((member) => [member.name, member]));
   // A server that autopilot has removed stays in the catalog a little longer.
   const left = members.servers().filter(({ status }) => status === "left");
   const consulServers = members.members().filter(({ isConsulServer }) => isConsulServer);
@@ -372,7 +383,8 @@ function listAgentDownProblems(
     const command = `kvorum force-leave ${quoteShellWord(node)}`;
     const Remedies = [suggestAgentStart(node), explain("fix-node-down", { node, command })];
     const Severity = left.some(({ name }) => name === node) ? "warning" : "critical";
-    return { ...buildNodeProblem("node-down", node), Severity, Remedies };
+    const start = getFailureStart(context, byName.get(node));
+    return { ...buildNodeProblem("node-down", node), Severity, Remedies, ...start };
   });
 }
 

@@ -17,7 +17,8 @@ export class ProblemStartTracker {
     const remembered = this.#starts.get(ID)?.since ?? now;
     const Since = Math.round(Math.min(remembered, problem.Since ?? problem.At ?? now));
     this.#starts.set(ID, { since: Since, seenAt: now });
-    return { ...problem, ID, Since };
+    const isDated = problem.Since !== undefined || problem.At !== undefined;
+    return { ...problem, ID, Since, ...(!isDated && { MayBeOlder: true }) };
   }
 
   /** Forgets the problems that were not seen recently, because they may have ended meanwhile. */

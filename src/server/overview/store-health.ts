@@ -7,16 +7,18 @@ import {
   explain,
   joinExplanations,
   type OverviewQuorum,
-  orderRemedies,
   quote,
   type ReplicationHealth,
   suggestAgentStart,
+  suggestRecovery,
   toProblemText,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { countSpareVoters, findServerLoss, listVoterIds } from "../leader/server-losses.ts";
+import type { Member } from "../member.ts";
 import { canCommit, WRITE_OVERDUE_MS } from "../replication-monitor.ts";
 import { explainMissingData } from "../verification/problems.ts";
+import { findLeaderlessPeriod, type SurveyResult } from "./server-survey.ts";
 
 const OVERDUE_SECONDS = WRITE_OVERDUE_MS / 1_000;
 
@@ -25,6 +27,8 @@ export interface StoreEvidence {
   /** `undefined` without a leader, or if the leader is silent. */
   readonly replication: ReplicationHealth | undefined;
   readonly isLeaderSilent: boolean;
+  /** Set if no leader commits writes, and the servers were asked for their state. */
+  readonly survey?: readonly SurveyResult[];
   canReadNode(name: string): boolean;
 }
 
@@ -35,6 +39,15 @@ export function getLocalEvidence({ replication }: ServerContext): StoreEvidence 
 
 export function buildNodeProblem(Code: ClusterProblem["Code"], Node: string): ClusterProblem {
   return { Code, Severity: "critical", Service: "", Node, Message: "", Count: 1 };
+}
+
+/** Dates a problem from the time at which this server learned that a member had failed. */
+export function getFailureStart(
+  { platform }: ServerContext,
+  member: Member | undefined,
+): Pick<ClusterProblem, "Since" | "MayBeOlder"> {
+  if (member?.status !== "failed") return {};
+  return { Since: platform.clock.wall() - member.failedForMs, MayBeOlder: true };
 }
 
 function buildWarning(
@@ -119,9 +132,8 @@ export function listStoreProblems(
 
 /** Reports whether a majority is alive, and has lacked a leader for no longer than a write may take. */
 function isElecting(context: ServerContext, evidence: StoreEvidence): boolean {
-  const since = context.leadership.leaderlessSince;
-  if (since === undefined || Math.abs(context.platform.clock.wall() - since) >= WRITE_OVERDUE_MS)
-    return false;
+  const period = findLeaderlessPeriod(context, evidence.survey);
+  if (period === undefined || period.durationMs >= WRITE_OVERDUE_MS) return false;
   const voters = listServers(context, evidence).filter(({ isVoter }) => isVoter);
   // A server that has just started presumes that the others are alive.
   const { rpc } = context;
@@ -142,34 +154,37 @@ export function findWriteOutage(
   const late = voters.filter(({ state }) => state !== "current");
   const hasMajority = countSpareVoters(voters.length, voters.length - late.length) >= 0;
   const suspects = [...voters.filter(({ isLeader }) => isLeader && hasMajority), ...late];
+  const { stalledForMs } = evidence.replication;
   const names = suspects.map(({ label }) => label).join(", ");
   return {
     ...buildNodeProblem("commits-stalled", ""),
     ...toProblemText(explain("commits-stalled", { n: OVERDUE_SECONDS, names })),
     Remedies: [suggestLog(names)],
+    ...(stalledForMs !== undefined && { Since: context.platform.clock.wall() - stalledForMs }),
   };
 }
 
 function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): ClusterProblem {
-  const Since = context.leadership.leaderlessSince;
+  const period = findLeaderlessPeriod(context, evidence.survey);
   const causes = listServers(context, evidence).flatMap(({ id, name, label }) => {
     // Without a leader, no token may work. So show the error, with the name redacted.
     const error = context.rpc.getDialError(id)?.replaceAll(name, () => label);
     return error === undefined ? [] : quote(`${label}: ${error}`);
   });
-  const command = "kvorum operator raft recover -data-dir=DIRECTORY";
   // Servers that are refused for their version are not lost, and may have a leader of their own.
   const { servers } = context.raft.status().configuration;
   const mayBeLost =
     listVoterIds(context).length > 1 &&
     context.rpc.outdatedServers.findAdvice(servers) === undefined;
-  const recovery = mayBeLost ? [explain("fix-lost-majority", { command })] : [];
+  const haveAllResponded = evidence.survey?.every(({ stats }) => stats !== undefined) === true;
+  const reconnect = mayBeLost && haveAllResponded ? [] : [explain("fix-no-leader")];
   return {
     ...buildNodeProblem("no-leader", ""),
     ...(causes.length > 0 && toProblemText(joinExplanations(causes))),
-    Remedies: orderRemedies([suggestMembers(), explain("fix-no-leader"), ...recovery]),
+    Remedies: [mayBeLost ? suggestRecovery() : suggestMembers(), ...reconnect],
     ...(!evidence.canReadNode(context.settings.nodeName) && explainMissingData(context)),
-    ...(Since !== undefined && { Since }),
+    ...(period && { Since: context.platform.clock.wall() - period.durationMs }),
+    ...(period?.isSinceStart && { MayBeOlder: true }),
   };
 }
 
@@ -193,7 +208,11 @@ function listServerProblems(context: ServerContext, evidence: StoreEvidence): Cl
     const problem = buildNodeProblem("server-unhealthy", name);
     // After a restart, gossip and Raft find a server in either order, so both must miss it.
     const Severity = evidence.replication?.followers[id] === "current" ? "warning" : "critical";
-    if (!isAlive) return { ...problem, Severity, Remedies: [suggestAgentStart(name)] };
+    if (!isAlive) {
+      const member = context.members.servers().find((server) => server.id === id);
+      const Remedies = [suggestAgentStart(name)];
+      return { ...problem, Severity, Remedies, ...getFailureStart(context, member) };
+    }
     if (state === "silent")
       return buildWarning("server-unhealthy", name, explain("server-silent"), suggestLog(name));
     if (state !== "behind") return [];

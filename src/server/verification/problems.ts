@@ -4,6 +4,7 @@ import {
   type Explanation,
   explain,
   type ProblemCode,
+  suggestRecovery,
   toProblemText,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
@@ -18,31 +19,22 @@ export function getDataCondition({
   return verifier.condition ?? (isWaiting ? { kind: "awaiting-restore" } : undefined);
 }
 
-/** Lists the problems with this server's data and, on the leader, with that of the others. */
+/** Lists the problems with this server's data. Other servers receive them in its statistics. */
 export function listDataProblems(context: ServerContext): ClusterProblem[] {
-  const { settings, members, leadership, verifier } = context;
-  const others = leadership.isLeader
-    ? members.servers().filter(({ id }) => id !== settings.id)
-    : [];
-  const servers = [
-    { name: settings.nodeName, condition: getDataCondition(context) },
-    ...others.map(({ id, name }) => ({ name, condition: verifier.peerConditions.get(id) })),
-  ];
+  return listConditionProblems(context, context.settings.nodeName, getDataCondition(context));
+}
+
+/** Converts the condition of a server's data to its problem, if it has one. */
+export function listConditionProblems(
+  { leadership }: ServerContext,
+  Node: string,
+  condition: DataCondition | undefined,
+): ClusterProblem[] {
+  if (condition === undefined) return [];
   const hasLeader = leadership.view.leader !== undefined;
-  return servers.flatMap(({ name, condition }) => {
-    if (condition === undefined) return [];
-    const [Code, reason, ...Remedies] = describeCondition(condition, name, hasLeader);
-    const Severity = condition.kind === "repaired" ? "warning" : "critical";
-    return {
-      Code,
-      Severity,
-      Service: "",
-      Node: name,
-      Count: 1,
-      ...toProblemText(reason),
-      Remedies,
-    };
-  });
+  const [Code, reason, ...Remedies] = describeCondition(condition, Node, hasLeader);
+  const Severity = condition.kind === "repaired" ? "warning" : "critical";
+  return [{ Code, Severity, Service: "", Node, Count: 1, ...toProblemText(reason), Remedies }];
 }
 
 /**
@@ -65,18 +57,11 @@ function describeCondition(
   hasLeader: boolean,
 ): readonly [ProblemCode, Explanation, ...Explanation[]] {
   const command = "kvorum operator verify";
-  const salvage = explain("fix-salvage", {
-    command: "kvorum operator raft salvage -out=FILE DIRECTORY...",
-  });
   switch (condition.kind) {
     case "replaced":
-      return ["data-replaced", explain("data-replaced"), explain("fix-replaced", { node })];
+      return ["data-replaced", explain("data-replaced"), suggestRecovery()];
     case "awaiting-restore":
-      return [
-        "data-damaged",
-        explain("data-awaiting-restore"),
-        explain("fix-build-snapshot", { command: "kvorum snapshot build -out=FILE DIRECTORY..." }),
-      ];
+      return ["data-damaged", explain("data-awaiting-restore"), suggestRecovery()];
     case "mismatch":
       return [
         "data-mismatch",
@@ -87,7 +72,7 @@ function describeCondition(
       return [
         "data-damaged",
         explain("data-damaged", { text: condition.damage }),
-        hasLeader ? explain("fix-check-disk", { node, command }) : salvage,
+        hasLeader ? explain("fix-check-disk", { node, command }) : suggestRecovery(),
       ];
     case "unrepaired":
     case "repaired":

@@ -27,8 +27,6 @@ interface Checkpoint {
 
 /** Checks this server's replica and files for the leader, and remembers what is wrong with them. */
 export class ReplicaVerifier implements Disposable {
-  /** The other servers' conditions by their IDs, as of this leader's last poll. */
-  peerConditions: ReadonlyMap<string, DataCondition | undefined> = new Map();
   readonly #options: ReplicaVerifierOptions;
   readonly #subscription: Disposable;
   #checkpoint: Checkpoint | undefined;

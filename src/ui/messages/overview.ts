@@ -45,6 +45,7 @@ export const OVERVIEW_MESSAGES = {
   mayBeStale: { en: "Data may be stale", ru: "Данные могли устареть", zh: "数据可能已过时" },
   allNodesUp: { en: "All up", ru: "Все доступны", zh: "全部在线" },
   stateUnknown: { en: "State unknown", ru: "Состояние неизвестно", zh: "状态未知" },
+  nodesDegraded: { en: "{n} degraded", ru: "с неполадками: {n}", zh: "{n} 个已降级" },
   nodesDown: { en: "{n} down", ru: "недоступно: {n}", zh: "{n} 个宕机" },
   runningTasks: {
     en: { one: "{n} running task", other: "{n} running tasks" },

@@ -17,6 +17,7 @@ export const PROBLEM_MESSAGES = {
     ru: "Узел не может обратиться к серверам",
     zh: "节点无法调用服务器",
   },
+  "disk-stalled": { en: "Disk stalled", ru: "Диск завис", zh: "磁盘卡住" },
   "server-unhealthy": { en: "Server unhealthy", ru: "Сбой сервера", zh: "服务器异常" },
   "data-damaged": { en: "Damaged data", ru: "Данные повреждены", zh: "数据损坏" },
   "data-mismatch": { en: "Replicas differ", ru: "Реплики различаются", zh: "副本不一致" },

@@ -92,7 +92,7 @@ describe("recovery without a leader", { timeout: 600_000 }, () => {
     await survivor.start();
     const { code, out, err } = await survivor.try(["status"]);
     assert.equal(code, 2, err);
-    assert.match(out, /No leader.*raft recover/s);
+    assert.match(out, /No leader.*kvorum recover/s);
     assert.doesNotMatch(out + err, /token/i);
   });
 
@@ -191,7 +191,7 @@ describe("recovery without a leader", { timeout: 600_000 }, () => {
     assert.equal(await survivor.run(["kv", "get", "-stale", "order"]), "teapot");
     const { err } = await survivor.try(["snapshot", "save", "-stale", join(directory, "old.snap")]);
     assert.match(err, /has not applied its log since it started/);
-    assert.match(err, /raft salvage/);
+    assert.match(err, /kvorum recover/);
     await survivor.kill();
     await survivor.try([
       "operator",

@@ -213,7 +213,53 @@ describe("the store's health [slow]", () => {
       await world.scheduler.sleep(15_000);
       const [problem] = (await readOverview(leader)).Problems;
       assert.match(problem?.Message ?? "", new RegExp(`${first.name}: .*refused`, "i"));
-      assert.equal(problem?.Remedies?.at(-1)?.Code, "fix-lost-majority");
+      assert.equal(problem?.Remedies?.[0]?.Code, "fix-recover");
+    }));
+
+  it("names each stalled disk, and shows every server's log, when there is no leader", () =>
+    run(async (world) => {
+      const { leader, first, second } = listServers(world);
+      using _first = first.disk.hang();
+      using _second = second.disk.hang();
+      await leader.http("PUT", "/v1/kv/a", { timeoutMs: 1_000 });
+      leader.crash(false);
+      leader.start();
+      await world.scheduler.sleep(30_000);
+      const stalled = [first, second].map(({ name }) => `disk-stalled ${name}`);
+      const { Survey = [] } = await expectStatus(world, leader, 0, "no-leader", ...stalled);
+      assert.deepEqual(
+        Survey.map(({ Name, State }) => [Name, State?.Epoch, State?.LastIndex]),
+        world.servers.map(({ name, server }) => {
+          const status = server?.raft.status();
+          return [name, status?.configuration.epoch, status?.lastLogIndex];
+        }),
+      );
+    }));
+
+  it("dates an outage from its start, even on a server that has restarted since", () =>
+    run(async (world) => {
+      const [restarted = assert.fail(), _survivor, ...lost] = world.servers;
+      for (const server of lost) server.crash(false);
+      await world.scheduler.sleep(120_000);
+      restarted.restart();
+      await world.scheduler.sleep(15_000);
+      const { Now, Problems, Survey } = await readOverview(restarted);
+      const outage = Problems.find(({ Code }) => Code === "no-leader") ?? assert.fail();
+      assert.ok(Now - outage.Since > 120_000);
+      assert.equal(outage.MayBeOlder, undefined);
+      assert.equal(Survey?.filter(({ State }) => State === undefined).length, lost.length);
+    }, 5));
+
+  it("dates stalled commits from their start, although nothing asked earlier", () =>
+    run(async (world) => {
+      const { leader, first, second } = listServers(world);
+      using _first = first.disk.hang();
+      using _second = second.disk.hang();
+      await leader.http("PUT", "/v1/kv/a", { timeoutMs: 1_000 });
+      await world.scheduler.sleep(60_000);
+      const { Now, Problems } = await readOverview(first);
+      const stall = Problems.find(({ Code }) => Code === "commits-stalled") ?? assert.fail();
+      assert.ok(Math.abs(Now - stall.Since - 60_000) < 5_000);
     }));
 
   it("raises no alarm during a rolling restart on slow disks", () =>

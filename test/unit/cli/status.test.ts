@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { explain, suggestAgentStart, suggestRecovery } from "../../../src/model/index.ts";
 import { kvorum, type Outcome, ScriptedAgent } from "./support.ts";
 
 const OVERVIEW = "GET /v1/internal/ui/overview";
@@ -44,6 +45,45 @@ describe("status", () => {
     const { code, out } = await run(["status"], { request: OVERVIEW, answer });
     assert.equal(code, 2);
     assert.doesNotMatch(out, /token/i);
+  });
+
+  it("fits a dead node with twenty services on one screen, and names them all", async () => {
+    const start = suggestAgentStart("n2");
+    const Effects = Array.from({ length: 20 }, (_, index) => ({
+      ...PROBLEM,
+      Code: index % 2 === 0 ? "unschedulable" : "replicas-missing",
+      Service: `db${index}`,
+      Message: `volume data${index} is on n2`,
+      Remedies: [
+        start,
+        explain("fix-empty-volumes", { node: "n2", command: `adopt data${index}` }),
+      ],
+    }));
+    const down = { ...PROBLEM, Code: "node-down", Service: "", Node: "n2", Remedies: [start] };
+    const answer = buildOverview([{ ...down, Effects }]);
+    const { out } = await run(["status"], { request: OVERVIEW, answer });
+    assert.ok(out.split("\n").length <= 24, out);
+    assert.equal(out.match(/\bdb\d+/g)?.length, 20);
+    assert.deepEqual(out.match(/systemctl|empty volumes/g), ["systemctl", "empty volumes"]);
+  });
+
+  it("lists the servers in an outage, and gives a shared remedy once", async () => {
+    const problem = { ...PROBLEM, Service: "", Remedies: [suggestRecovery()] };
+    const problems = [
+      { ...problem, Code: "no-leader", MayBeOlder: true },
+      { ...problem, Code: "data-damaged", Node: "n1" },
+    ];
+    const State = { Role: "follower", Epoch: "e1", LastIndex: 42, Problems: ["data-damaged"] };
+    const Survey = [
+      { Name: "n1", Membership: "none", State },
+      { Name: "", Address: "10.0.0.2:8300", Membership: "voter" },
+    ];
+    const answer = JSON.stringify({ ...JSON.parse(buildOverview(problems)), Survey });
+    const { out } = await run(["status"], { request: OVERVIEW, answer });
+    assert.match(out, /No leader, first seen 5 minutes ago/);
+    assert.match(out, /^n1 +none +follower +e1 +42 +Damaged data$/m);
+    assert.match(out, /^10.0.0.2:8300 +voter[ -]+Unreachable$/m);
+    assert.equal(out.match(/kvorum recover/g)?.length, 1);
   });
 
   it("exits as a Nagios plugin does, and never with 0 for a partial view", async () => {

@@ -132,6 +132,7 @@ class Leader {
       members,
       rpc: { call },
       verifier: {},
+      leadership: { view: {} },
       replication: { getHealth: () => undefined },
       settings: this.settings,
       platform: { clock: this.clock },

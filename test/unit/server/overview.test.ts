@@ -62,7 +62,7 @@ describe("the overview of a cluster without the orchestrator", () => {
       backupFailures: new Map(),
       verifier: {},
       leadership: { view: {} },
-      replication: { getHealth: () => ({ isStalled: false, followers: {} }) },
+      replication: { peerStats: [], getHealth: () => ({ isStalled: false, followers: {} }) },
       problemStarts: new ProblemStartTracker(),
       computedReads: new FairQueue("computed", realClock),
       quota: {
@@ -96,7 +96,7 @@ function createLeaderContext(state: object): ServerContext {
     verifier: {},
     settings: {},
     leadership: { view: {} },
-    replication: { getHealth: () => ({ isStalled: false, followers: {} }) },
+    replication: { peerStats: [], getHealth: () => ({ isStalled: false, followers: {} }) },
     problemStarts: new ProblemStartTracker(),
     quota: {
       memory: { getStatus: () => ({ level: "ok" }) },

@@ -34,10 +34,11 @@ export function OverviewPage() {
       <LoadingBoundary live={live}>
         {(overview) => {
           const nodes = joinNodesWithUsage(overview.Nodes, samples);
+          const problemCount = overview.Totals.Problems - (overview.Totals.Recovered ?? 0);
           return (
             <>
               <Summary overview={overview} nodes={nodes} />
-              <Section title={t("problems")} count={overview.Totals.Problems || undefined}>
+              <Section title={t("problems")} count={problemCount || undefined}>
                 <Problems overview={overview} />
               </Section>
               {overview.Rollouts.length === 0 ? null : (
@@ -82,16 +83,17 @@ function Summary({
     "v1/internal/ui/list/services?limit=0",
   ).value;
   const down = nodes.filter(({ Status }) => Status === "down").length;
+  const degraded = nodes.filter(({ Condition }) => Condition === "degraded").length;
   const unchecked = nodes.filter(({ Status }) => Status === "unchecked").length;
   const allUp = unchecked === 0 ? "allNodesUp" : "nodesUnchecked";
   const noneDown = Quorum.Leader === "" ? "stateUnknown" : allUp;
   const nodesTile = (
     <Tile label={t("nodes")} href={buildHref("nodes")} value={formatNumber(Totals.Nodes)}>
-      {down === 0 ? (
-        t(Partial ? "hiddenByAcls" : noneDown, { n: unchecked })
-      ) : (
-        <StatusBadge status="critical" word={t("nodesDown", { n: down })} />
-      )}
+      {down + degraded === 0 ? t(Partial ? "hiddenByAcls" : noneDown, { n: unchecked }) : null}
+      {down > 0 ? <StatusBadge status="critical" word={t("nodesDown", { n: down })} /> : null}{" "}
+      {degraded > 0 ? (
+        <StatusBadge status="warning" word={t("nodesDegraded", { n: degraded })} />
+      ) : null}
     </Tile>
   );
   // As in `kvorum status`, a count that stands beside the tasks is that of their services.

@@ -78,9 +78,10 @@ function ProblemItem({
   readonly now: number;
 }) {
   const { Code, Severity, Since, Effects = [] } = problem;
+  const status = problem.Recovered === true ? "none" : Severity;
   return (
-    <li class={Severity}>
-      <StatusBadge status={Severity} word={getProblemTitle(Code)} />
+    <li class={status}>
+      <StatusBadge status={status} word={getProblemTitle(Code)} />
       <div>
         <Description problem={problem} />
         {Effects.map((effect) => (

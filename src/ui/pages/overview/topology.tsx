@@ -22,10 +22,14 @@ const HIGH_UTILIZATION = 0.9;
 const NODE_STATES = {
   ready: ["passing", "nodeReady"],
   down: ["critical", "nodeDown"],
+  degraded: ["warning", "condition-degraded"],
   draining: ["warning", "nodeDraining"],
   paused: ["warning", "nodePaused"],
   unchecked: ["none", "condition-unchecked"],
-} as const satisfies Record<OverviewNode["Status"], readonly [HealthStatus, MessageKey]>;
+} as const satisfies Record<
+  OverviewNode["Status"] | "degraded",
+  readonly [HealthStatus, MessageKey]
+>;
 
 type ColorOf = (service: string) => string;
 
@@ -138,7 +142,7 @@ function NodeCard({
   const isUnknown = leader === "" && node.Status === "ready";
   const [status, statusName] = isUnknown
     ? (["none", "stateUnknown"] as const)
-    : NODE_STATES[node.Status];
+    : NODE_STATES[node.Condition === "degraded" ? "degraded" : node.Status];
   const groups = node.Tasks.slice(0, MAX_GROUPS);
   const otherTasks = node.TaskCount - groups.reduce((sum, { Count }) => sum + Count, 0);
   return (

@@ -44,6 +44,7 @@ import type {
   ServiceInstanceSortKey,
 } from "./discovery.ts";
 import type { KeyringPoolResponse } from "./gossip.ts";
+import type { ClusterOverview, ClusterProblem } from "./health/overview.ts";
 import {
   REPLICA_CHECK_TIMEOUT_MS,
   type ReplicaCheck,
@@ -91,7 +92,6 @@ import type {
   RaftServerState,
   ServerStats,
 } from "./operator.ts";
-import type { ClusterOverview, ClusterProblem } from "./overview.ts";
 import {
   ACL_PAGES,
   BODY_PAGES,

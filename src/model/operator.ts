@@ -1,6 +1,6 @@
 import type { ObjectRow } from "./changes.ts";
+import type { ClusterProblem } from "./health/overview.ts";
 import type { DataCondition } from "./integrity/verification.ts";
-import type { ClusterProblem } from "./overview.ts";
 
 /** Autopilot configuration, as in Consul's `operator/autopilot` API. */
 export interface AutopilotConfig {

@@ -1,7 +1,7 @@
-import { formatRemedies, type Remedy } from "./explanations.ts";
+import { formatRemedies, type Remedy } from "../explanations.ts";
+import type { ServiceCondition } from "../workload/conditions.ts";
 import type { ClusterProblem, ReportedProblem } from "./overview.ts";
 import { getProblemDefinition, PROBLEM_CODES, type ProblemCode } from "./problem-table.ts";
-import type { ServiceCondition } from "./workload/conditions.ts";
 
 /** With more effects than this, those of one kind are summarized. */
 const MAX_DETAILED_EFFECTS = 2;

@@ -1,6 +1,6 @@
-import type { Explanation, Remedy } from "./explanations.ts";
+import type { Explanation, Remedy } from "../explanations.ts";
+import type { NodeCondition, ServiceCondition } from "../workload/conditions.ts";
 import type { ProblemCode } from "./problem-table.ts";
-import type { NodeCondition, ServiceCondition } from "./workload/conditions.ts";
 
 /**
  * The cluster overview. These types are also the JSON of `GET /v1/internal/ui/overview`. Times are

@@ -198,13 +198,21 @@ const operator: CommandGroup = {
 
 const services: CommandGroup = {
   kind: "group",
-  synopsis: "Registers services that run outside Kvorum, for discovery",
+  synopsis: "Registers and lists services for discovery",
   usage: "services <subcommand> [options] [args]",
-  help: "Registers and deregisters services with an agent. Each agent manages its own services, and the catalog lists the services\nof all agents. For example:\n\n    $ kvorum services register web.json\n    $ kvorum services deregister -id=web",
+  help: "Registers and deregisters services with an agent. Each agent manages its own services, and the catalog lists the services\nof all agents. For example:\n\n    $ kvorum services register web.json\n    $ kvorum services ls\n    $ kvorum services deregister -id=web",
   commands: {
     deregister: createLeafCommand(
       "Deregisters services from an agent",
       async () => (await import("./consul/services-deregister.ts")).servicesDeregisterCommand,
+    ),
+    dismiss: createLeafCommand(
+      "Ends the problem of a service that has no instance left (Kvorum only)",
+      async () => (await import("./catalog/dismiss.ts")).servicesDismissCommand,
+    ),
+    ls: createLeafCommand(
+      "Lists instances with their addresses and health (Kvorum only)",
+      async () => (await import("./catalog/list-instances.ts")).servicesListCommand,
     ),
     register: createLeafCommand(
       "Registers services with an agent",
@@ -385,7 +393,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
       async () => (await import("./consul/watch.ts")).watchCommand,
     ),
     why: createLeafCommand(
-      "Explains task placement",
+      "Explains the state of a service, task or node",
       async () => (await import("./docker/why.ts")).whyCommand,
     ),
   };

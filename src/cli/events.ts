@@ -13,6 +13,10 @@ import { JSON_FORMAT_FLAG, wantsJson } from "./json-format.ts";
 const JOURNAL_PATH = "/v1/agent/journal";
 const DEFAULT_LIMIT = 100;
 const RECONNECT_DELAY_MS = 500;
+const AUTOMATIC_REMOVALS: Readonly<Record<string, string>> = {
+  expired: "removed because it stayed critical",
+  "node-left": "removed because its node left",
+};
 
 export const eventsCommand: Command = {
   usage: "events [options]",
@@ -42,11 +46,13 @@ export const eventsCommand: Command = {
     if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
     const key = flags.string("key") || undefined;
     const defaultKinds = JOURNAL_EVENT_KINDS.filter(
-      (kind) => (kind === "key") === (key !== undefined),
+      (kind) => kind !== "instance" && (kind === "key") === (key !== undefined),
     );
     const query = {
       key,
       kind: flags.string("kind", defaultKinds.join()),
+      // Older agents reject this kind, but ignore the parameter.
+      instances: key === undefined && flags.string("kind") === "" ? "1" : undefined,
       service: flags.string("service") || undefined,
       limit: flags.string("limit", String(DEFAULT_LIMIT)),
     };
@@ -64,7 +70,7 @@ export const eventsCommand: Command = {
         if (events.length === 0) await explainEmptyList(client, terminal);
         if (events.length === 0 && query.service !== undefined)
           terminal.error(
-            `No recent events for service ${query.service}. Run "kvorum service ls" to check the name.`,
+            `No recent events for service ${query.service}. Run "kvorum services ls" or "kvorum service ls" to check the name.`,
           );
         for (const event of events) print(event);
         return 0;
@@ -132,7 +138,7 @@ async function* readMessages(chunks: AsyncIterable<Buffer>): AsyncGenerator<{
   }
 }
 
-function formatEvent(event: JournalEventJson): string {
+export function formatEvent(event: JournalEventJson): string {
   const { Time, Kind, Count = 1, Output, Message, Cause } = event;
   const text = [describeEvent(event), Output, Message, Cause].filter(Boolean).join(": ");
   const time = Time.replace(/\.\d+/, "");
@@ -140,7 +146,8 @@ function formatEvent(event: JournalEventJson): string {
 }
 
 function describeEvent(event: JournalEventJson): string {
-  const { Node, Service, Term, Change = "" } = event;
+  const { Node, Service, Term, Change = "", ServiceID } = event;
+  const instance = ServiceID && ServiceID !== Service ? `${Service} (${ServiceID})` : Service;
   switch (event.Kind) {
     case "leader":
       return event.Leader ? `${event.Leader} is the leader in term ${Term}` : "there is no leader";
@@ -151,7 +158,9 @@ function describeEvent(event: JournalEventJson): string {
     case "suspicion":
       return `${Node}: suspected by ${event.Accusers?.join(", ")}`;
     case "check":
-      return `${Service ? `${Service} on ${Node}` : Node}: "${event.Name}" is ${event.Status}`;
+      return `${Service ? `${instance} on ${Node}` : Node}: "${event.Name}" is ${event.Status}`;
+    case "instance":
+      return `${instance} on ${Node}: ${AUTOMATIC_REMOVALS[Change] ?? Change}`;
     case "deployment":
       return `${Service}: ${Change.replace("_", " ")}`;
     case "scale":

@@ -24,7 +24,6 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     "config",
     "network",
     "volume",
-    "why",
     "top",
   ],
   "Store and coordinate": ["kv", "lock", "watch", "event", "exec"],
@@ -32,6 +31,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   "Secure a cluster": ["acl", "login", "logout", "tls", "keygen", "keyring"],
   "Operate and troubleshoot": [
     "status",
+    "why",
     "events",
     "notify",
     "snapshot",

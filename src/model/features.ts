@@ -67,6 +67,27 @@ export const FEATURES = {
     since: 10,
     rpcFields: { "*/options.writeId": "reject", "*/options.callerKey": "keep" },
   },
+  "lost services": {
+    since: 10,
+    storedFields: {
+      "catalog.deregister/cause": "omit",
+      "catalog.lostServices/at": "omit",
+      "catalog.lostServices/cause": "omit",
+      "catalog.lostServices/node": "omit",
+      "catalog.lostServices/service": "omit",
+      "txn/ops.isExpired": "omit",
+      "txn.remove/ops.isExpired": "omit",
+    },
+    rpcFields: {
+      "Catalog.Deregister/isExpired": "keep",
+      "Txn.Apply/ops.isExpired": "keep",
+      "Txn.Read/ops.isExpired": "keep",
+    },
+  },
+  "instance events": {
+    since: 10,
+    rpcFields: { "Journal.Read/instances": "keep" },
+  },
   "epochs of read floors": { since: 10, rpcFields: { "*/options.floorEpoch": "keep" } },
   "probes of servers": { since: 10, rpcFields: { "Status.Leader/needsContact": "keep" } },
 } as const satisfies Readonly<Record<string, Feature>>;

@@ -1,5 +1,6 @@
 import type { ByteString } from "../lib/util/byte-string.ts";
 import type { Explanation } from "./explanations.ts";
+import type { RemovalCause } from "./removals.ts";
 import type { StoredCode } from "./stored-explanations.ts";
 
 /** The payload of a journal event, as observed by one server. */
@@ -27,6 +28,16 @@ export type JournalPayload =
       readonly status: string;
       readonly before: string;
       readonly output: string;
+      /** The ID of the check's instance. Servers of 0.5.0 omit it. */
+      readonly instance?: string;
+    }
+  /** An instance entered or left the catalog. */
+  | {
+      readonly kind: "instance";
+      readonly node: string;
+      readonly service: string;
+      readonly instance: string;
+      readonly change: InstanceEventChange;
     }
   | {
       readonly kind: "deployment";
@@ -71,6 +82,7 @@ export type JournalPayload =
   /** The entire state was restored from a snapshot. */
   | { readonly kind: "restore" };
 
+export type InstanceEventChange = "registered" | "deregistered" | RemovalCause;
 type MemberChange = "join" | "leave" | "failed" | "forgotten";
 /**
  * The type of a deployment event: either a user changed an orchestrated service, or the service's
@@ -104,6 +116,7 @@ export const JOURNAL_EVENT_KINDS = [
   "member",
   "suspicion",
   "check",
+  "instance",
   "deployment",
   "scale",
   "task",
@@ -150,6 +163,7 @@ export interface JournalEventJson {
   readonly Change?: string;
   readonly Name?: string;
   readonly Service?: string;
+  readonly ServiceID?: string;
   readonly Status?: string;
   readonly Before?: string;
   readonly Output?: string;
@@ -193,6 +207,8 @@ export interface JournalRequest {
    * it.
    */
   readonly workloads?: boolean | undefined;
+  /** If true, adds `instance` events to those of `kinds`. Older agents cannot decode them. */
+  readonly instances?: boolean | undefined;
   /** How long to wait for a new event if there are none. */
   readonly waitMs: number;
 }

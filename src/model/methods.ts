@@ -349,7 +349,8 @@ export const RPC_METHODS = {
    * Deregisters a service or check if `serviceId` or `checkId` is set. Otherwise deregisters the
    * node with all of its services and checks. The node's agent sets `byOwner` when it has already
    * removed the entry locally. Without `byOwner`, the removal is permanent: anti-entropy does not
-   * restore the entry unless a client registers it with the agent again.
+   * restore the entry unless a client registers it with the agent again. The agent also sets
+   * `isExpired` if it removed the service because a check stayed critical.
    */
   "Catalog.Deregister": defineMethod(
     { ...URGENT_WRITE, apiMetric: "catalog_deregister" },
@@ -358,9 +359,12 @@ export const RPC_METHODS = {
       serviceId: stringSchema,
       checkId: stringSchema,
       byOwner: optional(booleanSchema),
+      isExpired: optional(booleanSchema),
     },
     returns<void>(),
   ),
+  /** Forgets that a service has lost its last instance. Returns false if no loss is recorded. */
+  "Catalog.Dismiss": defineMethod(STORE_WRITE, { service: stringSchema }, returns<boolean>()),
   "Catalog.Datacenters": defineMethod(
     { ...LOCAL_READ, rateLimits: "all", agentCache: "expiring", apiMetric: "catalog_datacenters" },
     {},
@@ -884,6 +888,7 @@ export const RPC_METHODS = {
       values: booleanSchema,
       service: optional(stringSchema),
       workloads: optional(booleanSchema),
+      instances: optional(booleanSchema),
       waitMs: finiteNumberSchema,
       options: writeOptionsSchema,
     },

@@ -1,3 +1,6 @@
+import { oneOf } from "../lib/util/schema.ts";
+import type { ServiceInstance } from "./catalog.ts";
+
 /**
  * Cutoff times, in Unix milliseconds, that stop an agent from recreating deregistered catalog
  * entries. The agent sends one cutoff with each entry that it writes. The server skips the entry if
@@ -75,4 +78,26 @@ export interface DeregistrationTombstone {
    * after the snapshot was taken.
    */
   readonly restored?: boolean | undefined;
+}
+
+/**
+ * Why an instance was removed automatically: it was critical for longer than
+ * `deregister_critical_service_after`, or its node left the cluster.
+ */
+export type RemovalCause = "expired" | "node-left";
+export const removalCauseSchema = oneOf<RemovalCause>("expired", "node-left");
+
+/** A service whose last instance was removed automatically. */
+export interface LostService {
+  readonly service: string;
+  /** The node of the last instance. */
+  readonly node: string;
+  readonly cause: RemovalCause;
+  /** Unix time in milliseconds, by the leader's clock. */
+  readonly at: number;
+}
+
+/** Reports whether an instance is a server or a task, which have their own problems and events. */
+export function isManagedInstance({ id, meta }: Pick<ServiceInstance, "id" | "meta">): boolean {
+  return id === "consul" || (meta?.["service-id"] !== undefined && meta["slot"] !== undefined);
 }

@@ -206,6 +206,7 @@ const ops: { readonly [K in TxnOp["kind"]]: Schema<Extract<TxnOp, { readonly kin
     verb,
     service: serviceInputSchema,
     index: integerSchema,
+    isExpired: optional(booleanSchema),
   }),
   check: record({ kind: oneOf("check"), verb, check: checkInputSchema, index: integerSchema }),
   refused: record({ kind: oneOf("refused"), what: stringSchema }),

@@ -20,6 +20,8 @@ export type TxnOp =
       readonly verb: CatalogVerb;
       readonly service: Unindexed<ServiceInstance>;
       readonly index: number;
+      /** True if the instance is deleted because a check stayed critical. */
+      readonly isExpired?: boolean | undefined;
     }
   | {
       readonly kind: "check";

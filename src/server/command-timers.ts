@@ -63,6 +63,7 @@ export class CommandTimers implements CommandObserver {
       case "catalog.sync":
         return this.#getTimer("register");
       case "catalog.deregister":
+      case "catalog.dismiss":
       case "catalog.remove":
         return this.#getTimer("deregister");
       case "txn":

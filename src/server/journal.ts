@@ -149,6 +149,7 @@ export function canReadJournalEvent(
     case "key":
       return authorizer.allows("key", what.key, keyAccess);
     case "check":
+    case "instance":
       return (
         authorizer.allows("node", what.node, "read") &&
         (what.service === "" || authorizer.allows("service", what.service, "read"))

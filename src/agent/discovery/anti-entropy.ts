@@ -478,8 +478,9 @@ export class AntiEntropy implements Disposable {
   }
 
   async #deregister(target: RemovalTarget, token: string): Promise<void> {
-    const { backend, serviceToken } = this.#options;
-    const request = { node: this.#node.node, ...target, byOwner: true };
+    const { backend, local, serviceToken } = this.#options;
+    const expiry = local.isExpired(target.serviceId) && { isExpired: true };
+    const request = { node: this.#node.node, ...target, ...expiry, byOwner: true };
     await withAgentTokenFallback(token || serviceToken(), (each) =>
       backend.call("Catalog.Deregister", { ...request, options: { datacenter: "", token: each } }),
     );

@@ -77,6 +77,7 @@ export class LocalState {
   readonly #checkIds = new SetMap<string, string>();
   /** Entries that were removed locally but may still be in the catalog. */
   readonly #removedServices = new Map<string, string>();
+  readonly #expiredServices = new Set<string>();
   readonly #removedChecks = new Map<
     string,
     { readonly token: string; readonly serviceId: string }
@@ -135,6 +136,7 @@ export class LocalState {
     const isUnchanged = old !== undefined && old.token === token && deepEqual(old.value, service);
     this.#services.set(service.id, this.#createEntry(service, token, removalCutoff));
     this.#removedServices.delete(service.id);
+    this.#expiredServices.delete(service.id);
     this.#dirtyServices.add(service.id);
     if (!isUnchanged) this.#notify(this.#serviceWatchers, service.id);
     this.#listeners.emit();
@@ -176,6 +178,15 @@ export class LocalState {
     this.#removedServices.set(id, old.token);
     this.#notify(this.#serviceWatchers, id);
     this.#listeners.emit();
+  }
+
+  /** Records that a service is being removed because a check stayed critical. */
+  markExpired(serviceId: string): void {
+    this.#expiredServices.add(serviceId);
+  }
+
+  isExpired(serviceId: string): boolean {
+    return this.#expiredServices.has(serviceId);
   }
 
   removeCheck(id: string): void {
@@ -312,6 +323,7 @@ export class LocalState {
   /** Records that a service and its checks were removed from the catalog. */
   serviceRemoved(id: string): void {
     this.#removedServices.delete(id);
+    this.#expiredServices.delete(id);
     for (const [checkId, { serviceId }] of this.#removedChecks)
       if (serviceId === id) this.#removedChecks.delete(checkId);
   }

@@ -59,6 +59,7 @@ function reap({
       service,
       afterMs,
     });
+    local.markExpired(service);
     deregister(service).catch((error: unknown) => {
       crashOnBug(error);
       logger.error("Failed to deregister service", { service, error });

@@ -131,7 +131,7 @@ export class ExternalCheck implements Disposable {
     const { createIndex: _, modifyIndex: index, ...service } = found;
     await this.#commit(row, [
       buildCheckOp("delete-cas", row),
-      { kind: "service", verb: "delete-cas", service, index },
+      { kind: "service", verb: "delete-cas", service, index, isExpired: true },
     ]);
   }
 

@@ -1,14 +1,28 @@
-import type { Client } from "../../api/client/index.ts";
+import type { Client, Query } from "../../api/client/index.ts";
 import { formatAddress } from "../../lib/platform/index.ts";
-import { type ClusterOverview, explain, type OverviewNode } from "../../model/index.ts";
+import {
+  type ClusterOverview,
+  type ClusterProblem,
+  describeProblem,
+  explain,
+  type JournalEventJson,
+  type OverviewNode,
+} from "../../model/index.ts";
+import { formatEvent } from "../events.ts";
 
 const MAX_INSTANCES = 50;
+const MAX_EVENTS = 10;
 /** From the worst to the best. */
 const STATUSES = ["critical", "warning", "passing"];
 
-interface ServiceHealth {
+export interface ServiceHealth {
   readonly Node: { readonly Node: string; readonly Address: string };
-  readonly Service: { readonly ID: string; readonly Address: string; readonly Port: number };
+  readonly Service: {
+    readonly ID: string;
+    readonly Service: string;
+    readonly Address: string;
+    readonly Port: number;
+  };
   readonly Checks: readonly Readonly<Record<"Name" | "Status" | "Output" | "Notes", string>>[];
 }
 
@@ -29,17 +43,25 @@ interface CatalogExplanation {
   /** The least healthy come first. */
   readonly instances: readonly InstanceExplanation[];
   readonly omitted: number;
+  /** The reason and remedy, if the last instance was removed automatically. */
+  readonly loss: readonly string[];
+  /** The recent registrations and changes of health, oldest first. */
+  readonly events: readonly JournalEventJson[];
 }
 
-/** Explains the health of a catalog service. Returns `undefined` if no instance can be read. */
+/** Explains a catalog service. Returns `undefined` if it is neither registered nor lost. */
 export async function explainCatalogService(
   client: Client,
   name: string,
 ): Promise<CatalogExplanation | undefined> {
   const path = `/v1/health/service/${encodeURIComponent(name)}`;
   const found = (await readJson<readonly ServiceHealth[]>(client, path)) ?? [];
-  if (found.length === 0) return undefined;
-  const overview = await readJson<ClusterOverview>(client, "/v1/internal/ui/overview");
+  const overview = await readOverview(client, found.length === 0 ? { service: name } : {});
+  const lost = found.length === 0 && overview?.Problems.find(({ Code }) => Code === "service-lost");
+  if (found.length === 0 && !lost) return undefined;
+  const query = { service: name, kind: "check", instances: 1, limit: MAX_EVENTS };
+  const events =
+    (await readJson<readonly JournalEventJson[]>(client, "/v1/agent/journal", query)) ?? [];
   const nodes = new Map(overview?.Nodes.map((node) => [node.Name, node]));
   const instances = found
     .map((each) => explainInstance(each, nodes.get(each.Node.Node)))
@@ -48,14 +70,30 @@ export async function explainCatalogService(
   return {
     kind: "catalog-service",
     name,
-    summary: `${passing} of ${instances.length} passing in the catalog`,
+    summary:
+      found.length === 0
+        ? "no instance in the catalog"
+        : `${passing} of ${instances.length} passing in the catalog`,
     instances: instances.slice(0, MAX_INSTANCES),
     omitted: Math.max(0, instances.length - MAX_INSTANCES),
+    loss: lost ? describeLoss(lost) : [],
+    events,
   };
 }
 
+/** Omits the remedy that suggests `why` itself. */
+function describeLoss(problem: ClusterProblem): readonly string[] {
+  const Remedies = problem.Remedies?.filter(({ Code }) => Code !== "fix-inspect") ?? [];
+  return describeProblem({ ...problem, Remedies }).details;
+}
+
+/** Returns the cluster's overview, or `undefined` if the agent does not serve it. */
+export function readOverview(client: Client, query: Query): Promise<ClusterOverview | undefined> {
+  return readJson(client, "/v1/internal/ui/overview", query);
+}
+
 export function formatCatalogExplanation(explanation: CatalogExplanation): readonly string[] {
-  const { name, summary, instances, omitted } = explanation;
+  const { name, summary, instances, omitted, loss, events } = explanation;
   return [
     `${name}: ${summary}`,
     ...instances.flatMap(({ id, node, address, status, reasons, remedies }) => [
@@ -64,10 +102,13 @@ export function formatCatalogExplanation(explanation: CatalogExplanation): reado
       ...remedies.map((remedy) => `    → ${remedy}`),
     ]),
     ...(omitted > 0 ? [`  … and ${omitted} more`] : []),
+    ...loss.map((line) => `  ${line}`),
+    ...(events.length > 0 ? ["Recent events:"] : []),
+    ...events.map((event) => `  ${formatEvent(event)}`),
   ];
 }
 
-function explainInstance(
+export function explainInstance(
   { Node, Service, Checks }: ServiceHealth,
   node: OverviewNode | undefined,
 ): InstanceExplanation {
@@ -90,7 +131,11 @@ function explainInstance(
   };
 }
 
-async function readJson<T>(client: Client, path: string): Promise<T | undefined> {
-  const { status, body } = await client.call("GET", path);
+async function readJson<T>(
+  client: Client,
+  path: string,
+  query: Query = {},
+): Promise<T | undefined> {
+  const { status, body } = await client.call("GET", path, { query });
   return status === 200 ? (JSON.parse(body.toString("utf8")) as T) : undefined;
 }

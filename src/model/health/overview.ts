@@ -100,8 +100,8 @@ export interface ClusterProblem {
   /** A warning needs attention, but the service or cluster still works. */
   readonly Severity: "critical" | "warning";
   /**
-   * The name of the affected service. It is a catalog service for `check-failing`, and an
-   * orchestrated service otherwise.
+   * The name of the affected service. It is a catalog service for `check-failing` and
+   * `service-lost`, and an orchestrated service otherwise.
    */
   readonly Service: string;
   readonly Node: string;
@@ -143,7 +143,7 @@ export interface ClusterProblem {
   readonly Image?: string;
   /** The number of nodes that each scheduler filter excluded, for `unschedulable`. */
   readonly Excluded?: Readonly<Record<string, number>>;
-  /** The service's ready and desired tasks. */
+  /** The service's ready and desired tasks, or its ready and registered instances. */
   readonly Ready?: number;
   readonly Desired?: number;
   /** The check's name, for `check-failing`. */

@@ -128,7 +128,15 @@ const PROBLEMS = {
   "check-failing": {
     title: "Health check failing",
     area: "cluster",
-    meaning: "A health check fails. Maintenance mode is a warning",
+    meaning:
+      "A health check fails. For a [service](services.md#the-health-of-a-service), this is critical only if no instance is ready. Maintenance mode is a warning",
+  },
+  "service-lost": {
+    title: "No instance left",
+    area: "cluster",
+    meaning:
+      "The last instance of a service was [removed automatically](services.md#the-health-of-a-service)",
+    cause: "check-failing",
   },
 
   "node-draining": {

@@ -150,6 +150,13 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     authorize: (requester, { registration }) => authorizeRegistration(requester, registration),
   },
   "Catalog.Deregister": { authorize: authorizeDeregistration },
+  "Catalog.Dismiss": {
+    authorize: ({ authorizer, state }, { service }) => {
+      // Names in the catalog ignore case, but ACL rules do not.
+      const name = state.catalog.findLostService(service)?.service ?? service;
+      requirePermission(authorizer.allows("service", name, "write"));
+    },
+  },
   "Catalog.Datacenters": OPEN,
   "Catalog.Nodes": { filter: filterReadableNodes },
   "Catalog.Services": {

@@ -103,20 +103,32 @@ function shortenOutput(check: Pick<Check, "output">): string {
 /** Removes a node, service or check from the catalog. */
 export async function deregisterFromCatalog(
   context: ServerContext,
-  { node, serviceId, checkId, byOwner, options }: MethodRequest<"Catalog.Deregister">,
+  { node, serviceId, checkId, byOwner, isExpired, options }: MethodRequest<"Catalog.Deregister">,
 ): Promise<void> {
   if (node === "") throw new KvorumError("internal", "Must provide node");
   const { clock } = context.platform;
   const startedAt = clock.now();
   const target = { node, serviceId, checkId };
   const origin = { writeId: options.writeId };
+  const expiry = isExpired === true && serviceId !== "" && ({ cause: "expired" } as const);
   const wholeNode = serviceId === "" && checkId === "";
   unwrapWriteOutcome(
     await (byOwner === true || wholeNode
-      ? propose(context, "catalog.deregister", target, undefined, origin)
+      ? propose(context, "catalog.deregister", { ...target, ...expiry }, undefined, origin)
       : propose(context, "catalog.remove", { ...target, at: clock.wall() }, undefined, origin)),
   );
   context.metrics.catalogDeregister.observe(clock.now() - startedAt);
+}
+
+/** Forgets that a service has lost its last instance. Returns false if no loss is recorded. */
+export async function dismissLostService(
+  context: ServerContext,
+  { service, options }: MethodRequest<"Catalog.Dismiss">,
+): Promise<boolean> {
+  const origin = { writeId: options.writeId };
+  return unwrapWriteOutcome(
+    await propose(context, "catalog.dismiss", { service }, undefined, origin),
+  );
 }
 
 /**

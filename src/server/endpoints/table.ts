@@ -39,7 +39,12 @@ import { createMissingBuiltInPolicies } from "./acl/built-in-policies.ts";
 import { login, logout } from "./acl/login.ts";
 import { addressToPrimary, shouldForwardAclDelete, shouldForwardAclWrite } from "./acl/primary.ts";
 import { deleteAcl, writeAcl } from "./acl/table.ts";
-import { deregisterFromCatalog, registerInCatalog, updateCoordinate } from "./catalog.ts";
+import {
+  deregisterFromCatalog,
+  dismissLostService,
+  registerInCatalog,
+  updateCoordinate,
+} from "./catalog.ts";
 import { applyConfigEntry, deleteConfigEntry } from "./config-entries.ts";
 import { authorizeKubeletRequest, locateKubelet } from "./kubelet.ts";
 import { applyKv, applyTxn } from "./kv.ts";
@@ -125,6 +130,7 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "Session.Destroy": ({ context }, request) => destroySession(context, request),
   "Session.Renew": ({ context, timers }, request) => renewSession(context, timers, request),
   "Catalog.Register": ({ context }, request) => registerInCatalog(context, request),
+  "Catalog.Dismiss": ({ context }, request) => dismissLostService(context, request),
   "Catalog.Deregister": ({ context }, request) => deregisterFromCatalog(context, request),
   "Coordinate.Update": ({ coordinates }, request) => updateCoordinate(coordinates, request),
   "Query.Create": ({ context }, request) => createQuery(context, request),

@@ -8,7 +8,7 @@ import {
   type KeyJournalPayload,
 } from "../../model/index.ts";
 import type { ChangeLog, KeyChange, TreeChange } from "../state/index.ts";
-import { EVENT_DEDUP_WINDOW_MS, MAX_JOURNAL_BUFFER_EVENTS } from "./limits.ts";
+import { EVENT_DEDUP_WINDOW_MS, MAX_INSTANCE_EVENTS, MAX_JOURNAL_BUFFER_EVENTS } from "./limits.ts";
 
 /**
  * Bytes of keys, values and other text retained per buffer. The oldest events are evicted first.
@@ -34,6 +34,7 @@ export class Journal {
   readonly #changes: ChangeLog;
   readonly #keys: KeyEventIndex;
   readonly #others = new JournalEventBuffer(MAX_JOURNAL_BUFFER_EVENTS, MAX_JOURNAL_BUFFER_BYTES);
+  readonly #instances = new JournalEventBuffer(MAX_INSTANCE_EVENTS, MAX_JOURNAL_BUFFER_BYTES);
   readonly #waiters = new Set<() => void>();
   #last = 0;
 
@@ -56,7 +57,8 @@ export class Journal {
   record(what: JournalPayload): void {
     // A `scale` event reserves the preceding ID for its `deployment` form. See `adaptScaleEvent`.
     this.#last += what.kind === "scale" ? 2 : 1;
-    this.#others.push({ id: this.#last, at: this.#wall(), what });
+    const buffer = what.kind === "instance" ? this.#instances : this.#others;
+    buffer.push({ id: this.#last, at: this.#wall(), what });
     if (this.#waiters.size > 0) this.#wake();
   }
 
@@ -70,7 +72,7 @@ export class Journal {
     const from = isSameJournal ? after : 0;
     const isWanted = ({ id, what }: JournalEvent): boolean =>
       id > from &&
-      includesKind(kinds, what.kind) &&
+      (what.kind === "instance" || includesKind(kinds, what.kind)) &&
       (key === undefined || affectsKey(what, key, values)) &&
       (service === undefined || isEventAboutService(what, service)) &&
       isVisible(what);
@@ -79,6 +81,7 @@ export class Journal {
     const wantsKeys = service === undefined && includesKind(kinds, "key");
     const wantsOthers = kinds.some((kind) => kind !== "key") || kinds.length === 0;
     const buffers = [...(wantsKeys ? [this.#keys] : []), ...(wantsOthers ? [this.#others] : [])];
+    if (request.instances === true) buffers.push(this.#instances);
     const found = buffers.flatMap((buffer) => findNewest(buffer, { after: from, limit, select }));
     const events = found.sort((a, b) => a.id - b.id).slice(-limit);
     return {

@@ -8,3 +8,5 @@ export const MAX_JOURNAL_BUFFER_EVENTS = 4_000;
  * maximum restart backoff, so that a crash loop is reported as one event.
  */
 export const EVENT_DEDUP_WINDOW_MS = 15 * 60_000;
+/** Registrations have their own buffer, so that a large deployment evicts no other events. */
+export const MAX_INSTANCE_EVENTS = 2_000;

@@ -414,7 +414,8 @@ export class MemberReconciler {
 
   /** Removes a node, or only one of its services. */
   async #removeFromCatalog(node: string, serviceId = ""): Promise<void> {
-    const target = { node, serviceId, checkId: "" };
+    const departure = serviceId === "" && ({ cause: "node-left" } as const);
+    const target = { node, serviceId, checkId: "", ...departure };
     unwrapWriteOutcome(await propose(this.#context, "catalog.deregister", target));
   }
 

@@ -12,12 +12,10 @@ import {
   definesProbe,
   explain,
   getCaller,
-  getCheckKey,
   getProblemDefinition,
   getProblemId,
   isClusterProblem,
   isHttpOrTcpCheck,
-  isMaintenanceCheck,
   type MethodRequest,
   type OverviewNode,
   type OverviewQuorum,
@@ -27,7 +25,6 @@ import {
   suggestAgentStart,
   toProblemText,
 } from "../../model/index.ts";
-import { TASK_CHECK_NAME } from "../../model/workload/index.ts";
 import { filterLeaderProblems } from "../access/leader-problems.ts";
 import { canReadSomeNamespace } from "../access/volumes.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
@@ -36,8 +33,9 @@ import { listHistoryProblems } from "../history/problems.ts";
 import { MAX_OVERVIEW_ITEMS, MAX_OVERVIEW_NODES, MAX_PROBLEM_EFFECTS } from "../limits.ts";
 import type { OrchestratorService, WorkloadSummary } from "../orchestrator-service.ts";
 import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
-import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
+import type { StateStore } from "../state/index.ts";
 import { readUpgradeStatus } from "../upgrade/status.ts";
+import { listCheckProblems } from "./check-problems.ts";
 import { fetchClusterReport, listLeaderProblems } from "./leader-problems.ts";
 import { addNextStep } from "./next-step.ts";
 import { presentSurvey } from "./server-survey.ts";
@@ -51,6 +49,7 @@ import {
 } from "./store-health.ts";
 import { selectTenantWorkloads } from "./tenant-overview.ts";
 import { createRunningCheckTest, isEsmCheck, isExternalNode } from "./unchecked-nodes.ts";
+import { visitRows } from "./visit-rows.ts";
 
 /**
  * Maximum number of task groups in an overview, across all nodes. Each group takes about 90 bytes.
@@ -238,7 +237,13 @@ async function inspectCluster(
   // Omit the failing checks of tasks, because the orchestrator already reports those failures in
   // more detail.
   const checkProblems = await slices.drive(
-    groupFailingChecks(failing, unattended, nodes, { omitsTasks: summary !== undefined }),
+    listCheckProblems(view, {
+      failing,
+      unattended,
+      nodes,
+      canRead,
+      omitsTasks: summary !== undefined,
+    }),
   );
   const quotaProblems = otherProblems.filter(isQuotaProblem);
   const found = [
@@ -388,20 +393,6 @@ function listAgentDownProblems(
   });
 }
 
-/** Visits each row of a list, and yields after each page. */
-function* visitRows<Row>(
-  read: (scan: PageScan) => IndexedResult<readonly Row[]>,
-  visit: (row: Row) => void,
-): Generator<void> {
-  for (let from: string | undefined = ""; from !== undefined; ) {
-    const scan = PageScan.page(from);
-    scan.measuresRows = false;
-    for (const row of read(scan).value) visit(row);
-    from = scan.next;
-    yield;
-  }
-}
-
 /** Without a leader, nothing records in the catalog that gossip reaches an agent again. */
 function omitReturnedAgents(
   { raft, members }: ServerContext,
@@ -491,59 +482,6 @@ function* listAgentNodes(
     });
   }
   return { agents, unattended };
-}
-
-/**
- * Returns one problem per service or node with failing checks. The service checks of a node that is
- * down are effects of that, so that they do not count as resolved. Skips other checks of absent
- * nodes. A check that no agent runs counts as failing.
- */
-function* groupFailingChecks(
-  checks: readonly Check[],
-  unattended: readonly Check[],
-  nodes: readonly OverviewNode[],
-  { omitsTasks }: { readonly omitsTasks: boolean },
-): Generator<void, readonly ClusterProblem[]> {
-  const absent = new Set(nodes.filter(isAbsent).map(({ Name }) => Name));
-  const down = new Set(nodes.filter(isDown).map(({ Name }) => Name));
-  const unchecked = new Set(nodes.filter(isUnchecked).map(({ Name }) => Name));
-  const groups = new Map<string, ClusterProblem>();
-  const unattendedKeys = new Set(unattended.map(getCheckKey));
-  for (const check of [...checks, ...unattended.filter(({ status }) => status === "passing")]) {
-    yield;
-    const { node, serviceName, name } = check;
-    const isEffect = down.has(node) && serviceName !== "";
-    if ((absent.has(node) && !isEffect) || (omitsTasks && name === TASK_CHECK_NAME)) continue;
-    const cause = isEffect && { CausedBy: getProblemId(buildNodeProblem("node-down", node)) };
-    const key = JSON.stringify([serviceName, serviceName === "" || isEffect ? node : ""]);
-    const group = groups.get(key);
-    const isNeverRun = unchecked.has(node) && isHttpOrTcpCheck(check);
-    const remedy = isNeverRun && { Remedies: [explain("fix-unchecked")] };
-    const notRun = unattendedKeys.has(getCheckKey(check)) && {
-      Message: "",
-      Remedies: [explain(isHttpOrTcpCheck(check) ? "fix-check-not-run" : "fix-check-type")],
-    };
-    const problem = { ...buildCheckProblem(check), ...cause, ...remedy, ...notRun };
-    const worst = group === undefined || compareProblems(problem, group) < 0 ? problem : group;
-    groups.set(key, { ...worst, Count: (group?.Count ?? 0) + 1 });
-  }
-  return [...groups.values()];
-}
-
-function buildCheckProblem(check: Check): ClusterProblem {
-  // An operator has requested maintenance mode, so it is a warning, as a drain is.
-  // A node's own check fails until it has synced after a restart, and `node-down` covers an outage.
-  const isExpected = isMaintenanceCheck(check.checkId) || check.checkId === SERF_CHECK_ID;
-  const isCritical = check.status === "critical" && !isExpected;
-  return {
-    Code: "check-failing",
-    Severity: isCritical ? "critical" : "warning",
-    Service: check.serviceName,
-    Node: check.node,
-    Message: check.output.trim() || check.notes,
-    Count: 1,
-    Check: check.name,
-  };
 }
 
 /**

@@ -63,3 +63,5 @@ export const MAX_NOTIFICATIONS_PER_COMMAND = 20_000;
  */
 export const MAX_CHANGE_LOG_LENGTH = 65_536;
 export const MAX_CHANGE_LOG_BYTES = 16 * 1024 * 1024;
+/** Maximum number of services that are remembered as lost. The oldest loss is forgotten first. */
+export const MAX_LOST_SERVICES = 1_024;

@@ -1,6 +1,7 @@
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { type CatalogNode, getUuidError, type TxnResult } from "../../model/index.ts";
 import { CommandRejectedError } from "./outcome.ts";
+import { removeAutomatically } from "./tables/automatic-removal.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./tables/checks.ts";
 import {
   type CatalogNodeInput,
@@ -59,6 +60,7 @@ export function createTxnServiceTarget(
   tx: WriteTx,
   input: CatalogServiceInput,
   removedAt: number | undefined,
+  isExpired = false,
 ): TxnTarget {
   const find = () => findService(tx.tables, input.node, input.id);
   return {
@@ -68,7 +70,10 @@ export function createTxnServiceTarget(
     stored: find,
     put: () => ensureService(tx, input),
     remove: () => {
-      if (removedAt === undefined) tx.defer(deleteService(tx, input.node, input.id));
+      // An empty ID would select the whole node.
+      if (isExpired && input.id !== "")
+        tx.defer(removeAutomatically(tx, { node: input.node, serviceId: input.id }, "expired"));
+      else if (removedAt === undefined) tx.defer(deleteService(tx, input.node, input.id));
       else
         applyDeregisterWithTombstone(tx, {
           node: input.node,

@@ -118,7 +118,11 @@ function runOp(tx: WriteTx, op: TxnOp, removedAt: number | undefined): readonly 
     case "node":
       return runCatalog(op.verb, op.index, createTxnNodeTarget(tx, op.node));
     case "service":
-      return runCatalog(op.verb, op.index, createTxnServiceTarget(tx, op.service, removedAt));
+      return runCatalog(
+        op.verb,
+        op.index,
+        createTxnServiceTarget(tx, op.service, removedAt, op.isExpired),
+      );
     case "check":
       return runCatalog(op.verb, op.index, createTxnCheckTarget(tx, op.check, removedAt));
     case "refused":

@@ -77,6 +77,7 @@ export const CLUSTER_MESSAGES = {
   laneCluster: { en: "Leadership", ru: "Лидерство", zh: "领导权" },
   laneMembers: { en: "Members", ru: "Участники", zh: "成员" },
   laneChecks: { en: "Health checks", ru: "Проверки", zh: "健康检查" },
+  laneInstances: { en: "Registrations", ru: "Регистрации", zh: "注册" },
   laneDeployments: { en: "Deployments", ru: "Развёртывания", zh: "部署" },
   laneTasks: { en: "Task failures", ru: "Сбои задач", zh: "任务故障" },
   laneScaling: { en: "Scaling", ru: "Масштабирование", zh: "扩缩容" },
@@ -151,6 +152,18 @@ export const CLUSTER_MESSAGES = {
   memberLeft: { en: "left", ru: "ушёл", zh: "已离开" },
   memberFailed: { en: "failed", ru: "отказал", zh: "发生故障" },
   memberForgotten: { en: "was removed", ru: "исключён", zh: "已移除" },
+  instanceRegistered: { en: "was registered", ru: "зарегистрирован", zh: "已注册" },
+  instanceDeregistered: { en: "was deregistered", ru: "снят с регистрации", zh: "已注销" },
+  instanceExpired: {
+    en: "was removed because it stayed critical",
+    ru: "удалён после длительного сбоя",
+    zh: "因持续故障被移除",
+  },
+  instanceNodeLeft: {
+    en: "was removed because its node left",
+    ru: "удалён вместе с узлом",
+    zh: "因节点离开被移除",
+  },
   checkCritical: { en: "became critical: {name}", ru: "сбой: {name}", zh: "变为严重：{name}" },
   checkWarning: {
     en: "has a warning: {name}",

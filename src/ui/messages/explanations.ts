@@ -201,6 +201,18 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Ни один агент не выполняет эту проверку, поэтому её статус может быть неверным. Включите enable_external_checks на работающем агенте и выдайте каждому такому агенту токен (external_checks или agent) с правом чтения узла и записи сервиса или узла проверки",
     zh: "没有代理运行此检查，因此其状态可能有误。请在运行中的代理上启用 enable_external_checks，并为每个此类代理提供可读取该节点且可写入该检查所属服务或节点的令牌（external_checks 或 agent）",
   },
+  "last-instance-expired": {
+    ru: "Последний экземпляр удалён, потому что его проверка долго не проходила",
+    zh: "最后一个实例因健康检查持续失败而被移除",
+  },
+  "last-instance-node-left": {
+    ru: "Последний экземпляр удалён, потому что его узел покинул кластер",
+    zh: "最后一个实例因其节点离开集群而被移除",
+  },
+  "fix-service-lost": {
+    ru: "Запустите экземпляр. Если сервис больше не нужен, выполните: {command}",
+    zh: "请启动一个实例。如果不再需要此服务，请运行：{command}",
+  },
   "fix-unchecked": {
     ru: "Этот узел не проверяется. Нужны метаданные external-node=true, проверка HTTP или TCP и агент с enable_external_checks, токен которого может записывать эту проверку",
     zh: "此节点未被检查。它需要元数据 external-node=true、HTTP 或 TCP 检查，以及启用了 enable_external_checks 且令牌可写入该检查的代理",

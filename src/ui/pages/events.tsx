@@ -12,6 +12,7 @@ const LANES = {
   cluster: ["laneCluster", "leader,election,restore"],
   members: ["laneMembers", "member,suspicion"],
   checks: ["laneChecks", "check"],
+  instances: ["laneInstances", "instance"],
   deployments: ["laneDeployments", "deployment"],
   tasks: ["laneTasks", "task"],
   scaling: ["laneScaling", "scale"],
@@ -137,6 +138,7 @@ function collapseRepeats(events: readonly JournalEventJson[]): readonly Repeats[
 function getEventStatus({ Kind, Change, Status, Planned }: JournalEventJson): HealthStatus {
   if (Kind === "check")
     return Status === "passing" ? "passing" : Status === "warning" ? "warning" : "critical";
+  if (Kind === "instance") return Change === "expired" ? "critical" : "none";
   if (Kind === "task") return "critical";
   if (Kind === "member") return Change === "failed" && !Planned ? "critical" : "none";
   if (Kind === "suspicion" || Kind === "election" || Kind === "restore") return "warning";
@@ -180,6 +182,12 @@ const TASK = {
   unhealthy: "eventTaskUnhealthy",
   unschedulable: "eventTaskUnschedulable",
 } as const satisfies Record<string, MessageKey>;
+const INSTANCE = {
+  registered: "instanceRegistered",
+  deregistered: "instanceDeregistered",
+  expired: "instanceExpired",
+  "node-left": "instanceNodeLeft",
+} as const satisfies Record<string, MessageKey>;
 const CHECK = {
   critical: "checkCritical",
   warning: "checkWarning",
@@ -216,9 +224,10 @@ function EventLine({ event, times, since }: Repeats) {
   );
 }
 
-/** Returns where a task ran and how it exited, in parentheses, or an empty string if unknown. */
-function formatTaskDetails({ Node, Container, ExitCode }: JournalEventJson): string {
+/** Returns the instance, node, container and exit code that an event has, in parentheses. */
+function formatDetails({ ServiceID, Node, Container, ExitCode }: JournalEventJson): string {
   const parts = [
+    ServiceID,
     Node && t("eventNode", { name: Node }),
     Container && t("eventContainer", { name: Container }),
     typeof ExitCode === "number" && t("eventExitCode", { code: String(ExitCode) }),
@@ -270,6 +279,15 @@ function EventText({ event }: { readonly event: JournalEventJson }) {
             {Service || Node}
           </a>{" "}
           {translate(lookUpTextName(CHECK, event.Status) ?? "checkCritical", { name: Name })}
+          {Service === "" ? null : formatDetails(event)}
+        </>
+      );
+    case "instance":
+      return (
+        <>
+          <a href={buildServiceHref(Service)}>{Service}</a>{" "}
+          {translate(lookUpTextName(INSTANCE, Change))}
+          {formatDetails(event)}
         </>
       );
     case "deployment":
@@ -284,7 +302,7 @@ function EventText({ event }: { readonly event: JournalEventJson }) {
         <>
           <a href={buildServiceHref(Service)}>{Service}</a>{" "}
           {translate(lookUpTextName(TASK, Change))}
-          {formatTaskDetails(event)}
+          {formatDetails(event)}
         </>
       );
     case "scale":

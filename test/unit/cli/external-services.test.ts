@@ -33,6 +33,7 @@ describe("an external service", () => {
     await using agent = await ScriptedAgent.start([
       { request: "GET /v1/health/service/db", answer: JSON.stringify(instances) },
       { request: "GET /v1/internal/ui/overview", answer: JSON.stringify({ Nodes }) },
+      { request: "GET /v1/agent/journal?instances=1&kind=check&limit=10&service=db", answer: "[]" },
     ]);
     using client = new Client({ address: agent.address });
     const [first, second] = (await explainCatalogService(client, "db"))?.instances ?? [];

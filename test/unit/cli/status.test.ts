@@ -136,7 +136,7 @@ describe("status", () => {
 });
 
 describe("events", () => {
-  const request = `GET /v1/agent/journal?kind=${encodeURIComponent(KINDS)}&limit=100`;
+  const request = `GET /v1/agent/journal?instances=1&kind=${encodeURIComponent(KINDS)}&limit=100`;
   const Time = "2030-01-02T03:04:05.678Z";
   const failed = {
     Time,

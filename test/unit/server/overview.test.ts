@@ -15,6 +15,7 @@ import { ProblemStartTracker } from "../../../src/server/overview/problem-starts
 import { StateStore } from "../../../src/server/state/index.ts";
 import { until } from "../../support/until.ts";
 import { TestCluster, WRITE } from "./cluster.ts";
+import { StoreHarness } from "./state/harness.ts";
 
 async function readOverview({ backend }: RunningServer): Promise<ClusterOverview> {
   return backend.call("Internal.Overview", { service: "", workloads: true, options: WRITE });
@@ -207,26 +208,11 @@ describe("the notifier's view of the cluster", () => {
   });
 
   it("keeps the failing check of a service as an effect when its node is down", async () => {
-    const check = { node: "n1", status: "critical", name: "", output: "", notes: "" };
-    const checks = [
-      { ...check, checkId: "serfHealth", serviceName: "" },
-      { ...check, checkId: "http", serviceName: "web" },
-    ];
-    const view = {
-      health: {
-        checks: () => ({ value: [] }),
-        findCheck: () => ({ checkId: "serfHealth" }),
-        state: (status: string) => ({ value: status === "critical" ? checks : [] }),
-      },
-      catalog: { nodes: () => ({ value: [{ node: "n1" }] }) },
-    };
-    const state = {
-      freeze: () => view,
-      tables: new StateStore({ pause: async () => undefined }).tables,
-      serverLoss: () => undefined,
-      notifications: { listReceivers: () => [] },
-    };
-    const problems = await listClusterProblems(createLeaderContext(state), undefined);
+    const harness = new StoreHarness();
+    harness.service("web");
+    harness.check("serfHealth", { status: "critical" });
+    harness.check("http", { status: "critical", serviceId: "web" });
+    const problems = await listClusterProblems(createLeaderContext(harness.store), undefined);
     const sightings = await new TimeSlicer(realClock).drive(listSightings(problems));
     assert.deepEqual(
       sightings.map(({ problem, isActive }) => [problem.id, isActive]),
@@ -256,27 +242,13 @@ describe("the notifier's view of the cluster", () => {
   });
 
   it("has maintenance mode as a warning, which hides no critical check", async () => {
-    const check = { node: "n1", status: "critical", name: "", output: "", notes: "" };
-    const checks = [
-      { ...check, checkId: "_node_maintenance", serviceName: "" },
-      { ...check, checkId: "_service_maintenance:web1", serviceName: "web" },
-      { ...check, checkId: "http", serviceName: "web" },
-    ];
-    const view = {
-      health: {
-        checks: () => ({ value: [] }),
-        findCheck: () => ({ checkId: "serfHealth" }),
-        state: (status: string) => ({ value: status === "critical" ? checks : [] }),
-      },
-      catalog: { nodes: () => ({ value: [] }) },
-    };
-    const state = {
-      freeze: () => view,
-      tables: new StateStore({ pause: async () => undefined }).tables,
-      serverLoss: () => undefined,
-      notifications: { listReceivers: () => [] },
-    };
-    const problems = await listClusterProblems(createLeaderContext(state), undefined);
+    const harness = new StoreHarness();
+    harness.service("web1", { service: "web" });
+    harness.service("web2", { service: "web", node: "n2" });
+    harness.check("_node_maintenance", { status: "critical" });
+    harness.check("_service_maintenance:web1", { status: "critical", serviceId: "web1" });
+    harness.check("http", { status: "critical", serviceId: "web2", node: "n2" });
+    const problems = await listClusterProblems(createLeaderContext(harness.store), undefined);
     assert.deepEqual(
       problems.map(({ ID, Severity }) => `${ID} ${Severity}`),
       ["service/web/check-failing critical", "node/n1/check-failing warning"],

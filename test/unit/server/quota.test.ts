@@ -127,6 +127,7 @@ const AT_QUOTA: {
   },
   "catalog.deregister": { admitted: [{ node: "n1", serviceId: "", checkId: "" }] },
   "catalog.remove": { admitted: [{ node: "n1", serviceId: "web", checkId: "", at: 1 }] },
+  "catalog.dismiss": { admitted: [{ service: "web" }] },
   "catalog.reap": { admitted: [{ before: 1 }] },
   "query.set": {
     refused: [{ query: { id: OTHER, name: "q", session: "", template: { type: "" } } as never }],

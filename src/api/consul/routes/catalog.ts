@@ -30,6 +30,7 @@ import {
   getTargetDatacenter,
   parseNodeMetaParams,
   parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
   readFromBackend,
   readListFromBackend,
@@ -41,6 +42,7 @@ import {
 import type { HttpApiRequest } from "../request.ts";
 import { type ListFormat, respondWithList, selectListRows } from "../responses/list-response.ts";
 import {
+  FALSE_RESPONSE,
   jsonResponse,
   type RouteResponse,
   TRUE_RESPONSE,
@@ -165,6 +167,22 @@ export const catalogRoutes: readonly Route[] = [
           : [];
       await context.backend.call("Catalog.Deregister", { ...what, options });
       return headers.length === 0 ? TRUE_RESPONSE : { ...TRUE_RESPONSE, headers };
+    },
+  },
+  {
+    method: "PUT",
+    path: "/v1/catalog/dismiss/*service",
+    description: "End the problem of a service that has lost its last instance (Kvorum only)",
+    parameters: [SERVICE, ...WRITE_PARAMETERS],
+    responses: {
+      200: "true, or false if the service is not recorded as lost",
+      400: "The service name is missing",
+    },
+    async handle(call, context) {
+      const service = requirePathParam(call, "service name");
+      const options = parseWriteOptions(call, context);
+      const wasLost = await context.backend.call("Catalog.Dismiss", { service, options });
+      return wasLost ? TRUE_RESPONSE : FALSE_RESPONSE;
     },
   },
   {

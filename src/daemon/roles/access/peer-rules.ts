@@ -82,6 +82,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "History.Purge": createAdminOnlyRule,
   "Catalog.Register": open,
   "Catalog.Deregister": open,
+  "Catalog.Dismiss": open,
   "Catalog.Datacenters": open,
   "Catalog.Nodes": open,
   "Catalog.Services": open,

@@ -69,6 +69,7 @@ const ESTIMATORS: { readonly [T in CommandType]: Estimator<CommandBodies[T]> } =
   "catalog.sync": (tables, { registration }) => estimateRegistration(tables, registration),
   "catalog.deregister": addsNothing,
   "catalog.remove": addsNothing,
+  "catalog.dismiss": addsNothing,
   "catalog.reap": addsNothing,
   "query.set": ({ queries }, { query }) => [
     estimateRow("queries", queries, { ...query, ...INDEXES }),

@@ -45,6 +45,7 @@ const STORE_RULES: Readonly<Record<StoreTableName, "backup" | Merge>> = {
   nodes: "backup",
   services: "backup",
   checks: "backup",
+  lostServices: "backup",
   queries: "backup",
   coordinates: "backup",
   autopilot: "backup",

@@ -1,7 +1,12 @@
 import type { CowTree } from "../../../lib/util/collections/cow-tree.ts";
 import { estimateSize } from "../../../lib/util/estimate-size.ts";
 import { isUuid } from "../../../lib/util/uuid.ts";
-import type { CatalogNode, ServiceInstance, ServiceWithNode } from "../../../model/index.ts";
+import type {
+  CatalogNode,
+  LostService,
+  ServiceInstance,
+  ServiceWithNode,
+} from "../../../model/index.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
 import { MIN_LIGHT_ROW_BYTES } from "../limits.ts";
 import { collectRows, type PageScan, selectRows } from "../page-scan.ts";
@@ -40,6 +45,15 @@ export class CatalogReader {
   /** Returns the name of the node with this ID, matched case-insensitively. */
   nameOfNodeId(id: string): string | undefined {
     return this.#source.tables.nodes.by.id.get(normalizeNameCase(id))?.node;
+  }
+
+  findLostService(name: string): LostService | undefined {
+    return this.#source.tables.lostServices.rows.get(normalizeNameCase(name));
+  }
+
+  /** Returns the services whose last instance was removed automatically. */
+  listLostServices(): readonly LostService[] {
+    return this.#source.tables.lostServices.rows.valuesUnder("");
   }
 
   nodes(

@@ -94,6 +94,7 @@ function toCheckEvent(check: Check, before: string): JournalPayload {
     check: check.checkId,
     name: check.name,
     service: check.serviceName,
+    instance: check.serviceId,
     status: check.status,
     before,
     output,

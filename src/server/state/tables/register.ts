@@ -1,18 +1,21 @@
 import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
-import { integerSchema, record, stringSchema } from "../../../lib/util/schema.ts";
+import { integerSchema, optional, record, stringSchema } from "../../../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import {
   type CatalogRegistration,
   type DeregistrationCutoffs,
   type DeregistrationTombstone,
   deregistrationCutoffsSchema,
+  type RemovalCause,
   type RemovedCatalogIds,
   registrationSchema,
+  removalCauseSchema,
 } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
+import { removeAutomatically } from "./automatic-removal.ts";
 import {
   findCatalogTombstone,
   reapCatalogTombstones,
@@ -20,6 +23,7 @@ import {
 } from "./catalog-tombstones.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./checks.ts";
 import { normalizeNameCase } from "./keys.ts";
+import { clearServiceLoss } from "./lost-services.ts";
 import {
   deleteNode,
   deleteNodeServicesAndChecks,
@@ -44,12 +48,31 @@ export const CATALOG_COMMANDS = {
     body: registrationSchema,
     apply: wrapVoidCommand(applyRegister),
   }),
-  /** Deletes a service or check, or the whole node if neither ID is set. */
+  /**
+   * Deletes a service or check, or the whole node if neither ID is set. `cause` is set if a service
+   * or node is removed automatically.
+   */
   "catalog.deregister": defineCommand({
     number: 6,
     since: 0,
-    body: record<CatalogTarget>(named),
-    apply: wrapVoidCommand(applyDeregister),
+    body: record<CatalogTarget & { readonly cause?: RemovalCause | undefined }>({
+      ...named,
+      cause: optional(removalCauseSchema),
+    }),
+    apply: wrapVoidCommand((tx, body) => {
+      if (body.cause === undefined) applyDeregister(tx, body);
+      else tx.defer(removeAutomatically(tx, body, body.cause));
+    }),
+  }),
+  /** Forgets that a service has lost its last instance, and returns whether that was recorded. */
+  "catalog.dismiss": defineCommand({
+    number: 50,
+    since: 10,
+    body: record<{ readonly service: string }>({ service: stringSchema }),
+    apply: ({ tables }, { service }): CommandOutcome<boolean> => ({
+      kind: "done",
+      value: clearServiceLoss(tables.lostServices, service),
+    }),
   }),
   /**
    * Deletes a service (or a check, if `serviceId` is empty) and records the removal so that its

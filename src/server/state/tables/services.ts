@@ -1,6 +1,12 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
-import { getServiceMetaError, type ServiceInstance } from "../../../model/index.ts";
+import {
+  getServiceMetaError,
+  type InstanceEventChange,
+  isManagedInstance,
+  type RemovalCause,
+  type ServiceInstance,
+} from "../../../model/index.ts";
 import { CommandRejectedError } from "../outcome.ts";
 import { WATCH_TOPICS } from "../read-context.ts";
 import type { Steps } from "../steps.ts";
@@ -9,6 +15,7 @@ import { clearCatalogTombstone } from "./catalog-tombstones.ts";
 import { deleteCheck } from "./checks.ts";
 import { getConnectServiceName } from "./definitions.ts";
 import { buildCompoundKey, buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
+import { clearServiceLoss } from "./lost-services.ts";
 import { bumpNodeIndex } from "./node-index.ts";
 import { bumpServiceIndex, bumpServiceListIndex, dropServiceIndexes } from "./service-index.ts";
 import type { StateTables } from "./tables.ts";
@@ -58,6 +65,11 @@ export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
     else if (getConnectServiceName(old) !== getConnectServiceName(instance))
       bumpServiceIndex(tx, old);
   }
+  if (old?.service !== instance.service) {
+    clearServiceLoss(tables.lostServices, instance.service);
+    if (old !== undefined) emitInstanceEvent(tx, old, "deregistered");
+    emitInstanceEvent(tx, instance, "registered");
+  }
   recordChange(tx, instance);
   if (old?.service !== instance.service || !deepEqual(old.tags, instance.tags))
     bumpServiceListIndex(tx);
@@ -65,7 +77,7 @@ export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
 }
 
 /** Deletes an instance, if it exists, and its checks. */
-export function* deleteService(tx: WriteTx, node: string, id: string): Steps {
+export function* deleteService(tx: WriteTx, node: string, id: string, cause?: RemovalCause): Steps {
   const { tables } = tx;
   const instance = findService(tables, node, id);
   if (instance === undefined) return;
@@ -80,15 +92,28 @@ export function* deleteService(tx: WriteTx, node: string, id: string): Steps {
   recordChange(tx, instance);
   bumpServiceListIndex(tx);
   onInstanceRemoved(tx, instance);
+  emitInstanceEvent(tx, instance, cause ?? "deregistered");
   yield 1;
 }
 
+/** Reports whether the catalog has an instance of a service. */
+export function hasInstances(tables: StateTables, service: string): boolean {
+  const prefix = buildCompoundKeyPrefix(normalizeNameCase(service));
+  return tables.services.by.name.ceiling(prefix)?.startsWith(prefix) === true;
+}
+
+function emitInstanceEvent(
+  tx: WriteTx,
+  instance: ServiceInstance,
+  change: InstanceEventChange,
+): void {
+  if (isManagedInstance(instance)) return;
+  const { node, service, id } = instance;
+  tx.emit({ kind: "happened", what: { kind: "instance", node, service, instance: id, change } });
+}
+
 function onInstanceRemoved(tx: WriteTx, instance: ServiceInstance): void {
-  const next = tx.tables.services.by.name.ceiling(
-    buildCompoundKeyPrefix(normalizeNameCase(instance.service)),
-  );
-  if (next?.startsWith(buildCompoundKeyPrefix(normalizeNameCase(instance.service))) === true)
-    bumpServiceIndex(tx, instance);
+  if (hasInstances(tx.tables, instance.service)) bumpServiceIndex(tx, instance);
   else dropServiceIndexes(tx, instance);
 }
 

@@ -123,7 +123,8 @@ function Subject({ problem }: { readonly problem: ClusterProblem }) {
   if (Code in ROUTE_CODES && (Service || Resource))
     return <a href={buildHref("routes")}>{Resource ?? Service}</a>;
   if (Resource !== undefined || problem.Deleted) return <b>{Resource ?? Service}</b>;
-  if (Service !== "" && Code !== "check-failing") return <ServiceLink name={Service} />;
+  if (Service !== "" && Code !== "check-failing" && Code !== "service-lost")
+    return <ServiceLink name={Service} />;
   if (Service !== "") return <a href={buildServiceHref(Service)}>{Service}</a>;
   if (Node !== "") return <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>;
   return <a href={buildHref("cluster")}>{t("cluster")}</a>;

@@ -132,6 +132,7 @@ const DEFAULTS: Required<Script> = {
   "Txn.Read": () => ({ value: { results: [], errors: [] }, meta: META }),
   "Catalog.Register": () => undefined,
   "Catalog.Deregister": () => undefined,
+  "Catalog.Dismiss": () => true,
   "Catalog.Datacenters": () => ["dc1"],
   "Catalog.Nodes": () => ({ value: [NODE], meta: META }),
   "Catalog.Services": () => ({ value: { web: ["a"] }, meta: META }),

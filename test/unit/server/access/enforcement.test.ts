@@ -72,6 +72,20 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
   });
   after(() => scope[Symbol.asyncDispose]());
 
+  it("lets only a token with write access dismiss a lost service", async () => {
+    const Service = { Service: "lost" };
+    await manage("PUT", "catalog/register", { Node: "gone", Address: "10.0.0.9", Service });
+    const target = { node: "gone", serviceId: "lost", checkId: "", byOwner: true, isExpired: true };
+    const options = { datacenter: "", token: ROOT };
+    await node.backend.call("Catalog.Deregister", { ...target, options });
+    const rules = 'service_prefix "" { policy = "write" } service "lost" { policy = "read" }';
+    const reader = await createToken("lost-reader", rules);
+    for (const name of ["lost", "LOST"])
+      assert.equal((await call("PUT", `catalog/dismiss/${name}`, reader)).status, 403);
+    const writer = await createToken("lost-writer", 'service "lost" { policy = "write" }');
+    assert.match((await call("PUT", "catalog/dismiss/lost", writer)).text, /^true/);
+  });
+
   it("lists volumes only for operators, and lets only those with write access change them", async () => {
     await manage("POST", "workload/apply", { volumes: [{ Name: "notes" }] });
     const reader = await createToken("volume-reader", 'operator = "read"');

@@ -48,7 +48,7 @@ export const journalRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/agent/journal",
     description:
-      "List recent cluster events as observed by one server: elections, membership, checks, deployments, scaling, task failures and key writes",
+      "List recent cluster events as observed by one server: elections, membership, checks, registrations, deployments, scaling, task failures and key writes",
     parameters: [
       queryParam("follow", "presence", "Stream new events as they occur (text/event-stream)"),
       queryParam(
@@ -56,6 +56,7 @@ export const journalRoutes: readonly Route[] = [
         "text",
         `Comma-separated event kinds to include: ${JOURNAL_EVENT_KINDS.join(", ")}`,
       ),
+      queryParam("instances", "presence", "Adds `instance` to `kind` if the servers support it"),
       queryParam("service", "text", "Only events about this service"),
       queryParam("key", "text", "Only writes to keys with this prefix"),
       queryParam(
@@ -126,6 +127,7 @@ function parseJournalRequest(call: HttpApiRequest, context: RouteContext): Journ
     key: query.has("key") ? utf8ToByteString(query.get("key")) : undefined,
     values,
     service: query.get("service") || undefined,
+    instances: kinds.length === 0 || kinds.includes("instance") || query.has("instances"),
     waitMs: 0,
     options: parseWriteOptions(call, context),
   };
@@ -229,9 +231,17 @@ function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue
         CheckID: what.check,
         Name: what.name,
         Service: what.service,
+        ServiceID: what.instance ?? "",
         Status: what.status,
         Before: what.before,
         Output: what.output,
+      };
+    case "instance":
+      return {
+        Node: what.node,
+        Service: what.service,
+        ServiceID: what.instance,
+        Change: what.change,
       };
     case "deployment":
       return {

@@ -1,0 +1,200 @@
+// Turns the catalog's failing checks into one problem for each node and each service.
+import { quoteShellWord } from "../../lib/util/shell.ts";
+import {
+  type Check,
+  type ClusterProblem,
+  explain,
+  getProblemId,
+  type InstanceWithChecks,
+  isHttpOrTcpCheck,
+  isMaintenanceCheck,
+  isManagedInstance,
+  type LostService,
+  type OverviewNode,
+  SERF_CHECK_ID,
+  toProblemText,
+} from "../../model/index.ts";
+import { TASK_CHECK_NAME } from "../../model/workload/index.ts";
+import type { StateStore } from "../state/index.ts";
+import { visitRows } from "./visit-rows.ts";
+
+interface CheckEvidence {
+  /** The readable checks that do not pass. They are rows of the same view. */
+  readonly failing: readonly Check[];
+  /** The checks that no agent runs, which count as failing. */
+  readonly unattended: readonly Check[];
+  readonly nodes: readonly OverviewNode[];
+  /** Whether to skip the checks of tasks, because the orchestrator reports them. */
+  readonly omitsTasks: boolean;
+  readonly canRead: (resource: "node" | "service", name: string) => boolean;
+}
+
+/** The problem that each failing check would be by itself. */
+type Faults = ReadonlyMap<Check, ClusterProblem>;
+
+/** Returns the problems of nodes and services with failing checks, and those of lost services. */
+export function* listCheckProblems(
+  view: StateStore,
+  evidence: CheckEvidence,
+): Generator<void, readonly ClusterProblem[]> {
+  const { canRead } = evidence;
+  const faults = yield* collectFaults(evidence);
+  const byNode = new Map<string, ClusterProblem>();
+  for (const [{ node, serviceId }, fault] of faults) {
+    if (serviceId === "" && fault.CausedBy === undefined)
+      byNode.set(node, mergeFaults(byNode.get(node), fault));
+    yield;
+  }
+  const problems = [...byNode.values()];
+  for (const service of yield* listAffectedServices(view, faults, evidence)) {
+    const problem = yield* assessService(view, service, faults, evidence);
+    if (problem !== undefined) problems.push(problem);
+  }
+  for (const loss of view.catalog.listLostServices()) {
+    if (canRead("service", loss.service))
+      problems.push(buildLossProblem(loss, canRead("node", loss.node) ? loss.node : ""));
+    yield;
+  }
+  return problems;
+}
+
+/** Skips the checks of restarting nodes. Those of a node that is down are effects of that. */
+function* collectFaults(evidence: CheckEvidence): Generator<void, Faults> {
+  const conditions = new Map(evidence.nodes.map(({ Name, Condition }) => [Name, Condition]));
+  const down = new Set(
+    evidence.nodes.flatMap(({ Name, Status }) => (Status === "down" ? Name : [])),
+  );
+  const unattended = new Set(evidence.unattended);
+  const faults = new Map<Check, ClusterProblem>();
+  for (const check of [...evidence.failing, ...unattended]) {
+    yield;
+    const condition = conditions.get(check.node);
+    const isDown = down.has(check.node) || condition === "down";
+    if (condition === "restarting" && !isDown) continue;
+    if (evidence.omitsTasks && check.name === TASK_CHECK_NAME) continue;
+    const fault = buildCheckProblem(check, isDown);
+    const cause = isDown && {
+      CausedBy: getProblemId({ ...fault, Code: "node-down", Service: "" }),
+    };
+    const isNeverRun = condition === "unchecked" && isHttpOrTcpCheck(check);
+    const remedy = isNeverRun && { Remedies: [explain("fix-unchecked")] };
+    const notRun = unattended.has(check) && {
+      Message: "",
+      Remedies: [explain(isHttpOrTcpCheck(check) ? "fix-check-not-run" : "fix-check-type")],
+    };
+    faults.set(check, { ...fault, ...cause, ...remedy, ...notRun });
+  }
+  return faults;
+}
+
+/** Returns the readable services that have a failing check, or an instance on a critical node. */
+function* listAffectedServices(
+  { catalog }: StateStore,
+  faults: Faults,
+  { canRead }: CheckEvidence,
+): Generator<void, Iterable<string>> {
+  const names = new Map<string, string>();
+  const add = ({ service }: { readonly service: string }): void => {
+    if (canRead("service", service)) names.set(service.toLowerCase(), service);
+  };
+  const criticalNodes = new Set<string>();
+  for (const [{ node, serviceId }, { Severity }] of faults) {
+    const instance = catalog.findInstance(node, serviceId);
+    if (instance !== undefined) add(instance);
+    else if (Severity === "critical") criticalNodes.add(node);
+    yield;
+  }
+  for (const node of criticalNodes)
+    for (const instance of catalog.nodeServices(node).value?.services ?? []) {
+      if (!isManagedInstance(instance)) add(instance);
+      yield;
+    }
+  return names.values();
+}
+
+/**
+ * Returns a service's worst fault with its number of ready instances. The problem is critical if no
+ * instance is ready, and one that is not in maintenance mode has failed.
+ */
+function* assessService(
+  view: StateStore,
+  service: string,
+  faults: Faults,
+  { canRead }: CheckEvidence,
+): Generator<void, ClusterProblem | undefined> {
+  let worst: ClusterProblem | undefined;
+  const counts = { Ready: 0, Desired: 0 };
+  const query = { service, connect: false, tags: [], nodeMeta: {} };
+  yield* visitRows(
+    (scan) => view.health.serviceNodes(query, undefined, scan),
+    (instance) => {
+      if (!canRead("node", instance.node.node) || !canRead("service", instance.service.service))
+        return;
+      counts.Desired++;
+      if (instance.checks.every(({ status }) => status !== "critical")) counts.Ready++;
+      for (const fault of listInstanceFaults(instance, faults)) worst = mergeFaults(worst, fault);
+    },
+  );
+  if (worst === undefined) return undefined;
+  const Severity = counts.Ready === 0 ? worst.Severity : "warning";
+  return { ...worst, ...counts, Service: service, Severity };
+}
+
+/** Returns an instance's own faults, and the critical faults of its node as effects. */
+function listInstanceFaults(
+  { checks }: InstanceWithChecks,
+  faults: Faults,
+): readonly ClusterProblem[] {
+  const isInMaintenance = checks.some(({ checkId }) => isMaintenanceCheck(checkId));
+  return checks.flatMap((check) => {
+    const fault = faults.get(check);
+    if (fault === undefined) return [];
+    const Severity = isInMaintenance ? "warning" : fault.Severity;
+    if (check.serviceId !== "") return { ...fault, Severity };
+    if (Severity !== "critical") return [];
+    // The node's problem already has the output and the remedies.
+    return { ...fault, Message: "", Remedies: [], CausedBy: fault.CausedBy ?? getProblemId(fault) };
+  });
+}
+
+/** Counts another fault, and keeps the more severe one. An effect ranks below its equals. */
+function mergeFaults(group: ClusterProblem | undefined, fault: ClusterProblem): ClusterProblem {
+  if (group === undefined) return fault;
+  const getRank = ({ Severity, CausedBy }: ClusterProblem): number =>
+    (Severity === "critical" ? 2 : 0) + (CausedBy === undefined ? 1 : 0);
+  return { ...(getRank(fault) > getRank(group) ? fault : group), Count: group.Count + 1 };
+}
+
+function buildCheckProblem(check: Check, isNodeDown: boolean): ClusterProblem {
+  // An operator has requested maintenance mode, so it is a warning, as a drain is.
+  // A node's own check fails until it has synced after a restart.
+  const isExpected =
+    isMaintenanceCheck(check.checkId) || (check.checkId === SERF_CHECK_ID && !isNodeDown);
+  return {
+    Code: "check-failing",
+    Severity: check.status === "critical" && !isExpected ? "critical" : "warning",
+    Service: check.serviceName,
+    Node: check.node,
+    Message: check.output.trim() || check.notes,
+    Count: 1,
+    Check: check.name,
+  };
+}
+
+function buildLossProblem({ service, cause, at }: LostService, node: string): ClusterProblem {
+  const name = `${service.startsWith("-") ? "-- " : ""}${quoteShellWord(service)}`;
+  return {
+    Code: "service-lost",
+    Severity: "critical",
+    Service: service,
+    Node: node,
+    Count: 1,
+    At: at,
+    Since: at,
+    ...toProblemText(explain(`last-instance-${cause}`)),
+    Remedies: [
+      explain("fix-inspect", { command: `kvorum why ${name}` }),
+      explain("fix-service-lost", { command: `kvorum services dismiss ${name}` }),
+    ],
+  };
+}

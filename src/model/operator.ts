@@ -85,6 +85,12 @@ export interface PreparedQuery {
   readonly modifyIndex: number;
 }
 
+/** Whether each check of a probe has passed, by name. */
+export type ReadinessChecks = Readonly<Record<string, boolean>>;
+
+/** A readiness check that takes longer than this fails. */
+export const READINESS_TIMEOUT_MS = 2_000;
+
 /** A server's self-reported status. */
 export interface ServerStats {
   readonly id: string;

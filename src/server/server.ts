@@ -22,6 +22,7 @@ import {
   type MethodName,
   type MethodRequest,
   type MethodResponse,
+  type ReadinessChecks,
   type ReadOptions,
   RPC_METHODS,
   type RpcBackend,
@@ -77,6 +78,7 @@ import { ProblemStartTracker } from "./overview/problem-starts.ts";
 import { PeerDialer } from "./peer-dialer.ts";
 import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
+import { checkServerReadiness } from "./readiness.ts";
 import { BlockingQueryManager } from "./reads/blocking.ts";
 import type { ReadOrigin } from "./reads/decide.ts";
 import { createLocalStateReader, type LocalStateReader } from "./reads/local-reads.ts";
@@ -104,6 +106,7 @@ export interface Server extends AsyncDisposable {
   members(): readonly Member[];
   /** Transfers leadership if this server is the leader and there is another voter. */
   handOver(): Promise<void>;
+  checkReadiness(): Promise<ReadinessChecks>;
   setStoreQuota(settings: QuotaSettings): void;
   /** Streams a snapshot archive without an ACL check. Rejects unless this server is the leader. */
   saveBackup(): Promise<AsyncIterable<Uint8Array>>;
@@ -206,6 +209,7 @@ export function createServer(options: ServerOptions): Server {
     local: createLocalStateReader(context, reads, executions),
     members: () => context.members.members(),
     handOver: () => handOver(context),
+    checkReadiness: () => checkServerReadiness(context),
     setStoreQuota: (limits) => context.quota.configure(limits),
     loadKubernetesAuthority: () => context.access.loadKubernetes(),
     backupFailures: context.backupFailures,

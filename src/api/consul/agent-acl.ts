@@ -24,6 +24,7 @@ export function withAclEnforcement(
   const requireAgentAccess = (access: "read" | "write"): void =>
     requirePermission(authorizer, authorizer.allows("agent", nodeName, access));
   return {
+    checkReadiness: () => agent.checkReadiness(),
     get metrics() {
       requireAgentAccess("read");
       const isVisible = ({ service, volume }: MetricLabels): boolean =>

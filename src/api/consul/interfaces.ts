@@ -20,6 +20,7 @@ import type {
   MaintenanceRequest,
   MethodRequest,
   MethodResponse,
+  ReadinessChecks,
   RpcBackend,
   ServiceDefinition,
 } from "../../model/index.ts";
@@ -165,6 +166,7 @@ export interface SwarmMember {
 export interface AgentApi {
   /** Returns the `agent/self` response: Config, DebugConfig, Coord, Member, Stats, Meta. */
   self(): Promise<JsonValue>;
+  checkReadiness(): Promise<ReadinessChecks>;
   members(options: {
     readonly wan: boolean;
     readonly segment: string;

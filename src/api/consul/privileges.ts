@@ -36,6 +36,7 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
     open,
   ],
   [/^GET \/v1\/kv-history\/| \/v1\/kv-history\/restore\//, open],
+  [/^GET \/(livez|readyz)$/, open],
   [/ \/v1\/internal\/(ui|acl)\//, open],
   [/ \/v1\/acl\/(login|logout|replication|token\/self)$/, open],
   // Routes used by monitoring.

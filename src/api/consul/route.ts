@@ -63,7 +63,7 @@ type ResponseDescriptions = Readonly<Record<number, string>>;
  */
 export interface Route {
   readonly method: "GET" | "PUT" | "POST" | "DELETE" | "OPTIONS" | "*";
-  readonly path: `/v1/${string}` | `/debug/${string}`;
+  readonly path: `/v1/${string}` | `/debug/${string}` | "/livez" | "/readyz";
   readonly description: string;
   readonly parameters: readonly RouteParameter[];
   /** Without a rule, the body is discarded. */

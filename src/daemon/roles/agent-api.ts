@@ -11,10 +11,16 @@ import {
   type GossipService,
   type PoolMember,
 } from "../../cluster/gossip/index.ts";
-import { type MetricsReader, parseAddress } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type MetricsReader,
+  parseAddress,
+  waitAtMost,
+} from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import type { AgentMember } from "../../model/index.ts";
+import { type AgentMember, READINESS_TIMEOUT_MS, type ReadinessChecks } from "../../model/index.ts";
 import { buildDebugConfig, type RuntimeConfig } from "../config/index.ts";
 import { awaitForceLeave } from "./membership/member-source.ts";
 import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
@@ -51,6 +57,8 @@ export function createAgentApi(
   });
   return {
     self: async () => describeSelf(agent, agent.config, platform.machine?.runtime()),
+    checkReadiness: () =>
+      "raft" in agent ? agent.checkReadiness() : checkClientReadiness(agent, platform.clock),
     members: async ({ wan }) => listMembers(agent, config, wan),
     suspicions: ({ wan }) => {
       const now = platform.clock.now();
@@ -86,6 +94,17 @@ export function createAgentApi(
     leave: () => agent.leave(),
     metrics: platform.metricsView ?? NO_METRICS,
   };
+}
+
+/** Checks that a client agent reaches a server that knows a leader. */
+async function checkClientReadiness(
+  { backend }: RunningClient,
+  clock: Clock,
+): Promise<ReadinessChecks> {
+  const fetchLeader = async (): Promise<string> =>
+    backend.call("Status.Leader", { datacenter: "" });
+  const query = fetchLeader().catch(crashOnBug);
+  return { leader: Boolean(await waitAtMost(clock, READINESS_TIMEOUT_MS, query)) };
 }
 
 /** Returns the names and tags of the local services, which are used to filter user events. */

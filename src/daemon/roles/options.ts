@@ -18,7 +18,7 @@ import type {
   Profiler,
 } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { RpcBackend } from "../../model/index.ts";
+import type { ReadinessChecks, RpcBackend } from "../../model/index.ts";
 import type {
   KubernetesAuthority,
   Member,
@@ -238,6 +238,7 @@ export interface RunningServer extends RunningAgent {
   members(): readonly Member[];
   /** Returns whether `leave` has confirmed this server's removal from the Raft configuration. */
   hasLeftRaft(): boolean;
+  checkReadiness(): Promise<ReadinessChecks>;
   loadKubernetesAuthority(): Promise<KubernetesAuthority>;
 }
 

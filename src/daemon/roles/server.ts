@@ -439,6 +439,7 @@ function createRunningNode(
     state: hub.state,
     rpcAddress: rpc.address,
     members: () => server.members(),
+    checkReadiness: () => server.checkReadiness(),
     loadKubernetesAuthority: () => server.loadKubernetesAuthority(),
   });
 }

@@ -28,6 +28,7 @@ import { kubernetesRolloutRoute } from "./kvorum/kubernetes-rollout.ts";
 import { uiListRoutes } from "./kvorum/lists.ts";
 import { notificationRoutes } from "./kvorum/notifications.ts";
 import { overviewRoutes } from "./kvorum/overview.ts";
+import { probeRoutes } from "./kvorum/probes.ts";
 import { streamRoutes } from "./kvorum/streams.ts";
 import { usageRoutes } from "./kvorum/usage.ts";
 import { volumeObjectRoutes } from "./kvorum/volume-objects.ts";
@@ -46,7 +47,7 @@ import { txnRoutes } from "./txn.ts";
 import { watchRoutes } from "./watch.ts";
 
 /**
- * All routes under `/v1/`, plus the profiling routes. Their order determines the order of methods
+ * All routes under `/v1/`, plus profiling and probes. Their order determines the order of methods
  * in the `Allow` header.
  */
 export const HTTP_API_ROUTES: readonly Route[] = [
@@ -94,6 +95,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...configEntryRoutes,
   ...meshRoutes,
   ...profileRoutes,
+  ...probeRoutes,
   openapiRoute,
 ];
 

@@ -21,7 +21,7 @@ const ROUTES = {
     GET /v1/internal/ui/node/*node; GET /v1/internal/ui/services; GET,POST /v1/query;
     GET /v1/internal/ui/overview; GET /v1/health/problems;
     GET,PUT,DELETE,OPTIONS,* /v1/query/*query; GET /v1/status/leader; GET /v1/status/peers;
-    GET /v1/status/idempotency;
+    GET /v1/status/idempotency; GET /livez; GET /readyz;
     GET /v1/operator/raft/configuration; GET /v1/operator/kvorum/raft;
     GET /v1/operator/autopilot/configuration; GET /v1/operator/autopilot/health;
     GET /v1/operator/autopilot/state; GET /v1/operator/usage; GET /v1/agent/version;

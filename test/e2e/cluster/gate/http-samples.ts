@@ -8,6 +8,8 @@ export const OPEN_ROUTES: ReadonlySet<string> = new Set([
   "GET /v1/status/leader",
   "GET /v1/status/peers",
   "GET /v1/status/idempotency",
+  "GET /livez",
+  "GET /readyz",
   "GET /v1/internal/ui/overview", // Shows anonymous callers only the leader and peer information.
   "GET /v1/health/problems", // Shows the problems of that overview.
   "GET /v1/agent/version",

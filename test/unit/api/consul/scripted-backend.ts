@@ -492,6 +492,7 @@ const AGENT: AgentApi = {
     },
   ],
   join: async () => ({ joined: 1, errors: [] }),
+  checkReadiness: async () => ({ leader: true }),
   forceLeave: async () => undefined,
   events: {
     fire: async ({ name, payload, nodeFilter, serviceFilter, tagFilter }) => ({

@@ -130,7 +130,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/acl/role/name/*name /v1/acl/role/*id /v1/acl/binding-rule/*id /v1/acl/auth-method/*name
     /v1/acl/templated-policy/name/*name /v1/acl/info/*id /v1/acl/replication
     /v1/acl/rules/translate/*id /v1/operator/autopilot/configuration /v1/operator/kvorum/trace
-    /v1/operator/usage /v1/status/idempotency
+    /v1/operator/usage /v1/status/idempotency /livez /readyz
     /v1/status/leader /v1/connect/ca/roots /v1/agent/connect/ca/roots
     /v1/usage/node/*node /v1/usage/service/*service /v1/volume/transfer/*name
     /v1/kubernetes/object/*object /v1/workload/service/*name`),

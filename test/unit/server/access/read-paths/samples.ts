@@ -81,6 +81,8 @@ export const UNRELATED_ROUTES: readonly string[] = [
   "/v1/status/leader",
   "/v1/status/peers",
   "/v1/status/idempotency",
+  "/livez",
+  "/readyz",
   "/v1/agent/version",
   "/v1/acl/token/self",
   "/v1/changes/access",

@@ -23,7 +23,7 @@ first() {
   done
 }
 
-program="${KVORUM_PROGRAM:-kvorum}"
+program="${KVORUM_PROGRAM:-/kvorum/bin/kvorum}"
 data_dir="$(first "$KVORUM_DATA_DIR" "$CONSUL_DATA_DIR" /consul/data)"
 config_dir="$(first "$KVORUM_CONFIG_DIR" "$CONSUL_CONFIG_DIR" /consul/config)"
 bind_interface="$(first "$KVORUM_BIND_INTERFACE" "$CONSUL_BIND_INTERFACE")"
@@ -60,6 +60,10 @@ case "${1:-}" in
     set -- "$program" agent "-data-dir=$data_dir" "-config-dir=$config_dir" ${bind:+"$bind"} ${client:+"$client"} "$@"
     mkdir -p "$data_dir" "$config_dir"
     ;;
+  recover)
+    shift
+    set -- "$program" recover "-data-dir=$data_dir" "-config-dir=$config_dir" "$@"
+    ;;
   acl | backup | catalog | compose | config | connect | context | debug | event | events | exec | force-leave | info | init | intention | join | keygen | keyring | kubeconfig | kv | \
     leave | lock | login | logout | maint | members | migrate | monitor | network | node | notify | operator | reload | rtt | secret | service | services | snapshot | stack | status | swarm | tls | top | validate | \
     version | volume | watch | why)
@@ -71,19 +75,31 @@ case "${1:-}" in
     ;;
 esac
 
-# When started as root, change the directories' owner and drop to the image's user. A failed chown
-# is not fatal, because a read-only mount may still be readable.
-uid=""
-if [ "$(id -u)" = 0 ] && [ "${1:-}" = "$program" ] && [ -z "$as_started" ]; then
-  uid="$(first "$KVORUM_UID" "$CONSUL_UID" "$(id -u kvorum 2>/dev/null)")"
-  gid="$(first "$KVORUM_GID" "$CONSUL_GID" "$(id -g kvorum 2>/dev/null)" "$uid")"
+if [ "$(id -u)" != 0 ] || [ "${1:-}" != "$program" ] || [ -n "$as_started" ]; then
+  exec "$@"
 fi
-if [ -n "$uid" ]; then
-  for directory in "$data_dir" "$config_dir"; do
-    if [ -d "$directory" ] && ! find "$directory" ! -user "$uid" -exec chown -h "$uid:$gid" {} + 2>/dev/null; then
-      echo "==> Failed to change the owner of '$directory' to user $uid; continuing" >&2
-    fi
-  done
-  set -- setpriv "--reuid=$uid" "--regid=$gid" --clear-groups ${low_ports:+--inh-caps=+net_bind_service --ambient-caps=+net_bind_service} "$@"
+
+# Drop to the user kvorum, or to consul if the mounts were prepared for Consul's image.
+user=kvorum
+if [ -n "$(find "$data_dir" "$config_dir" -maxdepth 2 -user consul -print -quit 2>/dev/null)" ]; then
+  user=consul
 fi
-exec "$@"
+uid="$(first "$KVORUM_UID" "$CONSUL_UID" "$(id -u $user 2>/dev/null)")"
+gid="$(first "$KVORUM_GID" "$CONSUL_GID" "$(id -g $user 2>/dev/null)" "$uid")"
+[ -n "$uid" ] || exec "$@"
+as_agent="setpriv --reuid=$uid --regid=$gid --clear-groups"
+
+# Makes the agent's user the owner of the files in a directory that match a find expression.
+# A failure is not fatal, because a read-only mount may still be readable.
+change_owner() {
+  [ -d "$1" ] || return 0
+  find "$@" ! -user "$uid" -exec chown -h "$uid:$gid" {} + 2>/dev/null ||
+    echo "==> Failed to change the owner of '$1' to user $uid; continuing" >&2
+}
+change_owner "$data_dir"
+change_owner /backups -maxdepth 0 -empty -user root
+change_owner "$config_dir" -maxdepth 0
+# Configuration files often belong to a user of the host, so readable ones keep their owner.
+change_owner "$config_dir" ! -exec $as_agent test -r {} ';'
+
+exec $as_agent ${low_ports:+--inh-caps=+net_bind_service --ambient-caps=+net_bind_service} "$@"

@@ -27,6 +27,11 @@ describe("the version", () => {
     );
   });
 
+  it("is that of the Helm chart and its image", () => {
+    const chart = readProjectFile("packaging/helm/kvorum/Chart.yaml");
+    assert.ok(chart.includes(`\nversion: ${KVORUM_VERSION}\nappVersion: ${KVORUM_VERSION}\n`));
+  });
+
   it("has a section in the changelog", () => {
     assert.ok(readProjectFile("CHANGELOG.md").includes(`\n## ${KVORUM_VERSION}\n`));
   });

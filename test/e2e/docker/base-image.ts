@@ -4,7 +4,17 @@ import { dirname, join } from "node:path";
 import { copyNode } from "../../support/node-runtime.ts";
 
 /** Packages that the Dockerfile installs, plus the packages that its commands and Node need. */
-const PACKAGES = ["apt", "mawk", "passwd", "ca-certificates", "curl", "jq", "tini", "libstdc++6"];
+const PACKAGES = [
+  "apt",
+  "mawk",
+  "passwd",
+  "busybox-static",
+  "ca-certificates",
+  "curl",
+  "jq",
+  "tini",
+  "libstdc++6",
+];
 /** Paths that the tests do not need. */
 const EXCLUDED_PATHS = /^\/usr\/share\/(doc|man|info|locale|lintian|bash-completion)\//;
 

@@ -88,6 +88,8 @@ export interface DaemonOptions {
   readonly store?: string;
   /** CIDR of registries that are accessed without TLS. */
   readonly plainRegistries?: string;
+  /** Publishes ports through docker-proxy, because the daemon writes no firewall rules. */
+  readonly publishesPorts?: boolean;
 }
 
 /**
@@ -123,7 +125,13 @@ export class Daemon implements AsyncDisposable {
         "-p",
         join(directory, "x.pid"),
       ],
-      ...["--userland-proxy=false", "--cgroup-parent", this.#cgroup, "--log-level", "warn"],
+      ...[
+        `--userland-proxy=${this.#options.publishesPorts === true}`,
+        "--cgroup-parent",
+        this.#cgroup,
+        "--log-level",
+        "warn",
+      ],
       ...storeOptions(store, address),
       ...(plainRegistries === undefined ? [] : ["--insecure-registry", plainRegistries]),
     ];

@@ -45,6 +45,10 @@ describe("the image entrypoint", () => {
     assert.equal(start(["-server", "-bootstrap"]), `[agent]${directories()}[-server][-bootstrap]`);
   });
 
+  it("passes the agent's directories to recover", () => {
+    assert.equal(start(["recover", "-yes"]), `[recover]${directories()}[-yes]`);
+  });
+
   it("binds to the interfaces set in the environment", () => {
     const out = start(["agent"], { CONSUL_BIND_INTERFACE: "eth0", CONSUL_CLIENT_INTERFACE: "lo" });
     assert.ok(
@@ -69,7 +73,9 @@ describe("the image entrypoint", () => {
   });
 
   it("runs other Kvorum commands and arbitrary programs", () => {
-    for (const command of Object.keys(COMMANDS).filter((name) => name !== "agent"))
+    for (const command of Object.keys(COMMANDS).filter(
+      (name) => !["agent", "recover"].includes(name),
+    ))
       assert.equal(start([command, "a b"]), `[${command}][a b]`);
     assert.equal(start(["consul", "members"]), "[members]");
     assert.equal(start(["echo", "hi"]), "hi\n");

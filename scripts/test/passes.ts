@@ -57,6 +57,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
     "compatibility",
     [
       "test/conformance/swarm",
+      "test/e2e/guides/containers.test.ts",
       "test/e2e/package/",
       "test/e2e/peers/",
       ...listFiles(

@@ -24,6 +24,12 @@ export const CERTIFICATE_FAULT_TAG = "cert_err";
 /** The gossip tag of an agent whose key file is unusable or whose key rotation has failed. */
 export const KEY_FAILURE_TAG = "key_err";
 
+/**
+ * The gossip tag of an agent whose last reload has failed. It omits the error, which may quote a
+ * secret from the configuration.
+ */
+export const RELOAD_FAILURE_TAG = "reload_err";
+
 /** Returns the key by which a check is assigned to an agent. */
 export function getCheckKey({ node, checkId }: Check): string {
   return JSON.stringify([node, checkId]);

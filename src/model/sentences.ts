@@ -12,6 +12,17 @@ export const COMPOSED_SENTENCES = {
   "fix-recover":
     "To find out whether waiting is enough, and to recover if it is not, run on a server: {command}",
   "disk-stalled": "A write to its data directory has not finished for at least {n} s",
+  "serving-descriptors":
+    "The agent has run out of file descriptors. Stop the client that holds its connections, or raise its limit of open files",
+  "serving-disk": "Writes to its data directory keep taking more than a second",
+  "serving-cpu":
+    "The process keeps pausing, which delays its requests. The machine is overloaded or swapping, or the CPU limit is too low",
+  "serving-errors": "{n}% of recent requests are affected. The last of them failed with an error",
+  "serving-overload":
+    "{n}% of recent requests are affected. The last of them was refused because a queue was full",
+  "serving-slow": "{n}% of recent requests are affected. The last of them took more than a second",
+  "reload-failed":
+    "The agent has not applied all of its configuration files, and may fail to start with them. Correct them, and reload again",
   "server-silent": "It does not respond to the leader",
   "servers-unconfirmed": "These servers have not stored a write of the new leader yet: {names}",
   "leader-silent": "The leader has not reported on the cluster, so problems may be missing",

@@ -25,6 +25,7 @@ export { DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
 export type * from "./orchestrator-service.ts";
 export { getStoreRequirements } from "./quota/capacity.ts";
 export { ReadFloor, type ReadFloors } from "./reads/read-floor.ts";
+export { WRITE_OVERDUE_MS } from "./replication-monitor.ts";
 export { createServer, type Server } from "./server.ts";
 export { StateEventPublisher } from "./state-events.ts";
 export { generateUuid } from "./uuid.ts";

@@ -1,4 +1,5 @@
 import type { NodeId } from "../lib/util/ids.ts";
+import type { ServingFault } from "../model/index.ts";
 
 /** A server or client agent in the cluster's member list. */
 export interface Member {
@@ -19,6 +20,9 @@ export interface Member {
   readonly bootstrap: boolean;
   /** Set for Consul's own servers during a migration. */
   readonly isConsulServer?: true;
+  /** Why the member serves its callers badly, while it does. */
+  readonly servingFault?: ServingFault;
+  readonly hasReloadFailed?: true;
   /** The error of the member's calls, while no server accepts them. */
   readonly callFailure?: string | undefined;
   /** When the member's certificate expires, in Unix milliseconds, if that is soon or past. */

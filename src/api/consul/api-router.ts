@@ -8,6 +8,7 @@ import { dispatchApiRequest, handleRequestError } from "./dispatch.ts";
 import { QueryParams } from "./query.ts";
 import { HttpApiRequest, NodeHttpTransportInfo } from "./request.ts";
 import { recordRequest } from "./request-log.ts";
+import { recordOutcome } from "./request-outcomes.ts";
 import type { ResolvedTarget } from "./resolve.ts";
 import { appendHeaders, setResponse, setRouteResponse } from "./responses/send.ts";
 import type { HttpEndpoint } from "./table.ts";
@@ -78,6 +79,8 @@ function handleCall(endpoint: HttpEndpoint, context: HttpContext): Middleware<Re
     const startedAt = routeContext.platform.clock.now();
     enableHalfOpenProbes(ctx.res);
     const response = await dispatchApiRequest(endpoint, call, ctx.req, routeContext, gate);
+    // Other routes, such as those of snapshots and logs, may take long.
+    if (endpoint.byMethod.get(call.method)?.allowsFastPath) recordOutcome(call, startedAt, context);
     const pretty = routeContext.config.alwaysPretty || call.query.has("pretty");
     try {
       await setRouteResponse(ctx, response, pretty, context);

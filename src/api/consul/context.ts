@@ -22,6 +22,7 @@ export interface HttpContext {
   readonly table: RouteTable;
   readonly gate: RequestAccessPolicy;
   readonly clientLimits: PerClientLimiter;
+  readonly outcomes: HttpOptions["outcomes"];
   readonly timers: RouteLatencyMetrics;
   readonly responseOptions: ResponseOptions;
 }
@@ -51,6 +52,7 @@ export function createHttpContext({
   cache,
   config,
   platform,
+  outcomes,
   replaceRoutes,
 }: Omit<HttpOptions, "listenAddresses"> & RouteReplacement): HttpContext {
   const labels = { version: config.version, pre_release: "" };
@@ -76,6 +78,7 @@ export function createHttpContext({
     table,
     gate: new RequestAccessPolicy(config, clientLimits),
     clientLimits,
+    outcomes,
     timers: new RouteLatencyMetrics(table.endpoints, platform.metrics),
     responseOptions: { extraHeaders: extraHeaders(config) },
   };

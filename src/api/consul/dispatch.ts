@@ -34,6 +34,7 @@ export async function dispatchApiRequest(
       if (checkDeclaredBodySize(request, route.body, limits)) {
         call.source.sendContinue();
         call.body = await bufferRequestBody(request, route.body, limits, call);
+        call.bodyReceivedAt = context.platform.clock.now();
       }
     } else if (route.body?.kind === "stream") {
       return await runStreamed(route, call, request, context);
@@ -116,6 +117,7 @@ export function handleRequestError(
   context: RouteContext,
 ): RouteResponse {
   crashOnBug(error);
+  call.error = error;
   const { request } = call.source;
   const wasUploadCut = request !== undefined && request.errored !== null && !request.complete;
   const level = wasUploadCut || isCancellation(error) ? "debug" : "error";

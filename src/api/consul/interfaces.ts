@@ -1,5 +1,6 @@
 import type {
   MetricsReader,
+  OutcomeWindow,
   Platform,
   Profiler,
   UnixSocketPermissions,
@@ -21,6 +22,7 @@ import type {
   MethodRequest,
   MethodResponse,
   ReadinessChecks,
+  RequestFault,
   RpcBackend,
   ServiceDefinition,
 } from "../../model/index.ts";
@@ -291,6 +293,8 @@ export interface HttpOptions {
   readonly access?: AgentAclService | undefined;
   /** Determines which callers may use privileged routes. If omitted, all callers may. */
   readonly callers?: CallerAuthorizationPolicy | undefined;
+  /** Receives the outcomes of requests for keys, sessions and discovery. */
+  readonly outcomes?: Pick<OutcomeWindow<RequestFault>, "record"> | undefined;
   /** If omitted, the `cached` parameter is ignored. */
   readonly cache?: AgentReadCache | undefined;
   readonly config: HttpConfig;

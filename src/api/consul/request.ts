@@ -45,6 +45,10 @@ export class HttpApiRequest {
   readonly query: QueryParams;
   /** The buffered body, if the route accepts one. */
   body: Buffer = NO_BODY;
+  /** When the body had arrived, if the agent had to wait for it. */
+  bodyReceivedAt: number | undefined;
+  /** The error with which the request has failed, if it has. */
+  error: unknown;
   /** The name of the affected object, for the audit log. */
   auditedName: string | undefined;
   readonly source: RequestTransportInfo;

@@ -9,7 +9,12 @@ import { type HttpServer, startHttpServer, startTaskEndpoint } from "../../api/c
 import type { DnsLocalStateReader, DnsServer } from "../../api/dns/index.ts";
 import { createStallLogger } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { RpcBackend } from "../../model/index.ts";
+import {
+  formatServingFault,
+  RELOAD_FAILURE_TAG,
+  type RpcBackend,
+  SERVING_FAULT_TAG,
+} from "../../model/index.ts";
 import type { Relay } from "../migration/index.ts";
 import { applyDefaultToken } from "./access/default-token.ts";
 import { createAclBackends } from "./access/open.ts";
@@ -30,7 +35,8 @@ import type {
   RunningClient,
   RunningServer,
 } from "./options.ts";
-import { reportKeyFailures } from "./self-reports.ts";
+import { reportKeyFailures, setTag } from "./self-reports.ts";
+import { ServingMonitor } from "./serving-monitor.ts";
 import { startWatches } from "./watches.ts";
 
 /**
@@ -43,6 +49,8 @@ export interface AgentComponents {
   /** The running watches, or `undefined` if the HTTP API that they query is disabled. */
   readonly watches: WatchManager | undefined;
   readonly dns: DnsServer | undefined;
+  /** Tells the servers whether the last reload of the configuration has failed. */
+  readonly reportReload: (hasFailed: boolean) => void;
   readonly openTaskEndpoint: RunningAgent["openTaskEndpoint"];
 }
 
@@ -136,11 +144,14 @@ export async function startAgentComponents(
     platform.log.logger
       .named("agent")
       .warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
-  const common = { agent: agentApi, config: buildHttpConfig(config), platform };
+  const outcomes = scope.use(startServingMonitor(agent, options)).requests;
+  const common = { outcomes, agent: agentApi, config: buildHttpConfig(config), platform };
   const openEndpoint: RunningAgent["openTaskEndpoint"] = (address, namespace) =>
     startTaskEndpoint({ ...common, backend: agent.backend, listenAddresses: [address], namespace });
   const openTaskEndpoint = relay === undefined ? openEndpoint : undefined;
-  const components = { local, access: backends.access, dns, openTaskEndpoint };
+  const reportReload = (hasFailed: boolean): void =>
+    pools && setTag(pools.lan, RELOAD_FAILURE_TAG, hasFailed ? "1" : undefined);
+  const components = { reportReload, local, access: backends.access, dns, openTaskEndpoint };
   if (config.http.listen.length === 0 && secure === undefined)
     return { ...components, http: undefined, watches: undefined };
   const cache = config.http.useCache ? readCache : undefined;
@@ -165,6 +176,19 @@ export async function startAgentComponents(
     http,
     watches: http.addresses.length === 0 ? undefined : await startWatches(http, options, scope),
   };
+}
+
+function startServingMonitor(
+  agent: RunningServer | RunningClient,
+  { platform }: NodeOptions,
+): ServingMonitor {
+  const lan = agent.pools?.lan;
+  return new ServingMonitor({
+    platform,
+    isOutOfDescriptors: () => platform.machine?.isOutOfDescriptors() ?? false,
+    getDiskWriteMs: () => ("raft" in agent ? agent.raft.status().diskWriteMs : 0),
+    report: (fault) => lan && setTag(lan, SERVING_FAULT_TAG, fault && formatServingFault(fault)),
+  });
 }
 
 function startOptionalTasks(

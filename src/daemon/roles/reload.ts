@@ -37,9 +37,11 @@ export async function reloadAgentConfig(
   try {
     pendingRestart = await applyConfig(options, targets);
   } catch (error) {
+    targets.interfaces?.reportReload(true);
     await options.onReloaded?.(error);
     throw error;
   }
+  targets.interfaces?.reportReload(false);
   await options.onReloaded?.(undefined);
   return pendingRestart;
 }

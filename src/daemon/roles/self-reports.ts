@@ -203,7 +203,7 @@ export function reportKeyFailures(
 }
 
 /** Sets or deletes a tag, and shortens its value until it fits. */
-function setTag(lan: TagOwner, name: string, value: string | undefined): void {
+export function setTag(lan: TagOwner, name: string, value: string | undefined): void {
   if (lan.stopped || lan.localMember().tags.get(name) === value) return;
   const tags = new Map(lan.localMember().tags);
   if (value === undefined) tags.delete(name);

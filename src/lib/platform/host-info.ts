@@ -1,5 +1,7 @@
+import { closeSync, openSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import os from "node:os";
+import { getSystemErrorCode } from "../util/errors.ts";
 import type { JsonObject } from "../util/json.ts";
 import { readTextOrEmpty } from "./fs/read-text.ts";
 import type { HostInfoProvider } from "./net/host-interfaces.ts";
@@ -10,6 +12,16 @@ const KIB = 1024;
  * Reports the host's memory, CPUs, OS and root disk, with the field names of Consul's `agent/host`.
  */
 export class OsHostInfoProvider implements HostInfoProvider {
+  isOutOfDescriptors(): boolean {
+    try {
+      closeSync(openSync(os.devNull, "r"));
+      return false;
+    } catch (error) {
+      const code = getSystemErrorCode(error);
+      return code === "EMFILE" || code === "ENFILE";
+    }
+  }
+
   runtime(): Readonly<Record<string, string>> {
     const arch = os.arch();
     return {

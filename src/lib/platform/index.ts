@@ -71,6 +71,7 @@ export {
 export { findLogLevel, formatLogJson, formatLogLine, toLogFields } from "./logging/log-format.ts";
 export type { MetricFilterRules } from "./metrics/metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics/metrics-dump.ts";
+export { OUTCOME_INTERVAL_MS, OutcomeWindow, VERDICT_SPAN_MS } from "./metrics/outcome-window.ts";
 export { formatProcessMetrics } from "./metrics/process-metrics.ts";
 export { findCertificateFault, splitCertificates } from "./net/certificate-chain.ts";
 export { ConnectError } from "./net/connect-error.ts";

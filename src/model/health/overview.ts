@@ -84,7 +84,7 @@ export interface SurveyedServer {
   readonly Name: string;
   readonly Address: string;
   /** The server's place in the Raft configuration of the server that built the overview. */
-  readonly Membership: "voter" | "learner" | "none";
+  readonly Membership: "voter" | "learner" | "none" | "unknown";
   /** Absent if the server did not respond. */
   readonly State?: {
     readonly Role: string;

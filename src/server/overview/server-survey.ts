@@ -4,7 +4,7 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { compareStrings } from "../../lib/util/sort-steps.ts";
 import type { LeaderlessPeriod, ServerStats, SurveyedServer } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-import { getServerStats } from "../endpoints/status.ts";
+import { fetchPeerStats } from "../endpoints/status.ts";
 import { listReportedProblems } from "./local-problems.ts";
 
 export interface SurveyResult {
@@ -23,14 +23,13 @@ export function surveyServers(context: ServerContext): Promise<readonly SurveyRe
   const self = { id: settings.id, name: settings.nodeName, address: rpc.address };
   // Gossip takes precedence, because it has the current address of a server that has moved.
   const servers = new Map([...configured, ...alive, self].map((server) => [server.id, server]));
+  // A server that has lost its data has no configuration.
+  const unlisted = configured.length === 0 ? "unknown" : "none";
   const results = [...servers.values()].map(
     async ({ id, name, address }): Promise<SurveyResult> => {
-      const membership = configured.find((server) => server.id === id)?.suffrage ?? "none";
+      const membership = configured.find((server) => server.id === id)?.suffrage ?? unlisted;
       try {
-        const stats =
-          id === self.id
-            ? getServerStats(context)
-            : await rpc.call({ id, address }, "Status.Server", {});
+        const stats = await fetchPeerStats(context, { id, address });
         return { name, address, membership, stats };
       } catch (error) {
         crashOnBug(error);

@@ -19,6 +19,7 @@ import type { Member } from "../member.ts";
 import { canCommit, WRITE_OVERDUE_MS } from "../replication-monitor.ts";
 import { explainMissingData } from "../verification/problems.ts";
 import { findLeaderlessPeriod, type SurveyResult } from "./server-survey.ts";
+import { listServingProblems } from "./serving-problems.ts";
 
 const OVERDUE_SECONDS = WRITE_OVERDUE_MS / 1_000;
 
@@ -119,8 +120,10 @@ export function listStoreProblems(
     outage && isElecting(context, evidence)
       ? { ...outage, Severity: "warning" }
       : (outage ?? findMissingEvidence(context, evidence, absent));
+  const ofServers = listServerProblems(context, evidence);
   const ofPresentNodes = [
-    ...listServerProblems(context, evidence),
+    ...ofServers,
+    ...listServingProblems(context.members.members(), outage ? [outage] : ofServers),
     ...listAgentProblems(context),
   ].filter(({ Node }) => !absent.has(Node));
   const ofNodes = [...ofPresentNodes, ...listLostServers(context)];
@@ -248,6 +251,8 @@ function listAgentProblems({ members, settings, platform }: ServerContext): Clus
       const remedy = explain("fix-data-key", { node, command: "kvorum reload" });
       problems.push(buildWarning("encryption-failing", node, quote(keyFailure), remedy));
     }
+    if (member.hasReloadFailed)
+      problems.push(buildWarning("reload-failed", node, explain("reload-failed")));
     const { certificateKind = "agent" } = member;
     const isExpired =
       certificateExpiresAt !== undefined && certificateExpiresAt <= platform.clock.wall();

@@ -18,6 +18,23 @@ export const PROBLEM_MESSAGES = {
     zh: "节点无法调用服务器",
   },
   "disk-stalled": { en: "Disk stalled", ru: "Диск завис", zh: "磁盘卡住" },
+  "connections-refused": {
+    en: "Connections refused",
+    ru: "Соединения отклоняются",
+    zh: "连接被拒绝",
+  },
+  "api-degraded": {
+    en: "API requests fail or are slow",
+    ru: "Запросы к API медленные или с ошибками",
+    zh: "API 请求失败或缓慢",
+  },
+  "agent-starved": {
+    en: "Agent short of CPU time",
+    ru: "Агенту не хватает процессора",
+    zh: "代理的 CPU 时间不足",
+  },
+  "disk-slow": { en: "Disk slow", ru: "Медленный диск", zh: "磁盘缓慢" },
+  "reload-failed": { en: "Reload failed", ru: "Конфигурация не перечитана", zh: "重新加载失败" },
   "server-unhealthy": { en: "Server unhealthy", ru: "Сбой сервера", zh: "服务器异常" },
   "data-damaged": { en: "Damaged data", ru: "Данные повреждены", zh: "数据损坏" },
   "data-mismatch": { en: "Replicas differ", ru: "Реплики различаются", zh: "副本不一致" },

@@ -262,6 +262,49 @@ describe("the store's health [slow]", () => {
       assert.ok(Math.abs(Now - stall.Since - 60_000) < 5_000);
     }));
 
+  it("warns of slow disks, with a client's slow writes as their effect", () =>
+    runScenario({ seed: 1, servers: 3, clients: 1 }, async (world) => {
+      const client = world.getAgent(3);
+      await expectStatus(world, client, 1);
+      for (const { disk } of world.servers) disk.slowMs = 2_000;
+      for (const end = world.scheduler.now + 45_000; world.scheduler.now < end; )
+        await client.http("PUT", "/v1/kv/a");
+      const slow = world.servers.map(({ name }) => `disk-slow ${name}`);
+      const { Problems } = await expectStatus(world, client, 1, ...slow);
+      assert.ok(Problems.every(({ Severity }) => Severity === "warning"));
+      const effects = Problems.flatMap(({ Effects = [] }) => Effects);
+      assert.deepEqual(
+        effects.map(({ Code, Node }) => [Code, Node]),
+        [["api-degraded", client.name]],
+      );
+      for (const { disk } of world.servers) disk.slowMs = 0;
+      await expectStatus(world, client, 1);
+    }));
+
+  it("warns of a former leader that runs only a tenth of the time", () =>
+    run(async (world) => {
+      const { leader, first } = listServers(world);
+      for (let second = 0; second < 30; second++) {
+        world.pause(leader, 900);
+        await world.scheduler.sleep(1_000);
+      }
+      const { Problems } = await expectStatus(world, first, 1, `agent-starved ${leader.name}`);
+      assert.equal(Problems[0]?.Severity, "warning");
+      await expectStatus(world, first, 1);
+    }));
+
+  it("raises no alarm on busy machines, whose callers block and make mistakes", () =>
+    run(async (world) => {
+      const { first } = listServers(world);
+      for (let round = 0; round < 20; round++) {
+        for (const server of world.servers) world.pause(server, 400);
+        await first.http("GET", "/v1/kv/a?index=999999&wait=2s");
+        const { status } = await first.http("PUT", "/v1/kv/a?acquire=unknown");
+        assert.equal(status, 500);
+        assert.deepEqual((await readOverview(first)).Problems, []);
+      }
+    }));
+
   it("raises no alarm during a rolling restart on slow disks", () =>
     run(async (world) => {
       for (const { disk } of world.servers) disk.slowMs = 100;

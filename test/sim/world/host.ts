@@ -17,6 +17,7 @@ export function createHostServices(name: string): Partial<AgentPlatform> {
     grpc: { call: refuse },
     accounts: { ownNames: async () => ["kvorum"], find: refuse },
     machine: {
+      isOutOfDescriptors: () => false,
       report: async () => ({ Host: { hostname: name }, Memory: { total: MEMORY_BYTES } }),
       runtime: () => ({ os: "linux", arch: "amd64", cpu_count: String(CORES) }),
     },

@@ -1,4 +1,10 @@
-import { type Clock, type HostPort, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  type HostPort,
+  OutcomeWindow,
+  sleepUnlessAborted,
+  VERDICT_SPAN_MS,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
@@ -9,7 +15,6 @@ import {
   type OverlayLoss,
   type OverlaySignal,
 } from "../../../model/workload/index.ts";
-import { OutcomeWindow, VERDICT_SPAN_MS } from "../signals/index.ts";
 import { encodeProbePacket, type OverlayProbe } from "./probe-packet.ts";
 
 const ROUND_MS = 2_500;

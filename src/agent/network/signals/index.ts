@@ -1,5 +1,4 @@
 export { probeConnection } from "./connection-probe.ts";
 export { NeighborPortCheck } from "./neighbor-ports.ts";
-export { OutcomeWindow, VERDICT_SPAN_MS } from "./outcome-window.ts";
 export { CLIENT_PATIENCE_MS, RequestMonitor } from "./request-monitor.ts";
 export { repeatEachInterval, SelfCheck } from "./self-check.ts";

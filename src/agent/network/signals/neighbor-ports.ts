@@ -1,6 +1,5 @@
-import type { Clock, HostPort } from "../../../lib/platform/index.ts";
+import { type Clock, type HostPort, OutcomeWindow } from "../../../lib/platform/index.ts";
 import type { SilentPort } from "../../../model/workload/index.ts";
-import { OutcomeWindow } from "./outcome-window.ts";
 
 export type NeighborPort = HostPort & { readonly nodeId: string };
 

@@ -1,8 +1,13 @@
-import { type Clock, type HostPort, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  type HostPort,
+  OUTCOME_INTERVAL_MS,
+  OutcomeWindow,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import type { RequestFailure, RequestSignal } from "../../../model/workload/index.ts";
-import { OUTCOME_INTERVAL_MS, OutcomeWindow } from "./outcome-window.ts";
 
 /** A request counts as failed if its client disconnects after waiting this long. */
 export const CLIENT_PATIENCE_MS = 2_000;

@@ -1,7 +1,11 @@
-import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  OUTCOME_INTERVAL_MS,
+  OutcomeWindow,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { OUTCOME_INTERVAL_MS, OutcomeWindow } from "./outcome-window.ts";
 
 /** Repeats a check of one of the node's own servers, which cannot count requests that it misses. */
 export class SelfCheck {

@@ -6,6 +6,7 @@ import { getRequiredPrivilege } from "../privileges.ts";
 import { QueryParams } from "../query.ts";
 import { HttpApiRequest, type RequestTransportInfo } from "../request.ts";
 import { recordRequest } from "../request-log.ts";
+import { recordOutcome } from "../request-outcomes.ts";
 import { type ResolvedTarget, resolveRequestTarget } from "../resolve.ts";
 import {
   type EncodedResponse,
@@ -143,6 +144,7 @@ class FastExchange implements Exchange, RequestTransportInfo {
           pretty: false,
         });
       }
+      recordOutcome(call, startedAt, this.#context);
       recordRequest(target.endpoint, call, response.status, startedAt, this.#context);
       if (sending === undefined) onDone();
       else void sending.then(onDone);

@@ -8,7 +8,6 @@ import { type Clock, formatAddress } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { asNodeId } from "../../../lib/util/ids.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
-import type { JournalPayload } from "../../../model/index.ts";
 import {
   CALL_FAILURE_TAG,
   CERTIFICATE_EXPIRY_TAG,
@@ -16,7 +15,11 @@ import {
   CERTIFICATE_KIND_TAG,
   EXTERNAL_ACCESSOR_TAG,
   EXTERNAL_CHECKER_TAG,
+  type JournalPayload,
   KEY_FAILURE_TAG,
+  parseServingFault,
+  RELOAD_FAILURE_TAG,
+  SERVING_FAULT_TAG,
 } from "../../../model/index.ts";
 import type { LanPoolMember, MemberSource, SuspectedMember } from "../../../server/index.ts";
 import { broadcastSyncRequest } from "../announcements.ts";
@@ -177,6 +180,7 @@ export function toLanPoolMember(
   const server = hasRelay && !tags.has(KVORUM_ROLE_TAG) ? undefined : advertised;
   const kind = tags.get(CERTIFICATE_KIND_TAG);
   const fault = tags.get(CERTIFICATE_FAULT_TAG);
+  const servingFault = parseServingFault(tags.get(SERVING_FAULT_TAG) ?? "");
   const expiry = tags.get(CERTIFICATE_EXPIRY_TAG) ?? "";
   return {
     id: asNodeId(tags.get("id") ?? ""),
@@ -190,6 +194,8 @@ export function toLanPoolMember(
     expect: server?.expect ?? 0,
     bootstrap: server?.bootstrap ?? false,
     ...(server !== advertised && { isConsulServer: true }),
+    ...(servingFault && { servingFault }),
+    ...(tags.has(RELOAD_FAILURE_TAG) && { hasReloadFailed: true }),
     ...(tags.has(CALL_FAILURE_TAG) && { callFailure: tags.get(CALL_FAILURE_TAG) }),
     ...(/^\d{1,12}$/.test(expiry) && { certificateExpiresAt: Number(expiry) * 1_000 }),
     ...((kind === "https" || kind === "ca") && { certificateKind: kind }),

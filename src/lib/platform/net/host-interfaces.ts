@@ -400,6 +400,8 @@ export interface GrpcClient {
 export interface HostInfoProvider {
   /** Returns memory, CPU, OS and disk information with the field names of Consul's `agent/host`. */
   report(): Promise<JsonObject>;
+  /** Reports whether this process has no file descriptor left for a new connection or file. */
+  isOutOfDescriptors(): boolean;
   /** Returns runtime information with the field names of Consul's `agent/self`. */
   runtime(): Readonly<Record<string, string>>;
 }

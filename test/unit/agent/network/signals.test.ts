@@ -3,12 +3,8 @@ import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { decodeProbe } from "../../../../src/agent/network/overlay/probe-packet.ts";
 import { OverlayProber } from "../../../../src/agent/network/overlay/prober.ts";
-import {
-  NeighborPortCheck,
-  OutcomeWindow,
-  RequestMonitor,
-} from "../../../../src/agent/network/signals/index.ts";
-import type { HostPort } from "../../../../src/lib/platform/index.ts";
+import { NeighborPortCheck, RequestMonitor } from "../../../../src/agent/network/signals/index.ts";
+import { type HostPort, OutcomeWindow } from "../../../../src/lib/platform/index.ts";
 import {
   type NetworkRow,
   type NodeNetworks,

@@ -25,7 +25,7 @@ export const overviewRoutes: readonly Route[] = [
       queryParam("token", "text", "The ACL token. Only objects that it can read are returned"),
     ],
     responses: {
-      200: "Now, Quorum, Orchestrated, Partial, Problems, Rollouts, Nodes, Totals, Conditions",
+      200: "Now, Quorum, Survey, Orchestrated, Partial, Problems, Rollouts, Nodes, Totals, Conditions",
     },
     async handle(call, context) {
       return jsonResponse(

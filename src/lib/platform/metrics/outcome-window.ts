@@ -1,5 +1,4 @@
-import type { Clock } from "../../../lib/platform/index.ts";
-import type { OutcomeVerdict, RequestCounts } from "../../../model/workload/index.ts";
+import type { Clock } from "../interfaces.ts";
 
 export const OUTCOME_INTERVAL_MS = 5_000;
 const RETENTION_MS = 5 * 60_000;
@@ -13,6 +12,11 @@ const RECOVERY_INTERVALS = 2;
 const EVIDENCE_LIFETIME_MS = 60_000;
 /** The time that a verdict covers if every interval has an attempt. */
 export const VERDICT_SPAN_MS: number = JUDGED_INTERVALS * OUTCOME_INTERVAL_MS;
+
+interface OutcomeCounts {
+  readonly total: number;
+  readonly failed: number;
+}
 
 interface Interval {
   readonly startedAt: number;
@@ -52,8 +56,13 @@ export class OutcomeWindow<Cause> {
     this.#cause = cause;
   }
 
-  count(): RequestCounts {
+  count(): OutcomeCounts {
     return sum(this.#listSince(RETENTION_MS));
+  }
+
+  /** Counts the attempts in the intervals that decide the verdict. */
+  countJudged(): OutcomeCounts {
+    return sum(this.#intervals.slice(-JUDGED_INTERVALS));
   }
 
   /** Reports whether the current or the previous interval has an attempt. */
@@ -61,7 +70,8 @@ export class OutcomeWindow<Cause> {
     return this.#listSince(2 * OUTCOME_INTERVAL_MS).length > 0;
   }
 
-  judge(): OutcomeVerdict {
+  /** Returns `degraded` if attempts keep failing, and `failing` if at least half of them do. */
+  judge(): "ok" | "degraded" | "failing" {
     const isCurrent = this.#listSince(EVIDENCE_LIFETIME_MS).slice(-RECOVERY_INTERVALS).some(isBad);
     const bad = this.#intervals.slice(-JUDGED_INTERVALS).filter(isBad);
     if (!isCurrent || bad.length < BAD_INTERVALS) return "ok";
@@ -80,7 +90,7 @@ function isBad({ total, failed }: Interval): boolean {
   return failed / total >= BAD_SHARE;
 }
 
-function sum(intervals: readonly Interval[]): RequestCounts {
+function sum(intervals: readonly Interval[]): OutcomeCounts {
   return {
     total: intervals.reduce((count, { total }) => count + total, 0),
     failed: intervals.reduce((count, { failed }) => count + failed, 0),

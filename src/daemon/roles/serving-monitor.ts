@@ -1,0 +1,98 @@
+import { OutcomeWindow, type Platform, VERDICT_SPAN_MS } from "../../lib/platform/index.ts";
+import {
+  formatServingFault,
+  type RequestFault,
+  type ServingFault,
+  SLOW_OPERATION_MS,
+} from "../../model/index.ts";
+import { WRITE_OVERDUE_MS } from "../../server/index.ts";
+
+/** Not whole seconds, so that the samples do not fall in step with a periodic throttle. */
+const SAMPLE_INTERVAL_MS = 1_500;
+/** Far longer than a time slice or a garbage collection. */
+const LATE_SAMPLE_MS = 250;
+
+interface ServingMonitorOptions {
+  readonly platform: Pick<Platform, "clock" | "log">;
+  readonly isOutOfDescriptors: () => boolean;
+  /** Returns how long the current write to the Raft log has taken, or 0. */
+  readonly getDiskWriteMs: () => number;
+  /** Called when a fault begins or ends, and every 30 s while it lasts. */
+  readonly report: (fault: ServingFault | undefined) => void;
+}
+
+/**
+ * Judges how an agent serves. Requests alone do not show that: Node silently closes connections for
+ * which it has no descriptor, and a request's time starts only once the process runs and reads it.
+ */
+export class ServingMonitor implements Disposable {
+  readonly requests: OutcomeWindow<RequestFault>;
+  readonly #options: ServingMonitorOptions;
+  readonly #descriptors: OutcomeWindow<"exhausted">;
+  readonly #disk: OutcomeWindow<"slow">;
+  readonly #cpu: OutcomeWindow<"late">;
+  #timer: Disposable;
+  #reportedKind: ServingFault["kind"] | undefined;
+  #reportedAt = 0;
+
+  constructor(options: ServingMonitorOptions) {
+    const { clock } = options.platform;
+    this.#options = options;
+    this.requests = new OutcomeWindow(clock);
+    this.#descriptors = new OutcomeWindow(clock);
+    this.#disk = new OutcomeWindow(clock);
+    this.#cpu = new OutcomeWindow(clock);
+    this.#timer = this.#scheduleSample();
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer[Symbol.dispose]();
+  }
+
+  #scheduleSample(): Disposable {
+    const { platform, isOutOfDescriptors, getDiskWriteMs } = this.#options;
+    const dueAt = platform.clock.now() + SAMPLE_INTERVAL_MS;
+    return platform.clock.after(SAMPLE_INTERVAL_MS, () => {
+      const isLate = platform.clock.now() - dueAt >= LATE_SAMPLE_MS;
+      this.#timer = this.#scheduleSample();
+      this.#cpu.record(isLate ? "late" : undefined);
+      this.#descriptors.record(isOutOfDescriptors() ? "exhausted" : undefined);
+      // After a pause of the process, a write may have finished without its callback having run.
+      this.#disk.record(!isLate && isSlowWrite(getDiskWriteMs()) ? "slow" : undefined);
+      this.#report(this.#findFault());
+    });
+  }
+
+  /** Returns a known cause in preference to its symptoms. */
+  #findFault(): ServingFault | undefined {
+    if (this.#descriptors.judge() !== "ok") return { kind: "descriptors" };
+    if (this.#disk.judge() !== "ok") return { kind: "disk" };
+    // Some late samples are normal on a busy machine.
+    if (this.#cpu.judge() === "failing") return { kind: "cpu" };
+    const kind = this.requests.cause;
+    if (kind === undefined || this.requests.judge() === "ok") return undefined;
+    const { total, failed } = this.requests.countJudged();
+    return { kind, percent: Math.ceil((100 * failed) / total) };
+  }
+
+  #report(fault: ServingFault | undefined): void {
+    const { clock, log } = this.#options.platform;
+    const wasFaulty = this.#reportedKind !== undefined;
+    // Each report is gossiped to all agents, so changes within a fault are rate-limited.
+    const isUpdateDue = wasFaulty && clock.now() - this.#reportedAt >= VERDICT_SPAN_MS;
+    if (wasFaulty === (fault !== undefined) && !isUpdateDue) return;
+    if (fault === undefined) log.logger.info("The agent serves normally again");
+    else if (fault.kind !== this.#reportedKind)
+      log.logger.warn('The agent is degraded; see "kvorum status"', {
+        cause: formatServingFault(fault),
+      });
+    this.#reportedKind = fault?.kind;
+    this.#reportedAt = clock.now();
+    this.#options.report(fault);
+  }
+}
+
+/** Excludes an overdue write, which the server reports as a stalled disk. */
+function isSlowWrite(durationMs: number): boolean {
+  return durationMs >= SLOW_OPERATION_MS && durationMs < WRITE_OVERDUE_MS;
+}

@@ -1,0 +1,58 @@
+// Turns the agents' reports on how they serve into problems.
+
+import {
+  type ClusterProblem,
+  explain,
+  getProblemId,
+  type ProblemCode,
+  type ServingFault,
+  toProblemText,
+} from "../../model/index.ts";
+import type { Member } from "../member.ts";
+
+const CODE_BY_FAULT: Readonly<Record<ServingFault["kind"], ProblemCode>> = {
+  descriptors: "connections-refused",
+  disk: "disk-slow",
+  cpu: "agent-starved",
+  errors: "api-degraded",
+  overload: "api-degraded",
+  slow: "api-degraded",
+};
+
+/**
+ * Lists the faults that live agents report. Omits slowness and failed requests if one of the
+ * `known` problems, of the whole store or of the same node, explains them.
+ */
+export function listServingProblems(
+  members: readonly Member[],
+  known: readonly ClusterProblem[],
+): readonly ClusterProblem[] {
+  const explained = new Set(known.map(({ Node }) => Node));
+  const problems = members.flatMap(({ name, status, servingFault, callFailure }) => {
+    if (servingFault === undefined || status !== "alive") return [];
+    const problem = buildProblem(name, servingFault);
+    const isExplained = explained.has("") || explained.has(name) || callFailure !== undefined;
+    return isExplained && problem.Severity === "warning" ? [] : problem;
+  });
+  // Slow disks on the servers delay the writes of every agent.
+  const slowDisk = problems.find(({ Code }) => Code === "disk-slow");
+  if (slowDisk === undefined) return problems;
+  const CausedBy = getProblemId(slowDisk);
+  return problems.map((each) =>
+    each.Reason?.Code === "serving-slow" ? { ...each, CausedBy } : each,
+  );
+}
+
+function buildProblem(Node: string, { kind, percent = 0 }: ServingFault): ClusterProblem {
+  // Load alone can cause the other faults, so they are only warnings.
+  const Severity = kind === "descriptors" ? "critical" : "warning";
+  const reason = explain(`serving-${kind}`, { n: percent });
+  return {
+    Code: CODE_BY_FAULT[kind],
+    Severity,
+    Service: "",
+    Node,
+    Count: 1,
+    ...toProblemText(reason),
+  };
+}

@@ -1,4 +1,4 @@
-import { Timer } from "../lib/platform/index.ts";
+import { forceExit, Timer } from "../lib/platform/index.ts";
 import { formatDurationMs } from "../lib/util/duration.ts";
 import type { Terminal } from "./command.ts";
 
@@ -27,7 +27,7 @@ export class ShutdownDeadline {
       this.#terminal.error(
         `==> The agent did not stop within ${formatDurationMs(this.#timeoutMs)} (shutdown_timeout); exiting`,
       );
-      process.exit(1);
+      void forceExit(1);
     }).unref();
   }
 
@@ -36,6 +36,6 @@ export class ShutdownDeadline {
    * cannot keep it alive.
    */
   finish(): void {
-    new Timer(LINGER_MS, () => process.exit()).unref();
+    new Timer(LINGER_MS, () => void forceExit()).unref();
   }
 }

@@ -11,6 +11,7 @@ import {
   writeSync,
 } from "node:fs";
 import { crc32 } from "node:zlib";
+import { getBlockBytes } from "../platform/index.ts";
 import { assertNever } from "../util/assert.ts";
 import { formatMebibytes } from "../util/byte-size.ts";
 import { KvorumError } from "../util/errors.ts";
@@ -231,9 +232,11 @@ export class TreeExtractor {
 
 /** Returns the free bytes of a file system, and how many of them an extraction must leave. */
 export function measureFreeSpace(directory: string): { free: number; reserve: number } {
-  const { bavail, blocks, bsize } = statfsSync(directory);
-  const reserve = Math.min(MAX_FREE_SPACE_BYTES, Math.ceil(blocks * bsize * FREE_SPACE_SHARE));
-  return { free: bavail * bsize, reserve };
+  const stats = statfsSync(directory);
+  const { bavail, blocks } = stats;
+  const blockBytes = getBlockBytes(stats);
+  const reserve = Math.min(MAX_FREE_SPACE_BYTES, Math.ceil(blocks * blockBytes * FREE_SPACE_SHARE));
+  return { free: bavail * blockBytes, reserve };
 }
 
 /** Throws an error with code `disk` unless `bytes` fit and leave a reserve. */

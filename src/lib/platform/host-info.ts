@@ -3,6 +3,7 @@ import { statfs } from "node:fs/promises";
 import os from "node:os";
 import { getSystemErrorCode } from "../util/errors.ts";
 import type { JsonObject } from "../util/json.ts";
+import { getBlockBytes } from "./fs/block-size.ts";
 import { readTextOrEmpty } from "./fs/read-text.ts";
 import type { HostInfoProvider } from "./net/host-interfaces.ts";
 
@@ -102,12 +103,14 @@ async function readHostInfo(): Promise<JsonObject> {
 }
 
 async function readDiskInfo(): Promise<JsonObject> {
-  const { bsize, blocks, bfree, bavail, files, ffree } = await statfs("/");
-  const used = (blocks - bfree) * bsize;
-  const free = bavail * bsize;
+  const stats = await statfs("/");
+  const { blocks, bfree, bavail, files, ffree } = stats;
+  const blockBytes = getBlockBytes(stats);
+  const used = (blocks - bfree) * blockBytes;
+  const free = bavail * blockBytes;
   return {
     path: "/",
-    total: blocks * bsize,
+    total: blocks * blockBytes,
     free,
     used,
     usedPercent: (used / Math.max(1, used + free)) * 100,

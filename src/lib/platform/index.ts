@@ -34,6 +34,7 @@ export { InputQueue, inputQueue } from "./flow/input-queue.ts";
 export { CONTENDED_IDLE_MS, SMALL_REQUEST_BYTES } from "./flow/levels.ts";
 export { isLargeBody, readBoundedBody } from "./flow/request-bodies.ts";
 export { CURRENT_VERSION_LINK } from "./fs/atomic-directory.ts";
+export { getBlockBytes } from "./fs/block-size.ts";
 export { runAsDirectoryOwner } from "./fs/directory-owner.ts";
 export { DiskSpaceGuard, getDiskReserveBytes } from "./fs/disk-space.ts";
 export { LocalFileSystem, measureDiskSpace } from "./fs/files.ts";
@@ -112,6 +113,7 @@ export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
 export { deriveUid } from "./process/accounts.ts";
 export { moveToHelperCgroup } from "./process/cgroups.ts";
 export { requireInPath } from "./process/executable.ts";
+export { forceExit } from "./process/exit.ts";
 export { getCurrentProcessInfo, type ProcessInfo } from "./process/process-info.ts";
 export { withoutAdminCapabilities } from "./process/process-launch.ts";
 export {

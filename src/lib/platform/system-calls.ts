@@ -12,6 +12,8 @@ export interface SystemCalls {
    */
   readonly socket: (family: number, type: number, protocol: number) => number;
   readonly close: (fd: number) => number;
+  /** Ends the process without waiting for its threads. */
+  readonly exit: (code: number) => void;
   readonly setns: (fd: number, type: number) => number;
   readonly bind: (fd: number, address: Uint8Array, bytes: number) => number;
   /** Calls `setsockopt` for an option whose value is an integer. */
@@ -75,12 +77,14 @@ async function load(): Promise<SystemCalls | undefined> {
   try {
     const { default: koffi } = await import("koffi");
     const libc = koffi.load(null);
-    if (isMainThread) preventDeadlockAtExit(libc.func("void _exit(int)"));
+    const exit = libc.func("void _exit(int)");
+    if (isMainThread) preventDeadlockAtExit(exit);
     const setsockopt = libc.func("int setsockopt(int, int, int, const void *, uint32_t)");
     const option = Buffer.alloc(4);
     return {
       socket: libc.func("int socket(int, int, int)"),
       close: libc.func("int close(int)"),
+      exit,
       setns: libc.func("int setns(int, int)"),
       bind: libc.func("int bind(int, const void *, uint32_t)"),
       setSocketOption: (fd, level, name, value) => {

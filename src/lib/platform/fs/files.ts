@@ -13,6 +13,7 @@ import {
 import { dirname, resolve } from "node:path";
 import { getSystemErrorCode, KvorumError, wrapError } from "../../util/errors.ts";
 import type { DiskSpace, FileSystem, FileWriter } from "../interfaces.ts";
+import { getBlockBytes } from "./block-size.ts";
 import { lockDataDirectory } from "./directory-lock.ts";
 
 /**
@@ -111,10 +112,12 @@ export class LocalFileSystem implements FileSystem {
 export async function measureDiskSpace(path: string): Promise<DiskSpace | undefined> {
   const measured = await Promise.all([stat(path), statfs(path)]).catch(() => undefined);
   if (measured === undefined) return undefined;
-  const [{ dev }, { bsize, blocks, bavail }] = measured;
+  const [{ dev }, stats] = measured;
+  const { blocks, bavail } = stats;
+  const blockBytes = getBlockBytes(stats);
   return blocks === 0
     ? undefined
-    : { device: dev, capacityBytes: blocks * bsize, freeBytes: bavail * bsize };
+    : { device: dev, capacityBytes: blocks * blockBytes, freeBytes: bavail * blockBytes };
 }
 
 async function writeFully(file: FileHandle, bytes: Uint8Array): Promise<void> {

@@ -18,6 +18,7 @@ import { TimeSlicer } from "../event-loop/time-slicer.ts";
 import type { Clock } from "../interfaces.ts";
 import type { DirectoryContent, FileRoom, PrivateFileWriter } from "../net/host-interfaces.ts";
 import { hasDirectoryContent, replaceDirectoryAtomically } from "./atomic-directory.ts";
+import { getBlockBytes } from "./block-size.ts";
 import { unlessMissing } from "./files.ts";
 import { canAccess } from "./read-text.ts";
 import { removeTree } from "./remove-tree.ts";
@@ -111,9 +112,10 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
   async measureRoom(path: string): Promise<readonly FileRoom[]> {
     const stats = await statfs(path).catch(() => undefined);
     if (stats === undefined) return [];
-    const { type, bsize, blocks, bavail, files, ffree } = stats;
+    const { type, blocks, bavail, files, ffree } = stats;
+    const blockBytes = getBlockBytes(stats);
     const room: FileRoom[] = [
-      { resource: "space", path, capacity: blocks * bsize, free: bavail * bsize },
+      { resource: "space", path, capacity: blocks * blockBytes, free: bavail * blockBytes },
       { resource: "inodes", path, capacity: files, free: ffree },
     ];
     if (IN_MEMORY.includes(type))

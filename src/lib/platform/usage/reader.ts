@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import os from "node:os";
+import { getBlockBytes } from "../fs/block-size.ts";
 import { CgroupReader } from "./cgroup.ts";
 import type { HostCounters, ResourceUsageReader } from "./interfaces.ts";
 import { extractNumberByPattern, readKernelFile, TICKS_PER_SECOND } from "./kernel-files.ts";
@@ -53,8 +54,8 @@ function readMemory(root: string): Pick<HostCounters, "totalMemoryBytes" | "memo
 async function readDiskSpace(directory: string): Promise<HostCounters["disk"]> {
   const stats = await statfs(directory).catch(() => undefined);
   if (stats === undefined) return undefined;
-  const usedBytes = (stats.blocks - stats.bfree) * stats.bsize;
-  return { usedBytes, totalBytes: usedBytes + stats.bavail * stats.bsize };
+  const usedBytes = (stats.blocks - stats.bfree) * getBlockBytes(stats);
+  return { usedBytes, totalBytes: usedBytes + stats.bavail * getBlockBytes(stats) };
 }
 
 /**

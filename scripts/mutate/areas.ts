@@ -147,7 +147,7 @@ export const AREAS: readonly Area[] = [
   },
   {
     name: "backups",
-    sources: ["daemon/backup/scheduler.ts"],
+    sources: ["daemon/backup/scheduler.ts", "daemon/backup/retention.ts"],
     tests: ["daemon/backup/continuous", "daemon/roles/backups"],
   },
   {

@@ -23,7 +23,10 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
   ["store", ["test/", "test/e2e/docker/leader-loss.test.ts"]],
   [
     "upgrade",
-    ["test/e2e/cluster/stored-", ...listFiles("cluster", "upgrade-from-previous upgrade-hold")],
+    [
+      "test/e2e/cluster/stored-",
+      ...listFiles("cluster", "backup/previous-release upgrade-from-previous upgrade-hold"),
+    ],
   ],
   [
     "journeys",
@@ -81,6 +84,7 @@ export const OTHER_NODE_VERSIONS = [20, 26] as const;
 
 /** The end-to-end tests for other versions of Node and Docker: the store, HTTP, TLS and containers. */
 export const SMOKE_TESTS = [
+  "test/e2e/cluster/backup/s3.test.ts",
   "test/e2e/cluster/store-tour.test.ts",
   "test/e2e/docker/ingress.test.ts",
   "test/e2e/docker/tasks.test.ts",

@@ -469,7 +469,7 @@ export const RECOGNIZED_SENTENCES = {
   "disk-pressure": "The node gets no new tasks: {text}",
   "data-replaced": "The cluster was recovered without this server, so it serves nothing",
   "data-awaiting-restore":
-    "This server is empty but has backups, so it does not start a new cluster",
+    "This server is empty but has backups or cannot check for them, so it does not start a new cluster",
   "data-mismatch": "These tables differ from those of another server: {names}",
   "data-damaged": "The server waits for a majority of the others to replace its data: {text}",
   "data-unrepaired": "The server failed to check or repair its files: {text}",
@@ -480,6 +480,8 @@ export const RECOGNIZED_SENTENCES = {
     "Start all servers, so that a majority can repair the others, and compare again: {command}",
   "backup-diverged":
     "The store lacks acknowledged writes that its backup has, as after a start from old disks. That backup is now in {text}. Build a snapshot from it if you need them, and then move it away",
+  "backup-lost":
+    "Earlier backups have disappeared from {text}. New ones are being saved. Find the cause, and then run `kvorum backup init --directory` on the leader",
   "backup-log-failed": "The continuous backup is behind: {text}",
   "disk-low":
     "A server's disk has no room for a snapshot, so writes that add data may be refused. Delete data, free disk space or enlarge the disk",

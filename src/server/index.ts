@@ -29,6 +29,7 @@ export { WRITE_OVERDUE_MS } from "./replication-monitor.ts";
 export { createServer, type Server } from "./server.ts";
 export { StateEventPublisher } from "./state-events.ts";
 export { generateUuid } from "./uuid.ts";
+export { combineHashes, hashTables } from "./verification/table-hashes.ts";
 export {
   ACTIVATION_TABLES,
   areWorkloadsActive,

@@ -106,8 +106,8 @@ export interface ServerSettings extends QuotaSettings {
   readonly sessionTtlMinMs: number;
   /** Path of a snapshot that a new cluster restores before it serves requests. */
   readonly initialSnapshot?: string;
-  /** Whether this server must not help to bootstrap a cluster, because it has backups of one. */
-  readonly awaitsRestore?: boolean;
+  /** Whether this server must not help to bootstrap a cluster, because it may have backups. */
+  readonly awaitsRestore?: () => boolean;
   readonly defaultQueryTimeMs: number;
   readonly maxQueryTimeMs: number;
   readonly rpcHoldTimeoutMs: number;

@@ -109,9 +109,11 @@ export interface Server extends AsyncDisposable {
   checkReadiness(): Promise<ReadinessChecks>;
   setStoreQuota(settings: QuotaSettings): void;
   /** Streams a snapshot archive without an ACL check. Rejects unless this server is the leader. */
-  saveBackup(): Promise<AsyncIterable<Uint8Array>>;
+  saveBackup(): Promise<{ index: number; chunks: AsyncIterable<Uint8Array> }>;
   /** Returns the store's epoch, or `undefined` while a new cluster has yet to get its data or epoch. */
   getBackupEpoch(): string | undefined;
+  /** Returns the index of the last verification that a client has asked this server for. */
+  getRequestedCheckpoint(): number;
   readonly backupFailures: ServerContext["backupFailures"];
   loadKubernetesAuthority(): Promise<KubernetesAuthority>;
 }
@@ -217,7 +219,11 @@ export function createServer(options: ServerOptions): Server {
       context.logVersions.hasMinimum && !isAwaitingSnapshot(context)
         ? context.state.epoch
         : undefined,
-    saveBackup: async () => (await snapshots.saveUnchecked(false)).chunks,
+    getRequestedCheckpoint: () => leaderDeps.verification.requestedIndex,
+    saveBackup: async () => {
+      const { meta, chunks } = await snapshots.saveUnchecked(false);
+      return { index: meta.index, chunks };
+    },
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };
 }

@@ -191,6 +191,7 @@ export interface AgentApi {
   readonly swarm?: SwarmMember | undefined;
   /** Absent unless `backup.repository` is set. The caller must authorize each use. */
   readonly backups?: BackupStore | undefined;
+  readonly backupDirectory?: BackupDirectory | undefined;
   /** Returns the `agent/host` response, which describes the host machine. */
   host(): Promise<JsonValue>;
   /** Absent if `enable_debug` is off. */
@@ -209,6 +210,15 @@ export interface AgentApi {
   leave(): Promise<void>;
   /** Read-only access to the metrics. */
   readonly metrics: MetricsReader;
+}
+
+/** The agent's `backup.directory`. The caller must authorize each use. */
+interface BackupDirectory {
+  /** A path or URL, or an empty string if the setting is absent. */
+  readonly location: string;
+  readonly isContinuous: boolean;
+  /** Writes a new marker. */
+  initialize(): Promise<void>;
 }
 
 /** The repository of backups. */

@@ -6,18 +6,34 @@ import type { DockerCommand } from "../docker/command.ts";
 import { readErrorResponse } from "../docker/engine-api.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { formatDockerTable } from "../docker/table.ts";
+import { escapeControlCharacters } from "../escape.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { writeOutputFile } from "../output-file.ts";
 import { callAgent, shortenBackupId, withSlowNotice } from "./api.ts";
 
 export const backupInitCommand: DockerCommand = {
-  usage: "backup init",
+  usage: "backup init [OPTIONS]",
   help: `Create the restic repository that the agent's backup.repository names
 
 Run it once, on one node. All nodes must reach the same repository, so a directory has to be on a
-shared file system.`,
-  flags: [],
-  async execute({ api, terminal }) {
+shared file system.
+
+A backup.directory needs this command only after it has lost its marker or its backups.`,
+  flags: [
+    { name: "directory", kind: "bool", help: "Accept this server's backup.directory as it is now" },
+  ],
+  async execute({ api, flags, terminal }) {
+    if (flags.bool("directory")) {
+      const { location } = await callAgent<{ location: string }>(
+        api,
+        "POST",
+        "/v1/backup/directory/init",
+      );
+      terminal.print(
+        `Initialized ${escapeControlCharacters(location)}. The servers notice within a minute.`,
+      );
+      return 0;
+    }
     await withSlowNotice(terminal, callAgent(api, "POST", "/v1/backup/init"));
     terminal.print("Created the repository. Keep a copy of its password outside the cluster.");
     return 0;

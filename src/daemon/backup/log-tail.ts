@@ -1,14 +1,21 @@
 import type { RaftNode } from "../../cluster/raft/index.ts";
-import type { StateStore } from "../../server/state/index.ts";
+import { type Command, readCommandType, type StateStore } from "../../server/state/index.ts";
 import type { ArchivedCommand } from "./frames.ts";
 import { FRAME_TARGET_BYTES, MAX_UNARCHIVED_BYTES } from "./limits.ts";
 
 /** The memory that a waiting command uses beside its data. */
 const COMMAND_OVERHEAD_BYTES = 128;
+/** The commands that even an idle cluster commits. A restored cluster does not need them. */
+const PERIODIC_COMMANDS = new Set<Command["type"] | undefined>([
+  "coordinates.update",
+  "checkpoint",
+]);
 
 export interface LogSource {
   readonly raft: Pick<RaftNode, "listAppliedAfter" | "onApplied">;
   readonly state: Pick<StateStore, "epoch" | "lastIndex" | "toLogIndex">;
+  /** Returns the index of the last verification that a client has asked for. */
+  readonly getRequestedCheckpoint: () => number;
 }
 
 /** The commands of one frame. */
@@ -43,14 +50,32 @@ export class LogTail implements Disposable {
     return this.#hasEnded;
   }
 
+  /** Whether the waiting commands need no upload until a write follows or they fill a frame. */
+  get isIdle(): boolean {
+    if (this.#batches.length > 1) return false;
+    // `backup verify` waits for its checkpoint to reach the backup.
+    const requested = this.#source.getRequestedCheckpoint();
+    const commands = this.#batches[0]?.commands ?? [];
+    return commands.every(
+      ({ index, data }) => index !== requested && PERIODIC_COMMANDS.has(readCommandType(data)),
+    );
+  }
+
   get waitingBatches(): number {
     return this.#batches.length;
   }
 
-  shift(): CommandBatch | undefined {
-    const batch = this.#batches.shift();
-    this.#sizeBytes -= batch?.sizeBytes ?? 0;
-    return batch;
+  /** Removes the oldest batches, until they reach `targetBytes` or none is left. */
+  dequeue(targetBytes: number): CommandBatch[] {
+    let count = 0;
+    let sizeBytes = 0;
+    for (const batch of this.#batches) {
+      if (sizeBytes >= targetBytes) break;
+      sizeBytes += batch.sizeBytes;
+      count++;
+    }
+    this.#sizeBytes -= sizeBytes;
+    return this.#batches.splice(0, count);
   }
 
   /** Takes the new entries from Raft. While the buffer is full, they stay in Raft's log. */

@@ -1,5 +1,7 @@
-import { join } from "node:path";
-import { type FileSystem, parseJsonTime } from "../../lib/platform/index.ts";
+import { parseJsonTime } from "../../lib/platform/index.ts";
+
+/** Starts the name of a subdirectory with a backup that has writes which the store lacks. */
+export const DIVERGED_PREFIX = "kvorum-diverged-";
 
 const NAME_PATTERN =
   /^kvorum-(.+)-(\d{8}T\d{6}\.\d{3}Z)(?:-([0-9a-f]{12})-(\d+))?\.(snap|log)(\.enc)?$/;
@@ -14,10 +16,6 @@ export interface BackupName {
   readonly index: number;
   readonly kind: "snap" | "log";
   readonly isEncrypted: boolean;
-}
-
-export interface BackupFile extends BackupName {
-  readonly path: string;
 }
 
 export function formatBackupName({
@@ -47,14 +45,6 @@ export function parseBackupName(name: string): BackupName | undefined {
     kind: kind === "log" ? kind : "snap",
     isEncrypted: suffix !== undefined,
   };
-}
-
-/** Lists the backups in a directory. Those of one datacenter are in the order of their times. */
-export async function listBackupFiles(files: FileSystem, directory: string): Promise<BackupFile[]> {
-  return (await files.list(directory)).flatMap((name) => {
-    const parsed = parseBackupName(name);
-    return parsed === undefined ? [] : { ...parsed, path: join(directory, name) };
-  });
 }
 
 /** Returns the files of one kind, in the order of their indexes. */

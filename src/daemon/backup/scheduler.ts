@@ -1,33 +1,39 @@
-import { join } from "node:path";
-import { encryptBackup, type MasterKey } from "../../cluster/storage/index.ts";
+import { encryptBackup } from "../../cluster/storage/index.ts";
 import {
   type Counter,
   type Gauge,
+  type Job,
   type Logger,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
-import { assert, crashOnBug } from "../../lib/util/assert.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
-import { explain } from "../../model/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { Backoff } from "../../lib/util/async/backoff.ts";
+import { ignoreOperationalError } from "../../lib/util/errors.ts";
 import type { ChainChecker } from "./chain-checker.ts";
-import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
-import { createBackupFile, inspectBackup, listEpochFiles } from "./local-files.ts";
-import { type BackupFile, formatBackupName, parseBackupName, selectByIndex } from "./names.ts";
+import type { DestinationGuard } from "./destination-guard.ts";
+import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS, BACKUP_TIMEOUT_MS } from "./limits.ts";
+import { LogCompactor } from "./log-compaction.ts";
+import { formatBackupName } from "./names.ts";
+import { type EpochListing, listEpoch, verifySnapshot } from "./objects.ts";
 import type { BackupOptions } from "./options.ts";
-
-const PARTIAL_SUFFIX = ".partial";
+import { BackupRetention, omitFutureSnapshots } from "./retention.ts";
 
 /**
- * Saves verified snapshots to a directory while this server is the leader. The times of earlier
- * backups are read from the file names, so the schedule survives restarts. It also survives leader
- * changes if the servers share the directory.
+ * Saves verified snapshots while this server is the leader. The times of earlier backups are read
+ * from their names, so the schedule survives restarts. It also survives leader changes if the
+ * servers share the destination.
  */
 export class BackupScheduler {
   readonly #options: BackupOptions;
+  readonly #guard: DestinationGuard;
   readonly #chain: ChainChecker | undefined;
+  readonly #compactor: LogCompactor | undefined;
+  readonly #retention: BackupRetention;
+  readonly #job: Job;
   readonly #logger: Logger;
   readonly #age: Gauge;
   readonly #failures: Counter;
+  readonly #backoff: Backoff = new Backoff(BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS);
   /** Settles when the backups that have been started are finished. */
   #saving: Promise<unknown> = Promise.resolve();
   /**
@@ -35,14 +41,23 @@ export class BackupScheduler {
    * backup.
    */
   #newestAt: number;
-  #retryAt = 0;
-  /** The number of backups saved since each backup that is dated in the future was found. */
-  #savedAfter: ReadonlyMap<string, number> = new Map();
+  /** The monotonic time of the next check. A change of `role` makes it due at once. */
+  #nextCheck = { at: 0, role: "" };
+  #isLogExpiryDue = false;
 
-  constructor(options: BackupOptions, chain?: ChainChecker) {
-    const { log, metrics, clock } = options.platform;
+  constructor(options: BackupOptions, guard: DestinationGuard, chain?: ChainChecker) {
+    const { log, metrics, clock, jobs } = options.platform;
     this.#options = options;
+    this.#guard = guard;
     this.#chain = chain;
+    this.#compactor = chain && new LogCompactor(options, chain.summaries);
+    this.#retention = new BackupRetention(options);
+    this.#job = jobs.add({
+      name: "scheduled backup",
+      problem: "backup-failing",
+      graceMs: 0,
+      timeoutMs: BACKUP_TIMEOUT_MS,
+    });
     this.#logger = log.logger.named("backup");
     this.#newestAt = clock.wall();
     this.#age = metrics.gauge("backup.age_seconds", "Age of the newest backup in the directory");
@@ -54,6 +69,7 @@ export class BackupScheduler {
 
   async run(signal: AbortSignal): Promise<void> {
     const { platform, settings } = this.#options;
+    using _job = this.#job;
     while (!signal.aborted) {
       await this.check(signal);
       const delayMs = Math.min(settings.intervalMs, BACKUP_CHECK_INTERVAL_MS);
@@ -61,151 +77,113 @@ export class BackupScheduler {
     }
   }
 
-  /** Saves a backup if one is due, and updates the age metric. Logs and counts failures. */
+  /** Does the work that is due, and updates the age metric. Logs and counts failures. */
   async check(signal: AbortSignal): Promise<void> {
-    const { platform, settings, failures, isLeader } = this.#options;
+    const { platform, settings, destination, isLeader, getEpoch } = this.#options;
     const { clock } = platform;
-    try {
-      if (clock.now() >= this.#retryAt) {
-        await this.saveIfDue(signal);
-        failures.delete("directory");
+    const role = `${isLeader()} ${getEpoch()}`;
+    if (clock.now() >= this.#nextCheck.at || role !== this.#nextCheck.role) {
+      let delayMs = destination.minPollIntervalMs;
+      try {
+        await this.#job.run(() => this.#maintain(signal));
+        this.#backoff.reset();
+        if (isLeader())
+          delayMs = Math.min(delayMs, this.#newestAt + settings.intervalMs - clock.wall());
+      } catch (error) {
+        crashOnBug(error);
+        if (signal.aborted) return;
+        delayMs = Math.min(settings.intervalMs, this.#backoff.nextMs());
+        this.#failures.add(1);
+        this.#logger.error("Scheduled backup failed", { error });
       }
-    } catch (error) {
-      crashOnBug(error);
-      if (signal.aborted) return;
-      this.#retryAt = clock.now() + Math.min(settings.intervalMs, BACKUP_RETRY_MS);
-      this.#failures.add(1);
-      this.#logger.error("Scheduled backup failed", { error });
-      const explanation = explain("backup-snapshot-failed", { text: getErrorMessage(error) });
-      failures.set("directory", explanation);
+      this.#nextCheck = { at: clock.now() + delayMs, role };
     }
-    if (!isLeader()) failures.delete("directory");
     this.#age.set(Math.max(0, Math.floor((clock.wall() - this.#newestAt) / 1000)));
   }
 
-  /** Saves a backup if the interval has passed, or if none includes `minIndex`. */
-  saveIfDue(signal: AbortSignal, minIndex = 0): Promise<void> {
+  /**
+   * Saves a backup if the interval has passed, or if none includes `minIndex`. Returns the contents
+   * of the destination, or `undefined` if the store is not ready for a backup.
+   */
+  saveIfDue(signal: AbortSignal, minIndex = 0): Promise<EpochListing | undefined> {
     const saved = this.#saving.then(() => this.#saveAndExpire(signal, minIndex));
     this.#saving = Promise.allSettled([saved]);
     return saved;
   }
 
-  async #saveAndExpire(signal: AbortSignal, minIndex: number): Promise<void> {
+  /** The work on logs is not part of `saveIfDue`, so that the archiver never waits for it. */
+  async #maintain(signal: AbortSignal): Promise<void> {
+    const listing = await this.saveIfDue(signal);
+    if (listing === undefined || !this.#options.isLeader()) return;
+    await this.#compactor?.compact(listing);
+    if (this.#isLogExpiryDue) await this.#retention.expireLogs(listing);
+    this.#isLogExpiryDue = false;
+  }
+
+  async #saveAndExpire(signal: AbortSignal, minIndex: number): Promise<EpochListing | undefined> {
     const { platform, settings, isLeader, getEpoch } = this.#options;
     const epoch = getEpoch();
-    if (epoch === undefined) return;
+    if (epoch === undefined) return undefined;
     const wasLeader = isLeader();
-    const neededIndex = Math.max(minIndex, (await this.#chain?.check(epoch)) ?? 0);
+    const listing = await this.#inspectDestination(epoch);
+    const neededIndex = Math.max(minIndex, (await this.#chain?.check(listing)) ?? 0);
     const now = platform.clock.wall();
-    const found = await listEpochFiles(this.#options, epoch);
-    // Ignore backups dated far in the future, which a wrong clock can produce. They would delay the
-    // next backup until that date.
-    const all = found.filter(({ kind }) => kind === "snap");
-    const backups = all.filter(({ savedAt }) => savedAt < now + settings.intervalMs);
-    const newest = backups.at(-1);
+    const newest = omitFutureSnapshots(listing, this.#options).at(-1);
     this.#newestAt = newest?.savedAt ?? Math.min(this.#newestAt, now);
     const isRecent = newest !== undefined && now - newest.savedAt < settings.intervalMs;
-    if (!wasLeader || !isLeader() || (isRecent && newest.index >= neededIndex)) return;
-    const savedPath = await this.#save(now, epoch, signal);
-    if (savedPath === undefined) return;
+    if (!wasLeader || !isLeader() || (isRecent && newest.index >= neededIndex)) return listing;
+    await this.#retention.removePartialFiles(listing);
+    const savedName = await this.#save(now, epoch, signal);
+    if (savedName === undefined) return undefined;
     this.#newestAt = now;
-    // Delete old backups only after the new one is verified and durable.
-    const excess = settings.retain === 0 ? 0 : Math.max(0, backups.length + 1 - settings.retain);
-    const superseded = this.#ageFutureBackups(all.slice(backups.length));
-    // The new backup has replaced any file with the same time and index.
-    const expired = [...backups.slice(0, excess), ...superseded].filter(
-      ({ path }) => path !== savedPath,
-    );
-    const keptCount = all.length + 1 - expired.length;
-    assert(expired.length === 0 || settings.retain > 0, "no snapshot expires if all are retained");
-    assert(excess === 0 || keptCount >= settings.retain, "the retained snapshots remain");
-    for (const { path } of expired) await platform.files.remove(path);
-    for (const { path } of listExpiredLogs(await listEpochFiles(this.#options, epoch)))
-      await platform.files.remove(path);
+    await this.#retention.expireSnapshots(listing, savedName);
+    this.#isLogExpiryDue = true;
+    return this.#inspectDestination(epoch);
+  }
+
+  async #inspectDestination(epoch: string): Promise<EpochListing> {
+    const markerId = await this.#guard.requireMarker();
+    if (this.#options.isLeader()) await this.#chain?.compareWithStore(epoch);
+    const listing = await listEpoch(this.#options, epoch);
+    await this.#guard.checkSnapshots(markerId, listing);
+    return listing;
   }
 
   /**
-   * Counts a new backup against those dated in the future, and returns the ones that `retain` newer
-   * backups have followed. Their names do not tell their age, but they precede every later backup.
-   */
-  #ageFutureBackups(future: readonly BackupFile[]): readonly BackupFile[] {
-    const { retain } = this.#options.settings;
-    const counts = new Map(future.map(({ path }) => [path, (this.#savedAfter.get(path) ?? 0) + 1]));
-    this.#savedAfter = counts;
-    return future.filter(({ path }) => retain > 0 && (counts.get(path) ?? 0) >= retain);
-  }
-
-  /**
-   * Returns the path of the backup, or `undefined` if a restore has ended the epoch, because the
+   * Returns the name of the backup, or `undefined` if a restore has ended the epoch, because the
    * snapshot may belong to either.
    */
   async #save(savedAt: number, epoch: string, signal: AbortSignal): Promise<string | undefined> {
-    const { platform, settings, datacenter, getMasterKey, getEpoch } = this.#options;
-    const { files } = platform;
-    await this.#prepareDirectory();
+    const { destination, datacenter, getMasterKey, getEpoch, saveSnapshot } = this.#options;
     const master = getMasterKey();
-    const name = {
-      datacenter,
-      savedAt,
-      epoch,
-      kind: "snap",
-      isEncrypted: master !== undefined,
-    } as const;
-    const getPath = (index: number): string =>
-      join(settings.directory, formatBackupName({ ...name, index }));
-    const partial = getPath(0) + PARTIAL_SUFFIX;
+    const { index, chunks } = await saveSnapshot();
+    if (getEpoch() !== epoch) return undefined;
+    const isEncrypted = master !== undefined;
+    const name = formatBackupName({ datacenter, savedAt, epoch, index, kind: "snap", isEncrypted });
+    await destination.put(
+      name,
+      throwOnAbort(master ? encryptBackup(chunks, master) : chunks, signal),
+    );
     try {
-      await this.#write(partial, master, signal);
-      const index = await inspectBackup(files, partial, master);
-      if (getEpoch() !== epoch) return undefined;
-      const path = getPath(index);
-      await files.rename(partial, path);
-      await this.#chain?.markVerified(path, master);
-      this.#logger.info("Saved and verified a backup", { path, index });
-      return path;
-    } finally {
-      await files.remove(partial);
+      await verifySnapshot({ destination, name }, master);
+    } catch (error) {
+      // An unverified snapshot must neither postpone the retry nor count as retained.
+      await destination.delete(name).catch(ignoreOperationalError);
+      throw error;
     }
-  }
-
-  async #write(path: string, master: MasterKey | undefined, signal: AbortSignal): Promise<void> {
-    const file = await createBackupFile(this.#options, path);
-    try {
-      const archive = await this.#options.saveSnapshot();
-      for await (const chunk of master === undefined ? archive : encryptBackup(archive, master)) {
-        signal.throwIfAborted();
-        await file.write(chunk);
-      }
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-  }
-
-  /** Creates the directory if it is missing, and deletes the files of interrupted backups. */
-  async #prepareDirectory(): Promise<void> {
-    const { files } = this.#options.platform;
-    const { directory } = this.#options.settings;
-    // Do not change the permissions of an existing directory, because other programs may use it.
-    if ((await files.size(directory)) === undefined)
-      await files.makeDirectory(directory, { private: true });
-    for (const name of await files.list(directory)) {
-      const isPartial = name.endsWith(PARTIAL_SUFFIX);
-      const parsed = parseBackupName(name.slice(0, -PARTIAL_SUFFIX.length));
-      if (isPartial && parsed?.datacenter === this.#options.datacenter)
-        await files.remove(join(directory, name));
-    }
+    this.#chain?.markVerified(name, master);
+    const path = `${destination.location}/${name}`;
+    this.#logger.info("Saved and verified a backup", { path, index });
+    return name;
   }
 }
 
-/** Returns the log files that end before the oldest snapshot. */
-function listExpiredLogs(files: readonly BackupFile[]): readonly BackupFile[] {
-  const oldest = selectByIndex(files, "snap")[0]?.index ?? 0;
-  const earlier = selectByIndex(files, "log").filter(({ index }) => index <= oldest);
-  const expired = earlier.filter(({ index }) => index < (earlier.at(-1)?.index ?? 0));
-  assert(
-    expired.length === 0 || expired.length < earlier.length,
-    "the log that spans the oldest snapshot remains",
-  );
-  return expired;
+async function* throwOnAbort(
+  chunks: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) {
+    signal.throwIfAborted();
+    yield chunk;
+  }
 }

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { parseBackupLocation } from "./backup-location.ts";
 import { ConfigReader } from "./reader.ts";
 import { BACKUP_SETTINGS } from "./table/backup.ts";
 import { readSettings, type SettingValues } from "./table/entry.ts";
@@ -25,7 +26,13 @@ export function readBackupSettings(reader: ConfigReader): BackupSettings {
   if (settings.intervalMs < MIN_INTERVAL_MS)
     reader.errors.push("backup.interval must be at least 1s");
   if (directory !== "") {
-    checkOutsideDataDir(reader, "backup.directory", directory);
+    const location = parseBackupLocation(directory);
+    if (location === undefined)
+      reader.errors.push(
+        "backup.directory must be a path or s3://BUCKET/PREFIX. Set an S3 server's address in AWS_ENDPOINT_URL",
+      );
+    else if (location.kind === "directory")
+      checkOutsideDataDir(reader, "backup.directory", directory);
     // An agent without `server` can still become a manager by joining a swarm.
     if (!reader.bool("server"))
       reader.warn("backup.directory applies only while this agent is a server or swarm manager");

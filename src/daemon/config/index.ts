@@ -2,10 +2,9 @@ export type { AclConfig, AgentTokens } from "./acl.ts";
 export { LAST_ADVERTISE_ADDRESS_FILE } from "./addresses.ts";
 
 export type { BackupSettings } from "./backup.ts";
-
+export { parseBackupLocation, type S3Location } from "./backup-location.ts";
 export { buildDebugConfig } from "./debug-config.ts";
 export { ConfigError } from "./decode.ts";
-
 export { getKeysRequiringRestart } from "./effects.ts";
 export {
   AGENT_FLAGS,

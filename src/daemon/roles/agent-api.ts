@@ -22,6 +22,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { type AgentMember, READINESS_TIMEOUT_MS, type ReadinessChecks } from "../../model/index.ts";
 import { buildDebugConfig, type RuntimeConfig } from "../config/index.ts";
+import { initializeBackupDirectory } from "./backups/start-backups.ts";
 import { awaitForceLeave } from "./membership/member-source.ts";
 import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
 import { buildAgentStats } from "./stats.ts";
@@ -85,6 +86,11 @@ export function createAgentApi(
     events,
     local,
     swarm,
+    backupDirectory: {
+      location: config.backup.directory,
+      isContinuous: config.backup.isContinuous,
+      initialize: () => initializeBackupDirectory({ config, platform }),
+    },
     backups,
     host: async () => (await platform.machine?.report()) ?? {},
     profiler: config.http.debug ? platform.profiler : undefined,

@@ -15,7 +15,12 @@ import { Backoff } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
-import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS, type BackupOptions } from "../backup/index.ts";
+import {
+  BACKUP_CHECK_INTERVAL_MS,
+  BACKUP_RETRY_MS,
+  BACKUP_TIMEOUT_MS,
+  type BackupOptions,
+} from "../backup/index.ts";
 import { ABANDONED_LOCK_AGE_MS } from "./limits.ts";
 
 /** Verifying the repository downloads its index and lists its files, so it runs once a day. */
@@ -46,7 +51,8 @@ export function createBackupStore(
 }
 
 export interface RepositorySchedulerOptions
-  extends Omit<BackupOptions, "dataDir" | "getSnapshotBytes" | "getEpoch"> {
+  extends Omit<BackupOptions, "dataDir" | "destination" | "getEpoch" | "saveSnapshot"> {
+  readonly saveSnapshot: () => Promise<AsyncIterable<Uint8Array>>;
   readonly nodeName: string;
   readonly repository: Pick<
     BackupRepository,
@@ -93,8 +99,14 @@ export class RepositoryScheduler {
     metrics
       .gauge("backup.interval_seconds", "Configured interval between backups")
       .set(settings.intervalMs / 1000);
+    // The job detects a hang. `check` reports its own failures, and tolerates a locked repository.
+    using job = platform.jobs.add({
+      name: "repository backup",
+      problem: "backup-failing",
+      timeoutMs: Math.max(settings.intervalMs, BACKUP_TIMEOUT_MS),
+    });
     while (!signal.aborted) {
-      await this.check(signal);
+      await job.run(() => this.check(signal));
       const pauseMs = Math.min(settings.intervalMs, BACKUP_CHECK_INTERVAL_MS);
       await sleepUnlessAborted(clock, pauseMs, signal);
     }

@@ -23,6 +23,8 @@ import { isAclDefaultDeny } from "./access/restriction.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
 import { AgentTlsManager, SWARM_DOMAIN } from "./agent-security.ts";
 import { advertiseClusterId, announceLeader, announceSnapshotRestore } from "./announcements.ts";
+import { RestoreGate } from "./backups/restore-gate.ts";
+import { startBackups } from "./backups/start-backups.ts";
 import { AutoConfigServer } from "./certificates/auto-config-server.ts";
 import { registerRpcCertificateMetrics } from "./certificates/certificate-metrics.ts";
 import { serveCertificateRequests } from "./certificates/certificate-signer.ts";
@@ -44,7 +46,6 @@ import { type AgentHandle, createAgentHandle, createAgentScope } from "./running
 import { reportCertificateExpiry, reportCertificateFault } from "./self-reports.ts";
 import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
-import { isAwaitingRestore, startBackups } from "./start-backups.ts";
 import { openNodeStorage } from "./storage.ts";
 import { saveUpgradeSnapshot } from "./upgrade-snapshot.ts";
 
@@ -121,7 +122,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     const reporting = { ...config, clock: platform.clock };
     for (const report of [reportCertificateExpiry, reportCertificateFault])
       if (pools !== undefined) scope.use(report(pools.lan, security, reporting));
-    const awaitsRestore = await isAwaitingRestore(options, raft);
+    const restoreGate = new RestoreGate(options, raft);
     const own: { tokens?: AgentTokenStore } = {};
     const server = scope.use(
       buildServer(options, {
@@ -131,7 +132,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         raft,
         pools,
         requestLimiter,
-        awaitsRestore,
+        awaitsRestore: () => restoreGate.isClosed,
         replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
       }),
     );
@@ -140,7 +141,9 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       pools !== undefined &&
       config.devMode &&
       [...config.join.startJoin, ...config.join.retryJoin].length > 0;
-    if (!joinsFirst && !awaitsRestore) await bootstrap(options, raft, rpc);
+    await restoreGate.runWhenOpen(scope, async () => {
+      if (!joinsFirst) await bootstrap(options, raft, rpc);
+    });
     const relay = await openRelay(options, scope, pools, server.backend);
     const node = createRunningNode(options, relay?.backend ?? server.backend, {
       storage,
@@ -210,7 +213,7 @@ function buildServer(
     awaitsRestore,
   }: Omit<ServerComponents, "server" | "stopping" | "security"> & {
     readonly replicationToken: () => string;
-    readonly awaitsRestore: boolean;
+    readonly awaitsRestore: () => boolean;
   },
 ): Server {
   const { config, platform, orchestrator, identity, logVersion, readFloors, restart } = options;

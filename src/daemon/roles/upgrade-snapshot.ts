@@ -24,7 +24,7 @@ export async function saveUpgradeSnapshot(
   const file = new DiskSpaceGuard({ files, directory }).wrap(await files.create(partial));
   try {
     try {
-      const archive = await server.saveBackup();
+      const { chunks: archive } = await server.saveBackup();
       for await (const chunk of master === undefined ? archive : encryptBackup(archive, master)) {
         signal.throwIfAborted();
         await file.write(chunk);

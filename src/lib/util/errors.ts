@@ -144,3 +144,8 @@ export function isTimeout(error: unknown): boolean {
 export function ignoreOperationalError(error: unknown): undefined {
   if (!(error instanceof KvorumError)) throw error;
 }
+
+/** Discards an error with code `not-found` and rethrows any other. For use with `Promise.catch`. */
+export function ignoreNotFound(error: unknown): undefined {
+  if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+}

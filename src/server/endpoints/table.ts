@@ -220,7 +220,7 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "Operator.RaftRemovePeer": ({ context }, request) => removePeer(context, request),
   "Operator.RaftAddPeer": ({ context }, request) => addPeer(context, request),
   "Operator.RaftTransferLeader": ({ context }, request) => transferLeader(context, request),
-  "Operator.Verify": ({ verification }) => verification.verify(),
+  "Operator.Verify": ({ verification }) => verification.verifyOnRequest(),
   "Operator.AutopilotGetConfig": ({ autopilot }) => autopilot.config(),
   "Operator.AutopilotSetConfig": ({ context }, request) => setAutopilotConfig(context, request),
   "Operator.AutopilotHealth": ({ autopilot }) => autopilot.health(),

@@ -127,6 +127,11 @@ export function decodeCommand(data: Uint8Array): Command | undefined {
   } as Command;
 }
 
+/** Returns the type of an entry's command without decoding it, or `undefined` if it is unknown. */
+export function readCommandType(entry: Uint8Array): Command["type"] | undefined {
+  return COMMAND_TYPES_BY_NUMBER.get(entry[getCommandOffset(entry)] ?? 0);
+}
+
 /** Returns the offset of an entry's command number. */
 export function getCommandOffset(entry: Uint8Array): number {
   return skipClaim(entry, skipStamp(entry));

@@ -1,5 +1,5 @@
 export type { Change, ChangeLog, KeyChange, TreeChange } from "./change-log.ts";
-export { encodeCommand, getEntryLogVersion } from "./command-codec.ts";
+export { encodeCommand, getEntryLogVersion, readCommandType } from "./command-codec.ts";
 export type { Command, CommandBodies, CommandResults, CommandType } from "./commands.ts";
 export { deriveEpochId } from "./epoch.ts";
 export type { LockDelay, StateEvent } from "./events.ts";

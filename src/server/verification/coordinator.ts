@@ -20,6 +20,8 @@ const FIRST_VERIFICATION_DELAY_MS = 5 * 60_000;
 
 /** Runs verifications on the leader, periodically and on request. */
 export class VerificationCoordinator {
+  /** The index of the last checkpoint that a client has asked for. */
+  requestedIndex = 0;
   readonly #context: ServerContext;
   readonly #runs: Counter;
   readonly #mismatches: Counter;
@@ -52,6 +54,13 @@ export class VerificationCoordinator {
       failed: (error) => logger.warn("Failed to verify the replicas", { error }),
     });
     term.use(loop).next(FIRST_VERIFICATION_DELAY_MS);
+  }
+
+  /** Verifies for a client, which may then compare the continuous backup with the report. */
+  async verifyOnRequest(): Promise<VerificationReport> {
+    const report = await this.verify();
+    this.requestedIndex = report.Index;
+    return report;
   }
 
   /** Returns the report of a verification that starts after this call. Waiting callers share one. */

@@ -15,7 +15,7 @@ export function getDataCondition({
   raft,
   verifier,
 }: ServerContext): DataCondition | undefined {
-  const isWaiting = settings.awaitsRestore === true && raft.status().lastLogIndex === 0;
+  const isWaiting = settings.awaitsRestore?.() === true && raft.status().lastLogIndex === 0;
   return verifier.condition ?? (isWaiting ? { kind: "awaiting-restore" } : undefined);
 }
 

@@ -83,3 +83,9 @@ function formatCanonically(value: unknown): string {
 function formatString(text: string): string {
   return `${text.length}:${text}`;
 }
+
+/** Returns the hash of a whole store, given the result of `hashTables`. */
+export function combineHashes(hashes: Readonly<Record<string, string>>): string {
+  const text = Object.entries(hashes).sort().join();
+  return createHash("sha256").update(text).digest("hex").slice(0, 16);
+}

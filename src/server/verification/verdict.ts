@@ -1,6 +1,6 @@
-import { createHash } from "node:crypto";
 import { assert } from "../../lib/util/assert.ts";
 import type { ReplicaCheck, ServerVerdict, VerificationReport } from "../../model/index.ts";
+import { combineHashes } from "./table-hashes.ts";
 
 export interface ServerAnswer {
   readonly id: string;
@@ -44,8 +44,7 @@ function judgeServer(
   const { hashes, repaired, failure } = check;
   const Tables = [...new Set(references.flatMap((other) => listDifferences(check, other)))].sort();
   const Details = failure === undefined ? repaired : [failure];
-  const text = Object.entries(hashes).sort().join();
-  const Hash = createHash("sha256").update(text).digest("hex").slice(0, 16);
+  const Hash = combineHashes(hashes);
   return {
     ID,
     Name,

@@ -223,7 +223,7 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     const clock = new ManualClock();
     const scheduler = new RepositoryScheduler({
       ...{ repository, platform: { ...platform, clock }, datacenter: "dc1", nodeName: "n1" },
-      settings: { directory: "", intervalMs: 3_600_000, retain: 1 },
+      settings: { intervalMs: 3_600_000, retain: 1 },
       failures: new Map(),
       isLeader: () => true,
       getClusterId: () => "unlocked",
@@ -246,7 +246,7 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     const lead = (clusterId: string, intervalMs: number): Promise<void> =>
       new RepositoryScheduler({
         ...{ repository, platform, datacenter: "dc1", nodeName: "n1" },
-        settings: { directory: "", intervalMs, retain: 1 },
+        settings: { intervalMs, retain: 1 },
         failures: new Map(),
         isLeader: () => true,
         getClusterId: () => clusterId,
@@ -286,7 +286,7 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     await new RepositoryScheduler({
       ...{ repository, datacenter: "dc1", nodeName: "n1" },
       platform: createRealPlatform(scope, { log: { level: "error", write } }),
-      settings: { directory: "", intervalMs: 3_600_000, retain: 1 },
+      settings: { intervalMs: 3_600_000, retain: 1 },
       failures,
       isLeader: () => true,
       getClusterId: () => "new",

@@ -6,7 +6,7 @@ import { MAX_DIRECTORY_OPERATIONS } from "../limits.ts";
 import { type Operation, runWithDeadline } from "./deadline.ts";
 import type { Destination, DestinationOptions, ObjectContent } from "./interfaces.ts";
 
-const PARTIAL_SUFFIX = ".partial";
+export const PARTIAL_SUFFIX = ".partial";
 const READ_BYTES = 256 * 1024;
 
 type RunningOperations = Set<Promise<unknown>>;
@@ -17,6 +17,7 @@ const runningOperations = new WeakMap<FileSystem, Map<string, RunningOperations>
 /** Stores each object as a file, which gets its name after it has been synced and closed. */
 export class DirectoryDestination implements Destination {
   readonly location: string;
+  readonly minPollIntervalMs = 0;
   readonly #options: DestinationOptions;
   readonly #files: FileSystem;
   readonly #running: RunningOperations;

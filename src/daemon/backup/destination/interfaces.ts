@@ -6,6 +6,8 @@ export type ObjectContent = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 export interface Destination {
   /** The path or URL. */
   readonly location: string;
+  /** The minimum time between routine checks, for a destination that charges for requests. */
+  readonly minPollIntervalMs: number;
   /** Stores an object durably and atomically. Stores nothing if `content` throws. */
   put(name: string, content: ObjectContent): Promise<void>;
   /** Streams an object. Throws an error with code `not-found` if it does not exist. */

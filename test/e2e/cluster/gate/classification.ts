@@ -84,6 +84,7 @@ const ROUTES = {
     POST /v1/volume/move/*name; POST /v1/volume/drain/*node; POST /v1/volume/export/*name;
     PUT /v1/volume/import/*name; GET,DELETE /v1/volume/transfer/*name;
     GET /v1/volumes; GET,DELETE /v1/volume/info/*name; POST /v1/volume/adopt;
+    POST /v1/backup/directory/init; GET /v1/backup/directory;
     POST /v1/backup/init; GET /v1/backups; GET /v1/backup/archive/*id; GET /v1/backup/volumes;
     POST /v1/volume/backup/*id; POST /v1/volume/restore/*id; POST /v1/volume/confirm/*id;
     GET /v1/notify; PUT,DELETE /v1/notify/receiver/*name; POST /v1/notify/test/*name;

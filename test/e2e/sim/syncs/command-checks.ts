@@ -11,7 +11,7 @@ import type { SyncChecks } from "./sync-tracker.ts";
 
 export const CHECKS: SyncChecks = {
   "cli/consul/snapshot.ts": async (directory, tracker, t) => {
-    const archive = await buffer(await (await createStore(t)).saveSnapshot());
+    const archive = await buffer((await (await createStore(t)).saveSnapshot()).chunks);
     await using agent = createServer((_request, response) => response.end(archive));
     await once(agent.listen(0, "127.0.0.1"), "listening");
     const env = { CONSUL_HTTP_ADDR: `127.0.0.1:${(agent.address() as AddressInfo).port}` };

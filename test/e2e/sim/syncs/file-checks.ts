@@ -21,15 +21,13 @@ export const CHECKS: SyncChecks = {
   "daemon/backup/": async (directory, tracker, t) => {
     const store = await createStore(t, directory);
     const term = await store.lead();
-    // One flush writes two frames, each to a file of its own.
-    store.settings.intervalMs = 0;
     for (const name of "ab") store.write(name.repeat(FRAME_TARGET_BYTES));
     await store.untilSaved();
     await term[Symbol.asyncDispose]();
     const { state, platform } = store;
     const built = { state, term: 1, configuration: { servers: [] } };
     await saveStateFile(platform, join(directory, "built.snap"), built);
-    assert.equal(store.list("log").length, 2);
+    assert.equal(store.list("log").length, 1);
     tracker.assertSynced(directory);
   },
   "daemon/embed/mirror-cache.ts": async (directory, tracker) => {

@@ -159,6 +159,8 @@ const lostDisks = defineDisaster(
     const leader = world.leader();
     assert.ok(leader?.server !== undefined);
     const expected = leader.server.state.freeze();
+    // The state may end with network coordinates, which are saved only with the next write.
+    await site.write(1, { isDoomed: true });
     await world.scheduler.sleep(5_000);
     for (const agent of servers) agent.crash(true);
     if (states !== undefined) await checkRetainedStates(world, leader, states, random);

@@ -9,11 +9,12 @@ import {
   BackupScheduler,
   buildFromBackups,
   ChainChecker,
+  DestinationGuard,
   LogArchiver,
   openDestination,
 } from "../../../../src/daemon/backup/index.ts";
 import { createOfflineStore } from "../../../../src/daemon/backup/offline-state.ts";
-import type { Clock } from "../../../../src/lib/platform/index.ts";
+import { type Clock, JobSupervisor } from "../../../../src/lib/platform/index.ts";
 import { asLogIndex } from "../../../../src/lib/util/ids.ts";
 import { Listeners } from "../../../../src/lib/util/listeners.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -36,6 +37,7 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
     now: Date.parse("2030-01-01T00:00:00Z"),
     compactedTo: 0,
     term: 0,
+    onSnapshot: () => {},
     master,
     disk: Promise.resolve(),
   };
@@ -52,26 +54,31 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
     applied.emit();
   };
   apply(raiseVersion());
+  const clock = { now: time, wall: time, after } as Clock;
+  const jobs = new JobSupervisor(clock);
   const options = {
+    destination: await openDestination(directory, { platform: { ...fixture.platform, files } }),
     settings: { directory, intervalMs: HOUR_MS, retain: 2 },
     datacenter: "dc1",
     dataDir: "",
-    platform: { ...fixture.platform, files, clock: { now: time, wall: time, after } as Clock },
+    platform: { ...fixture.platform, files, clock, jobs },
     failures: new Map(),
-    getSnapshotBytes: () => 0,
     getEpoch: () => state.epoch,
     isLeader: () => true,
     getMasterKey: () => control.master,
     saveSnapshot: async () => {
+      control.onSnapshot();
       const content = Buffer.concat([...state.snapshot().chunks()]);
-      return writeArchive({
+      const chunks = writeArchive({
         meta: metaAt(state.lastIndex),
         id: `1-1-${control.now}`,
         sizeBytes: content.length,
         chunks: [content],
       });
+      return { index: state.lastIndex, chunks };
     },
     state,
+    getRequestedCheckpoint: () => 0,
     getTerm: () => control.term,
     raft: {
       readBarrier: async () => asLogIndex(log.length),
@@ -81,7 +88,8 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
     },
   };
   const chain = new ChainChecker(options);
-  const scheduler = new BackupScheduler(options, chain);
+  const guard = new DestinationGuard(options);
+  const scheduler = new BackupScheduler(options, guard, chain);
   const list = (kind: string) =>
     readdirSync(directory)
       .sort()
@@ -93,16 +101,16 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
       (path) => scanFrames(readFileSync(path)).frames.at(-1)?.last === state.lastIndex,
     );
   const untilSaved = () => until("the backup has the last write", isSaved);
-  const write = (name: string) => {
+  const write = (name: string, value = "secret") => {
     control.now += 1_000;
-    apply(put(name, "secret", control.now));
+    apply(put(name, value, control.now));
   };
-  /** Starts a leader, and writes each key in a frame of its own. */
+  /** Starts a leader, and writes each key in a log object of its own. */
   const lead = async (...names: string[]) => {
     control.term += 1;
     const term = scope.use(new Scope());
     term.spawn("archiver", (signal) =>
-      new LogArchiver({ ...options, scheduler, chain }).run(signal),
+      new LogArchiver({ ...options, scheduler, chain, guard }).run(signal),
     );
     await untilSaved();
     for (const name of names) {
@@ -115,14 +123,16 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
     ...options,
     control,
     list,
+    apply,
     write,
     lead,
     untilSaved,
+    listFaults: () => jobs.list().flatMap(({ fault }) => fault ?? []),
     serveTerm: async (...names: string[]) => (await lead(...names))[Symbol.asyncDispose](),
-    check: () => scheduler.saveIfDue(scope.signal),
+    check: () => scheduler.check(scope.signal),
     passInterval: () => {
       control.now += HOUR_MS;
-      return scheduler.saveIfDue(scope.signal);
+      return scheduler.check(scope.signal);
     },
     build: async (at: BackupPoint = {}, epoch = "", from = directory) =>
       listKeys(

@@ -3,6 +3,8 @@ import { createSecretKey, randomBytes } from "node:crypto";
 import { readFileSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { REREAD_INTERVAL_MS } from "../../../../src/daemon/backup/limits.ts";
+import { encodeCommand } from "../../../../src/server/state/index.ts";
 import { until } from "../../../support/until.ts";
 import { flipBit } from "../../cluster/storage/file-damage.ts";
 import { createStore } from "./backed-up-store.ts";
@@ -24,6 +26,18 @@ describe("continuous backup", () => {
     await assert.rejects(store.build({ index: 9 }), /after index 5/);
   });
 
+  it("uploads network coordinates and checkpoints only with the next write", async (t) => {
+    const store = await createStore(t);
+    const term = await store.lead("a");
+    store.apply(encodeCommand({ type: "coordinates.update", body: { updates: [] } }));
+    store.apply(encodeCommand({ type: "checkpoint", body: { id: "id" } }));
+    await term[Symbol.asyncDispose]();
+    assert.equal(store.list("log").length, 1);
+    store.write("b");
+    await store.serveTerm();
+    assert.deepEqual([await store.build(), store.list("snap").length], ["ab", 1]);
+  });
+
   it("saves a snapshot if Raft has dropped the next entry, and refuses a point in the gap", async (t) => {
     const store = await createStore(t);
     await store.serveTerm("a");
@@ -38,7 +52,7 @@ describe("continuous backup", () => {
     const store = await createStore(t);
     await store.serveTerm("a");
     await store.serveTerm("b", "c");
-    const [first = "", second = ""] = store.list("log");
+    const [first = "", , second = ""] = store.list("log");
     flipBit(second, 0.9);
     await assert.rejects(store.build(), /-at=3/);
     truncateSync(second, statSync(second).size - 1);
@@ -61,25 +75,21 @@ describe("continuous backup", () => {
   it("keeps the log file in whose middle the oldest snapshot was saved", async (t) => {
     const store = await createStore(t);
     await store.serveTerm("a");
-    const term = await store.lead("b");
-    // The open file keeps the interval with which it began.
-    store.settings.intervalMs = 1;
-    await store.check();
+    store.write("b");
+    await store.passInterval();
     store.write("c");
-    await store.untilSaved();
-    await term[Symbol.asyncDispose]();
     await store.serveTerm("d");
-    await store.check();
+    await store.passInterval();
     assert.deepEqual([store.list("snap").length, store.list("log").length], [2, 2]);
     assert.equal(await store.build({ index: 4 }), "abc");
   });
 
-  it("does not expire a new snapshot that has the name of the damaged one", async (t) => {
+  it("does not expire a new snapshot that has the name of the unusable one", async (t) => {
     const store = await createStore(t);
     store.settings.retain = 1;
     store.write("a");
     await store.check();
-    truncateSync(store.list("snap")[0] ?? "", 100);
+    store.control.master = createSecretKey(randomBytes(32));
     await store.check();
     assert.equal(await store.build(), "a");
   });
@@ -95,12 +105,7 @@ describe("continuous backup", () => {
     const store = await createStore(t);
     for (let hour = 0; hour < 2; hour++) await store.passInterval();
     const snapshots = store.list("snap");
-    const { files } = store.platform;
-    const create = files.create.bind(files);
-    files.create = (path) => {
-      store.state.beginEpoch("recovery", 1);
-      return create(path);
-    };
+    store.control.onSnapshot = () => void store.state.beginEpoch("recovery", 1);
     await store.passInterval();
     assert.deepEqual(store.list("snap"), snapshots);
   });
@@ -126,10 +131,13 @@ describe("continuous backup", () => {
       resume = resolve;
     });
     store.write("b");
-    await until("a problem", () => store.failures.size === 1).finally(resume);
+    await until("a problem", () => {
+      store.control.now += 1_000;
+      return store.listFaults()[0]?.kind === "hung";
+    }).finally(resume);
     store.write("c");
     await store.untilSaved();
-    await until("no problem", () => store.failures.size === 0);
+    await until("no problem", () => store.listFaults().length === 0);
     assert.equal(await store.build(), "abc");
   });
 
@@ -152,6 +160,7 @@ describe("continuous backup", () => {
     await store.serveTerm("a");
     truncateSync(store.list("snap")[0] ?? "", 100);
     await assert.rejects(store.build(), /no intact snapshot/);
+    store.control.now += REREAD_INTERVAL_MS;
     await store.check();
     assert.equal(await store.build(), "a");
   });
@@ -166,13 +175,13 @@ describe("continuous backup", () => {
     assert.equal(await store.build(), "ab");
   });
 
-  it("bridges damage in the file that it is writing", async (t) => {
+  it("bridges damage in the last log object", async (t) => {
     const store = await createStore(t);
     await store.lead("a", "b", "c");
     await store.check();
-    flipBit(store.list("log")[0] ?? "");
+    flipBit(store.list("log")[2] ?? "");
     await assert.rejects(store.build(), /missing or damaged/);
-    store.control.now += 60_000;
+    store.control.now += REREAD_INTERVAL_MS;
     await store.check();
     assert.equal(await store.build(), "abc");
   });
@@ -198,7 +207,8 @@ describe("continuous backup", () => {
     await store.lead("a");
     for (const path of [...store.list("snap"), ...store.list("log")]) rmSync(path);
     store.write("b");
-    await store.untilSaved();
+    await store.check();
     assert.equal(await store.build(), "ab");
+    assert.equal(store.failures.get("lost")?.Code, "backup-lost");
   });
 });

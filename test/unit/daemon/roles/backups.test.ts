@@ -3,7 +3,12 @@ import { createSecretKey, randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
-import { type BackupOptions, BackupScheduler } from "../../../../src/daemon/backup/index.ts";
+import { DirectoryDestination } from "../../../../src/daemon/backup/destination/directory.ts";
+import {
+  type BackupOptions,
+  BackupScheduler,
+  DestinationGuard,
+} from "../../../../src/daemon/backup/index.ts";
 import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/membership/rejoin-age.ts";
 import {
   RepositoryScheduler,
@@ -30,7 +35,12 @@ function createFixture(t: TestContext) {
   const real = createRealPlatform(scope, { log: { level: "error", write: () => {} } });
   const state = { now: Date.parse("2030-01-01T00:00:00Z"), age: -1, failures: 0 };
   const time = () => state.now;
-  const clock = { now: time, wall: time, after: real.clock.after.bind(real.clock) } as Clock;
+  let setBackMs = 0;
+  const clock = {
+    now: () => state.now + setBackMs,
+    wall: time,
+    after: real.clock.after.bind(real.clock),
+  } as Clock;
   const metrics = {
     gauge: () => ({ set: (value: number) => void Object.assign(state, { age: value }) }),
     counter: () => ({ add: () => void state.failures++ }),
@@ -39,25 +49,32 @@ function createFixture(t: TestContext) {
   const platform = { ...real, clock, metrics };
   const directory = join(root, "backups");
   const create = (changes: Partial<BackupOptions> = {}) => {
-    const scheduler = new BackupScheduler({
-      settings: { directory, intervalMs: HOUR_MS, retain: 2 },
+    const options: BackupOptions = {
+      destination: new DirectoryDestination(directory, { platform }),
+      settings: { intervalMs: HOUR_MS, retain: 2 },
       datacenter: "dc1",
       dataDir: root,
-      getSnapshotBytes: () => 0,
       getEpoch: () => "",
       platform,
       failures: new Map(),
       isLeader: () => true,
-      saveSnapshot: async () => stream(ARCHIVE),
+      saveSnapshot: async () => ({ index: 1, chunks: stream(ARCHIVE) }),
       getMasterKey: () => undefined,
       ...changes,
-    });
+    };
+    const scheduler = new BackupScheduler(options, new DestinationGuard(options));
     return (afterMs = 0): Promise<void> => {
       state.now += afterMs;
+      setBackMs += Math.max(0, -afterMs);
       return scheduler.check(scope.signal);
     };
   };
-  return { root, directory, state, platform, create, list: () => readdirSync(directory).sort() };
+  const list = () =>
+    readdirSync(directory)
+      .filter((name) => !name.startsWith("."))
+      .sort();
+  const countFaults = () => platform.jobs.list().filter(({ fault }) => fault !== undefined).length;
+  return { root, directory, state, platform, create, list, countFaults };
 }
 
 async function* stream(bytes: Buffer, error?: Error): AsyncGenerator<Uint8Array> {
@@ -96,11 +113,13 @@ describe("scheduled backups", () => {
   });
 
   it("fails rather than take the disk space that Raft's next snapshot needs", async (t) => {
-    const { create, list, state } = createFixture(t);
-    const getSnapshotBytes = (): number => Number.MAX_SAFE_INTEGER;
-    await create({ getSnapshotBytes })();
+    const { create, list, state, directory, platform } = createFixture(t);
+    const getKeptBytes = (): number => Number.MAX_SAFE_INTEGER;
+    await create({
+      destination: new DirectoryDestination(directory, { platform, getKeptBytes }),
+    })();
     assert.deepEqual([list(), state.failures], [[], 1]);
-    await create({ getSnapshotBytes, dataDir: "" })();
+    await create()();
     assert.equal(list().length, 1);
   });
 
@@ -115,7 +134,7 @@ describe("scheduled backups", () => {
   });
 
   it("keeps the old backups when a new one is incomplete or damaged, and retries", async (t) => {
-    const { create, list, state } = createFixture(t);
+    const { countFaults, create, list, state } = createFixture(t);
     await create()();
     await create()(HOUR_MS);
     const before = list();
@@ -124,19 +143,18 @@ describe("scheduled backups", () => {
       stream(ARCHIVE.subarray(0, 900)),
       stream(ARCHIVE),
     ];
-    const failures = new Map();
-    const check = create({ failures, saveSnapshot: async () => attempts.shift() ?? assert.fail() });
+    const check = create({
+      saveSnapshot: async () => ({ index: 1, chunks: attempts.shift() ?? assert.fail() }),
+    });
     for (const ms of [HOUR_MS, 1000, 60_000]) await check(ms);
-    assert.deepEqual([list(), state.failures, failures.size], [before, 2, 1]);
+    assert.deepEqual([list(), state.failures, countFaults()], [before, 2, 1]);
     await check(60_000);
-    assert.deepEqual([list()[0], state.age, failures.size], [before[1], 0, 0]);
+    assert.deepEqual([list()[0], state.age, countFaults()], [before[1], 0, 0]);
   });
 
-  it("recreates a deleted directory, and cleans up after a crash", async (t) => {
+  it("cleans up after a crash", async (t) => {
     const { directory, create, list } = createFixture(t);
     const check = create();
-    await check();
-    removeDirectory(directory);
     await check(1000);
     writeFileSync(join(directory, "kvorum-dc1-20300101T000002.000Z.snap.partial"), "");
     writeFileSync(join(directory, "kvorum-dc1-20990101T000000.000Z.snap"), "");
@@ -193,7 +211,7 @@ describe("the repository's scheduler", () => {
     const failures = new Map();
     const scheduler = new RepositoryScheduler({
       ...{ platform, datacenter: "dc1", nodeName: "n1" },
-      settings: { directory: "", intervalMs: HOUR_MS, retain: 0 },
+      settings: { intervalMs: HOUR_MS, retain: 0 },
       repository: {
         list: async () => [],
         save: async () => "1",

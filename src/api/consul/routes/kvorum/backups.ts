@@ -34,6 +34,32 @@ export const backupRoutes: readonly Route[] = [
     },
   },
   {
+    method: "POST",
+    path: "/v1/backup/directory/init",
+    description: "Accept this server's `backup.directory` after it has lost its marker or backups",
+    parameters: [],
+    responses: { 200: "The `location` that has a new marker" },
+    async handle(call, { agent, backend }) {
+      await backend.call("Backup.Authorize", { options: getOptions(call) });
+      if (!agent.backupDirectory?.location)
+        throw new KvorumError("bad-request", "backup.directory is not set on this agent");
+      await agent.backupDirectory.initialize();
+      return toResponse({ location: agent.backupDirectory.location });
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/backup/directory",
+    description: "Read where this agent saves the store's backups",
+    parameters: [],
+    responses: { 200: "The `location`, which is empty if there is none, and `isContinuous`" },
+    async handle(call, { agent, backend }) {
+      await backend.call("Backup.Authorize", { options: getOptions(call) });
+      const { location = "", isContinuous = false } = agent.backupDirectory ?? {};
+      return toResponse({ location, isContinuous });
+    },
+  },
+  {
     method: "GET",
     path: "/v1/backups",
     description: "List the backups in the repository, or those of one volume",

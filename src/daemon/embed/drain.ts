@@ -1,7 +1,7 @@
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Server as HttpServer, ServerResponse } from "node:http";
 import type { Server } from "node:net";
 import { sleepUnlessAborted, warnOfUnknownFields } from "../../api/client/index.ts";
-import { createTimeoutSignal, Timer } from "../../lib/platform/dial/index.ts";
+import { createTimeoutSignal, stopListening, Timer } from "../../lib/platform/dial/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 
 export interface DrainOptions {
@@ -10,9 +10,6 @@ export interface DrainOptions {
   /** How long open requests may then take. Defaults to 15 seconds. */
   readonly closeTimeoutMs?: number | undefined;
 }
-
-/** A server of `node:http`, `node:https`, `node:http2` or `node:net`. */
-export type DrainableServer = Server & { closeAllConnections?(): void };
 
 // The three phases together fit in the 30 s for which Kubernetes waits after SIGTERM.
 const REMOVAL_TIMEOUT_MS = 10_000;
@@ -24,7 +21,7 @@ const DEFAULT_CLOSE_TIMEOUT_MS = 15_000;
  * connections were still open at the timeout. Throws `BadRequestError` for an invalid argument.
  */
 export async function drainServer(
-  server: DrainableServer | undefined,
+  server: Server | undefined,
   options: DrainOptions,
   leaveCatalog: (deadline: AbortSignal) => Promise<void>,
 ): Promise<boolean> {
@@ -36,26 +33,54 @@ export async function drainServer(
     throw new BadRequestError(
       "drain takes a Node server, such as the result of Express's app.listen() or Fastify's app.server",
     );
-  // Closing an idle connection later would race with the caller's next request on it.
-  if (server?.closeAllConnections) server.prependListener("request", disableKeepAlive);
+  const closer = server && (isHttpServer(server) ? new HttpServerCloser(server) : server);
   await leaveCatalog(createTimeoutSignal(REMOVAL_TIMEOUT_MS));
   await sleepUnlessAborted(delayMs);
-  return server ? closeServer(server, closeTimeoutMs) : true;
-}
-
-function disableKeepAlive(request: IncomingMessage, response: ServerResponse): void {
-  if (request.httpVersionMajor === 1) response.setHeader("connection", "close");
-}
-
-function closeServer(server: DrainableServer, timeoutMs: number): Promise<boolean> {
+  if (!closer) return true;
   return new Promise((resolve) => {
-    const timer = new Timer(timeoutMs, () => {
-      server.closeAllConnections?.();
+    const timer = new Timer(closeTimeoutMs, () => {
+      if (isHttpServer(server)) server.closeAllConnections();
       resolve(false);
     });
-    server.close(() => {
+    closer.close(() => {
       timer[Symbol.dispose]();
       resolve(true);
     });
   });
+}
+
+/** Reports whether a server is one of `node:http` or `node:https`. */
+function isHttpServer(server: Server): server is HttpServer {
+  return "closeAllConnections" in server;
+}
+
+/** Turns keep-alive off, and later closes the server without truncating the responses since then. */
+class HttpServerCloser {
+  readonly #server: HttpServer;
+  #openResponses = 0;
+
+  constructor(server: HttpServer) {
+    this.#server = server;
+    server.prependListener("request", (_request, response) => this.#track(response));
+  }
+
+  close(onClosed: () => void): void {
+    stopListening(this.#server, onClosed);
+    this.#closeIdleConnections();
+  }
+
+  #track(response: ServerResponse): void {
+    // Closing an idle connection later would race with the caller's next request on it.
+    response.setHeader("connection", "close");
+    this.#openResponses++;
+    response.once("close", () => {
+      this.#openResponses--;
+      this.#closeIdleConnections();
+    });
+  }
+
+  #closeIdleConnections(): void {
+    // Node counts a connection as idle while its response is still being flushed.
+    if (!this.#server.listening && this.#openResponses === 0) this.#server.closeIdleConnections();
+  }
 }

@@ -1,4 +1,6 @@
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import type { Server } from "node:net";
 import {
   isTransient,
   normalizeFieldCase,
@@ -11,7 +13,7 @@ import type { AgentApi } from "./apis/agent.ts";
 import type { HealthApi } from "./apis/catalog.ts";
 import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
 import { runCallback } from "./callbacks.ts";
-import { type DrainableServer, type DrainOptions, drainServer } from "./drain.ts";
+import { type DrainOptions, drainServer } from "./drain.ts";
 import { RETRY_DELAY_MS, waitToRetry } from "./retry.ts";
 
 export interface RegistrationOptions {
@@ -38,7 +40,7 @@ export interface Registration extends AsyncDisposable {
    * Deregisters, waits for callers to notice, and closes the server once its requests have ended.
    * Returns false if connections were still open at the timeout.
    */
-  drain(server?: DrainableServer, options?: DrainOptions): Promise<boolean>;
+  drain(server?: Server, options?: DrainOptions): Promise<boolean>;
 }
 
 /** A service whose port can also be text, such as the value of an environment variable. */
@@ -141,7 +143,7 @@ class HeartbeatRegistration implements Registration {
       .catch((error: unknown) => this.#report(error));
   }
 
-  drain(server?: DrainableServer, options: DrainOptions = {}): Promise<boolean> {
+  drain(server?: Server, options: DrainOptions = {}): Promise<boolean> {
     return drainServer(server, options, (deadline) => {
       this.#leaving ??= this.#leaveCatalog(deadline);
       return this.#leaving;
@@ -152,7 +154,7 @@ class HeartbeatRegistration implements Registration {
   async #leaveCatalog(signal: AbortSignal): Promise<void> {
     if (this.#stop.signal.aborted) return;
     this.#stop.abort();
-    await this.#sending;
+    await Promise.race([this.#sending, once(signal, "abort")]);
     let node: string | undefined;
     let isDeregistered = false;
     while (!signal.aborted) {

@@ -26,6 +26,8 @@ export class Balancer<T> {
   readonly #clock: MonotonicClock;
   readonly #isRandom: boolean;
   #backends = new Map<string, Backend<T>>();
+  /** The values of `#backends`, which each pick iterates. */
+  #rotation: readonly Backend<T>[] = [];
   #hasPicked = false;
 
   /** Unless `isRandom` is set, the rotation follows the order of the instances. */
@@ -48,12 +50,15 @@ export class Balancer<T> {
       backend.credit = Math.max(-maxCredit, Math.min(backend.credit, maxCredit));
       this.#backends.set(key, backend);
     }
+    this.#rotation = [...this.#backends.values()];
   }
 
   /** Returns the next backend that is not excluded. An ejected one is the last choice. */
-  pick(excluded: readonly Backend<T>[] = []): Backend<T> | undefined {
+  pick(excluded?: readonly Backend<T>[]): Backend<T> | undefined {
     const now = this.#clock.now();
-    const allowed = [...this.#backends.values()].filter((each) => !excluded.includes(each));
+    const allowed = excluded
+      ? this.#rotation.filter((each) => !excluded.includes(each))
+      : this.#rotation;
     const healthy = allowed.filter(({ ejectedUntil }) => ejectedUntil <= now);
     return this.#rotate(healthy.length > 0 ? healthy : allowed);
   }
@@ -69,7 +74,7 @@ export class Balancer<T> {
   recordFailure(backend: Backend<T>, { isReachable }: { readonly isReachable: boolean }): void {
     const now = this.#clock.now();
     if (backend.ejectedUntil > now) return;
-    const ejected = [...this.#backends.values()].filter(({ ejectedUntil }) => ejectedUntil > now);
+    const ejected = this.#rotation.filter(({ ejectedUntil }) => ejectedUntil > now);
     if (isReachable && ejected.length + 1 > this.#backends.size / 2) return;
     backend.ejectedUntil = now + backend.nextEjectionMs;
     backend.nextEjectionMs = Math.min(2 * backend.nextEjectionMs, MAX_EJECTION_MS);

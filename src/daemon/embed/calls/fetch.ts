@@ -17,7 +17,7 @@ const ABSOLUTE_URL = /^https?:\/\//i;
 
 /**
  * Sends a request to an instance with the global `fetch`. An attempt that loses to a hedged one is
- * not aborted, because an `AbortSignal` for each request would add over 10% to its CPU time.
+ * not aborted, because an `AbortSignal` for each request would add about 10% to its CPU time.
  */
 export async function fetchFromService<I extends HttpTarget>(
   context: CallContext<I>,
@@ -51,7 +51,7 @@ function getRepeatRule(
   isIdempotent: boolean,
   init: RequestInit | undefined,
 ): "always" | "unsent" | "never" {
-  const isStream = Symbol.asyncIterator in Object(init?.body);
+  const isStream = typeof init?.body === "object" && Symbol.asyncIterator in Object(init.body);
   if (isStream) return "never";
   if (isIdempotent) return "always";
   return init?.redirect === "follow" ? "never" : "unsent";

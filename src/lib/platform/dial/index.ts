@@ -12,6 +12,7 @@ export {
 } from "./go-errors.ts";
 export { systemResolver } from "./names/resolver.ts";
 export { appendProxyHint, buildBasicAuthorization, getProxyForUrl } from "./proxy.ts";
+export { stopListening } from "./stop-listening.ts";
 export { loadSystemCas } from "./system-cas.ts";
 export { DialError, type DialTimeoutOptions, type TlsDialTarget } from "./target.ts";
 export { createTimeoutSignal, Timer } from "./timer.ts";

@@ -104,6 +104,13 @@ describe("services in the library [slow]", () => {
     await assert.rejects((await serve(t))("/"), { code: "unavailable" });
   });
 
+  it("build an HTTPS URL for an IPv6 address without a port", async (t) => {
+    await client.catalog.register({ Node: "v6", Address: "::1", Service: { Service: "v6" } });
+    await using service = await client.resolve("v6", { scheme: "https" });
+    t.mock.method(globalThis, "fetch", async (url: string) => new Response(url));
+    assert.equal(await (await service.fetch("/a")).text(), "https://[::1]/a");
+  });
+
   it("fail open to the instances that are not in maintenance, until one passes", async () => {
     for (const ID of ["a", "b", "c"])
       await client.agent.registerService({ Name: "db", ID, Checks: [{ CheckID: ID, TTL: "1h" }] });
@@ -153,10 +160,13 @@ describe("services in the library [slow]", () => {
     await until("the deregistration fails", () => outage.mock.callCount());
     const pending = fetch(url);
     const [, response] = await once(server, "request");
+    // The body exceeds the socket buffers, so it is not flushed until the caller reads it.
+    const body = Buffer.alloc(32 * 2 ** 20);
+    response.end(body);
     outage.mock.restore();
     await until("the server stops listening", () => !server.listening);
     assert.deepEqual((await client.health.service("drained")).value, []);
-    response.end();
+    assert.equal((await (await pending).arrayBuffer()).byteLength, body.length);
     assert.equal((await pending).headers.get("connection"), "close");
     assert.equal(await drained, true);
   });

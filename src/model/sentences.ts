@@ -42,6 +42,10 @@ export const COMPOSED_SENTENCES = {
   "traffic-unreported":
     "The node does not report on its traffic, and its routes may be out of date",
   "fix-add-server": "Join another server, as shown by: {command}",
+  "background-job-failing": 'The background job "{name}" fails on {node}: {text}',
+  "background-job-hung":
+    'The background job "{name}" has made no progress on {node} for over {n} s',
+  "background-jobs-omitted": "Other jobs that fail or hang: {n}",
   "fix-data-key":
     "Keep the agent on {node} running. Repair its key file or its disk, then run there: {command}",
   "https-certificate-ends": "Its HTTPS certificate is not valid after {time}",

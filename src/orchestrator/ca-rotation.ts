@@ -1,39 +1,25 @@
 import { getCertificateDigest } from "../lib/pki/index.ts";
-import { InterruptibleSleeper, sleepUnlessAborted } from "../lib/platform/index.ts";
-import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
-import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
+import { runControlLoop } from "./control-loop.ts";
 
 /**
  * Completes a CA rotation once every node presents a certificate from the new CA. Runs until the
  * leadership term ends.
  */
 export function watchCaRotation(context: OrchestratorContext, term: Scope): void {
-  const wake = new InterruptibleSleeper(context.platform.clock);
-  term.spawn("CA rotation", async (signal) => {
-    signal.addEventListener("abort", wake.call);
-    while (!signal.aborted) {
-      using _change = context.onceChanged(wake.call);
-      const { cluster } = context.view();
-      if (cluster === undefined || !isRotationComplete(context.view()))
-        await wake.sleep(Number.POSITIVE_INFINITY);
-      else {
-        const { rotation: _, ...put } = cluster;
-        try {
-          await context.write([{ table: "clusters", seen: cluster.modifyIndex, put }], {
-            atomic: true,
-          });
-          context.logger.info("All nodes have certificates from the new CA");
-        } catch (error) {
-          if (!(error instanceof KvorumError)) throw error;
-          context.logger.warn("Failed to complete the CA rotation; retrying", { error });
-          await sleepUnlessAborted(context.platform.clock, PLANNER_RETRY_DELAY_MS, signal);
-        }
-      }
-    }
-  });
+  const reconcile = async (): Promise<number> => {
+    const { cluster } = context.view();
+    if (cluster === undefined || !isRotationComplete(context.view()))
+      return Number.POSITIVE_INFINITY;
+    const { rotation: _, ...put } = cluster;
+    await context.write([{ table: "clusters", seen: cluster.modifyIndex, put }], { atomic: true });
+    context.logger.info("All nodes have certificates from the new CA");
+    return 0;
+  };
+  const name = "CA rotation";
+  term.spawn(name, (signal) => runControlLoop(context, signal, { name, reconcile }));
 }
 
 /**

@@ -1,5 +1,6 @@
 import {
   InterruptibleSleeper,
+  type Job,
   parseAddress,
   type RandomSource,
   sleepUnlessAborted,
@@ -63,6 +64,7 @@ export class ControllerManager {
     const { platform, logger } = this.#context;
     const wake = new InterruptibleSleeper(platform.clock);
     term.defer(() => (this.#planner = undefined));
+    const job = term.use(platform.jobs.add({ name: "scheduler" }));
     spawnOnWallClock(this.#context, term, "orchestrator", async (signal) => {
       this.#planner = undefined;
       this.quotaWaits.clear();
@@ -80,7 +82,7 @@ export class ControllerManager {
       while (!signal.aborted) {
         using _store = this.#context.onceChanged(wake.call);
         try {
-          await this.#reconcile(planner, nodePlanner, nodes, signal);
+          await job.run(() => this.#reconcile(planner, nodePlanner, nodes, { signal, job }));
         } catch (error) {
           if (signal.aborted || !(error instanceof KvorumError)) throw error;
           // The quota has its own alarm, and can refuse every retry for a long time.
@@ -112,7 +114,7 @@ export class ControllerManager {
     planner: Planner,
     nodePlanner: NodePlanner,
     nodes: NodeChangeTracker,
-    signal: AbortSignal,
+    { signal, job }: { readonly signal: AbortSignal; readonly job: Job },
   ): Promise<void> {
     const { clock } = this.#context.platform;
     const slices = new TimeSlicer(clock, { kind: "controller", name: "orchestrator" });
@@ -132,6 +134,7 @@ export class ControllerManager {
         if (!isQuotaError(error)) throw error;
         await this.#backOff(changes, error, signal);
       }
+      job.recordSuccess();
     }
   }
 

@@ -1,9 +1,8 @@
-import { InterruptibleSleeper, sleepUnlessAborted } from "../lib/platform/index.ts";
-import { KvorumError } from "../lib/util/errors.ts";
+import { InterruptibleSleeper } from "../lib/platform/index.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeRole, NodeRow, WorkloadChange } from "../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
-import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
+import { runControlLoop } from "./control-loop.ts";
 import { NodeChangeTracker } from "./node-watch.ts";
 
 /**
@@ -13,37 +12,21 @@ import { NodeChangeTracker } from "./node-watch.ts";
 export function syncNodeRoles(context: OrchestratorContext, term: Scope): void {
   const wake = new InterruptibleSleeper(context.platform.clock);
   term.spawn("node roles", async (signal) => {
-    signal.addEventListener("abort", wake.call);
     using nodes = new NodeChangeTracker(context, wake.call);
-    while (!signal.aborted) {
-      using _store = context.onceChanged(wake.call);
+    const reconcile = async (): Promise<number> => {
       const view = context.view();
       const changes = planRoles(nodes.poll(view), nodes.members, view.cluster?.restricted === true);
-      if (changes.length === 0) await wake.sleep(Number.POSITIVE_INFINITY);
-      else if (!(await tryWrite(context, changes))) {
+      if (changes.length === 0) return Number.POSITIVE_INFINITY;
+      try {
+        await context.write(changes, { atomic: false });
+      } catch (error) {
         nodes.reset();
-        await sleepUnlessAborted(context.platform.clock, PLANNER_RETRY_DELAY_MS, signal);
+        throw error;
       }
-    }
+      return 0;
+    };
+    await runControlLoop(context, signal, { name: "node roles", wake, reconcile });
   });
-}
-
-/**
- * Returns `false` if the write must be retried, for example during a leadership transfer that may
- * still be aborted.
- */
-async function tryWrite(
-  { write, logger }: OrchestratorContext,
-  changes: readonly WorkloadChange[],
-): Promise<boolean> {
-  try {
-    await write(changes, { atomic: false });
-    return true;
-  } catch (error) {
-    if (!(error instanceof KvorumError)) throw error;
-    logger.warn("Failed to write node roles; retrying", { error });
-    return false;
-  }
 }
 
 /**

@@ -1,4 +1,4 @@
-import { InterruptibleSleeper, TimeSlicer } from "../lib/platform/index.ts";
+import { type Job, TimeSlicer } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../lib/util/errors.ts";
@@ -10,6 +10,7 @@ import {
   type TaskRow,
 } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
+import { runControlLoop } from "./control-loop.ts";
 import { isTaskScheduled, isTaskTerminal, shouldTaskRun } from "./plan/index.ts";
 import { haveTakenOver } from "./stops/renames.ts";
 
@@ -29,13 +30,10 @@ export function removeExpiredServices(
   apply: (request: ApplyRequest) => Promise<unknown>,
 ): void {
   const { clock } = context.platform;
-  const wake = new InterruptibleSleeper(clock);
   term.spawn("service expiry", async (signal) => {
-    signal.addEventListener("abort", wake.call);
     const expiring = new Map<string, ServiceRow>();
     let known = new CowTree<ServiceRow>().freeze();
-    while (!signal.aborted) {
-      using _store = context.onceChanged(wake.call, ["services"]);
+    const reconcile = async (job: Job): Promise<number> => {
       const view = context.view();
       const slices = new TimeSlicer(clock);
       for (const { key, after } of diffTrees(known, view.services)) {
@@ -43,7 +41,7 @@ export function removeExpiredServices(
         if (isOneOff || after?.successors !== undefined) expiring.set(key, after);
         else expiring.delete(key);
         await slices.next();
-        if (signal.aborted) return;
+        if (signal.aborted) return 0;
       }
       known = view.services;
       for (const row of expiring.values()) {
@@ -57,11 +55,17 @@ export function removeExpiredServices(
         const remove = [{ kind: "service", name: row.spec.Name }] as const;
         await apply({ remove, expectedVersions }).catch((error: unknown) => {
           if (!(error instanceof KvorumError)) throw error;
+          job.recordFailure(error);
           context.logger.warn("Failed to remove a service; retrying", { error });
         });
       }
-      await wake.sleep(expiring.size === 0 ? Number.POSITIVE_INFINITY : CHECK_INTERVAL_MS);
-    }
+      return expiring.size === 0 ? Number.POSITIVE_INFINITY : CHECK_INTERVAL_MS;
+    };
+    await runControlLoop(context, signal, {
+      name: "service expiry",
+      tables: ["services"],
+      reconcile,
+    });
   });
 }
 

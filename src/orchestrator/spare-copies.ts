@@ -1,4 +1,4 @@
-import { type Clock, InterruptibleSleeper, TimeSlicer } from "../lib/platform/index.ts";
+import { type Clock, TimeSlicer } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { SetMap } from "../lib/util/collections/set-map.ts";
@@ -17,6 +17,7 @@ import {
 } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
+import { runControlLoop } from "./control-loop.ts";
 import { DELIVERY_NODES_PER_EVENT } from "./limits.ts";
 import { compilePlacement, findMissingCapability } from "./plan/index.ts";
 
@@ -61,26 +62,28 @@ export class SpareCopyPlanner {
   /** Plans copies and asks nodes for them until the leadership term ends. */
   start(context: OrchestratorContext, term: Scope): void {
     const { clock } = context.platform;
-    const wake = new InterruptibleSleeper(clock);
     term.defer(() => {
       this.#copies.clear();
       this.#namesByNode.clear();
     });
     term.spawn("spare copies", async (signal) => {
-      signal.addEventListener("abort", wake.call);
       // The previous term may have ended in the middle of a plan.
       this.#knownServices = new CowTree<ServiceRow>().freeze();
       this.#services.clear();
-      while (!signal.aborted) {
-        using _store = context.onceChanged(wake.call, ["services"]);
+      const reconcile = async (): Promise<number> => {
         const work = untilAborted(this.plan(context.view()), signal);
         const due = (await new TimeSlicer(clock).drive(work)) ?? [];
         for (let at = 0; at < due.length && !signal.aborted; at += DELIVERY_NODES_PER_EVENT) {
           const nodeIds = due.slice(at, at + DELIVERY_NODES_PER_EVENT);
           context.fireEvent(SPARE_COPY_EVENT, Buffer.from(nodeIds.join()));
         }
-        await wake.sleep(this.#copies.size === 0 ? Number.POSITIVE_INFINITY : CHECK_INTERVAL_MS);
-      }
+        return this.#copies.size === 0 ? Number.POSITIVE_INFINITY : CHECK_INTERVAL_MS;
+      };
+      await runControlLoop(context, signal, {
+        name: "spare copies",
+        tables: ["services"],
+        reconcile,
+      });
     });
   }
 

@@ -1,7 +1,6 @@
-import { InterruptibleSleeper, sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
+import { TimeSlicer } from "../lib/platform/index.ts";
 import { assert } from "../lib/util/assert.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
-import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import {
   isRemovedFromNode,
@@ -11,7 +10,8 @@ import {
 } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
-import { MAX_ENTRY_CHANGES, PLANNER_RETRY_DELAY_MS } from "./limits.ts";
+import { runControlLoop } from "./control-loop.ts";
+import { MAX_ENTRY_CHANGES } from "./limits.ts";
 import { omitStoreMetadata } from "./plan/index.ts";
 
 /** Records that a node has deleted its data of some volumes. */
@@ -53,25 +53,18 @@ function planRemoval(
  */
 export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope): void {
   const { clock } = context.platform;
-  const wake = new InterruptibleSleeper(clock);
-  term.spawn("volume removal", async (signal) => {
-    signal.addEventListener("abort", wake.call);
-    const tracker = new OrphanedVolumeTracker();
-    while (!signal.aborted) {
-      using _store = context.onceChanged(wake.call, ["volumes", "nodes"]);
-      await new TimeSlicer(clock).drive(tracker.applyView(context.view()));
-      if (signal.aborted) return;
-      const changes = tracker.list(MAX_ENTRY_CHANGES).map(toDeletion);
-      try {
-        if (changes.length === 0) await wake.sleep(Number.POSITIVE_INFINITY);
-        else await context.write(changes, { atomic: false });
-      } catch (error) {
-        if (!(error instanceof KvorumError)) throw error;
-        context.logger.warn("Failed to delete volumes; retrying", { error });
-        await sleepUnlessAborted(clock, PLANNER_RETRY_DELAY_MS, signal);
-      }
-    }
-  });
+  const tracker = new OrphanedVolumeTracker();
+  const reconcile = async (): Promise<number> => {
+    await new TimeSlicer(clock).drive(tracker.applyView(context.view()));
+    const changes = tracker.list(MAX_ENTRY_CHANGES).map(toDeletion);
+    if (term.closed || changes.length === 0) return Number.POSITIVE_INFINITY;
+    await context.write(changes, { atomic: false });
+    return 0;
+  };
+  const name = "volume removal";
+  term.spawn(name, (signal) =>
+    runControlLoop(context, signal, { name, tables: ["volumes", "nodes"], reconcile }),
+  );
 }
 
 /** Tracks the volumes that are marked for removal and whose node does not exist. */

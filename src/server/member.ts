@@ -1,5 +1,5 @@
 import type { NodeId } from "../lib/util/ids.ts";
-import type { ServingFault } from "../model/index.ts";
+import type { JobReport, ServingFault } from "../model/index.ts";
 
 /** A server or client agent in the cluster's member list. */
 export interface Member {
@@ -31,8 +31,8 @@ export interface Member {
   readonly certificateKind?: "https" | "ca";
   /** The part of a server's certificate for which other agents would refuse it. */
   readonly certificateFault?: "issuer" | "name";
-  /** Why the member cannot use or rotate the key of its data directory. */
-  readonly keyFailure?: string | undefined;
+  /** The overdue jobs that the agent reports through gossip. */
+  readonly jobReport?: JobReport;
   /** Set while the member runs its share of the external checks. */
   readonly runsExternalChecks?: true;
   /** The token with which the member follows the external checks, if it does. */

@@ -19,6 +19,7 @@ export class PeerDialer implements Disposable {
     this.#joinAddresses = joinAddresses;
     this.#loop = new RecurringTask({
       clock: context.platform.clock,
+      job: context.platform.jobs.add({ name: "peer dialing" }),
       run: () => this.#dialPeers(),
       pauseMs: () => getDelayUntilNextPeriodMs(context.platform.clock.now(), PEER_DIAL_INTERVAL_MS),
       failed: (error) => context.logger.warn("Failed to contact the other servers", { error }),

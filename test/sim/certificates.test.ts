@@ -6,6 +6,7 @@ import type { AgentIdentity } from "../../src/daemon/roles/agent-security.ts";
 import { getCertificateGracePeriodMs } from "../../src/daemon/roles/certificates/certificate-expiry.ts";
 import { createCertificateSigner } from "../../src/daemon/roles/certificates/certificate-signer.ts";
 import { createCa, createCsr, isCertificateExpired } from "../../src/lib/pki/index.ts";
+import { JobSupervisor } from "../../src/lib/platform/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
 import type { WorkloadStateView } from "../../src/server/state/index.ts";
 import { SimProcess } from "./engine/process.ts";
@@ -49,6 +50,7 @@ class CertificateWorld {
       identity: () => world.#identity,
       renew,
       clock: worker,
+      jobs: new JobSupervisor(worker),
       logger: simLog(scheduler, worker).logger,
     };
     runNodeCertificateRenewal(options, new AbortController().signal).catch((error: unknown) =>

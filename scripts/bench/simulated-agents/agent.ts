@@ -103,7 +103,12 @@ export class SimulatedAgent {
       assignments: (minIndex: number, signal: AbortSignal) => work.read(minIndex, signal),
       report: (reported: Parameters<typeof sendNodeReport>[1]) => sendNodeReport(backend, reported),
     };
-    const common = { clock: platform.clock, logger: platform.log.logger, port };
+    const common = {
+      clock: platform.clock,
+      jobs: platform.jobs,
+      logger: platform.log.logger,
+      port,
+    };
     const reporter = new TaskStatusReporter({ ...common, nodeId, signal: this.#scope.signal });
     reporter.description(describe(name, zone));
     const driver = this.#driver();

@@ -1,5 +1,6 @@
 import {
   getNextCronTime,
+  type JobSupervisor,
   type Logger,
   type Platform,
   sleepUnlessAborted,
@@ -41,6 +42,7 @@ const JOB_RETRY_DELAY_MS = 5_000;
 const MAX_QUEUED_JOBS = 1_000;
 
 export interface BackupRunnerOptions extends Omit<JobContext, "queues" | "latestSets"> {
+  readonly jobs: JobSupervisor;
   readonly nodeId: string;
   readonly backend: RpcBackend;
   readonly platform: Pick<Platform, "clock" | "random">;
@@ -67,8 +69,9 @@ export class VolumeBackupRunner {
     };
     this.#options = { ...options, queues, latestSets: new Map() };
     scope.spawn("backup schedule", async (signal) => {
+      const job = options.jobs.add({ name: "volume backup schedule", signal });
       while (!signal.aborted) {
-        this.#check();
+        await job.run(() => this.#check()).catch(crashOnBug);
         await sleepUnlessAborted(options.platform.clock, SCHEDULE_CHECK_INTERVAL_MS, signal);
       }
       for (const lease of this.#leases.values())

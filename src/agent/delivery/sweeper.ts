@@ -1,11 +1,19 @@
-import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Job,
+  type JobSupervisor,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { getSystemErrorCode } from "../../lib/util/errors.ts";
 import { MIN_UNUSED_MS, SWEEP_INTERVAL_MS } from "./limits.ts";
 import type { DeliveryStore } from "./store.ts";
 
 export interface DeliverySweeperOptions {
   readonly stores: readonly DeliveryStore[];
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
   /** Returns the names that no version of any service has, or `undefined` if that is unknown. */
   findUnused(names: readonly string[]): Promise<readonly string[] | undefined>;
@@ -24,15 +32,20 @@ export class DeliverySweeper {
   }
 
   async run(signal: AbortSignal): Promise<void> {
+    const job = this.#options.jobs.add({
+      name: "delivery cleanup",
+      timeoutMs: 2 * SWEEP_INTERVAL_MS,
+      signal,
+    });
     for (;;) {
       await sleepUnlessAborted(this.#options.clock, SWEEP_INTERVAL_MS, signal);
       if (signal.aborted) return;
-      await this.sweep();
+      await job.run(() => this.sweep(job)).catch(crashOnBug);
     }
   }
 
-  /** Only logs a failure, because the next sweep repeats the work. */
-  async sweep(): Promise<void> {
+  /** Only records a failure, because the next sweep repeats the work. */
+  async sweep(job?: Job): Promise<void> {
     const { stores, clock, logger, findUnused } = this.#options;
     const unusedSince = new Map<string, number>();
     for (const store of stores)
@@ -45,6 +58,8 @@ export class DeliverySweeper {
         }
       } catch (error) {
         crashOnBug(error);
+        // An outage of the engine or of the servers is a problem of its own.
+        if (getSystemErrorCode(error) !== "unavailable") job?.recordFailure(error);
         logger.debug("Cannot remove unused deliveries", { error });
       }
     this.#unusedSince = unusedSince;

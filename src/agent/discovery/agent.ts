@@ -120,6 +120,7 @@ export class LocalAgent implements AsyncDisposable {
     this.#scope.use(
       startCriticalServiceReaper({
         clock,
+        jobs: platform.jobs,
         logger,
         local,
         runs: this.#runs,

@@ -1,5 +1,10 @@
-import type { Clock, Logger } from "../../lib/platform/index.ts";
-import { crashOnBug } from "../../lib/util/assert.ts";
+import {
+  type Clock,
+  type Job,
+  type JobSupervisor,
+  type Logger,
+  RecurringTask,
+} from "../../lib/platform/index.ts";
 import type { LocalState } from "./local-state.ts";
 import type { RunningChecks } from "./running-checks.ts";
 
@@ -11,6 +16,7 @@ const REAP_INTERVAL_MS = 30_000;
 
 export interface CriticalServiceReaperOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
   readonly local: LocalState;
   readonly runs: RunningChecks;
@@ -26,24 +32,24 @@ export interface CriticalServiceReaperOptions {
  * `deregister_critical_service_after`.
  */
 export function startCriticalServiceReaper(options: CriticalServiceReaperOptions): Disposable {
-  const { clock, intervalMs } = options;
-  const schedule = (): Disposable =>
-    clock.after(intervalMs > 0 ? intervalMs : REAP_INTERVAL_MS, () => {
-      reap(options);
-      timer = schedule();
-    });
-  let timer = schedule();
-  return { [Symbol.dispose]: () => timer[Symbol.dispose]() };
+  const { clock, jobs, logger, intervalMs } = options;
+  const pauseMs = (): number => (intervalMs > 0 ? intervalMs : REAP_INTERVAL_MS);
+  const job = jobs.add({ name: "critical service removal" });
+  const task = new RecurringTask({
+    clock,
+    job,
+    run: () => reap(options, job),
+    pauseMs,
+    failed: (error) => logger.error("Failed to look for critical services", { error }),
+  });
+  task.next(pauseMs());
+  return task;
 }
 
-function reap({
-  runs,
-  local,
-  clock,
-  logger,
-  deregister,
-  hasLiveOwner,
-}: CriticalServiceReaperOptions): void {
+async function reap(
+  { runs, local, clock, logger, deregister, hasLiveOwner }: CriticalServiceReaperOptions,
+  job: Job,
+): Promise<void> {
   for (const { id, afterMs } of runs.reapable()) {
     const entry = local.checkEntry(id);
     if (
@@ -60,8 +66,8 @@ function reap({
       afterMs,
     });
     local.markExpired(service);
-    deregister(service).catch((error: unknown) => {
-      crashOnBug(error);
+    await deregister(service).catch((error: unknown) => {
+      job.recordFailure(error);
       logger.error("Failed to deregister service", { service, error });
     });
   }

@@ -1,5 +1,10 @@
 import type { GossipService } from "../../cluster/gossip/index.ts";
-import { type Logger, RecurringTask, TimeSlicer } from "../../lib/platform/index.ts";
+import {
+  type JobSupervisor,
+  type Logger,
+  RecurringTask,
+  TimeSlicer,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ConcurrencyLimiter } from "../../lib/util/async/concurrency-limiter.ts";
 import {
@@ -27,6 +32,7 @@ interface ExternalCheckerOptions extends Omit<ExternalCheckOptions, "writeSlots"
   readonly nodeName: string;
   readonly lan: GossipService | undefined;
   readonly logger: Logger;
+  readonly jobs: JobSupervisor;
   readonly hasAcls: boolean;
 }
 
@@ -46,7 +52,7 @@ export class ExternalChecker implements Disposable {
   #isStopped = false;
 
   constructor(options: ExternalCheckerOptions) {
-    const { clock, lan, logger } = options;
+    const { clock, jobs, lan, logger } = options;
     this.#options = {
       ...options,
       writeSlots: new ConcurrencyLimiter({ ...WRITE_SLOTS, clock }),
@@ -60,9 +66,16 @@ export class ExternalChecker implements Disposable {
     const read = (): Promise<void> => this.#read();
     const assign = (): Promise<void> => new TimeSlicer(clock).drive(this.#assign());
     const pauseMs = (): number => (this.#index === 0 ? RETRY_DELAY_MS : READ_PAUSE_MS);
-    this.#reads = new RecurringTask({ clock, failed, run: read, pauseMs });
+    this.#reads = new RecurringTask({
+      clock,
+      job: jobs.add({ name: "external check watch" }),
+      failed,
+      run: read,
+      pauseMs,
+    });
     this.#assignments = new RecurringTask({
       clock,
+      job: jobs.add({ name: "external check assignment" }),
       failed,
       run: assign,
       pauseMs: () => WITHDRAWAL_MS,

@@ -2,6 +2,7 @@ import { createSelfSigned } from "../../lib/pki/index.ts";
 import {
   type Clock,
   formatAddress,
+  type JobSupervisor,
   type Logger,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
@@ -20,6 +21,7 @@ const LISTEN_RETRY_MS = 60_000;
 const LOG_ROOT = "/var/log";
 
 export interface KubeletOptions {
+  readonly jobs: JobSupervisor;
   readonly nodeId: string;
   readonly nodeName: string;
   readonly backend: RpcBackend;
@@ -87,10 +89,11 @@ async function serveMetrics(
       backend.call("Kubelet.Authorize", { nodeId, bearer, subresource, options: LOCAL_WRITE }),
     readStats: () => stats.read(),
   });
+  const job = options.jobs.add({ name: "kubelet listener", signal });
   let isListening = false;
   while (!signal.aborted) {
     try {
-      if (!isListening) runner.setKubeletPort(await listen(server, options));
+      if (!isListening) runner.setKubeletPort(await job.run(() => listen(server, options)));
       isListening = true;
     } catch (error) {
       const address = formatAddress(options.listen.address, options.listen.port);

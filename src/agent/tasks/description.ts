@@ -1,6 +1,7 @@
 import {
   type Clock,
   type HostInfoProvider,
+  type JobSupervisor,
   type Logger,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
@@ -29,6 +30,7 @@ import { NODE_DESCRIPTION_REFRESH_MS, RETRY_MAX_MS } from "./limits.ts";
 
 export interface NodeDescriberOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
   readonly machine: HostInfoProvider;
   readonly monitor: EngineMonitor | undefined;
@@ -60,9 +62,19 @@ export class NodeDescriber {
     scope.signal.addEventListener("abort", () => this.refresh(), { once: true });
     scope.spawn("node description", async (signal) => {
       await options.monitor?.probed;
+      const job = options.jobs.add({ name: "node description", signal });
       while (!signal.aborted) {
         this.#wake = new AbortController();
-        const read = await this.#read();
+        const read = await job
+          .run(() => this.#read())
+          .then(
+            () => true,
+            (error: unknown) => {
+              crashOnBug(error);
+              options.logger.warn("Failed to describe this node; retrying", { error });
+              return false;
+            },
+          );
         await sleepUnlessAborted(
           options.clock,
           read ? NODE_DESCRIPTION_REFRESH_MS : RETRY_MAX_MS,
@@ -92,20 +104,13 @@ export class NodeDescriber {
     return this.#last;
   }
 
-  async #read(): Promise<boolean> {
-    try {
-      const description = await this.#describe();
-      if (!deepEqual(description, this.#last)) {
-        this.#last = description;
-        this.#options.onChange(description);
-      }
-      this.#resolveFirst();
-      return true;
-    } catch (error) {
-      crashOnBug(error);
-      this.#options.logger.warn("Failed to describe this node; retrying", { error });
-      return false;
+  async #read(): Promise<void> {
+    const description = await this.#describe();
+    if (!deepEqual(description, this.#last)) {
+      this.#last = description;
+      this.#options.onChange(description);
     }
+    this.#resolveFirst();
   }
 
   async #describe(): Promise<NodeDescription> {

@@ -3,6 +3,7 @@ import {
   type DiskSpace,
   type FileSystem,
   type Gauge,
+  type JobSupervisor,
   type Logger,
   type Metrics,
   sleepUnlessAborted,
@@ -20,6 +21,7 @@ import {
 
 export interface DiskPressureMonitorOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly files: Pick<FileSystem, "space">;
@@ -47,10 +49,16 @@ export class DiskPressureMonitor {
     this.#gauge.set(0);
     scope.spawn("disk pressure", async (signal) => {
       await options.ready;
+      const job = options.jobs.add({ name: "disk space check", signal });
       let removeAt = 0;
       while (!signal.aborted) {
         // Removal can take minutes, so the scheduler must learn of the shortage first.
-        await this.#measure();
+        await job
+          .run(() => this.#measure())
+          .catch((error: unknown) => {
+            crashOnBug(error);
+            options.logger.warn("Failed to measure the free disk space", { error });
+          });
         if (clock.now() >= removeAt && (await this.#isEngineDiskFilling())) {
           await this.#removeImages(signal);
           removeAt = clock.now() + IMAGE_REMOVAL_INTERVAL_MS;

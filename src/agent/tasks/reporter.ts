@@ -1,4 +1,10 @@
-import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Job,
+  type JobSupervisor,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
 import type { NodeDescription, RemovalFailures, TaskStatus } from "../../model/workload/index.ts";
@@ -15,6 +21,7 @@ export interface TaskStatusReporterOptions {
   readonly nodeId: string;
   readonly port: Pick<TaskDispatcherClient, "report">;
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
   readonly signal: AbortSignal;
 }
@@ -27,12 +34,14 @@ export interface TaskStatusReporterOptions {
 export class TaskStatusReporter {
   readonly #options: TaskStatusReporterOptions;
   readonly #statuses = new Map<string, TaskStatus>();
+  readonly #job: Job;
   #description: NodeDescription | undefined;
   #sending = false;
   #timer: Disposable | undefined;
 
   constructor(options: TaskStatusReporterOptions) {
     this.#options = options;
+    this.#job = options.jobs.add({ name: "task status reports", signal: options.signal });
   }
 
   /** Returns whether a status of this task is still waiting to be reported. */
@@ -81,12 +90,14 @@ export class TaskStatusReporter {
       const description = this.#description;
       const statuses = [...this.#statuses].slice(0, MAX_STATUSES_PER_REPORT);
       try {
-        await port.report({
-          nodeId,
-          description,
-          restartsRestoredTasks: true,
-          statuses: statuses.map(([taskId, status]) => ({ taskId, status })),
-        });
+        await this.#job.run(() =>
+          port.report({
+            nodeId,
+            description,
+            restartsRestoredTasks: true,
+            statuses: statuses.map(([taskId, status]) => ({ taskId, status })),
+          }),
+        );
         if (this.#description === description) this.#description = undefined;
         for (const [taskId, status] of statuses)
           if (this.#statuses.get(taskId) === status) this.#statuses.delete(taskId);
@@ -99,6 +110,8 @@ export class TaskStatusReporter {
         await sleepUnlessAborted(clock, backoff.nextMs(), signal);
       }
     }
+    // The statuses that failed may have been dropped instead of sent.
+    this.#job.recordSuccess();
     this.#sending = false;
   }
 }

@@ -70,6 +70,7 @@ export interface TaskRunnerOptions {
   readonly platform: Pick<
     RealPlatform,
     | "clock"
+    | "jobs"
     | "random"
     | "files"
     | "network"
@@ -165,10 +166,11 @@ export interface TaskRunner {
  */
 export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskRunner {
   const { platform, logger, nodeId, port, registrations, deliveries } = options;
-  const { clock } = platform;
+  const { clock, jobs } = platform;
   // Disable the listener limit, because every task that waits for a retry listens to this signal.
   setMaxListeners(0, scope.signal);
-  const reporter = new TaskStatusReporter({ nodeId, port, clock, logger, signal: scope.signal });
+  const common = { clock, jobs, logger };
+  const reporter = new TaskStatusReporter({ ...common, nodeId, port, signal: scope.signal });
   const engineError = options.engine === undefined ? NO_ENGINE : validateDockerHost(options.engine);
   if (options.engine !== undefined && engineError !== undefined)
     logger.warn("Cannot run containers", { reason: engineError });
@@ -224,8 +226,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     onChange: () => description.refresh(),
   });
   const description: NodeDescriber = new NodeDescriber(scope, {
-    clock,
-    logger,
+    ...common,
     machine: platform.machine,
     monitor,
     processes: processes !== undefined,
@@ -238,8 +239,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     onChange: (current) => reporter.description(current),
   });
   const tasks = new TaskManager(scope, {
-    clock,
-    logger,
+    ...common,
     port,
     registrations,
     reporter,
@@ -400,13 +400,29 @@ function connectEngine(
   const deps = { engine, nodeId, clock, logger, files };
   const isEnabled = options.protectsIdleVolumes === true;
   const isHidden = options.isVolumeHidden;
-  const keeper = new VolumeKeeper(scope, { ...deps, isEnabled, random });
+  const monitor = new EngineMonitor(scope, {
+    ...deps,
+    jobs: platform.jobs,
+    onTraits: options.onEngineTraits,
+  });
+  const keeper = new VolumeKeeper(scope, {
+    ...deps,
+    isEnabled,
+    random,
+    job: monitor.addJob("volume protection"),
+  });
   return {
     keeper,
     engine,
-    monitor: new EngineMonitor(scope, { ...deps, onTraits: options.onEngineTraits }),
+    monitor,
     orphanCleaner: new OrphanedContainerCleaner({ ...deps, owner: resolve(directory), platform }),
-    inventory: new VolumeInventoryReporter(scope, { ...deps, port, isHidden, keeper }),
+    inventory: new VolumeInventoryReporter(scope, {
+      ...deps,
+      port,
+      isHidden,
+      keeper,
+      monitor,
+    }),
     pulledImages: new PulledImageStore({ ...deps, directory, findUnused }),
   };
 }

@@ -1,4 +1,4 @@
-import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { type JobSupervisor, RecurringTask, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { raceWithAbortSignal } from "../../lib/util/async/abort.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
@@ -43,6 +43,7 @@ export interface TaskManagerOptions
     TaskControllerOptions,
     "clock" | "logger" | "registrations" | "deliveries" | "admit"
   > {
+  readonly jobs: JobSupervisor;
   readonly port: TaskDispatcherClient;
   readonly reporter: TaskStatusReporter;
   readonly drivers: readonly TaskDriver[];
@@ -101,13 +102,17 @@ export class TaskManager {
     this.#options = options;
     this.#scope = scope;
     scope.spawn("assignments", (signal) => this.#watchAssignments(signal));
-    scope.spawn("task reconciliation", async (signal) => {
-      while (!signal.aborted) {
-        await sleepUnlessAborted(options.clock, RECONCILE_INTERVAL_MS, signal);
+    const reconciliation = new RecurringTask({
+      clock: options.clock,
+      job: options.jobs.add({ name: "task reconciliation" }),
+      run: () => {
         this.reconcile();
         options.reporter.removalFailures(options.removals.summarize());
-      }
+      },
+      pauseMs: () => RECONCILE_INTERVAL_MS,
+      failed: (error) => options.logger.warn("Failed to reconcile the tasks", { error }),
     });
+    scope.use(reconciliation).next(RECONCILE_INTERVAL_MS);
     scope.defer(() => this.#detachAll());
   }
 
@@ -184,22 +189,26 @@ export class TaskManager {
     await Promise.all([this.#options.outcomes.load(), this.#options.host.load()]);
     let index = 0;
     const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+    const poll = async (): Promise<void> => {
+      const { value, meta } = await port.assignments(index, signal);
+      if (signal.aborted) return;
+      backoff.reset();
+      const delta = value.delta?.since === index ? value.delta : undefined;
+      index = meta.index < index ? 0 : meta.index;
+      if (value.node === undefined) {
+        // The servers do not know this node. Keep the tasks running, because the node may be
+        // readmitted soon.
+        await sleepUnlessAborted(clock, RETRY_MAX_MS, signal);
+        return;
+      }
+      const isFirst = !this.#hasAssignments;
+      this.#applyAssignments(value, delta);
+      if (isFirst) this.reconcile();
+    };
+    const job = this.#options.jobs.add({ name: "task assignments", isBlocking: true, signal });
     while (!signal.aborted) {
       try {
-        const { value, meta } = await port.assignments(index, signal);
-        if (signal.aborted) return;
-        backoff.reset();
-        const delta = value.delta?.since === index ? value.delta : undefined;
-        index = meta.index < index ? 0 : meta.index;
-        if (value.node === undefined) {
-          // The servers do not know this node. Keep the tasks running, because the node may be
-          // readmitted soon.
-          await sleepUnlessAborted(clock, RETRY_MAX_MS, signal);
-          continue;
-        }
-        const isFirst = !this.#hasAssignments;
-        this.#applyAssignments(value, delta);
-        if (isFirst) this.reconcile();
+        await job.run(poll);
       } catch (error) {
         if (signal.aborted) return;
         logger.debug("Failed to fetch task assignments; retrying", { error });

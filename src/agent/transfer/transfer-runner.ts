@@ -1,4 +1,9 @@
-import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Job,
+  type JobSupervisor,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { raceWithAbortSignal, waitForAbort } from "../../lib/util/async/abort.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -20,6 +25,7 @@ import { WorkerJobError } from "./volume-workers.ts";
 import type { WorkerProgress } from "./worker-jobs.ts";
 
 export interface TransferRunnerOptions extends ActionContext {
+  readonly jobs: JobSupervisor;
   readonly nodeName: string;
   readonly logger: Logger;
   /** Calls `Transfer.Sync`. */
@@ -68,15 +74,19 @@ export class VolumeTransferRunner {
 
   async #run(): Promise<void> {
     const { clock, copies, logger } = this.#options;
+    let job: Job | undefined;
     while (!this.#signal.aborted) {
       this.#wake = new AbortController();
       const { signal } = this.#wake;
       if (!this.#hasTransfers && this.#jobs.size === 0 && copies.list().length === 0) {
+        job?.[Symbol.dispose]();
+        job = undefined;
         await waitForAbort(signal);
         continue;
       }
+      job ??= this.#options.jobs.add({ name: "volume transfer reports", signal: this.#signal });
       try {
-        await this.#sync();
+        await job.run(() => this.#sync());
         await sleepUnlessAborted(clock, TRANSFER_SYNC_INTERVAL_MS, signal);
       } catch (error) {
         crashOnBug(error);

@@ -2,6 +2,7 @@ import {
   type Clock,
   type GaugeReading,
   type HostCounters,
+  type JobSupervisor,
   type Logger,
   type RandomSource,
   RecurringTask,
@@ -49,6 +50,7 @@ export interface UsageMonitorOptions extends UsageReporterOptions {
   /** The directory whose file system is measured. */
   readonly directory: string;
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly random: Pick<RandomSource, "int">;
   /** Returns the number of agents in the cluster. */
   readonly members: () => number;
@@ -73,6 +75,7 @@ export class UsageMonitor implements Disposable {
     this.#sampler = new TaskSampler(meter, clock);
     this.#loop = new RecurringTask({
       clock,
+      job: options.jobs.add({ name: "usage sampling" }),
       run: () => this.#sample(),
       pauseMs: () => Math.max(ON_DEMAND_SAMPLE_DELAY_MS, this.#dueAt - clock.now()),
       failed: (error) => logger.warn("Failed to sample resource usage", { error }),

@@ -10,6 +10,7 @@ export { splitJoinAddress } from "./join.ts";
 export { loadInitialGossipKeys, readKeyringFile } from "./keyring.ts";
 export { DEFAULT_MAX_EVENT_BYTES } from "./limits.ts";
 export { toSerfStatusCode } from "./members.ts";
+export { getFreeTagBytes } from "./meta.ts";
 export { applyTimingOverrides } from "./overrides.ts";
 export { readSerfSnapshot } from "./snapshot.ts";
 export { startGossip } from "./start.ts";

@@ -16,3 +16,8 @@ export function encodeNodeMeta(tags: ReadonlyMap<string, string>): Uint8Array {
     );
   return Uint8Array.from(meta);
 }
+
+/** Returns how many bytes further tags may take. */
+export function getFreeTagBytes(tags: ReadonlyMap<string, string>): number {
+  return MAX_NODE_METADATA_BYTES - encodeTags(tags).length;
+}

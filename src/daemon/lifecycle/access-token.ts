@@ -1,4 +1,9 @@
-import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type JobSupervisor,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeAclCredentials } from "../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
@@ -12,40 +17,46 @@ export interface TokenRenewalOptions {
   /** Persists the new token for the next start. */
   readonly store: (access: NodeAclCredentials) => Promise<void>;
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
 }
 
 /** Renews the node's ACL token whenever the join token for its role is rotated. */
 export async function runTokenRenewal(
-  { agent, nodeId, access, store, clock, logger }: TokenRenewalOptions,
+  { agent, nodeId, access, store, clock, jobs, logger }: TokenRenewalOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  let lastLoggedError = "";
-  for (let minIndex = 0; !signal.aborted; ) {
-    const current = access();
-    if (current === undefined) return;
+  let minIndex = 0;
+  const renewAfterRotation = async (current: NodeAclCredentials): Promise<void> => {
     const { secretId: token } = current;
-    try {
-      const { value, meta } = await fetchJoinTokenVersion(agent.ownBackend, {
+    const { value, meta } = await fetchJoinTokenVersion(agent.ownBackend, {
+      nodeId,
+      minIndex,
+      signal,
+      token,
+    });
+    if (value !== "" && value !== current.joinVersion) {
+      const next = await agent.ownBackend.call("Swarm.RenewToken", {
         nodeId,
-        minIndex,
-        signal,
-        token,
+        options: { datacenter: "", token },
       });
-      if (value !== "" && value !== current.joinVersion) {
-        const next = await agent.ownBackend.call("Swarm.RenewToken", {
-          nodeId,
-          options: { datacenter: "", token },
-        });
-        // A role change restarts the agent with the current token, which must then stay valid.
-        if (signal.aborted) return;
-        // Replace the agent token only if an operator has not set a different one.
-        if (agent.tokens.all.agent === token) agent.tokens.set({ agent: next.secretId });
-        await store(next);
-        logger.info("Renewed the access token of this node");
-        await revokeNodeToken(agent, token);
-      }
-      minIndex = meta.index;
+      // A role change restarts the agent with the current token, which must then stay valid.
+      if (signal.aborted) return;
+      // Replace the agent token only if an operator has not set a different one.
+      if (agent.tokens.all.agent === token) agent.tokens.set({ agent: next.secretId });
+      await store(next);
+      logger.info("Renewed the access token of this node");
+      await revokeNodeToken(agent, token);
+    }
+    minIndex = meta.index;
+  };
+  const job = jobs.add({ name: "token renewal", isBlocking: true, signal });
+  let lastLoggedError = "";
+  while (!signal.aborted) {
+    const current = access();
+    if (current === undefined) return job[Symbol.dispose]();
+    try {
+      await job.run(() => renewAfterRotation(current));
       lastLoggedError = "";
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

@@ -1,5 +1,10 @@
 import { getCertificateDigest } from "../../lib/pki/index.ts";
-import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type JobSupervisor,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
@@ -18,6 +23,7 @@ export interface NodeCredentialRenewerOptions {
   readonly membership: () => SwarmMembership | undefined;
   readonly describe: (changed: Partial<SwarmMembership>) => Promise<void>;
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
 }
 
@@ -37,9 +43,15 @@ export class NodeCredentialRenewer {
   }
 
   runCertificateRenewal(agent: RunningServer | RunningClient, signal: AbortSignal): Promise<void> {
-    const { membership, clock, logger } = this.#options;
+    const { membership, clock, jobs, logger } = this.#options;
     return runNodeCertificateRenewal(
-      { identity: () => membership()?.identity, renew: () => this.#renew(agent), clock, logger },
+      {
+        identity: () => membership()?.identity,
+        renew: () => this.#renew(agent),
+        clock,
+        jobs,
+        logger,
+      },
       signal,
     );
   }
@@ -49,8 +61,8 @@ export class NodeCredentialRenewer {
     agent: RunningServer | RunningClient,
     { nodeId, scope }: { readonly nodeId: string; readonly scope: Scope },
   ): void {
-    const { membership, describe, clock, logger } = this.#options;
-    const common = { agent, nodeId, clock, logger };
+    const { membership, describe, clock, jobs, logger } = this.#options;
+    const common = { agent, nodeId, clock, jobs, logger };
     if (this.areUsedBy(agent) || agent.config.tls.autoEncrypt)
       scope.spawn("authority", (signal) =>
         watchCaRotation({ ...common, renew: () => this.#renewAny(agent) }, signal),
@@ -80,6 +92,7 @@ interface CaRotationOptions {
   readonly nodeId: string;
   readonly renew: () => Promise<void>;
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
 }
 
@@ -88,31 +101,35 @@ interface CaRotationOptions {
  * issuer to the cluster.
  */
 async function watchCaRotation(
-  { agent, nodeId, renew, clock, logger }: CaRotationOptions,
+  { agent, nodeId, renew, clock, jobs, logger }: CaRotationOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const issuer = (): string => agent.identity?.authorities[0] ?? "";
   let [seen, reportedIssuer] = ["", ""];
+  const follow = async (minIndex: number): Promise<number> => {
+    if (agent.identity === undefined)
+      throw new KvorumError("unavailable", "The servers have not issued a certificate yet");
+    const { value, meta } = await fetchTrustedCas(agent.ownBackend, { minIndex, signal });
+    if (issuer() !== value[0] || (seen !== "" && seen !== value.join())) {
+      await renew();
+      if (issuer() !== value[0])
+        throw new KvorumError("unavailable", "The server does not have the new CA yet");
+      logger.info("Renewed the certificate of this node after a CA rotation");
+    }
+    seen = value.join();
+    if (reportedIssuer !== issuer())
+      await sendNodeReport(agent.ownBackend, {
+        nodeId,
+        statuses: [],
+        issuer: getCertificateDigest(issuer()),
+      });
+    reportedIssuer = issuer();
+    return meta.index;
+  };
+  const job = jobs.add({ name: "CA watch", isBlocking: true, signal });
   for (let minIndex = 0; !signal.aborted; ) {
     try {
-      if (agent.identity === undefined)
-        throw new KvorumError("unavailable", "The servers have not issued a certificate yet");
-      const { value, meta } = await fetchTrustedCas(agent.ownBackend, { minIndex, signal });
-      if (issuer() !== value[0] || (seen !== "" && seen !== value.join())) {
-        await renew();
-        if (issuer() !== value[0])
-          throw new KvorumError("unavailable", "The server does not have the new CA yet");
-        logger.info("Renewed the certificate of this node after a CA rotation");
-      }
-      seen = value.join();
-      if (reportedIssuer !== issuer())
-        await sendNodeReport(agent.ownBackend, {
-          nodeId,
-          statuses: [],
-          issuer: getCertificateDigest(issuer()),
-        });
-      reportedIssuer = issuer();
-      minIndex = meta.index;
+      minIndex = await job.run(() => follow(minIndex));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       logger.debug("Failed to check for a CA rotation; will retry", { error: error.message });

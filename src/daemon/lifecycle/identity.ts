@@ -1,5 +1,10 @@
 import { type CertificateAuthority, isRenewalDue, issueCertificate } from "../../lib/pki/index.ts";
-import { type Clock, findCertificateFault, type Logger } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  findCertificateFault,
+  type JobSupervisor,
+  type Logger,
+} from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { getAgentCa, type NodeRole } from "../../model/workload/index.ts";
 import {
@@ -74,12 +79,13 @@ export interface NodeCertificateRenewalOptions {
   readonly identity: () => AgentIdentity | undefined;
   readonly renew: () => Promise<void>;
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
 }
 
 /** Renews the certificate whenever half of its lifetime has passed, or it is not valid yet. */
 export async function runNodeCertificateRenewal(
-  { identity, renew, clock, logger }: NodeCertificateRenewalOptions,
+  { identity, renew, clock, jobs, logger }: NodeCertificateRenewalOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const isNeeded = (): boolean => {
@@ -93,5 +99,5 @@ export async function runNodeCertificateRenewal(
   };
   const onError = (error: string): void =>
     logger.warn("Failed to renew the certificate of this node; will retry", { error });
-  await runRenewalLoop({ clock, isNeeded, renew: renewAndLog, onError }, signal);
+  await runRenewalLoop({ clock, jobs, isNeeded, renew: renewAndLog, onError }, signal);
 }

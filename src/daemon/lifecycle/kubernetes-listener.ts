@@ -1,6 +1,6 @@
 import type { KubernetesApiServer } from "../../api/kubernetes/index.ts";
 import { isRenewalDue, issueCertificate } from "../../lib/pki/index.ts";
-import { formatAddress, type Logger, type Platform } from "../../lib/platform/index.ts";
+import { formatAddress, type Job, type Logger, type Platform } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
@@ -47,10 +47,11 @@ const SERVICE_NAMES = [
  */
 export class KubernetesListener implements AsyncDisposable {
   readonly #agent: RunningServer;
-  readonly #platform: Pick<Platform, "audit" | "clock" | "random">;
+  readonly #platform: Pick<Platform, "audit" | "clock" | "jobs" | "random">;
   readonly #logger: Logger;
   readonly #queue = new SerialQueue(MAX_QUEUED_LISTENER_RESYNCS);
   readonly #subscription: Disposable;
+  #job: Job | undefined;
   #timer: Disposable | undefined;
   #isClosed = false;
   #server: KubernetesApiServer | undefined;
@@ -60,7 +61,7 @@ export class KubernetesListener implements AsyncDisposable {
 
   constructor(
     agent: RunningServer,
-    platform: Pick<Platform, "audit" | "clock" | "random" | "log">,
+    platform: Pick<Platform, "audit" | "clock" | "jobs" | "random" | "log">,
   ) {
     this.#agent = agent;
     this.#platform = platform;
@@ -90,6 +91,7 @@ export class KubernetesListener implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;
+    this.#job?.[Symbol.dispose]();
     this.#subscription[Symbol.dispose]();
     this.#timer?.[Symbol.dispose]();
     await this.#queue.run(async () => this.#server?.[Symbol.asyncDispose]());
@@ -108,13 +110,20 @@ export class KubernetesListener implements AsyncDisposable {
     const token = this.#cluster?.kubernetes?.token;
     if (token === undefined) return;
     this.#scheduleCheck(KUBERNETES_LISTENER_RESYNC_MS);
-    const opened = this.#agent.config.kubernetes.port < 0 ? Promise.resolve() : this.open(token);
-    runInBackground(
-      opened.finally(() => this.#announce()),
-      (error) => {
-        if (!this.#isClosed) this.#logger.warn("Failed to serve the Kubernetes API", { error });
-      },
-    );
+    this.#job ??= this.#platform.jobs.add({
+      name: "Kubernetes listener",
+      isSuspended: () => this.#cluster?.kubernetes === undefined,
+    });
+    const served = this.#job.run(async () => {
+      try {
+        if (this.#agent.config.kubernetes.port >= 0) await this.open(token);
+      } finally {
+        await this.#announce();
+      }
+    });
+    runInBackground(served, (error) => {
+      if (!this.#isClosed) this.#logger.warn("Failed to serve the Kubernetes API", { error });
+    });
   }
 
   #scheduleCheck(delayMs: number): void {
@@ -133,6 +142,7 @@ export class KubernetesListener implements AsyncDisposable {
       await this.#agent.backend.call("Kubernetes.Announce", { ...own, secret, options });
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
+      this.#job?.recordFailure(error);
       // The call fails during every election, so log it only at debug level.
       this.#logger.debug("Failed to announce the Kubernetes API", { error: error.message });
       this.#scheduleCheck(KUBERNETES_ANNOUNCE_RETRY_MS);

@@ -119,6 +119,7 @@ export class SwarmNode implements AsyncDisposable {
     this.#credentials = new NodeCredentialRenewer({
       ...store,
       clock: platform.clock,
+      jobs: platform.jobs,
       logger: this.#logger,
     });
     const virtualAddresses = overlay?.virtualAddresses;

@@ -9,7 +9,7 @@ import { loadCaCertificates, loadKeyPair } from "./https.ts";
 const AUTO_RELOAD_INTERVAL_MS = 1_000;
 
 export interface AutoReloadOptions {
-  readonly platform: Pick<Platform, "clock" | "files" | "log">;
+  readonly platform: Pick<Platform, "clock" | "files" | "jobs" | "log">;
   readonly readConfig: () => Promise<RuntimeConfig>;
   readonly reload: () => Promise<unknown>;
 }
@@ -24,12 +24,13 @@ export async function runAutoReload(
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, log } = options.platform;
+  const job = options.platform.jobs.add({ name: "configuration watch", signal });
   let applied = await readFingerprint(options);
   let previous = applied;
   for (;;) {
     await sleepUnlessAborted(clock, AUTO_RELOAD_INTERVAL_MS, signal);
     if (signal.aborted) return;
-    const current = await readFingerprint(options);
+    const current = await job.run(() => readFingerprint(options));
     // Wait until the files are stable, since a certificate and its key are written separately.
     const isDue = current === previous && current !== applied;
     previous = current;

@@ -1,5 +1,6 @@
 import { RpcTransport } from "../../cluster/rpc/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { RecurringTask } from "../../lib/platform/index.ts";
+import { KvorumError, NoLeaderError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import { repeatWrites } from "../../server/index.ts";
@@ -11,6 +12,7 @@ import { saveRenewedIdentity } from "./certificates/auto-config.ts";
 import { registerRpcCertificateMetrics } from "./certificates/certificate-metrics.ts";
 import { startAgentComponents } from "./components.ts";
 import { loadAgentId, requestAgentCertificate, runCertificateRenewal } from "./identity.ts";
+import { reportOverdueJobs } from "./job-reports.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveGossipPools } from "./membership/leave.ts";
 import { toLanPoolMember } from "./membership/member-source.ts";
@@ -69,9 +71,10 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     scope.use(pools.lan);
     stopping.checkpoint();
     const servers = new ServerList(platform.random);
-    const { clock } = platform;
+    const { clock, jobs } = platform;
+    scope.use(reportOverdueJobs(pools.lan, platform));
     scope.use(
-      reportCertificateExpiry(pools.lan, security, { clock, autoReload: config.autoReload }),
+      reportCertificateExpiry(pools.lan, security, { clock, jobs, autoReload: config.autoReload }),
     );
     const failures = new CallFailureReporter({
       lan: pools.lan,
@@ -90,7 +93,8 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       defaultWaitMs: config.defaultQueryTimeMs,
       readFloors: options.readFloors,
       onFailure: () => failures.recordFailure(),
-      noServersError: () => new KvorumError("internal", "No known Consul servers"),
+      noServersError: () =>
+        new KvorumError("internal", "No known Consul servers", { cause: new NoLeaderError() }),
     });
     scope.use(trackServers(pools, servers, remote, options));
     const repeating = repeatWrites(remote, platform);
@@ -111,7 +115,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       scope.spawn("certificate", (signal) =>
         runCertificateRenewal(
           client,
-          { clock: platform.clock, logger, store: createIdentityStore(options) },
+          { clock, jobs, logger, store: createIdentityStore(options) },
           signal,
         ),
       );
@@ -158,24 +162,22 @@ function trackServers(
       agents.filter(({ server, status }) => server && (status === "alive" || status === "leaving")),
     );
   };
-  let timer: Disposable;
-  const rebalance = (): void => {
-    remote.rebalance();
-    timer = clock.after(
-      SERVER_REBALANCE_INTERVAL_MS + random.int(SERVER_REBALANCE_JITTER_MS),
-      rebalance,
-    );
-  };
-  timer = clock.after(
-    SERVER_REBALANCE_INTERVAL_MS + random.int(SERVER_REBALANCE_JITTER_MS),
-    rebalance,
-  );
+  const pauseMs = (): number =>
+    SERVER_REBALANCE_INTERVAL_MS + random.int(SERVER_REBALANCE_JITTER_MS);
+  const rebalancing = new RecurringTask({
+    clock,
+    job: platform.jobs.add({ name: "server rebalancing" }),
+    run: () => remote.rebalance(),
+    pauseMs,
+    failed: (error) => platform.log.logger.warn("Failed to rebalance the servers", { error }),
+  });
+  rebalancing.next(pauseMs());
   const watch = lan.onMember(update);
   update();
   return {
     [Symbol.dispose]: () => {
       watch[Symbol.dispose]();
-      timer[Symbol.dispose]();
+      rebalancing[Symbol.dispose]();
     },
   };
 }

@@ -26,6 +26,7 @@ import { startDnsIfConfigured } from "./dns.ts";
 import { startHostMetrics } from "./host-metrics.ts";
 import { buildHttpConfig } from "./http-config.ts";
 import { getConfiguredCertificate, loadHttpsOptions } from "./https.ts";
+import { startKeyCheck } from "./key-check.ts";
 import { startLocalAgent } from "./local-agent.ts";
 import { CatalogRemovalNotifier } from "./membership/removal-notifier.ts";
 import type {
@@ -35,7 +36,7 @@ import type {
   RunningClient,
   RunningServer,
 } from "./options.ts";
-import { reportKeyFailures, setTag } from "./self-reports.ts";
+import { setTag } from "./self-reports.ts";
 import { ServingMonitor } from "./serving-monitor.ts";
 import { startWatches } from "./watches.ts";
 
@@ -196,8 +197,7 @@ function startOptionalTasks(
   { config, platform, readConfig, encryption }: NodeOptions,
   scope: Scope,
 ): void {
-  if (agent.pools !== undefined && encryption !== undefined)
-    scope.use(reportKeyFailures(agent.pools.lan, encryption, platform, () => agent.config));
+  if (encryption !== undefined) scope.use(startKeyCheck(encryption, platform, () => agent.config));
   const logStall = createStallLogger(platform.log.logger.named("runtime"), platform.clock);
   if (platform.loopLag !== undefined) scope.use(platform.loopLag.onStall(logStall));
   if (config.hostMetrics && platform.machine !== undefined)

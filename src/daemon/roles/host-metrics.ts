@@ -26,7 +26,7 @@ const HOST_GAUGES = [
 /** Reports the host's resources as gauges until disposed (`telemetry.enable_host_metrics`). */
 export function startHostMetrics(
   machine: Pick<HostInfoProvider, "report">,
-  { clock, metrics, log }: Pick<Platform, "clock" | "metrics" | "log">,
+  { clock, jobs, metrics, log }: Pick<Platform, "clock" | "jobs" | "metrics" | "log">,
 ): Disposable {
   const gauges = HOST_GAUGES.map(([name, section, field]) => ({
     gauge: metrics.gauge(name, `${section}.${field} of /v1/agent/host`),
@@ -35,6 +35,7 @@ export function startHostMetrics(
   }));
   const task = new RecurringTask({
     clock,
+    job: jobs.add({ name: "host metrics" }),
     async run() {
       const report = await machine.report();
       for (const { gauge, section, field } of gauges) {

@@ -1,7 +1,7 @@
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
 import { openDataDirectory } from "../../cluster/storage/index.ts";
 import { createCsr, isRenewalDue } from "../../lib/pki/index.ts";
-import type { Clock, Logger } from "../../lib/platform/index.ts";
+import type { Clock, JobSupervisor, Logger } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
 import type { Scope } from "../../lib/util/scope.ts";
@@ -37,10 +37,12 @@ export async function runCertificateRenewal(
   client: RunningClient,
   {
     clock,
+    jobs,
     logger,
     store,
   }: {
     readonly clock: Clock;
+    readonly jobs: JobSupervisor;
     readonly logger: Logger;
     readonly store: (identity: AgentIdentity) => Promise<void>;
   },
@@ -61,7 +63,7 @@ export async function runCertificateRenewal(
   const onError = (error: string): void =>
     logger.warn("Failed to get a certificate from the servers", { error });
   await runRenewalLoop(
-    { clock, isNeeded, renew, maxRetryMs: CERTIFICATE_RENEWAL_RETRY_MS, onError },
+    { clock, jobs, isNeeded, renew, maxRetryMs: CERTIFICATE_RENEWAL_RETRY_MS, onError },
     signal,
   );
 }

@@ -61,6 +61,7 @@ export async function startLocalAgent(
     const logger = platform.log.logger.named("external_checks");
     scope.use(
       new ExternalChecker({
+        jobs: platform.jobs,
         nodeName,
         settings,
         local,

@@ -2,10 +2,11 @@ import type { GossipService } from "../../cluster/gossip/index.ts";
 import type { RaftNode } from "../../cluster/raft/index.ts";
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
 import {
-  type Clock,
   formatAddress,
   getDelayUntilNextPeriodMs,
+  type Platform,
   parseAddress,
+  RecurringTask,
 } from "../../lib/platform/index.ts";
 import type { GossipMemberSource } from "./membership/member-source.ts";
 
@@ -20,7 +21,7 @@ interface ReconnectOptions {
   readonly agents: GossipMemberSource;
   readonly rpc: Pick<RpcTransport, "connectedTo">;
   readonly raft: Pick<RaftNode, "status">;
-  readonly clock: Clock;
+  readonly platform: Pick<Platform, "clock" | "jobs" | "log">;
 }
 
 /**
@@ -38,11 +39,9 @@ export function rejoinConnectedServers({
   agents,
   rpc,
   raft,
-  clock,
+  platform: { clock, jobs, log },
 }: ReconnectOptions): Disposable {
-  let stopped = false;
-  let timer: Disposable | undefined;
-  const rejoin = (): void => {
+  const rejoin = async (): Promise<void> => {
     const reconnected = agents
       .members()
       .filter(({ id, server, status }) => server && status === "failed" && rpc.connectedTo(id));
@@ -58,25 +57,15 @@ export function rejoinConnectedServers({
       )
       .map(({ name, address }) => `${name}/${formatAddress(parseAddress(address).host, port)}`);
     const addresses = [...failed, ...unknown];
-    const joined =
-      addresses.length === 0 || lan.stopped
-        ? Promise.resolve()
-        : lan.join(addresses).then(() => undefined);
-    joined
-      .finally(() => {
-        if (!stopped)
-          timer = clock.after(
-            getDelayUntilNextPeriodMs(clock.now(), SERVER_RECONNECT_INTERVAL_MS),
-            rejoin,
-          );
-      })
-      .catch(() => undefined); // This handler never runs, because `join` never rejects.
+    if (addresses.length > 0 && !lan.stopped) await lan.join(addresses);
   };
-  timer = clock.after(SERVER_RECONNECT_INTERVAL_MS, rejoin);
-  return {
-    [Symbol.dispose]: () => {
-      stopped = true;
-      timer?.[Symbol.dispose]();
-    },
-  };
+  const task = new RecurringTask({
+    clock,
+    job: jobs.add({ name: "server reconnection" }),
+    run: rejoin,
+    pauseMs: () => getDelayUntilNextPeriodMs(clock.now(), SERVER_RECONNECT_INTERVAL_MS),
+    failed: (error) => log.logger.warn("Failed to rejoin the connected servers", { error }),
+  });
+  task.next(SERVER_RECONNECT_INTERVAL_MS);
+  return task;
 }

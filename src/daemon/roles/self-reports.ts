@@ -1,9 +1,8 @@
 // An agent reports its own faults in gossip tags, which reach the servers when its calls do not.
 // A healthy agent has none of these tags.
 
-import type { GossipService } from "../../cluster/gossip/index.ts";
+import { type GossipService, getFreeTagBytes } from "../../cluster/gossip/index.ts";
 import { getServerCertificateName, type RpcTransport } from "../../cluster/rpc/index.ts";
-import { DataEncryption } from "../../cluster/storage/index.ts";
 import {
   type Clock,
   findCertificateFault,
@@ -23,9 +22,8 @@ import {
   CERTIFICATE_EXPIRY_TAG,
   CERTIFICATE_FAULT_TAG,
   CERTIFICATE_KIND_TAG,
-  KEY_FAILURE_TAG,
+  OVERDUE_JOBS_TAG,
 } from "../../model/index.ts";
-import type { RuntimeConfig } from "../config/index.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
 import type { ServerList } from "./server-list.ts";
 
@@ -36,7 +34,6 @@ const FAILED_PROBES_BEFORE_REPORT = 3;
 /** All tags of an agent share 512 bytes. */
 const MAX_TAG_LENGTH = 160;
 const CERTIFICATE_CHECK_INTERVAL_MS = 10_000;
-const KEY_CHECK_INTERVAL_MS = 20_000;
 /** The same as for the certificates of routes. */
 const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
 
@@ -106,7 +103,7 @@ export function reportCertificateExpiry(
     AgentTlsManager,
     "certificate" | "identity" | "httpsCertificate" | "configuredCas"
   >,
-  { clock, autoReload }: { readonly clock: Clock; readonly autoReload: boolean },
+  { clock, jobs, autoReload }: Pick<Platform, "clock" | "jobs"> & { readonly autoReload: boolean },
 ): Disposable {
   const known = new Map<string, { pem: string; wasReplaced: boolean } & Validity>();
   const findDue = (kind: "agent" | "https" | "ca", pem: string | undefined) => {
@@ -135,7 +132,8 @@ export function reportCertificateExpiry(
   };
   const pauseMs = (): number =>
     getDelayUntilNextPeriodMs(clock.now(), CERTIFICATE_CHECK_INTERVAL_MS);
-  const task = new RecurringTask({ clock, run: check, pauseMs, failed: crashOnBug });
+  const job = jobs.add({ name: "certificate expiry check" });
+  const task = new RecurringTask({ clock, job, run: check, pauseMs, failed: crashOnBug });
   // The cluster gets time to renew a certificate that ran out while the agent was stopped.
   task.next(security.identity === undefined ? 0 : CERTIFICATE_CHECK_INTERVAL_MS);
   return task;
@@ -148,7 +146,7 @@ export function reportCertificateExpiry(
 export function reportCertificateFault(
   lan: TagOwner,
   security: Pick<AgentTlsManager, "certificate" | "configuredCas" | "current">,
-  { clock, datacenter }: { readonly clock: Clock; readonly datacenter: string },
+  { clock, jobs, datacenter }: Pick<Platform, "clock" | "jobs"> & { readonly datacenter: string },
 ): Disposable {
   let checked: typeof security.current | undefined;
   const check = async (): Promise<void> => {
@@ -164,7 +162,8 @@ export function reportCertificateFault(
   };
   const pauseMs = (): number =>
     getDelayUntilNextPeriodMs(clock.now(), CERTIFICATE_CHECK_INTERVAL_MS);
-  const task = new RecurringTask({ clock, run: check, pauseMs, failed: crashOnBug });
+  const job = jobs.add({ name: "server certificate check" });
+  const task = new RecurringTask({ clock, job, run: check, pauseMs, failed: crashOnBug });
   task.next(pauseMs());
   return task;
 }
@@ -176,38 +175,14 @@ function getLatestValidity(bundle: string): Validity {
   return latest ?? { expiresAt: Number.POSITIVE_INFINITY, lifetimeMs: 0 };
 }
 
-/** Reports a failed key rotation, or a key file with which the agent could not start again. */
-export function reportKeyFailures(
-  lan: TagOwner,
-  encryption: Pick<DataEncryption, "rotationError">,
-  platform: Pick<Platform, "clock" | "files" | "log">,
-  getConfig: () => Pick<RuntimeConfig, "dataDir" | "dataKeyFile">,
-): Disposable {
-  const { clock } = platform;
-  const check = async (): Promise<void> => {
-    const { dataDir: directory, dataKeyFile: keyFile } = getConfig();
-    let failure = encryption.rotationError;
-    try {
-      if (keyFile !== "" && directory !== "")
-        await DataEncryption.open({ platform, directory, keyFile });
-    } catch (error) {
-      crashOnBug(error);
-      failure = getErrorMessage(error);
-    }
-    setTag(lan, KEY_FAILURE_TAG, failure);
-  };
-  const pauseMs = (): number => getDelayUntilNextPeriodMs(clock.now(), KEY_CHECK_INTERVAL_MS);
-  const task = new RecurringTask({ clock, run: check, pauseMs, failed: crashOnBug });
-  task.next(pauseMs());
-  return task;
-}
-
 /** Sets or deletes a tag, and shortens its value until it fits. */
 export function setTag(lan: TagOwner, name: string, value: string | undefined): void {
   if (lan.stopped || lan.localMember().tags.get(name) === value) return;
   const tags = new Map(lan.localMember().tags);
   if (value === undefined) tags.delete(name);
   else tags.set(name, value.slice(0, MAX_TAG_LENGTH));
+  // The next report of the jobs takes the room that is left.
+  if (getFreeTagBytes(tags) < 0) tags.delete(OVERDUE_JOBS_TAG);
   try {
     lan.setTags(tags);
   } catch (error) {

@@ -119,7 +119,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     stopping.checkpoint();
     const pools = await startPools(options, { id, rpc, hub, raft, scope });
     stopping.checkpoint();
-    const reporting = { ...config, clock: platform.clock };
+    const reporting = { ...config, clock: platform.clock, jobs: platform.jobs };
     for (const report of [reportCertificateExpiry, reportCertificateFault])
       if (pools !== undefined) scope.use(report(pools.lan, security, reporting));
     const restoreGate = new RestoreGate(options, raft);
@@ -295,7 +295,7 @@ async function startPools(
   };
   scope.use(pools.lan.onMember(({ member }) => locate(member)));
   for (const member of pools.lan.members()) locate(member);
-  scope.use(rejoinConnectedServers({ lan: pools.lan, agents, rpc, raft, clock: platform.clock }));
+  scope.use(rejoinConnectedServers({ lan: pools.lan, agents, rpc, raft, platform }));
   scope.use(advertiseClusterId(pools.lan, hub.state));
   scope.use(announceLeader(pools.lan, raft));
   scope.use(announceSnapshotRestore(pools.lan, raft, hub));

@@ -110,6 +110,11 @@ const PROBLEMS = {
     area: "cluster",
     meaning: "A server's data belongs to a history that a recovery has replaced",
   },
+  "background-job-failing": {
+    title: "Background job failing",
+    area: "cluster",
+    meaning: "One of an agent's [background jobs](#background-jobs) keeps failing or hangs",
+  },
   "encryption-failing": {
     title: "Encryption key unusable",
     area: "cluster",

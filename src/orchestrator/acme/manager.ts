@@ -62,9 +62,12 @@ export class CertificateManager {
 
   async #manage(signal: AbortSignal): Promise<void> {
     const { clock } = this.#context.platform;
+    const job = this.#context.platform.jobs.add({ name: "route certificates", signal });
     while (!signal.aborted) {
       using _store = this.#context.onceChanged(this.#wake.call, WATCHED_TABLES);
-      await this.#reconcile(signal).catch((error: unknown) => this.#backOff(error, signal));
+      await job
+        .run(() => this.#reconcile(signal))
+        .catch((error: unknown) => this.#backOff(error, signal));
       // A renewal can be further away than the longest delay of a timer.
       await this.#wake.sleep(Math.min(this.#dueAt - clock.wall(), MAX_RETRY_DELAY_MS), signal);
     }

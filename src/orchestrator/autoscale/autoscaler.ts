@@ -1,4 +1,5 @@
 import { InterruptibleSleeper, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { iterateResources, USAGE_INTERVAL_MS } from "../../model/index.ts";
@@ -37,6 +38,7 @@ export class Autoscaler {
     const { clock } = this.#context.platform;
     const wake = new InterruptibleSleeper(clock);
     signal.addEventListener("abort", wake.call);
+    const job = this.#context.platform.jobs.add({ name: "autoscaler", signal });
     const labeled = new Set<string>();
     let previous: WorkloadStateView["services"] | undefined;
     while (!signal.aborted) {
@@ -50,6 +52,7 @@ export class Autoscaler {
       const [hpa] = iterateResources(resources, "HorizontalPodAutoscaler");
       if (labeled.size === 0 && hpa === undefined) {
         this.#controller = undefined;
+        job.recordSuccess();
         using _store = this.#context.onceChanged(wake.call, ["services", "resources"]);
         await wake.sleep(Number.POSITIVE_INFINITY);
         continue;
@@ -59,7 +62,12 @@ export class Autoscaler {
         if (signal.aborted) return;
         this.#controller = new AutoscaleController(this.#context);
       }
-      await this.#controller.reconcile([...labeled], signal);
+      await job
+        .run(() => this.#controller?.reconcile([...labeled], signal))
+        .catch((error: unknown) => {
+          crashOnBug(error);
+          this.#context.logger.warn("Failed to autoscale; retrying", { error });
+        });
       await sleepUnlessAborted(clock, USAGE_INTERVAL_MS, signal);
     }
   }

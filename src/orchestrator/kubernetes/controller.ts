@@ -7,7 +7,7 @@ import {
 } from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
-import { isQuotaError } from "../../lib/util/errors.ts";
+import { isQuotaError, KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import type { BatchWriteConflict } from "../../model/index.ts";
 import { WORKLOAD_TABLES, type WorkloadChange } from "../../model/workload/index.ts";
@@ -68,6 +68,8 @@ export class KubernetesController {
   readonly #fired = new Set<string>();
   /** The number of consecutive failures of each object. */
   readonly #failures = new Map<string, number>();
+  /** The errors of the objects whose latest pass has failed. */
+  readonly #errors = new Map<string, Error>();
   readonly #quotaWaits: QuotaWaits;
   readonly #activity: Activity = { kind: "controller", name: "kubernetes" };
   #view: WorkloadStateView;
@@ -128,12 +130,26 @@ export class KubernetesController {
       if (id !== undefined) this.#queue.add(id);
       wake.call();
     });
-    while (!signal.aborted) {
-      using _store = this.#context.onceChanged(wake.call, WORKLOAD_TABLES);
+    const { clock, jobs } = this.#context.platform;
+    const job = jobs.add({ name: "Kubernetes controllers", signal });
+    const reconcile = async (): Promise<number> => {
       await this.#drive(this.#refresh(), signal);
       const { delayMs } = this.#queue;
       if (delayMs <= 0) await this.#runBatch(signal);
-      else await wake.sleep(Number.isFinite(delayMs) ? Math.min(delayMs, MAX_SLEEP_MS) : delayMs);
+      const [error] = this.#errors.values();
+      if (error !== undefined) job.recordFailure(error);
+      return Number.isFinite(delayMs) ? Math.min(delayMs, MAX_SLEEP_MS) : delayMs;
+    };
+    while (!signal.aborted) {
+      using _store = this.#context.onceChanged(wake.call, WORKLOAD_TABLES);
+      try {
+        const delayMs = await job.run(reconcile);
+        if (delayMs > 0) await wake.sleep(delayMs);
+      } catch (error) {
+        if (!(error instanceof KvorumError)) throw error;
+        this.#context.logger.warn("Failed to run the Kubernetes controllers; retrying", { error });
+        await sleepUnlessAborted(clock, MAX_RETRY_DELAY_MS, signal);
+      }
     }
   }
 
@@ -198,7 +214,7 @@ export class KubernetesController {
       // Log the error and retry. Otherwise one object that a controller cannot handle would crash
       // each server that becomes leader.
       batch.discardPass();
-      this.#logFailure(id, error);
+      this.#reportFailure(id, error);
       this.#retry(id);
       return undefined;
     }
@@ -212,11 +228,12 @@ export class KubernetesController {
   }
 
   #finishPass({ id, due, hasChanges }: PassResult, { conflicts, error }: CommitResult): void {
+    this.#errors.delete(id);
     // A name can stay taken, whereas other conflicts end with a newer view. An object whose changes
     // were applied does not wait for the retry, because those changes queue it.
     if (hasChanges && (error !== undefined || conflicts.has("name"))) {
       if (isQuotaError(error)) this.#quotaWaits.add(id, this.#context.platform.clock.wall());
-      if (error !== undefined) this.#logFailure(id, error);
+      if (error !== undefined) this.#reportFailure(id, error);
       this.#retry(id);
       return;
     }
@@ -233,7 +250,9 @@ export class KubernetesController {
     this.#queue.addAfter(id, getBackoffMs(failures, MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS));
   }
 
-  #logFailure(id: string, error: unknown): void {
+  #reportFailure(id: string, error: unknown): void {
+    if (!isQuotaError(error))
+      this.#errors.set(id, wrapError("internal", "Cannot reconcile an object", error));
     const now = this.#context.platform.clock.now();
     if (now < this.#quietUntil) return;
     this.#quietUntil = now + MAX_RETRY_DELAY_MS;

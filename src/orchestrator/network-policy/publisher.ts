@@ -1,4 +1,4 @@
-import { InterruptibleSleeper, TimeSlicer } from "../../lib/platform/index.ts";
+import { TimeSlicer } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
@@ -10,6 +10,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { Condition } from "../condition.ts";
+import { runControlLoop } from "../control-loop.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
 import type { RemovalCheck } from "../stale-nodes.ts";
 import { NetworkPolicyTable } from "./table.ts";
@@ -85,14 +86,12 @@ export class NetworkPolicyPublisher {
 
   /** Starts to follow the store, which a cluster without pods never needs. Returns a new epoch. */
   #start(): string {
-    const wake = new InterruptibleSleeper(this.#context.platform.clock);
     this.#term.spawn("network policies", async (signal) => {
-      signal.addEventListener("abort", wake.call, { once: true });
-      while (!signal.aborted) {
-        using _store = this.#context.onceChanged(wake.call, ["resources", "tasks", "networks"]);
-        await this.#refresh();
-        await wake.sleep(Number.POSITIVE_INFINITY);
-      }
+      await runControlLoop(this.#context, signal, {
+        name: "network policies",
+        tables: ["resources", "tasks", "networks"],
+        reconcile: () => this.#refresh().then(() => Number.POSITIVE_INFINITY),
+      });
       this.#polls.notify();
     });
     return generateSwarmId(this.#context.platform.random);

@@ -51,16 +51,18 @@ export class VolumeTransferManager {
     const sleeper = new InterruptibleSleeper(platform.clock);
     this.#wake = sleeper.call;
     this.#tracker.retain([]);
+    const job = term.use(platform.jobs.add({ name: "volume transfers" }));
     term.spawn("volume transfers", async (signal) => {
       signal.addEventListener("abort", sleeper.call);
       while (!signal.aborted) {
         using _store = this.#context.onceChanged(sleeper.call, ["volumes"]);
         try {
-          await this.#advanceAll(signal);
+          await job.run(() => this.#advanceAll(signal));
         } catch (error) {
           if (!(error instanceof KvorumError)) throw error;
           logger.warn("Failed to advance a volume transfer; retrying", { error });
           await sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
+          continue;
         }
         const isIdle = this.#listActive().length === 0;
         await sleeper.sleep(isIdle ? Number.POSITIVE_INFINITY : TRANSFER_CHECK_INTERVAL_MS);

@@ -35,6 +35,7 @@ export class HistoryTrimmer {
     this.#loop = term.use(
       new RecurringTask({
         clock: platform.clock,
+        job: platform.jobs.add({ name: "history trimming" }),
         run: () => this.#trim(meters, term),
         pauseMs: () =>
           state.tables.retention.rows.size > 0 ? CHECK_INTERVAL_MS : IDLE_INTERVAL_MS,

@@ -38,11 +38,12 @@ export async function startAclMaintenance(
     const changes = await slices.drive(finder.find(clock.wall(), isOver));
     await writeAclInBatches(context, changes, term.signal);
   };
+  const job = term.use(context.platform.jobs.add({ name: "token cleanup" }));
   term.spawn("token cleanup", async () => {
     while (!term.closed) {
       await sleepUnlessAborted(clock, TOKEN_GC_INTERVAL_MS, term.signal);
       if (term.closed) return;
-      await deleteStaleTokens().catch((error: unknown) => {
+      await job.run(deleteStaleTokens).catch((error: unknown) => {
         crashOnBug(error);
         context.logger.warn("Failed to delete expired or orphaned tokens", { error });
       });

@@ -78,12 +78,15 @@ export class AclReplicator {
 
   async #replicate(table: Replicated, signal: AbortSignal): Promise<void> {
     const { platform, logger } = this.#context;
+    const job = platform.jobs.add({ name: `replication of ${table}`, isBlocking: true, signal });
     let lastLoggedError = "";
     for (let minIndex = 0; !signal.aborted; ) {
       try {
-        const { rows, index } = await this.#read(table, { minIndex, signal });
-        if (signal.aborted) return;
-        await this.#reconcile(table, rows, signal);
+        const index = await job.run(async () => {
+          const read = await this.#read(table, { minIndex, signal });
+          if (!signal.aborted) await this.#reconcile(table, read.rows, signal);
+          return read.index;
+        });
         if (signal.aborted) return;
         minIndex = index;
         this.#indexes.set(table, index);

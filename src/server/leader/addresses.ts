@@ -19,6 +19,7 @@ export class ServerAddressUpdater {
   start(term: Scope): void {
     const loop = new RecurringTask({
       clock: this.#context.platform.clock,
+      job: this.#context.platform.jobs.add({ name: "server address update" }),
       run: () => this.#updateAddresses(),
       pauseMs: () =>
         getDelayUntilNextPeriodMs(this.#context.platform.clock.now(), ADDRESS_CHECK_INTERVAL_MS),

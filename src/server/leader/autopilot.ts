@@ -84,6 +84,7 @@ export class Autopilot {
     let dueAt = 0;
     const rounds = new RecurringTask({
       clock,
+      job: this.#context.platform.jobs.add({ name: "autopilot" }),
       run: () => {
         dueAt = clock.now() + AUTOPILOT_INTERVAL_MS;
         return this.#runRound(term);

@@ -96,6 +96,7 @@ export class KeyExpiry {
     let checkpointAt = 0;
     const loop: RecurringTask = new RecurringTask({
       clock: platform.clock,
+      job: platform.jobs.add({ name: "key expiry" }),
       run: async () => {
         const now = platform.clock.now();
         if (!hasTimers() || (now < checkpointAt && !this.#hasWork(1))) return;

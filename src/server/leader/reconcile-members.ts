@@ -1,5 +1,6 @@
 import {
   getDelayUntilNextPeriodMs,
+  type Job,
   parseAddress,
   RecurringTask,
   sleepUnlessAborted,
@@ -63,6 +64,7 @@ export class MemberReconciler {
   #registered = new WeakSet<Member>();
   /** Whether the last reconciliation found a live server that Raft has yet to add. */
   #awaitsPeer = false;
+  #job: Job | undefined;
   #running = false;
   #rerun = false;
   #unlisted: UnlistedNodeTracker;
@@ -92,6 +94,7 @@ export class MemberReconciler {
     this.#verifier = term.use(
       new FailureVerifier(this.#context.members, clock, () => this.trigger(term)),
     );
+    this.#job = undefined;
     let nextFullRun = 0;
     let removed = this.#removedAgents();
     const poll = (): void => {
@@ -114,6 +117,7 @@ export class MemberReconciler {
       .use(
         new RecurringTask({
           clock,
+          job: this.#context.platform.jobs.add({ name: "member polling" }),
           run: poll,
           pauseMs: () => getDelayUntilNextPeriodMs(clock.now(), MEMBER_CHECK_INTERVAL_MS),
           failed,
@@ -139,6 +143,8 @@ export class MemberReconciler {
   /** Starts a reconciliation, or schedules another if one is running. */
   trigger(term: Scope): void {
     if (term.closed) return;
+    this.#job ??= term.use(this.#context.platform.jobs.add({ name: "member reconciliation" }));
+    const job = this.#job;
     if (this.#running) {
       this.#rerun = true;
       return;
@@ -149,7 +155,7 @@ export class MemberReconciler {
       do {
         const startedAt = clock.now();
         this.#rerun = false;
-        await this.#reconcileAll(term);
+        await job.run(() => this.#reconcileAll(term));
         // Pause between runs. Otherwise thousands of joins would take all of the leader's time.
         if (this.#rerun)
           await sleepUnlessAborted(

@@ -171,6 +171,7 @@ function startRemovalTombstoneGc(context: ServerContext, term: Scope): void {
   const wallClock = new WallClockMonitor(clock);
   const loop = new RecurringTask({
     clock,
+    job: context.platform.jobs.add({ name: "catalog tombstone cleanup" }),
     run: async () => {
       const before = clock.wall() - CATALOG_TOMBSTONE_TTL_MS;
       const oldest = context.state.oldestRemoval();

@@ -5,6 +5,9 @@ import { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { LEADER_TASKS_RETRY_MS } from "../limits.ts";
 
+/** The startup may restore a large snapshot. */
+const STARTUP_TIMEOUT_MS = 10 * 60_000;
+
 /** A background task of the leader. It stops when the scope of the leadership term closes. */
 export interface LeaderTask {
   readonly name: string;
@@ -88,14 +91,19 @@ export class LeaderTaskRunner implements AsyncDisposable {
 
   async #start(scope: Scope): Promise<void> {
     const { clock } = this.#context.platform;
-    await this.#ended;
+    using job = this.#context.platform.jobs.add({
+      name: "leader startup",
+      timeoutMs: STARTUP_TIMEOUT_MS,
+    });
+    await job.run(() => this.#ended);
     while (!scope.closed) {
       try {
-        const startedAt = clock.now();
-        await this.#context.raft.readBarrier();
-        this.#context.metrics.barrier.observe(clock.now() - startedAt);
-        for (const task of this.#tasks) if (!scope.closed) await task.start(scope);
-        return;
+        return await job.run(async () => {
+          const startedAt = clock.now();
+          await this.#context.raft.readBarrier();
+          this.#context.metrics.barrier.observe(clock.now() - startedAt);
+          for (const task of this.#tasks) if (!scope.closed) await task.start(scope);
+        });
       } catch (error) {
         crashOnBug(error);
         if (scope.closed) return;

@@ -36,6 +36,7 @@ export class TombstoneGc {
     const { platform, logger } = this.#context;
     const loop = new RecurringTask({
       clock: platform.clock,
+      job: platform.jobs.add({ name: "tombstone cleanup" }),
       run: () => this.#reap(),
       pauseMs: () => {
         if (this.#bins[0] === undefined) return TOMBSTONE_TTL_MS;

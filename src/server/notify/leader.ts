@@ -78,9 +78,10 @@ export async function notifyAsLeader(
       ),
     });
   };
+  const job = context.platform.jobs.add({ name: "notifications", signal });
   while (!signal.aborted) {
     const startedAt = clock.now();
-    await scan().catch((error: unknown) => {
+    await job.run(scan).catch((error: unknown) => {
       crashOnBug(error);
       logger.error("Failed to look for problems; retrying", { error: getErrorMessage(error) });
     });

@@ -45,7 +45,7 @@ export async function reportQuorumLoss(
     string,
     { readonly startedAt: number; readonly problem: NotifiedProblem }
   >();
-  while (!signal.aborted) {
+  const check = async (): Promise<void> => {
     const outage = findWriteOutage(context, getLocalEvidence(context));
     let isDue = false;
     if (outage === undefined) forms.clear();
@@ -67,6 +67,13 @@ export async function reportQuorumLoss(
       .filter(({ spec }) => spec.type !== "heartbeat");
     const silences = listActiveSilences(context);
     couriers.advance(receivers, { now: clock.now(), wall: clock.wall(), sightings, silences });
+  };
+  const job = context.platform.jobs.add({ name: "outage notifications", signal });
+  while (!signal.aborted) {
+    await job.run(check).catch((error: unknown) => {
+      crashOnBug(error);
+      context.logger.error("Failed to look for an outage; retrying", { error });
+    });
     await sleepUnlessAborted(clock, QUORUM_CHECK_INTERVAL_MS, signal);
   }
 }

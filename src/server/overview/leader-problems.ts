@@ -13,6 +13,7 @@ import type { ServerContext } from "../context.ts";
 import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "../limits.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { listQuotaProblems } from "../quota/problems.ts";
+import { listOwnJobProblems } from "./job-problems.ts";
 import { listLocalProblems, listReportedProblems } from "./local-problems.ts";
 import { surveyServers } from "./server-survey.ts";
 import type { StoreEvidence } from "./store-health.ts";
@@ -25,6 +26,7 @@ export async function listLeaderProblems(
   return [
     ...listQuotaProblems(context.quota),
     ...listLocalProblems(context),
+    ...(context.leadership.isLeader ? listOwnJobProblems(context) : []),
     ...context.replication.peerStats.flatMap((stats) => listReportedProblems(context, stats)),
     ...listBackupProblems(context),
     ...((await orchestrator?.listNodeProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),

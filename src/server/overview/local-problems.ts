@@ -14,6 +14,7 @@ import {
   listConditionProblems,
   listDataProblems,
 } from "../verification/problems.ts";
+import { listOwnJobProblems } from "./job-problems.ts";
 
 export function listLocalProblems(context: ServerContext): readonly ClusterProblem[] {
   const problems = listDataProblems(context);
@@ -28,6 +29,8 @@ export function listLocalProblems(context: ServerContext): readonly ClusterProbl
       ...toProblemText(explain("disk-stalled", { n: WRITE_OVERDUE_MS / 1_000 })),
       Since: Math.round(context.platform.clock.wall() - diskWriteMs),
     });
+  // The errors of the leader's jobs may name workloads, and the statistics need no token.
+  if (!context.leadership.isLeader) problems.push(...listOwnJobProblems(context));
   return problems;
 }
 

@@ -36,6 +36,7 @@ import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import type { StateStore } from "../state/index.ts";
 import { readUpgradeStatus } from "../upgrade/status.ts";
 import { listCheckProblems } from "./check-problems.ts";
+import { omitJobsDuringOutages } from "./job-problems.ts";
 import { fetchClusterReport, listLeaderProblems } from "./leader-problems.ts";
 import { addNextStep } from "./next-step.ts";
 import { presentSurvey } from "./server-survey.ts";
@@ -266,7 +267,7 @@ async function inspectCluster(
   const advised = canReadOperator
     ? await slices.drive(mapInSteps(found, (each) => addNextStep(each, quorum.Leader)))
     : found;
-  const grouped = await slices.drive(groupByCause(context, advised));
+  const grouped = await slices.drive(groupByCause(context, omitJobsDuringOutages(advised)));
   return { quorum, nodes, problems: await slices.drive(sortInSteps(grouped, compareProblems)) };
 }
 

@@ -18,6 +18,7 @@ import { countSpareVoters, findServerLoss, listVoterIds } from "../leader/server
 import type { Member } from "../member.ts";
 import { canCommit, WRITE_OVERDUE_MS } from "../replication-monitor.ts";
 import { explainMissingData } from "../verification/problems.ts";
+import { buildJobProblems } from "./job-problems.ts";
 import { findLeaderlessPeriod, type SurveyResult } from "./server-survey.ts";
 import { listServingProblems } from "./serving-problems.ts";
 
@@ -245,12 +246,9 @@ function listLostServers(context: ServerContext): ClusterProblem[] {
 function listAgentProblems({ members, settings, platform }: ServerContext): ClusterProblem[] {
   const problems: ClusterProblem[] = [];
   for (const member of members.members()) {
-    const { name: node, status, callFailure, certificateExpiresAt, keyFailure } = member;
+    const { name: node, status, callFailure, certificateExpiresAt, jobReport } = member;
     if (status !== "alive") continue;
-    if (keyFailure !== undefined) {
-      const remedy = explain("fix-data-key", { node, command: "kvorum reload" });
-      problems.push(buildWarning("encryption-failing", node, quote(keyFailure), remedy));
-    }
+    if (jobReport !== undefined) problems.push(...buildJobProblems(node, jobReport));
     if (member.hasReloadFailed)
       problems.push(buildWarning("reload-failed", node, explain("reload-failed")));
     const { certificateKind = "agent" } = member;

@@ -47,6 +47,10 @@ export class VerificationCoordinator {
     const { platform, logger } = this.#context;
     const loop = new RecurringTask({
       clock: platform.clock,
+      job: platform.jobs.add({
+        name: "replica verification",
+        timeoutMs: 2 * VERIFICATION_INTERVAL_MS,
+      }),
       run: async () => {
         await this.verify();
       },

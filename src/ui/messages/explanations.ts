@@ -318,6 +318,18 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Подключите другой сервер, как покажет команда: {command}",
     zh: "请加入另一台服务器，方法见：{command}",
   },
+  "background-job-failing": {
+    ru: "Задание «{name}» на {node} завершается ошибкой: {text}",
+    zh: "作业“{name}”在 {node} 上失败：{text}",
+  },
+  "background-job-hung": {
+    ru: "Задание «{name}» на {node} не продвигается дольше {n} с",
+    zh: "作业“{name}”在 {node} 上已超过 {n} 秒没有进展",
+  },
+  "background-jobs-omitted": {
+    ru: "Других заданий с ошибками или зависших: {n}",
+    zh: "其他失败或卡住的作业：{n}",
+  },
   "fix-data-key": {
     ru: "Не останавливайте агент на {node}. Исправьте файл ключа или диск, затем выполните там: {command}",
     zh: "请保持 {node} 上的代理运行。修复其密钥文件或磁盘，然后在该节点上运行：{command}",

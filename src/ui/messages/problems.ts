@@ -99,6 +99,11 @@ export const PROBLEM_MESSAGES = {
   },
   "proxy-failing": { en: "Proxy does not answer", ru: "Прокси не отвечает", zh: "代理无应答" },
   "dns-failing": { en: "DNS does not answer", ru: "DNS не отвечает", zh: "DNS 无应答" },
+  "background-job-failing": {
+    en: "Background job failing",
+    ru: "Сбой фонового задания",
+    zh: "后台作业失败",
+  },
   "encryption-failing": {
     en: "Encryption key unusable",
     ru: "Ключ шифрования непригоден",

@@ -10,6 +10,7 @@ import { KernelNetworkClient } from "../../../src/agent/network/overlay/kernel.t
 import { IptablesVirtualIpBalancer } from "../../../src/agent/network/overlay/virtual-ips.ts";
 import {
   createRealPlatform,
+  JobSupervisor,
   type ProcessRunner,
   type RealPlatform,
 } from "../../../src/lib/platform/index.ts";
@@ -55,6 +56,7 @@ it("virtual IPs are disabled when kernel setup fails, and setup is retried until
   const { logger } = new TestLog();
   const addresses = new IptablesVirtualIpBalancer({
     kernel,
+    jobs: new JobSupervisor(clock),
     devices: new OverlayDeviceManager({
       kernel,
       clock,
@@ -157,6 +159,7 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
         kernel,
         devices,
         clock,
+        jobs: new JobSupervisor(clock),
         logger: log.logger,
         startOffset: 0,
         networks,

@@ -10,7 +10,10 @@ type ScenarioOptions = Pick<
   PlanOptions,
   "seed" | "featureNames" | "servers" | "clients" | "usesDefaults"
 > &
-  FeatureRun & { readonly onLine?: ((line: string) => void) | undefined };
+  FeatureRun & {
+    readonly onLine?: ((line: string) => void) | undefined;
+    readonly withinMs?: number;
+  };
 
 /** Plans three servers and two clients without faults, with only the given choices and features. */
 export function planPlainCluster(seed: number, featureNames: readonly string[] = []): PlanOptions {
@@ -19,7 +22,16 @@ export function planPlainCluster(seed: number, featureNames: readonly string[] =
 
 /** Forms a plain cluster, and runs a script on virtual time. */
 export function runScenario(
-  { seed, featureNames, servers = 3, clients = 2, usesDefaults, onLine, ...hooks }: ScenarioOptions,
+  {
+    seed,
+    featureNames,
+    servers = 3,
+    clients = 2,
+    usesDefaults,
+    onLine,
+    withinMs,
+    ...hooks
+  }: ScenarioOptions,
   script: (world: AgentWorld, api: Api, modules: WorldModules) => Promise<void>,
 ): Promise<void> {
   const plan = { ...planPlainCluster(seed, featureNames), servers, clients, usesDefaults };
@@ -27,8 +39,10 @@ export function runScenario(
     const world = new modules.AgentWorld(sandbox, plan);
     world.features.set("scenario", hooks);
     await world.form();
-    await world.drive("scenario", () =>
-      script(world, new Api(world, new SimRandom(seed)), modules),
+    await world.drive(
+      "scenario",
+      () => script(world, new Api(world, new SimRandom(seed)), modules),
+      withinMs,
     );
   });
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { JobSupervisor } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { AutopilotConfig } from "../../../src/model/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
@@ -135,7 +136,7 @@ class Leader {
       leadership: { view: {} },
       replication: { getHealth: () => undefined },
       settings: this.settings,
-      platform: { clock: this.clock },
+      platform: { clock: this.clock, jobs: new JobSupervisor(this.clock) },
       logger: createWarningLog(this.warnings),
       metrics: { autopilotHealthy: { set: ignore }, autopilotTolerance: { set: ignore } },
       logVersions: { checkCanJoin: ignore, hasMinimum: true },

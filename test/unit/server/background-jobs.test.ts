@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as nextTick } from "node:timers/promises";
 import { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
+import { JobSupervisor } from "../../../src/lib/platform/index.ts";
 import { MetricsRegistry } from "../../../src/lib/platform/metrics/metrics.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
@@ -61,7 +62,7 @@ class FakeLeader {
     this.context = {
       state: this.state,
       settings: { sessionTtlMinMs: 0 },
-      platform: { clock: this.clock },
+      platform: { clock: this.clock, jobs: new JobSupervisor(this.clock) },
       metrics: createServerMetrics(this.metrics),
       logger: { debug: () => undefined },
       logVersions: { hasMinimum: true },

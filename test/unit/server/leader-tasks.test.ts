@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { JobSupervisor } from "../../../src/lib/platform/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { type LeaderTask, LeaderTaskRunner } from "../../../src/server/leader/tasks.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -17,7 +18,7 @@ function createServer() {
   let notify = (): void => undefined;
   const ignore = (): void => undefined;
   const context = {
-    platform: { clock },
+    platform: { clock, jobs: new JobSupervisor(clock) },
     logger: { info: ignore, warn: ignore, error: ignore },
     metrics: { isLeader: { set: ignore }, barrier: { observe: ignore } },
     raft: {

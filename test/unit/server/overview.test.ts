@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
-import { FairQueue, realClock, TimeSlicer } from "../../../src/lib/platform/index.ts";
+import {
+  FairQueue,
+  JobSupervisor,
+  realClock,
+  TimeSlicer,
+} from "../../../src/lib/platform/index.ts";
 import type { Authorizer } from "../../../src/model/acl/index.ts";
 import type { ClusterOverview, ClusterProblem } from "../../../src/model/index.ts";
 import { filterLeaderProblems } from "../../../src/server/access/leader-problems.ts";
@@ -59,7 +64,7 @@ describe("the overview of a cluster without the orchestrator", () => {
     const context = {
       settings: {},
       access: { settings: { enabled: false } },
-      platform: { clock: realClock },
+      platform: { clock: realClock, jobs: new JobSupervisor(realClock) },
       backupFailures: new Map(),
       verifier: {},
       leadership: { view: {} },
@@ -92,7 +97,7 @@ describe("the overview of a cluster without the orchestrator", () => {
 
 function createLeaderContext(state: object): ServerContext {
   return {
-    platform: { clock: realClock },
+    platform: { clock: realClock, jobs: new JobSupervisor(realClock) },
     backupFailures: new Map(),
     verifier: {},
     settings: {},

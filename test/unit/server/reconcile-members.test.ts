@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { JobSupervisor } from "../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
@@ -45,7 +46,7 @@ async function reconcile(
   const context = {
     quota: UNLIMITED_QUOTA,
     settings: { datacenter: "dc1", nodeName: "s1" },
-    platform: { clock },
+    platform: { clock, jobs: new JobSupervisor(clock) },
     logger: { info: noop, warn: (...words: unknown[]) => warnings.push(words) },
     metrics: { reconcile: { observe: noop }, reconcileMember: { observe: noop } },
     state: bench.store,

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import {
   type Clock,
   type FileSystem,
+  type JobSupervisor,
   type Logger,
   type ProcessRunner,
   sleepUnlessAborted,
@@ -29,6 +30,7 @@ const MAX_KNOWN_PORTS = 16_384;
 
 export interface StaleNodeFenceOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly files: FileSystem;
   readonly processes: ProcessRunner;
   readonly logger: Logger;
@@ -77,6 +79,7 @@ export class StaleNodeFence {
       new Reconciler({
         ...options,
         subject: "the rules against stale nodes",
+        isBestEffort: options.namespace === undefined,
         reconcile: async ({ verify }) => {
           try {
             return await this.#writeRules(verify);

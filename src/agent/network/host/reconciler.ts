@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import type { Clock, Job, JobSupervisor, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 
@@ -18,9 +18,12 @@ export interface ReconcilePassOptions {
 
 export interface ReconcilerOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
-  /** Names the managed state in log messages, such as "overlay devices". */
+  /** Names the managed state in log messages and `status`, such as "overlay devices". */
   readonly subject: string;
+  /** True if the node is known to lack privileges, so that a failure is only logged. */
+  readonly isBestEffort?: boolean | undefined;
   /** Brings the kernel to the desired state. Resolves with whether it changed anything. */
   reconcile(pass: ReconcilePassOptions): Promise<boolean>;
 }
@@ -32,6 +35,7 @@ export interface ReconcilerOptions {
  */
 export class Reconciler implements AsyncDisposable {
   readonly #options: ReconcilerOptions;
+  readonly #job: Job;
   #running: Promise<void> = Promise.resolve();
   #queued: Promise<void> | undefined;
   #timer: Disposable | undefined;
@@ -41,7 +45,9 @@ export class Reconciler implements AsyncDisposable {
   #closed = false;
 
   constructor(options: ReconcilerOptions) {
+    const { jobs, subject, isBestEffort = false } = options;
     this.#options = options;
+    this.#job = jobs.add({ name: subject, isSuspended: () => isBestEffort });
   }
 
   /** Error message of the last pass, or `undefined` if it succeeded. */
@@ -58,6 +64,7 @@ export class Reconciler implements AsyncDisposable {
   /** Stops further passes and waits for the current one. The kernel's state is left as it is. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed = true;
+    this.#job[Symbol.dispose]();
     this.#timer?.[Symbol.dispose]();
     await this.#running;
   }
@@ -77,7 +84,7 @@ export class Reconciler implements AsyncDisposable {
     this.#requested = false;
     if (this.#closed) return;
     try {
-      const changed = await reconcile({ verify });
+      const changed = await this.#job.run(() => reconcile({ verify }));
       if (this.#failure !== undefined)
         logger.info(`Reconciled ${subject} after an earlier failure`);
       else if (changed && !requested)

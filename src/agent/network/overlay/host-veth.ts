@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import type { Clock, JobSupervisor, Logger } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   ENDPOINT_NETWORK,
@@ -20,6 +20,7 @@ import {
 
 export interface HostVethManagerOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
   readonly kernel: Pick<KernelNetworkClient, "hostVeths" | "run" | "runWithInput">;
   readonly access: HostLinkAccess;

@@ -86,7 +86,7 @@ const OFFLINE_RESPONSES = {
 };
 
 export interface OverlayNetworkManagerOptions {
-  readonly platform: Pick<RealPlatform, "files" | "processes" | "clock" | "random">;
+  readonly platform: Pick<RealPlatform, "files" | "processes" | "clock" | "jobs" | "random">;
   readonly logger: Logger;
   /** Directory in which the known networks are persisted. */
   readonly directory: string;
@@ -160,7 +160,7 @@ export class OverlayNetworkManager {
     this.#known = known;
     this.#kernel = new KernelNetworkClient(options.platform.processes);
     const { logger, processId } = options;
-    const { clock } = options.platform;
+    const { clock, jobs } = options.platform;
     // A VXLAN ID can be reused after its network is removed, so select the newest network with this
     // ID.
     const findNetwork = (vxlanId: number) =>
@@ -181,12 +181,14 @@ export class OverlayNetworkManager {
     });
     this.#deviceReconciler = new Reconciler({
       clock,
+      jobs,
       logger,
       subject: "overlay devices",
       reconcile: () => this.#reconcileDevices(),
     });
     this.#tunnelReconciler = new Reconciler({
       clock,
+      jobs,
       logger,
       subject: "the tunnel of encrypted networks",
       reconcile: () => this.#tunnel.reconcile(),
@@ -196,10 +198,12 @@ export class OverlayNetworkManager {
       devices: this.#devices,
       clock: options.platform.clock,
       logger: options.logger,
+      jobs,
       startOffset: options.platform.random.int(1_000),
       networks: () => this.#localNetworks(),
     });
     this.hostLinks = new HostVethManager({
+      jobs,
       clock,
       logger,
       kernel: this.#kernel,
@@ -269,6 +273,7 @@ export class OverlayNetworkManager {
     scope.spawn("overlay networks", (signal) => this.#watch(source, signal));
     const prober = new OverlayProber({
       clock: this.#options.platform.clock,
+      jobs: this.#options.platform.jobs,
       nodeId: source.nodeId,
       getLatestNetworks: () => this.#latest,
       getMtu: (vxlanId) => this.#devices.getProbedMtu(vxlanId),
@@ -276,7 +281,7 @@ export class OverlayNetworkManager {
     this.#prober = prober;
     const sockets = new ProbeSockets(this.#version, (probe) => prober.receive(probe));
     scope.spawn("overlay probes", (signal) => prober.run(sockets, signal));
-    const check = new SelfCheck(this.#options.platform.clock);
+    const check = new SelfCheck(this.#options.platform, "forwarding check");
     this.#forwardingCheck = check;
     scope.spawn("forwarding check", (signal) => check.run(() => this.#checkForwarding(), signal));
   }
@@ -526,14 +531,17 @@ export class OverlayNetworkManager {
 
   async #watch(source: OverlayClusterClient, signal: AbortSignal): Promise<void> {
     const { platform, logger } = this.#options;
+    const job = platform.jobs.add({ name: "overlay membership", isBlocking: true, signal });
     let index = 0;
     const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
     while (!signal.aborted) {
       try {
-        const { value, meta } = await source.networks(index, signal);
-        if (signal.aborted) return;
-        await this.#applyUpdate(value, source);
-        index = meta.index < index ? 0 : meta.index;
+        await job.run(async () => {
+          const { value, meta } = await source.networks(index, signal);
+          if (signal.aborted) return;
+          await this.#applyUpdate(value, source);
+          index = meta.index < index ? 0 : meta.index;
+        });
         backoff.reset();
       } catch (error) {
         if (signal.aborted) return;

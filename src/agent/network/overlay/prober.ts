@@ -1,12 +1,12 @@
 import {
   type Clock,
   type HostPort,
+  type JobSupervisor,
   OutcomeWindow,
   sleepUnlessAborted,
   VERDICT_SPAN_MS,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   isEncryptedNetwork,
   isMultiHostNetwork,
@@ -45,6 +45,7 @@ export interface ProbeTransport {
 
 export interface OverlayProberOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly nodeId: string;
   getLatestNetworks(): NodeNetworks | undefined;
   /** Returns a network's MTU, or `undefined` if this node has no bridge that can receive probes. */
@@ -75,31 +76,34 @@ export class OverlayProber {
   #latest: NodeNetworks | undefined;
   #neighbors: readonly Neighbor[] = [];
   #arrivals = new Map<string, Arrivals>();
-  readonly #socketOutcomes: OutcomeWindow<string>;
   #round = 0;
   #sendingSince = 0;
   #sentAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: OverlayProberOptions) {
     this.#options = options;
-    this.#socketOutcomes = new OutcomeWindow(options.clock);
   }
 
   async run(transport: ProbeTransport, signal: AbortSignal): Promise<void> {
     const { clock, nodeId, getLatestNetworks } = this.#options;
+    const job = this.#options.jobs.add({
+      name: "overlay probes",
+      problem: "health-unknown",
+      signal,
+    });
     while (!signal.aborted) {
       const latest = getLatestNetworks();
       if (latest !== undefined && latest !== this.#latest)
         this.#neighbors = listNeighbors(latest, nodeId);
       this.#latest = latest;
       try {
-        await transport.prepare(new Set(this.#neighbors.map(({ path }) => path)));
-        this.#socketOutcomes.record(undefined);
-        this.#startRound();
-        await this.#sendAll(transport, signal);
+        await job.run(async () => {
+          await transport.prepare(new Set(this.#neighbors.map(({ path }) => path)));
+          this.#startRound();
+          await this.#sendAll(transport, signal);
+        });
       } catch (error) {
         crashOnBug(error);
-        this.#socketOutcomes.record(getErrorMessage(error));
         this.#arrivals.clear();
       }
       await sleepUnlessAborted(clock, ROUND_MS, signal);
@@ -135,7 +139,6 @@ export class OverlayProber {
     return {
       isSending:
         now - this.#sentAt <= MAX_ROUND_GAP_MS && now - this.#sendingSince >= VERDICT_SPAN_MS,
-      error: this.#socketOutcomes.judge() === "ok" ? undefined : this.#socketOutcomes.cause,
       losses: this.#neighbors
         .flatMap((each) => this.#findLoss(each) ?? [])
         .slice(0, MAX_REPORTED_LOSSES),

@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import type { Clock, JobSupervisor, Logger } from "../../../lib/platform/index.ts";
 import type { RoutingTableUpdate } from "../../../model/workload/index.ts";
 import {
   type IptablesTables,
@@ -22,6 +22,7 @@ export interface VirtualIpBalancerOptions {
   readonly kernel: KernelNetworkClient;
   readonly devices: OverlayDeviceManager;
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
   /** Offset at which this node starts its round robin. */
   readonly startOffset: number;
@@ -50,10 +51,8 @@ export class IptablesVirtualIpBalancer implements AsyncDisposable {
 
   constructor(options: VirtualIpBalancerOptions) {
     this.#options = options;
-    const { clock, logger } = options;
     this.#reconciler = new Reconciler({
-      clock,
-      logger,
+      ...options,
       subject: "the rules for virtual addresses",
       reconcile: (pass) => this.#reconcile(pass),
     });

@@ -1,6 +1,7 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import {
   type Clock,
+  type JobSupervisor,
   type Logger,
   type ProcessRunner,
   sleepUnlessAborted,
@@ -53,6 +54,7 @@ export interface PolicySource {
 
 export interface NetworkPolicyEnforcerOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
   readonly processes: ProcessRunner;
   /** Name of the network namespace with the pod network's bridge. */
@@ -109,6 +111,7 @@ export class NetworkPolicyEnforcer {
       new Reconciler({
         clock,
         logger,
+        jobs: options.jobs,
         subject: "the rules of network policies",
         reconcile: ({ verify }) => this.#writeRules(verify),
       }),
@@ -117,6 +120,7 @@ export class NetworkPolicyEnforcer {
       new Reconciler({
         clock,
         logger,
+        jobs: options.jobs,
         subject: "the gateway addresses of isolated pods",
         reconcile: () => this.#locate(),
       }),
@@ -220,9 +224,10 @@ export class NetworkPolicyEnforcer {
   async #watch(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#options;
     const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+    const job = this.#options.jobs.add({ name: "network policy watch", isBlocking: true, signal });
     while (!signal.aborted) {
       try {
-        await raceWithAbortSignal(this.#fetch(POLL_WAIT_MS), signal);
+        await job.run(() => raceWithAbortSignal(this.#fetch(POLL_WAIT_MS), signal));
         backoff.reset();
       } catch (error) {
         crashOnBug(error);

@@ -1,3 +1,4 @@
+import type { JobSupervisor } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type ReconcilePassOptions, Reconciler } from "../host/index.ts";
 import { KernelForwarder, type KernelForwarderOptions } from "./kernel-forwarder.ts";
@@ -10,6 +11,9 @@ import type { KernelRoute } from "./kernel-rules.ts";
 export type PortForwardingMode = "auto" | "agent" | "kernel";
 
 export interface ForwardingPathSelectorOptions extends KernelForwarderOptions {
+  readonly jobs: JobSupervisor;
+  /** See `ReconcilerOptions.isBestEffort`. */
+  readonly isBestEffort?: boolean;
   readonly path: PortForwardingMode;
   /** Leaves the rules in place when the agent stops, so that connections survive a restart. */
   readonly keepRules: boolean;
@@ -36,10 +40,8 @@ export class ForwardingPathSelector implements AsyncDisposable {
 
   constructor(options: ForwardingPathSelectorOptions) {
     this.#options = options;
-    const { clock, logger } = options;
     this.#reconciler = new Reconciler({
-      clock,
-      logger,
+      ...options,
       subject: "the rules for published ports",
       reconcile: (pass) => this.#reconcile(pass),
     });

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Clock, Logger, ProcessRunner } from "../../../lib/platform/index.ts";
+import type { Clock, JobSupervisor, Logger, ProcessRunner } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { splitRows } from "../../../lib/util/page-stream.ts";
 import {
@@ -45,6 +45,9 @@ const HOOKS = [
 
 export interface TaskPortFirewallOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
+  /** See `ReconcilerOptions.isBestEffort`. */
+  readonly isBestEffort?: boolean;
   readonly logger: Logger;
   readonly processes: ProcessRunner;
   /** CIDR blocks that may connect in addition to the cluster's nodes. */
@@ -86,10 +89,8 @@ export class TaskPortFirewall implements AsyncDisposable {
 
   constructor(options: TaskPortFirewallOptions) {
     this.#options = options;
-    const { clock, logger } = options;
     this.#reconciler = new Reconciler({
-      clock,
-      logger,
+      ...options,
       subject: "the rules that protect task ports",
       reconcile: () => this.#reconcile(),
     });

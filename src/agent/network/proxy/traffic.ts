@@ -1,4 +1,5 @@
 import {
+  type JobSupervisor,
   type Metrics,
   type Network,
   type ProcessRunner,
@@ -60,6 +61,7 @@ export interface TrafficRouterOptions
   readonly random: RandomSource;
   readonly network: Network;
   readonly metrics: Metrics;
+  readonly jobs: JobSupervisor;
   /**
    * If `undefined`, the agent never reads or changes the host's firewall and proxies every port
    * itself.
@@ -131,7 +133,7 @@ export class TrafficRouter implements AsyncDisposable {
     this.#options = options;
     this.#table = new RoutingTable(options.virtualAddresses);
     this.#proxy = options.proxy ?? createLocalProxy(options);
-    this.#proxyCheck = new SelfCheck(options.clock);
+    this.#proxyCheck = new SelfCheck(options, "proxy check");
     this.#neighborCheck = new NeighborPortCheck(options.clock, (to) =>
       probeConnection(options, to),
     );
@@ -147,6 +149,8 @@ export class TrafficRouter implements AsyncDisposable {
       ...options,
       ...options.firewall,
       keepRules: options.file !== "",
+      // A node without overlay networks has reported that it lacks privileges or tools.
+      isBestEffort: options.virtualAddresses === undefined,
     };
     this.#pathSelector = firewall && new ForwardingPathSelector(firewall);
     this.#guard = firewall && new TaskPortFirewall(firewall);
@@ -306,7 +310,7 @@ export class TrafficRouter implements AsyncDisposable {
     };
     await Promise.all([
       this.#proxyCheck.run(check, signal),
-      repeatEachInterval(this.#options.clock, signal, probeNeighbors),
+      repeatEachInterval(this.#options, { name: "neighbor port check", signal }, probeNeighbors),
     ]);
   }
 
@@ -315,78 +319,81 @@ export class TrafficRouter implements AsyncDisposable {
     let seen = "";
     let generation = this.#generation;
     const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+    const poll = async (): Promise<void> => {
+      const { activeTasks, ports, ingressErrors, requests = [] } = await this.#proxy.getStatus();
+      // The proxy opens a port by itself once another program has released it.
+      if (this.#portResults !== undefined && !deepEqual(ports, this.#portResults))
+        await this.#updateKernelRoutes(ports);
+      const busy = [
+        ...new Set(activeTasks.filter((taskId) => !this.#table.has(taskId))),
+        ...(this.#pathSelector?.busy ?? []),
+      ];
+      if (this.#ingress.releaseDrainedTasks(busy)) this.#updateHostLinks();
+      const closed = { ...ingressErrors, ...this.#ports.listErrors(ports) };
+      const pauseMs =
+        busy.length > 0
+          ? DRAIN_POLL_TIMEOUT_MS
+          : Object.keys(closed).length > 0
+            ? BIND_ERROR_POLL_TIMEOUT_MS
+            : ROUTING_QUERY_WAIT_MS;
+      const nodesDigest = this.#guard?.digest;
+      const restarted = new Promise<void>((resolve) => (this.#restartPoll = resolve));
+      const polling = port.changes({
+        seen,
+        busy,
+        closed: { ...closed, ...this.#ports.listIngressErrors(this.#ingress.ports) },
+        signals: {
+          requests,
+          proxyError: this.#proxyCheck.error,
+          silentPorts: this.#neighborCheck.silent,
+          ...port.getSignals?.(),
+        },
+        refusingUpstreams: requests
+          .filter(({ verdict, cause }) => verdict === "failing" && cause === "unreachable")
+          .map(({ upstream }) => upstream),
+        partial: true,
+        extended: true,
+        routeOptions: true,
+        nodesDigest,
+        waitMs: pauseMs,
+      });
+      const response = await Promise.race([polling, restarted]);
+      if (response === undefined) return;
+      if (generation !== this.#generation) {
+        generation = this.#generation;
+        seen = "";
+        return;
+      }
+      if (nodesDigest !== undefined && !signal.aborted) await this.#guard?.setNodes(response.nodes);
+      let tookMs = -clock.now();
+      const changes = this.#table.expandChanges(response);
+      tookMs += clock.now();
+      if (signal.aborted) return;
+      backoff.reset();
+      this.#guardRemotePorts(changes, port.nodeId);
+      if (isEmpty(changes)) {
+        seen = changes.seen;
+        return;
+      }
+      this.#hasUpdate = true;
+      this.#nodeId = port.nodeId;
+      // Program the virtual IPs before DNS starts returning them.
+      await this.#options.virtualAddresses?.update(changes, port.nodeId);
+      tookMs -= clock.now();
+      this.#apply(changes, port.nodeId);
+      this.#missingNameInputs.delete("table");
+      tookMs += clock.now();
+      this.#save();
+      // Update the proxy and the kernel first, because the next request tells the leader that
+      // removed tasks no longer receive new connections.
+      await this.#updateDataPaths("leader");
+      seen = changes.seen;
+      await this.#throttle(ROUTING_THROTTLE_FACTOR * tookMs, signal);
+    };
+    const job = this.#options.jobs.add({ name: "routing table", isBlocking: true, signal });
     while (!signal.aborted) {
       try {
-        const { activeTasks, ports, ingressErrors, requests = [] } = await this.#proxy.getStatus();
-        // The proxy opens a port by itself once another program has released it.
-        if (this.#portResults !== undefined && !deepEqual(ports, this.#portResults))
-          await this.#updateKernelRoutes(ports);
-        const busy = [
-          ...new Set(activeTasks.filter((taskId) => !this.#table.has(taskId))),
-          ...(this.#pathSelector?.busy ?? []),
-        ];
-        if (this.#ingress.releaseDrainedTasks(busy)) this.#updateHostLinks();
-        const closed = { ...ingressErrors, ...this.#ports.listErrors(ports) };
-        const pauseMs =
-          busy.length > 0
-            ? DRAIN_POLL_TIMEOUT_MS
-            : Object.keys(closed).length > 0
-              ? BIND_ERROR_POLL_TIMEOUT_MS
-              : ROUTING_QUERY_WAIT_MS;
-        const nodesDigest = this.#guard?.digest;
-        const restarted = new Promise<void>((resolve) => (this.#restartPoll = resolve));
-        const polling = port.changes({
-          seen,
-          busy,
-          closed: { ...closed, ...this.#ports.listIngressErrors(this.#ingress.ports) },
-          signals: {
-            requests,
-            proxyError: this.#proxyCheck.error,
-            silentPorts: this.#neighborCheck.silent,
-            ...port.getSignals?.(),
-          },
-          refusingUpstreams: requests
-            .filter(({ verdict, cause }) => verdict === "failing" && cause === "unreachable")
-            .map(({ upstream }) => upstream),
-          partial: true,
-          extended: true,
-          routeOptions: true,
-          nodesDigest,
-          waitMs: pauseMs,
-        });
-        const response = await Promise.race([polling, restarted]);
-        if (response === undefined) continue;
-        if (generation !== this.#generation) {
-          generation = this.#generation;
-          seen = "";
-          continue;
-        }
-        if (nodesDigest !== undefined && !signal.aborted)
-          await this.#guard?.setNodes(response.nodes);
-        let tookMs = -clock.now();
-        const changes = this.#table.expandChanges(response);
-        tookMs += clock.now();
-        if (signal.aborted) return;
-        backoff.reset();
-        this.#guardRemotePorts(changes, port.nodeId);
-        if (isEmpty(changes)) {
-          seen = changes.seen;
-          continue;
-        }
-        this.#hasUpdate = true;
-        this.#nodeId = port.nodeId;
-        // Program the virtual IPs before DNS starts returning them.
-        await this.#options.virtualAddresses?.update(changes, port.nodeId);
-        tookMs -= clock.now();
-        this.#apply(changes, port.nodeId);
-        this.#missingNameInputs.delete("table");
-        tookMs += clock.now();
-        this.#save();
-        // Update the proxy and the kernel first, because the next request tells the leader that
-        // removed tasks no longer receive new connections.
-        await this.#updateDataPaths("leader");
-        seen = changes.seen;
-        await this.#throttle(ROUTING_THROTTLE_FACTOR * tookMs, signal);
+        await job.run(poll);
       } catch (error) {
         crashOnBug(error);
         if (signal.aborted) return;

@@ -3,7 +3,12 @@ import {
   followDockerEvents,
   withFilters,
 } from "../../../lib/docker-client/index.ts";
-import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Job,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { asJsonObject, asStrings, type JsonValue } from "../../../lib/util/json.ts";
@@ -16,6 +21,7 @@ import { getObjectField } from "./container-state.ts";
 export interface ContainerNameReporterOptions {
   readonly engine: DockerClient;
   readonly clock: Clock;
+  readonly job: Job;
   readonly logger: Logger;
   readonly sharedNetworks: Pick<OverlayNetworkProvider, "nameAttached">;
 }
@@ -83,7 +89,7 @@ export class ContainerNameReporter {
       await sleepUnlessAborted(clock, ATTACH_DEBOUNCE_MS, signal);
       this.#changed = false;
       try {
-        await this.#report();
+        await this.#options.job.run(() => this.#report());
       } catch (error) {
         crashOnBug(error);
         logger.debug("Failed to report container names; retrying", { error });

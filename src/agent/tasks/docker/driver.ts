@@ -158,7 +158,11 @@ export class DockerTaskDriver implements TaskDriver {
       removeLeftovers: () => options.orphanCleaner.removeContainers(),
     });
     if (sharedNetworks !== undefined)
-      new ContainerNameReporter(scope, { ...options, sharedNetworks });
+      new ContainerNameReporter(scope, {
+        ...options,
+        sharedNetworks,
+        job: options.monitor.addJob("container names"),
+      });
   }
 
   async validate({ spec }: TaskRow): Promise<void> {

@@ -8,6 +8,8 @@ import {
   type Clock,
   getDelayUntilNextPeriodMs,
   isSocketMissing,
+  type Job,
+  type JobSupervisor,
   type Logger,
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
@@ -33,6 +35,7 @@ export interface EngineMonitorOptions {
    */
   readonly engine: DockerClient;
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Pick<Logger, "info" | "warn">;
   /** Called each time the engine has described itself. */
   readonly onTraits?: ((traits: EngineTraits) => void) | undefined;
@@ -58,6 +61,7 @@ export class EngineMonitor {
   readonly probed: Promise<void>;
   readonly #options: EngineMonitorOptions;
   readonly #client: DockerClient;
+  readonly #signal: AbortSignal;
   readonly #listeners: (() => void)[] = [];
   #info: EngineInfo | undefined;
   #infoExpiresAt = 0;
@@ -84,9 +88,11 @@ export class EngineMonitor {
           isLost: false,
         });
     });
+    this.#signal = scope.signal;
+    const job = this.addJob("engine probes");
     scope.spawn("engine probes", async (signal) => {
       do {
-        await this.#probe(signal);
+        await job.run(() => this.#probe(signal)).catch(crashOnBug);
         firstProbe.abort();
         await sleepUnlessAborted(
           clock,
@@ -116,6 +122,12 @@ export class EngineMonitor {
 
   get outage(): EngineOutage | undefined {
     return this.#outage;
+  }
+
+  /** Adds a job that needs the engine, and is therefore not reported during an outage. */
+  addJob(name: string): Job {
+    const isSuspended = (): boolean => this.#outage !== undefined;
+    return this.#options.jobs.add({ name, isSuspended, signal: this.#signal });
   }
 
   /** Calls the listener whenever `outage` changes. */

@@ -4,7 +4,12 @@ import {
   inspectOrEmpty,
   withFilters,
 } from "../../../lib/docker-client/index.ts";
-import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Job,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
@@ -38,7 +43,7 @@ const PREDEFINED = "com.docker.swarm.predefined";
 
 export interface DockerNetworkManagerOptions {
   readonly removals: RemovalTracker;
-  readonly monitor?: EngineMonitor;
+  readonly monitor: EngineMonitor;
   readonly engine: DockerClient;
   readonly sharedNetworks: OverlayNetworkProvider | undefined;
   readonly logger: Logger;
@@ -78,7 +83,7 @@ interface LocalIdentity {
 export class DockerNetworkManager {
   readonly #tracker: RemovalTracker;
   readonly #engine: DockerClient;
-  readonly #monitor: EngineMonitor | undefined;
+  readonly #monitor: EngineMonitor;
   readonly #sharedNetworks: OverlayNetworkProvider | undefined;
   readonly #logger: Logger;
   /** Docker network names, by `LocalIdentity.key`. */
@@ -114,12 +119,14 @@ export class DockerNetworkManager {
       this.#wake();
     });
     if (sharedNetworks !== undefined)
-      scope.spawn("attachable networks", (signal) => this.#syncAttachable(clock, signal));
+      scope.spawn("attachable networks", (signal) =>
+        this.#syncAttachable(clock, monitor.addJob("attachable networks"), signal),
+      );
   }
 
   /** An engine that cannot join overlays uses local bridges, like a node without overlays. */
   get #shared(): OverlayNetworkProvider | undefined {
-    return this.#monitor?.info?.unsupported.overlay ? undefined : this.#sharedNetworks;
+    return this.#monitor.info?.unsupported.overlay ? undefined : this.#sharedNetworks;
   }
 
   /**
@@ -287,7 +294,7 @@ export class DockerNetworkManager {
    * Keeps the attachable networks present on the engine for standalone containers, even if no local
    * task uses them. Retries, since the engine may start after the agent.
    */
-  async #syncAttachable(clock: Clock, signal: AbortSignal): Promise<void> {
+  async #syncAttachable(clock: Clock, job: Job, signal: AbortSignal): Promise<void> {
     signal.addEventListener("abort", () => this.#wake(), { once: true });
     for (let done: readonly NetworkRow[] | undefined; !signal.aborted; ) {
       const networks = this.#attachableRows;
@@ -304,12 +311,14 @@ export class DockerNetworkManager {
         continue;
       }
       try {
-        if (this.#used !== undefined) await this.keepOnly(this.#used);
-        for (const network of networks)
-          if (this.#attachable.has(network.id)) await this.#ensure(network);
-        if (done === undefined)
-          for (const { id } of networks)
-            await this.#shared?.keepAddresses(id, await this.#listAddresses(id));
+        await job.run(async () => {
+          if (this.#used !== undefined) await this.keepOnly(this.#used);
+          for (const network of networks)
+            if (this.#attachable.has(network.id)) await this.#ensure(network);
+          if (done === undefined)
+            for (const { id } of networks)
+              await this.#shared?.keepAddresses(id, await this.#listAddresses(id));
+        });
         done = networks;
       } catch (error) {
         crashOnBug(error);

@@ -3,7 +3,7 @@ import {
   followDockerEvents,
   withFilters,
 } from "../../../lib/docker-client/index.ts";
-import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
+import type { Clock, FileSystem, Job, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
@@ -34,6 +34,7 @@ import {
 } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 import { wrapDockerErrors } from "./errors.ts";
+import type { EngineMonitor } from "./monitor.ts";
 import type { VolumeKeeper } from "./volume-keeper.ts";
 import { watchVolumeSpace } from "./volume-space.ts";
 import { AnonymousVolumeTracker, listForeignWriters, mountsDockerVolumes } from "./volume-users.ts";
@@ -44,6 +45,7 @@ export interface VolumeInventoryOptions {
   readonly port: Pick<TaskDispatcherClient, "report">;
   readonly files: Pick<FileSystem, "space" | "size" | "list">;
   readonly clock: Clock;
+  readonly monitor: Pick<EngineMonitor, "addJob">;
   readonly logger: Logger;
   /** Receives the node's volume assignments and the engine's events. */
   readonly keeper?: Pick<VolumeKeeper, "follow" | "scheduleSync">;
@@ -59,6 +61,7 @@ type ScanResult = Omit<VolumeInventory, "paths">;
  */
 export class VolumeInventoryReporter {
   readonly #options: VolumeInventoryOptions;
+  readonly #job: Job;
   readonly #signal: AbortSignal;
   #assignedNames: ReadonlySet<string> = new Set();
   #searchedPaths: readonly string[] = [];
@@ -75,7 +78,14 @@ export class VolumeInventoryReporter {
    * Lists the volumes again, and resolves once the leader has the result or the attempt has failed.
    * A failed attempt is repeated in the background.
    */
-  readonly refresh: () => Promise<void> = coalesceConcurrentCalls(() => this.#report());
+  readonly refresh: () => Promise<void> = coalesceConcurrentCalls(() =>
+    this.#job
+      .run(() => this.#report())
+      .catch((error: unknown) => {
+        crashOnBug(error);
+        this.#refreshWithin(VOLUME_SCAN_RETRY_MS);
+      }),
+  );
   #timer: Disposable | undefined;
   #timerDueAt = Number.POSITIVE_INFINITY;
   /** The monotonic times at which sizes are wanted, and before which the engine is left alone. */
@@ -86,9 +96,11 @@ export class VolumeInventoryReporter {
     const { engine, clock } = options;
     this.#options = options;
     this.#signal = scope.signal;
+    this.#job = options.monitor.addJob("volume inventory");
     scope.defer(() => this.#timer?.[Symbol.dispose]());
     const space = {
       ...options,
+      job: options.monitor.addJob("volume space check"),
       listVolumes: () => this.#listed.filter((volume) => this.#assignedNames.has(getName(volume))),
       report: (fullVolumes: readonly string[]) =>
         options.port.report({ nodeId: options.nodeId, statuses: [], fullVolumes }),
@@ -187,6 +199,7 @@ export class VolumeInventoryReporter {
       return true;
     } catch (error) {
       crashOnBug(error);
+      this.#job.recordFailure(error);
       this.#options.logger.debug("Failed to report the volumes of this node; retrying", { error });
       return false;
     }

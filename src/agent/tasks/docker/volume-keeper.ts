@@ -1,5 +1,5 @@
 import { type DockerClient, requireExistingVolume } from "../../../lib/docker-client/index.ts";
-import type { Clock, Logger, RandomSource } from "../../../lib/platform/index.ts";
+import type { Clock, Job, Logger, RandomSource } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
@@ -29,6 +29,7 @@ interface VolumeKeeperOptions {
   readonly engine: DockerClient;
   readonly nodeId: string;
   readonly clock: Clock;
+  readonly job: Job;
   readonly random: RandomSource;
   readonly logger: Logger;
 }
@@ -49,7 +50,9 @@ export class VolumeKeeper {
   #hasLeft = false;
   /** Reconciles after any run in progress. A failure is logged and retried. */
   readonly #sync = coalesceConcurrentCalls(() =>
-    this.#reconcile().catch((error: unknown) => this.#handleFailure(error)),
+    this.#options.job
+      .run(() => this.#reconcile())
+      .catch((error: unknown) => this.#handleFailure(error)),
   );
   #timer: Disposable | undefined;
   /** The protected volumes that are in use again, and since when. */
@@ -105,7 +108,10 @@ export class VolumeKeeper {
   #handleFailure(error: unknown): void {
     crashOnBug(error);
     // A node without volumes may have no engine. Its next event causes another attempt.
-    if (this.#signal.aborted || !this.#needed?.length) return;
+    if (this.#signal.aborted || !this.#needed?.length) {
+      this.#options.job.recordSuccess();
+      return;
+    }
     const level = isTransient(error) ? "debug" : "warn";
     this.#options.logger[level]("Cannot protect idle volumes from docker volume prune; retrying", {
       error,

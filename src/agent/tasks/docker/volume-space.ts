@@ -1,4 +1,9 @@
-import { type Clock, type FileSystem, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  type FileSystem,
+  type Job,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { asJsonObject, asString, type JsonObject } from "../../../lib/util/json.ts";
 import { getReserveBytes } from "../disk-pressure.ts";
@@ -6,6 +11,7 @@ import { DISK_CHECK_INTERVAL_MS } from "../limits.ts";
 
 export interface VolumeSpaceOptions {
   readonly clock: Clock;
+  readonly job: Job;
   readonly files: Pick<FileSystem, "space">;
   /** Returns the engine's descriptions of the cluster's volumes on this node. */
   listVolumes(): readonly JsonObject[];
@@ -14,17 +20,20 @@ export interface VolumeSpaceOptions {
 
 /** Keeps reporting the volumes that are short of space, since each may have a disk of its own. */
 export async function watchVolumeSpace(
-  { clock, files, listVolumes, report }: VolumeSpaceOptions,
+  { clock, job, files, listVolumes, report }: VolumeSpaceOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  while (!signal.aborted) {
+  const measure = async (): Promise<void> => {
     const full: string[] = [];
     for (const volume of listVolumes()) {
       const path = getLocalPath(volume);
       const space = path === "" ? undefined : await files.space(path).catch(crashOnBug);
       if (space && space.freeBytes < getReserveBytes(space)) full.push(asString(volume["Name"]));
     }
-    if (full.length > 0) report(full).catch(crashOnBug);
+    if (full.length > 0) await report(full);
+  };
+  while (!signal.aborted) {
+    await job.run(measure).catch(crashOnBug);
     await sleepUnlessAborted(clock, DISK_CHECK_INTERVAL_MS, signal);
   }
 }

@@ -20,7 +20,7 @@ export interface DeliveryOptions {
   readonly agent: RunningServer | RunningClient;
   readonly nodeId: string;
   readonly engine: string | undefined;
-  readonly platform: Pick<Platform, "clock" | "files" | "engineTransport">;
+  readonly platform: Pick<Platform, "clock" | "jobs" | "files" | "engineTransport">;
   /** The agent's private directory for task state. */
   readonly directory: string;
   readonly logger: Logger;
@@ -56,6 +56,7 @@ export function startDeliveries(
   });
   const sweeper = new DeliverySweeper({
     ...common,
+    jobs: options.platform.jobs,
     findUnused: async (images) =>
       (await sendNodeReport(backend, { nodeId, statuses: [], images })).unusedImages,
   });

@@ -31,8 +31,9 @@ export async function reportDescription(
   await using scope = new Scope();
   const engine = hasEngine ? scope.use(createDockerClient(address, platform)) : undefined;
   const describer = new NodeDescriber(scope, {
-    ...{ clock, logger, machine, processes },
-    monitor: engine && new EngineMonitor(scope, { engine, clock, logger: SILENT }),
+    ...{ clock, jobs: platform.jobs, logger, machine, processes },
+    monitor:
+      engine && new EngineMonitor(scope, { engine, clock, jobs: platform.jobs, logger: SILENT }),
     missingCapabilities: async () => ({
       ...(!processes && { processes: { reason: PROCESSES_OFF } }),
       ...(engineError !== undefined && { containers: { reason: engineError } }),

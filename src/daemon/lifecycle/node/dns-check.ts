@@ -10,7 +10,7 @@ import { DnsProbe } from "./dns-probe.ts";
 export function startDnsCheck(
   scope: Scope,
   { dns: { domain, listen } }: RuntimeConfig,
-  { clock, network }: Pick<Platform, "clock" | "network">,
+  { clock, jobs, network }: Pick<Platform, "clock" | "jobs" | "network">,
   overlay: OverlayNetworkManager,
 ): SelfCheck {
   const servers = [
@@ -26,7 +26,7 @@ export function startDnsCheck(
       if (!(await probe.isAnswered())) return `no response from ${name}`;
     return undefined;
   };
-  const check = new SelfCheck(clock);
+  const check = new SelfCheck({ clock, jobs }, "DNS check");
   scope.spawn("DNS check", async (signal) => {
     await check.run(findSilentServer, signal);
     await Promise.all(servers.map(({ probe }) => probe[Symbol.asyncDispose]()));

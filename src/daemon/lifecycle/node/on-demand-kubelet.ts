@@ -1,5 +1,5 @@
 import type { Kubelet, KubeletOptions } from "../../../agent/kubelet/index.ts";
-import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { type Clock, type Platform, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { RpcBackend } from "../../../model/index.ts";
@@ -10,7 +10,7 @@ import { fetchIsEnabled } from "./node-calls.ts";
 export interface OnDemandKubeletOptions
   extends Pick<KubeletOptions, "nodeId" | "runner" | "usage" | "directory" | "logger"> {
   readonly agent: RunningServer | RunningClient;
-  readonly platform: { readonly clock: Clock };
+  readonly platform: Pick<Platform, "clock" | "jobs">;
 }
 
 /** Loads and starts the kubelet's metrics and log files once the Kubernetes API is turned on. */
@@ -28,6 +28,7 @@ export function startKubeletOnDemand(scope: Scope, options: OnDemandKubeletOptio
       backend,
       nodeName: agent.name,
       clock: platform.clock,
+      jobs: platform.jobs,
       logger: logger.named("kubelet"),
       writesLogsAlways: config.engine.podLogFiles,
       listen: { address: config.bindAddr, port: config.ports.kubelet },

@@ -126,15 +126,20 @@ export class NodeSession implements AsyncDisposable {
       managerAddress,
       availability,
     };
+    using job = platform.jobs.add({ name: "node admission" });
     while (!signal.aborted) {
       let retryMs = ADMISSION_RETRY_MS;
       try {
         if (!("knownServers" in agent) || agent.knownServers() > 0)
-          return await agent.ownBackend.call("Swarm.Admit", { admission, options: LOCAL_WRITE });
+          return await job.run(() =>
+            agent.ownBackend.call("Swarm.Admit", { admission, options: LOCAL_WRITE }),
+          );
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         logger.debug("Node is not admitted yet", { error });
         if (error.code === "permission-denied") {
+          // An agent that may not become a node still serves the store, and `onRefused` says so.
+          job.recordSuccess();
           onRefused(error.message.replace(RPC_ERROR_PREFIXES, ""));
           retryMs = RETRY_DELAY_AFTER_REJECTION_MS;
           await this.#checkRemoval(signal);

@@ -27,6 +27,7 @@ export function createUsageMonitor(
   const { config } = agent;
   const { usageMeter: meter, clock, random, log } = platform;
   return new UsageMonitor({
+    jobs: platform.jobs,
     agentId: agent.id,
     node: config.nodeName,
     directory: config.dataDir || "/",

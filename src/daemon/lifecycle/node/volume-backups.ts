@@ -13,7 +13,7 @@ import type { RunningClient, RunningServer } from "../../roles/index.ts";
 export interface VolumeBackupOptions {
   readonly agent: RunningServer | RunningClient;
   readonly nodeId: string;
-  readonly platform: Pick<Platform, "clock" | "files" | "random">;
+  readonly platform: Pick<Platform, "clock" | "jobs" | "files" | "random">;
   readonly logger: Logger;
   readonly runner: Pick<TaskRunner, "findContainer" | "prefetch" | "engine" | "refreshInventory">;
   readonly volumes: VolumeWorkerLauncher;
@@ -29,6 +29,7 @@ export function startVolumeBackups(
   const { config } = agent;
   const commands = new ContainerCommandRunner(engine, { includesExitCode: true });
   return new VolumeBackupRunner(scope, {
+    jobs: platform.jobs,
     nodeId,
     nodeName: agent.name,
     backend: agent.ownBackend,

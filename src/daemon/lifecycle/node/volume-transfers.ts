@@ -17,7 +17,7 @@ export interface VolumeTransferOptions {
   readonly engine: string | undefined;
   /** The agent's private directory for task state. */
   readonly directory: string;
-  readonly platform: Pick<Platform, "clock" | "random" | "files" | "engineTransport">;
+  readonly platform: Pick<Platform, "clock" | "jobs" | "random" | "files" | "engineTransport">;
   readonly logger: Logger;
   readonly prefetch: TaskRunner["prefetch"];
   readonly refreshInventory: () => Promise<void>;
@@ -43,6 +43,7 @@ export async function startVolumeTransfers(
     ...options,
     nodeName: node.name,
     clock,
+    jobs: platform.jobs,
     volumes: launcher,
     copies: await PendingCopyStore.open(files, join(directory, "pending-copies.json")),
     sync: async (reports, copies) => backend.call("Transfer.Sync", { ...request, reports, copies }),

@@ -1,10 +1,16 @@
-import { type Clock, InterruptibleSleeper, onClockJump } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  InterruptibleSleeper,
+  type JobSupervisor,
+  onClockJump,
+} from "../../../lib/platform/index.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { CERTIFICATE_RENEWAL_RETRY_MS, RENEWAL_CHECK_INTERVAL_MS } from "../limits.ts";
 
 export interface RenewalLoopOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly isNeeded: () => boolean;
   /** Renews the certificate. Resolves with false if no attempt is possible yet. */
   readonly renew: () => Promise<boolean>;
@@ -24,12 +30,13 @@ export async function runRenewalLoop(
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, isNeeded, renew, maxRetryMs = RENEWAL_CHECK_INTERVAL_MS, onError } = options;
+  const job = options.jobs.add({ name: "certificate renewal", signal });
   let lastError = "";
   const backoff = new Backoff(CERTIFICATE_RENEWAL_RETRY_MS, maxRetryMs);
   while (!signal.aborted) {
     let isDone = false;
     try {
-      isDone = !isNeeded() || (await renew());
+      isDone = await job.run(() => !isNeeded() || renew());
       lastError = "";
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

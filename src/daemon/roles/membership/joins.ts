@@ -10,6 +10,7 @@ import {
   formatAddress,
   type Logger,
   type Platform,
+  RecurringTask,
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
@@ -81,7 +82,7 @@ export async function startConfiguredJoins({
       intervalMs: join.retryIntervalWanMs,
       maxAttempts: join.retryMaxWan,
     });
-    scope.use(floodJoin({ lan: pools.lan, wan, datacenter, clock }));
+    scope.use(floodJoin({ lan: pools.lan, wan, datacenter, platform }));
   }
   await Promise.all(plans.map(joinStartupPeers));
   for (const plan of plans) {
@@ -100,51 +101,43 @@ interface FloodJoinOptions {
   readonly lan: GossipService;
   readonly wan: GossipService;
   readonly datacenter: string;
-  readonly clock: Clock;
+  readonly platform: Pick<Platform, "clock" | "jobs" | "log">;
 }
 
 /**
  * Joins the LAN pool's servers to the WAN pool, so that one `join -wan` covers all of them.
  * Equivalent to Consul's flood join.
  */
-function floodJoin({ lan, wan, datacenter, clock }: FloodJoinOptions): Disposable {
-  let timer: Disposable | undefined;
-  let stopped = false;
-  let busy = false;
-  const joinMissing = (): void => {
-    timer?.[Symbol.dispose]();
-    if (stopped) return;
-    timer = clock.after(FLOOD_JOIN_INTERVAL_MS, joinMissing);
-    const missing = findMissingServers(lan, wan, datacenter);
-    if (busy || missing.length === 0) return;
-    busy = true;
-    wan
-      .join(missing)
-      .finally(() => {
-        busy = false;
-      })
-      .catch(() => undefined); // This handler never runs, because `join` never rejects.
-  };
+function floodJoin({ lan, wan, datacenter, platform }: FloodJoinOptions): Disposable {
+  const task = new RecurringTask({
+    clock: platform.clock,
+    job: platform.jobs.add({ name: "WAN join" }),
+    async run() {
+      const missing = findMissingServers(lan, wan, datacenter);
+      if (missing.length > 0) await wan.join(missing);
+    },
+    pauseMs: () => FLOOD_JOIN_INTERVAL_MS,
+    failed: (error) =>
+      platform.log.logger.warn("Failed to join servers to the WAN pool", { error }),
+  });
   const watch = lan.onMember(({ change, member }) => {
     if ((change !== "join" && change !== "update") || parseServerTags(member) === undefined) return;
     const previous = wan.member(formatWanNodeName(member.name, datacenter));
     // The WAN pool needs much longer than the LAN pool to detect that the previous server is gone.
     if (previous !== undefined && holdsNameOf(previous, member)) wan.declareDead(previous.name);
-    else joinMissing();
+    else task.next(0);
   });
   const wanWatch = wan.onMember(({ change, member }) => {
     if ((change !== "failed" && change !== "leave") || member.tags.get("dc") !== datacenter) return;
     if (member.name === wan.name) return;
-    timer?.[Symbol.dispose]();
-    timer = clock.after(WAN_NAME_RECLAIM_DELAY_MS, joinMissing);
+    task.next(WAN_NAME_RECLAIM_DELAY_MS);
   });
-  joinMissing();
+  task.next(0);
   return {
     [Symbol.dispose]: () => {
-      stopped = true;
       watch[Symbol.dispose]();
       wanWatch[Symbol.dispose]();
-      timer?.[Symbol.dispose]();
+      task[Symbol.dispose]();
     },
   };
 }

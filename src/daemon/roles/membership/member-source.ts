@@ -13,16 +13,20 @@ import {
   CERTIFICATE_EXPIRY_TAG,
   CERTIFICATE_FAULT_TAG,
   CERTIFICATE_KIND_TAG,
+  decodeJobsTag,
   EXTERNAL_ACCESSOR_TAG,
   EXTERNAL_CHECKER_TAG,
+  type JobReport,
   type JournalPayload,
   KEY_FAILURE_TAG,
+  OVERDUE_JOBS_TAG,
   parseServingFault,
   RELOAD_FAILURE_TAG,
   SERVING_FAULT_TAG,
 } from "../../../model/index.ts";
 import type { LanPoolMember, MemberSource, SuspectedMember } from "../../../server/index.ts";
 import { broadcastSyncRequest } from "../announcements.ts";
+import { KEY_CHECK_JOB } from "../key-check.ts";
 import type { GossipPools } from "../options.ts";
 
 /**
@@ -181,6 +185,7 @@ export function toLanPoolMember(
   const kind = tags.get(CERTIFICATE_KIND_TAG);
   const fault = tags.get(CERTIFICATE_FAULT_TAG);
   const servingFault = parseServingFault(tags.get(SERVING_FAULT_TAG) ?? "");
+  const jobReport = readJobReport(tags);
   const expiry = tags.get(CERTIFICATE_EXPIRY_TAG) ?? "";
   return {
     id: asNodeId(tags.get("id") ?? ""),
@@ -200,10 +205,18 @@ export function toLanPoolMember(
     ...(/^\d{1,12}$/.test(expiry) && { certificateExpiresAt: Number(expiry) * 1_000 }),
     ...((kind === "https" || kind === "ca") && { certificateKind: kind }),
     ...((fault === "issuer" || fault === "name") && { certificateFault: fault }),
-    ...(tags.has(KEY_FAILURE_TAG) && { keyFailure: tags.get(KEY_FAILURE_TAG) }),
+    ...(jobReport && { jobReport }),
     ...(tags.has(EXTERNAL_CHECKER_TAG) && { runsExternalChecks: true }),
     ...(tags.has(EXTERNAL_ACCESSOR_TAG) && { checkAccessorId: tags.get(EXTERNAL_ACCESSOR_TAG) }),
   };
+}
+
+function readJobReport(tags: PoolMember["tags"]): JobReport | undefined {
+  const tag = tags.get(OVERDUE_JOBS_TAG);
+  if (tag !== undefined) return decodeJobsTag(tag);
+  const error = tags.get(KEY_FAILURE_TAG);
+  if (error === undefined) return undefined;
+  return { jobs: [{ ...KEY_CHECK_JOB, fault: { kind: "failing", error } }] };
 }
 
 /**

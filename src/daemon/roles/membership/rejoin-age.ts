@@ -18,7 +18,7 @@ const LAST_SEEN_UPDATE_INTERVAL_MS = 10 * 60_000;
  */
 export async function enforceMaxRejoinAge(
   { dataDir, serverRejoinAgeMaxMs }: Pick<RuntimeConfig, "dataDir" | "serverRejoinAgeMaxMs">,
-  { clock, files, log }: Pick<Platform, "clock" | "files" | "log">,
+  { clock, files, jobs, log }: Pick<Platform, "clock" | "jobs" | "files" | "log">,
 ): Promise<Disposable> {
   const path = join(dataDir, "raft", "last-seen");
   const isEnabled = serverRejoinAgeMaxMs > 0;
@@ -32,16 +32,17 @@ export async function enforceMaxRejoinAge(
     );
   const record = (): Promise<void> =>
     files.replace(path, Buffer.from(String(Math.floor(clock.wall()))));
+  // If the setting is disabled, delete the recorded timestamp. It would become stale and prevent
+  // the server from starting when the setting is enabled again.
+  await (isEnabled ? record() : files.remove(path));
+  if (!isEnabled) return { [Symbol.dispose]: () => undefined };
   const task = new RecurringTask({
     clock,
+    job: jobs.add({ name: "last-seen record" }),
     run: record,
     pauseMs: () => LAST_SEEN_UPDATE_INTERVAL_MS,
     failed: (error) => log.logger.warn("Failed to record that the server is running", { error }),
   });
-  // If the setting is disabled, delete the recorded timestamp. It would become stale and prevent
-  // the server from starting when the setting is enabled again.
-  await (isEnabled ? record() : files.remove(path));
-  if (!isEnabled) return task;
   task.next(LAST_SEEN_UPDATE_INTERVAL_MS);
   const jumps = onClockJump(clock, () => task.next(0));
   return {

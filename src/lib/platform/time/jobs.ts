@@ -7,6 +7,10 @@ import { type ErrorCode, getErrorMessage, KvorumError } from "../../util/errors.
 /** Outlasts an election, and the restart of a server or of Docker. */
 const DEFAULT_GRACE_MS = 30_000;
 const DEFAULT_TIMEOUT_MS = 120_000;
+/** Exceeds the longest wait of a blocking query. */
+const BLOCKING_TIMEOUT_MS = 15 * 60_000;
+/** Bounds the reports that a server sends to the leader. */
+const MAX_ERROR_LENGTH = 500;
 
 /** Errors that affect all jobs at once, and that the cluster reports as problems of its own. */
 const CLUSTER_ERROR_CODES: readonly ErrorCode[] = [
@@ -23,12 +27,21 @@ interface MonotonicClock {
 export interface JobSpec {
   /** A short noun phrase that operators see, such as `catalog sync`. */
   readonly name: string;
-  /** The code of the problem that reports the job. Defaults to `job-failing`. */
+  /** The code of the problem that reports the job. Defaults to `background-job-failing`. */
   readonly problem?: string;
   /** How long runs may keep failing. With 0, the first failure makes the job overdue. */
   readonly graceMs?: number;
   /** How long a run may take, and how long a failure may remain without a successful retry. */
   readonly timeoutMs?: number;
+  /**
+   * True if each run waits in a blocking query. A query that lasts for `graceMs` has been accepted,
+   * so it ends the failures.
+   */
+  readonly isBlocking?: boolean;
+  /** Reports that the job cannot work now, for a reason that the agent reports by other means. */
+  readonly isSuspended?: () => boolean;
+  /** Ends the supervision. Unlike with `using`, a loop that an error has ended stays overdue. */
+  readonly signal?: AbortSignal;
 }
 
 /** Why a job is overdue. */
@@ -97,10 +110,10 @@ export class Job implements Disposable {
     crashOnBug(error);
     this.#hasRunFailed = true;
     const lastAt = this.#clock.now();
-    const firstAt = this.#failures?.firstAt ?? lastAt;
-    this.#failures = isClusterError(error)
-      ? undefined
-      : { firstAt, lastAt, error: getErrorMessage(error) };
+    const firstAt = this.#getFailures(lastAt)?.firstAt ?? lastAt;
+    const isExplained = isClusterError(error) || this.#spec.isSuspended?.() === true;
+    const message = getErrorMessage(error).slice(0, MAX_ERROR_LENGTH);
+    this.#failures = isExplained ? undefined : { firstAt, lastAt, error: message };
   }
 
   getStatus(): JobStatus {
@@ -114,11 +127,19 @@ export class Job implements Disposable {
     this.#remove();
   }
 
+  #getFailures(now: number): FailureStreak | undefined {
+    const { isBlocking, graceMs = DEFAULT_GRACE_MS } = this.#spec;
+    const isWaiting = isBlocking && now - (this.#runningSince ?? now) >= graceMs;
+    return isWaiting ? undefined : this.#failures;
+  }
+
   #findFault(now: number): JobFault | undefined {
-    const { graceMs = DEFAULT_GRACE_MS, timeoutMs = DEFAULT_TIMEOUT_MS } = this.#spec;
+    const { isBlocking, graceMs = DEFAULT_GRACE_MS } = this.#spec;
+    const { timeoutMs = isBlocking ? BLOCKING_TIMEOUT_MS : DEFAULT_TIMEOUT_MS } = this.#spec;
     if (now - (this.#runningSince ?? now) > timeoutMs) return { kind: "hung", timeoutMs };
-    if (this.#failures === undefined) return undefined;
-    const { firstAt, lastAt, error } = this.#failures;
+    const failures = this.#getFailures(now);
+    if (failures === undefined) return undefined;
+    const { firstAt, lastAt, error } = failures;
     const isOverdue = lastAt - firstAt >= graceMs || now - firstAt > timeoutMs;
     return isOverdue ? { kind: "failing", error } : undefined;
   }
@@ -127,22 +148,34 @@ export class Job implements Disposable {
 /** Tracks the recurring jobs of one agent. */
 export class JobSupervisor {
   readonly #clock: MonotonicClock;
-  readonly #jobs = new Set<Job>();
+  readonly #jobs = new Map<Job, JobSpec>();
 
   constructor(clock: MonotonicClock) {
     this.#clock = clock;
   }
 
-  /** Supervises a job until it is disposed. */
+  /** Supervises a job until it is disposed or its signal aborts. */
   add(spec: JobSpec): Job {
     const job: Job = new Job(spec, this.#clock, () => this.#jobs.delete(job));
-    this.#jobs.add(job);
+    this.#removeAborted();
+    this.#jobs.set(job, spec);
     return job;
   }
 
-  /** Returns the status of each job, in the order in which they were added. */
+  /** Returns the status of each job that is not suspended, oldest first. */
   list(): JobStatus[] {
-    return [...this.#jobs].map((job) => job.getStatus());
+    this.#removeAborted();
+    return [...this.#jobs].flatMap(([job, spec]) => (spec.isSuspended?.() ? [] : job.getStatus()));
+  }
+
+  listOverdue(): (Pick<JobStatus, "name" | "problem"> & { readonly fault: JobFault })[] {
+    return this.list().flatMap(({ name, problem, fault }) =>
+      fault ? { name, problem, fault } : [],
+    );
+  }
+
+  #removeAborted(): void {
+    for (const [job, { signal }] of this.#jobs) if (signal?.aborted) this.#jobs.delete(job);
   }
 }
 

@@ -82,6 +82,7 @@ export class Fixture implements AsyncDisposable {
       return { value: await swarm.control(method, request) };
     };
     this.#runner = new VolumeBackupRunner(scope, {
+      jobs: swarm.context.platform.jobs,
       ...{ nodeId, nodeName: this.host, retain: 3, logger: swarm.context.logger },
       platform: swarm.context.platform,
       backend: { call } as unknown as RpcBackend,

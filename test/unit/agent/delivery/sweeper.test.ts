@@ -3,7 +3,7 @@ import { it } from "node:test";
 import { DeliverySweeper } from "../../../../src/agent/delivery/index.ts";
 import { MIN_UNUSED_MS } from "../../../../src/agent/delivery/limits.ts";
 import type { DeliveryStore } from "../../../../src/agent/delivery/store.ts";
-import type { Logger } from "../../../../src/lib/platform/index.ts";
+import { JobSupervisor, type Logger } from "../../../../src/lib/platform/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 it("removes a delivery only after the leader has twice called it unused", async () => {
@@ -17,6 +17,7 @@ it("removes a delivery only after the leader has twice called it unused", async 
   const sweeper = new DeliverySweeper({
     stores: [store as DeliveryStore],
     clock,
+    jobs: new JobSupervisor(clock),
     logger: {} as Logger,
     findUnused: async () => unused,
   });

@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { decodeProbe } from "../../../../src/agent/network/overlay/probe-packet.ts";
 import { OverlayProber } from "../../../../src/agent/network/overlay/prober.ts";
 import { NeighborPortCheck, RequestMonitor } from "../../../../src/agent/network/signals/index.ts";
-import { type HostPort, OutcomeWindow } from "../../../../src/lib/platform/index.ts";
+import { type HostPort, JobSupervisor, OutcomeWindow } from "../../../../src/lib/platform/index.ts";
 import {
   type NetworkRow,
   type NodeNetworks,
@@ -104,6 +104,7 @@ describe("overlay probes", () => {
       (mtu, at) =>
         new OverlayProber({
           clock,
+          jobs: new JobSupervisor(clock),
           nodeId: `n${at}`,
           getLatestNetworks: () => latest,
           getMtu: () => mtu,

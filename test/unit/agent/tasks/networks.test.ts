@@ -66,6 +66,7 @@ describe("a task's Docker networks", () => {
     const options = {
       engine,
       sharedNetworks,
+      monitor: {},
       removals: new RemovalTracker(new SkippingClock()),
     } as unknown as DockerNetworkManagerOptions;
     const manager = new DockerNetworkManager({ spawn: noop } as unknown as Scope, options);
@@ -87,7 +88,7 @@ describe("a task's Docker networks", () => {
 
   it("replace a deleted network of the same name once only ended tasks refer to it", async () => {
     const engine = new NetworkEngine();
-    const options = { engine } as unknown as DockerNetworkManagerOptions;
+    const options = { engine, monitor: {} } as unknown as DockerNetworkManagerOptions;
     const manager = new DockerNetworkManager({} as Scope, options);
     const spec = { Name: "app", Driver: "overlay", Labels: {}, Options: {} };
     const network = { id: "new", spec, ipam: { Config: [] } } as unknown as NetworkRow;

@@ -1,9 +1,10 @@
 import { setImmediate as settle } from "node:timers/promises";
 import { type LocalTaskLister, UsageMonitor } from "../../../../src/agent/usage/index.ts";
-import type {
-  Logger,
-  ResourceUsageReader,
-  UsageCounters,
+import {
+  JobSupervisor,
+  type Logger,
+  type ResourceUsageReader,
+  type UsageCounters,
 } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
@@ -55,6 +56,7 @@ export class FakeAgent {
       backend: { call: this.#call.bind(this) as RpcBackend["call"] },
       meter: this.#createMeter(),
       clock: swarm.clock,
+      jobs: new JobSupervisor(swarm.clock),
       random: { int: () => 0 },
       members: () => 1,
       logger,

@@ -4,6 +4,7 @@ import {
   runTokenRenewal,
   type TokenRenewalOptions,
 } from "../../../../src/daemon/lifecycle/access-token.ts";
+import { JobSupervisor } from "../../../../src/lib/platform/index.ts";
 
 it("keeps a node's token valid if its agent restarts during a renewal", async () => {
   const running = new AbortController();
@@ -17,6 +18,7 @@ it("keeps a node's token valid if its agent restarts during a renewal", async ()
   const options = {
     agent: { ownBackend: { call }, tokens: { all: {} } },
     nodeId: "node",
+    jobs: new JobSupervisor({ now: () => 0 }),
     access: () => ({ secretId: "current", joinVersion: "manager" }),
     store: async () => steps.push("store"),
     logger: { info: () => undefined },

@@ -7,7 +7,7 @@ import {
   reportCertificateExpiry,
   reportCertificateFault,
 } from "../../../../src/daemon/roles/self-reports.ts";
-import { getCertificateValidity } from "../../../../src/lib/platform/index.ts";
+import { getCertificateValidity, JobSupervisor } from "../../../../src/lib/platform/index.ts";
 import {
   CERTIFICATE_EXPIRY_TAG,
   CERTIFICATE_FAULT_TAG,
@@ -47,7 +47,11 @@ describe("an agent's certificate", () => {
         },
       };
       const security = { ...none, ...own };
-      using _report = reportCertificateExpiry(lan, security, { clock, autoReload: false });
+      using _report = reportCertificateExpiry(lan, security, {
+        clock,
+        jobs: new JobSupervisor(clock),
+        autoReload: false,
+      });
       for (daysLeft of [15, 13, -1, 90]) {
         clock.advanceTo(clock.now() + 10_000);
         await setImmediate();
@@ -70,7 +74,11 @@ it("a server reports a reloaded certificate that its own settings would refuse",
     },
   };
   const security = { certificate: "", configuredCas: [], current: PLAINTEXT_RPC_CONFIG };
-  using _report = reportCertificateFault(lan, security, { clock, datacenter: "dc1" });
+  using _report = reportCertificateFault(lan, security, {
+    clock,
+    jobs: new JobSupervisor(clock),
+    datacenter: "dc1",
+  });
   for (const [certificate, ca, settings, fault] of [
     [SERVER_CERT + TEST_CA_CERT, CLIENT_CERT, {}, "issuer"],
     [SERVER_CERT, CLIENT_CERT + TEST_CA_CERT, {}, undefined],

@@ -1,4 +1,4 @@
-import type { Platform } from "../../../../src/lib/platform/index.ts";
+import { JobSupervisor, type Platform } from "../../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { TaskUsageSample } from "../../../../src/model/index.ts";
@@ -364,7 +364,11 @@ export class FakeSwarm implements AsyncDisposable {
     };
     return {
       // The controllers use only the clock and the random source.
-      platform: { clock: this.clock, random } as unknown as Platform,
+      platform: {
+        clock: this.clock,
+        random,
+        jobs: new JobSupervisor(this.clock),
+      } as unknown as Platform,
       logger,
       datacenter: "dc1",
       agentId: "leader",

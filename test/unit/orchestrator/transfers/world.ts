@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { VolumeAccess } from "../../../../src/agent/transfer/actions.ts";
 import { PendingCopyStore, VolumeTransferRunner } from "../../../../src/agent/transfer/index.ts";
-import { sleepUnlessAborted } from "../../../../src/lib/platform/index.ts";
+import { JobSupervisor, sleepUnlessAborted } from "../../../../src/lib/platform/index.ts";
 import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -125,6 +125,7 @@ export class TransferWorld implements AsyncDisposable {
       nodeId,
       nodeName: nodeId,
       clock: swarm.clock,
+      jobs: new JobSupervisor(swarm.clock),
       logger: swarm.context.logger,
       volumes: this.#createEngine(nodeId),
       copies: await PendingCopyStore.open(files, "copies"),

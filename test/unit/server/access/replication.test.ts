@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { JobSupervisor } from "../../../../src/lib/platform/index.ts";
 import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -70,7 +71,7 @@ describe("AclReplicator", () => {
       quota: UNLIMITED_QUOTA,
       access: { settings },
       logger,
-      platform: { clock: realClock },
+      platform: { clock: realClock, jobs: new JobSupervisor(realClock) },
       state,
       raft,
       logVersions: { hasMinimum: true },

@@ -8,7 +8,7 @@ import {
   Reconciler,
   runNetworkCommand,
 } from "../../../../../src/agent/network/host/index.ts";
-import { createRealPlatform } from "../../../../../src/lib/platform/index.ts";
+import { createRealPlatform, JobSupervisor } from "../../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
@@ -28,7 +28,13 @@ describe("Reconciler", () => {
       if (broken) throw new KvorumError("unavailable", "no such module");
       return true;
     };
-    const reconciler = new Reconciler({ clock, logger, subject: "rules", reconcile });
+    const reconciler = new Reconciler({
+      clock,
+      jobs: new JobSupervisor(clock),
+      logger,
+      subject: "rules",
+      reconcile,
+    });
     const advance = async (to: number): Promise<void> => {
       clock.advanceTo(to);
       await tick();

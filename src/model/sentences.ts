@@ -485,8 +485,7 @@ export const RECOGNIZED_SENTENCES = {
   "backup-diverged":
     "The store lacks acknowledged writes that its backup has, as after a start from old disks. That backup is now in {text}. Build a snapshot from it if you need them, and then move it away",
   "backup-lost":
-    "Earlier backups have disappeared from {text}. New ones are being saved. Find the cause, and then run `kvorum backup init --directory` on the leader",
-  "backup-log-failed": "The continuous backup is behind: {text}",
+    "Earlier backups have disappeared from {text}. To accept the loss, run `kvorum backup init --directory` on the leader",
   "disk-low":
     "A server's disk has no room for a snapshot, so writes that add data may be refused. Delete data, free disk space or enlarge the disk",
   "store-tasks-wait":

@@ -150,7 +150,8 @@ const PROBLEMS = {
   "backup-failing": {
     title: "Backups failing",
     area: "cluster",
-    meaning: "A scheduled snapshot or the check of the repository has failed",
+    meaning:
+      "A backup of the store has failed, is behind or has [lost files](backup.md#checking-a-backup), or the check of the repository has failed",
   },
   "receiver-failing": {
     title: "Notifications not delivered",

@@ -719,12 +719,8 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "存储缺少备份中已确认的写入，例如从旧磁盘启动之后。该备份现位于 {text}。如需这些写入，请用它生成快照，然后将其移走",
   },
   "backup-lost": {
-    ru: "Из {text} исчезли прежние резервные копии. Новые сохраняются. Найдите причину, а затем выполните `kvorum backup init --directory` на лидере",
-    zh: "{text} 中较早的备份已消失。新的备份仍在保存。请查明原因，然后在领导者上运行 `kvorum backup init --directory`",
-  },
-  "backup-log-failed": {
-    ru: "Непрерывное резервное копирование отстаёт: {text}",
-    zh: "持续备份已落后：{text}",
+    ru: "Из {text} исчезли прежние резервные копии. Чтобы принять это, выполните `kvorum backup init --directory` на лидере",
+    zh: "{text} 中较早的备份已消失。如需接受，请在领导者上运行 `kvorum backup init --directory`",
   },
   "disk-low": {
     ru: "На диске сервера нет места для снимка, поэтому запись новых данных может быть отклонена. Удалите данные, освободите или увеличьте диск",

@@ -93,6 +93,7 @@ describe("recovery without a leader", { timeout: 600_000 }, () => {
     const { code, out, err } = await survivor.try(["status"]);
     assert.equal(code, 2, err);
     assert.match(out, /No leader.*kvorum recover/s);
+    assert.match(out, /^[\d.]+:\d+ +voter .* Running$/m, "the public table has no node names");
     assert.doesNotMatch(out + err, /token/i);
   });
 

@@ -14,7 +14,7 @@ export interface ProblemDefinition {
   readonly hasLogs?: true;
   /** The page of the UI that shows the cause, if it is not the page of the subject. */
   readonly page?: "routes";
-  /** The next step for a node or the cluster if no remedy is safe. The default is to read the log. */
+  /** The next step for a node or the cluster without a safe remedy. Defaults to reading the log. */
   readonly inspection?: { readonly command: string; readonly onNode?: true };
 }
 

@@ -29,7 +29,7 @@ function getCause(code: ProblemCode): string {
   return getProblemDefinition(code).cause ?? code;
 }
 
-/** Reports whether a problem concerns the cluster or a node, and reveals nothing about workloads. */
+/** Reports whether a problem reveals nothing about workloads. */
 export function isClusterProblem({ Code, Service, Resource, Volume }: ClusterProblem): boolean {
   return getProblemDefinition(Code).area === "cluster" && !(Service || Resource || Volume);
 }

@@ -44,6 +44,8 @@ export async function buildUi(root) {
     bundle: true,
     splitting: true,
     minify: true,
+    // The default escapes each letter of the translations.
+    charset: "utf8",
     format: "esm",
     target: "es2023",
     jsx: "automatic",

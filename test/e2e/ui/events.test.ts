@@ -46,6 +46,20 @@ describe("the event and notification pages of the web UI", { timeout: 300_000 },
     await page.getByText("Problems are not sent anywhere").waitFor();
   });
 
+  it("shows the registrations and changes of health on a service's page", async (t) => {
+    const Check = { TTL: "1h", Status: "passing" };
+    for (const ID of ["pay-1", "pay-2"])
+      await agent.call("PUT", "agent/service/register", { ID, Name: "pay", Check });
+    const page = await open(t, `${agent.origin}/ui/dc1/services/pay/instances`);
+    if (page === undefined) return;
+    await page.getByText("was registered (pay-2").waitFor();
+    await agent.call("PUT", "agent/check/fail/service:pay-2");
+    await page.getByText(/became critical.*pay-2/).waitFor();
+    await page.getByRole("list", { name: "Problems" }).getByText("1 of 2").waitFor();
+    await agent.call("PUT", "agent/service/deregister/pay-2");
+    await page.getByText("was deregistered (pay-2").waitFor();
+  });
+
   it("shows a scaling event in every supported language", async (t) => {
     for (const scale of [1, 2]) await deploy("shop", { command: ["sleep", "600"], scale });
     const texts = {

@@ -14,9 +14,9 @@ const CHECK_INTERVAL_MIN_MS = 1_000;
 export type CheckFunction = (signal: AbortSignal) => Promise<CheckResult>;
 
 /**
- * Runs a check at once, and then periodically. The first pause is a random fraction of the interval,
- * to spread out checks that were registered together. Later runs start one interval after the
- * previous run ends. A run that throws is reported as critical with the error message.
+ * Runs a check at once, and then periodically. The first pause is a random fraction of the
+ * interval, to spread out checks that were registered together. Later runs start one interval after
+ * the previous run ends. A run that throws is reported as critical with the error message.
  */
 export function schedulePeriodicCheck(
   job: CheckJob,

@@ -5,6 +5,7 @@ import {
   type Logger,
   RecurringTask,
 } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import type { LocalState } from "./local-state.ts";
 import type { RunningChecks } from "./running-checks.ts";
 
@@ -67,6 +68,7 @@ async function reap(
     });
     local.markExpired(service);
     await deregister(service).catch((error: unknown) => {
+      crashOnBug(error);
       job.recordFailure(error);
       logger.error("Failed to deregister service", { service, error });
     });

@@ -54,7 +54,7 @@ function isHttpServer(server: Server): server is HttpServer {
   return "closeAllConnections" in server;
 }
 
-/** Turns keep-alive off, and later closes the server without truncating the responses since then. */
+/** Turns keep-alive off, and later closes the server without truncating new responses. */
 class HttpServerCloser {
   readonly #server: HttpServer;
   #openResponses = 0;

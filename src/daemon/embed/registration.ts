@@ -31,8 +31,8 @@ export interface RegistrationOptions {
 }
 
 /**
- * A service instance that stays registered. Disposing of it deregisters the instance, unless another
- * live process has registered the same ID.
+ * A service instance that stays registered. Disposing of it deregisters the instance, unless
+ * another live process has registered the same ID.
  */
 export interface Registration extends AsyncDisposable {
   readonly id: string;

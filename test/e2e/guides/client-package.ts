@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ROOT } from "../../architecture/files.ts";
 
-/** Files that make the built library importable as `kvorum-client`. `../package` tests the real one. */
+/** Files that make the built library importable as `kvorum-client`. */
 export const CLIENT_PACKAGE_FILES: ReadonlyMap<string, string> = new Map([
   ["node_modules/kvorum-client/package.json", '{ "type": "module", "exports": "./index.js" }'],
   [

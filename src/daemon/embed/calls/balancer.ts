@@ -68,8 +68,8 @@ export class Balancer<T> {
   }
 
   /**
-   * Ejects a backend. One that accepts connections stays if more than half would be ejected, because
-   * a request that fails everywhere must not move all traffic to one instance.
+   * Ejects a backend. One that accepts connections stays if more than half would be ejected,
+   * because a request that fails everywhere must not move all traffic to one instance.
    */
   recordFailure(backend: Backend<T>, { isReachable }: { readonly isReachable: boolean }): void {
     const now = this.#clock.now();

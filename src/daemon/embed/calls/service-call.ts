@@ -23,7 +23,7 @@ export interface CallContext<I> {
 }
 
 /** The protocol's part of a call. */
-export interface CallRequest<I, T> {
+interface CallRequest<I, T> {
   readonly options: RetryOptions & { readonly signal?: AbortSignal | null | undefined };
   /** `unsent` repeats only an attempt that failed to connect. */
   readonly repeats: "always" | "unsent" | "never";

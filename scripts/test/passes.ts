@@ -66,7 +66,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
       ...listFiles(
         "cluster",
         `docker-front-end-upgrade library-versions process-adoption upgrade-and-restore
-        upgrade-from-older upgrade-warnings`,
+        upgrade-from-older upgrade-warnings backup/share`,
       ),
       ...listFiles("docker", "entrypoint image networking stateful-upgrade"),
     ],

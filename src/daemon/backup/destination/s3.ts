@@ -63,6 +63,7 @@ export class S3Destination implements Destination {
     const command = new sdk.GetObjectCommand(this.#getAddress(name));
     // The download outlasts the deadline of its request, and each chunk has its own.
     const download = new AbortController();
+    let isComplete = false;
     try {
       const { Body } = await this.#request((client) =>
         client.send(command, { abortSignal: download.signal }),
@@ -71,11 +72,13 @@ export class S3Destination implements Destination {
       const chunks: AsyncIterator<Uint8Array> = Body[Symbol.asyncIterator]();
       for (;;) {
         const chunk = await this.#request(() => chunks.next());
-        if (chunk.done === true) return;
+        if (chunk.done === true) break;
         yield chunk.value;
       }
+      isComplete = true;
     } finally {
-      download.abort();
+      // Aborting would close a connection that the next request can reuse.
+      if (!isComplete) download.abort();
     }
   }
 

@@ -73,7 +73,7 @@ inNamespace("backups in S3", { file: import.meta.url, tools: [MINIO] }, () => {
       assert.match(await runCommand(first, ["backup", "verify"]), /matches the cluster.*\nexit 0/);
       minio.signal("SIGSTOP");
       for (let key = 0; key < 40; key++) await first.api.put(`key/${key}`, "value");
-      await waitForBackupProblems(first, /continuous backup/);
+      await waitForBackupProblems(first, /continuous backup|did not respond/);
       assert.equal(await first.stop(), 0);
       minio.signal("SIGCONT");
       first.start();

@@ -78,7 +78,8 @@ export async function startAgentComponents(
   const backends = await createAclBackends({ backend: agent.backend, tokens, config, platform });
   const backend = backends.api;
   const local = await startLocalAgent(agent, backends.own, options, scope);
-  const backups = config.backup.repository === "" ? undefined : await import("./repository.ts");
+  const backups =
+    config.backup.repository === "" ? undefined : await import("./backups/repository.ts");
   const store = backups?.createBackupStore(
     backups.openRepository(config, platform),
     platform.clock,

@@ -12,8 +12,8 @@ import { LOCK_RENEWAL_WAIT_MS, STALE_LOCK_AGE_MS } from "../../../src/agent/back
 import { type BackupDescription, BackupRepository } from "../../../src/agent/backup/repository.ts";
 import type { ResticOptions } from "../../../src/agent/backup/restic.ts";
 import { decryptBackup } from "../../../src/cluster/storage/index.ts";
+import { RepositoryScheduler } from "../../../src/daemon/roles/backups/repository.ts";
 import { ABANDONED_LOCK_AGE_MS } from "../../../src/daemon/roles/limits.ts";
-import { RepositoryScheduler } from "../../../src/daemon/roles/repository.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";

@@ -42,7 +42,7 @@ export async function startBackups(
     scope.spawn("backups", (signal) => runBackups(options, signal));
   }
   if (config.backup.repository !== "") {
-    const { openRepository, RepositoryScheduler } = await import("../repository.ts");
+    const { openRepository, RepositoryScheduler } = await import("./repository.ts");
     const scheduler = new RepositoryScheduler({
       ...common,
       saveSnapshot: async () => (await server.saveBackup()).chunks,

@@ -9,11 +9,11 @@ import {
   BackupScheduler,
   DestinationGuard,
 } from "../../../../src/daemon/backup/index.ts";
-import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/membership/rejoin-age.ts";
 import {
   RepositoryScheduler,
   type RepositorySchedulerOptions,
-} from "../../../../src/daemon/roles/repository.ts";
+} from "../../../../src/daemon/roles/backups/repository.ts";
+import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/membership/rejoin-age.ts";
 import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";

@@ -1,27 +1,31 @@
 // The agent's access to `backup.repository`. Loaded only if that setting is present.
 
-import { type BackupRepository, findBackup, listExpiredBackups } from "../../agent/backup/index.ts";
-import type { BackupStore } from "../../api/consul/index.ts";
-import { encryptBackup } from "../../cluster/storage/index.ts";
+import {
+  type BackupRepository,
+  findBackup,
+  listExpiredBackups,
+} from "../../../agent/backup/index.ts";
+import type { BackupStore } from "../../../api/consul/index.ts";
+import { encryptBackup } from "../../../cluster/storage/index.ts";
 import {
   type Clock,
   FairQueue,
   type Logger,
   sleepUnlessAborted,
-} from "../../lib/platform/index.ts";
-import { crashOnBug } from "../../lib/util/assert.ts";
-import { createChildAbortController } from "../../lib/util/async/abort.ts";
-import { Backoff } from "../../lib/util/async/backoff.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { explain } from "../../model/index.ts";
-import type { StoredBackup } from "../../model/workload/index.ts";
+} from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { createChildAbortController } from "../../../lib/util/async/abort.ts";
+import { Backoff } from "../../../lib/util/async/backoff.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { explain } from "../../../model/index.ts";
+import type { StoredBackup } from "../../../model/workload/index.ts";
 import {
   BACKUP_CHECK_INTERVAL_MS,
   BACKUP_RETRY_MS,
   BACKUP_TIMEOUT_MS,
   type BackupOptions,
-} from "../backup/index.ts";
-import { ABANDONED_LOCK_AGE_MS } from "./limits.ts";
+} from "../../backup/index.ts";
+import { ABANDONED_LOCK_AGE_MS } from "../limits.ts";
 
 /** Verifying the repository downloads its index and lists its files, so it runs once a day. */
 const BACKUP_VERIFY_INTERVAL_MS = 86_400_000;
@@ -32,7 +36,7 @@ const BACKUP_PRUNE_INTERVAL_MS = 86_400_000;
 /** Bounds the length of restic's command line. */
 const MAX_EXPIRED_BACKUPS_PER_RUN = 1_000;
 
-export { openRepository } from "../../agent/backup/index.ts";
+export { openRepository } from "../../../agent/backup/index.ts";
 
 /** Adapts a repository to the HTTP API. Callers take turns, because each listing starts restic. */
 export function createBackupStore(

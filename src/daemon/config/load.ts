@@ -42,6 +42,8 @@ export interface LoadConfigOptions {
 export interface ConfigOverride {
   /** Top-level keys to ignore in all sources. */
   readonly drop: readonly string[];
+  /** Replaces the host name as the default of `node_name`. */
+  readonly hostName?: string | undefined;
   /** Defaults, which files and flags can override. */
   readonly defaults: SettingsTree;
   /** Settings that take precedence over files and flags. */
@@ -78,7 +80,7 @@ export async function loadConfig({
     buildConfig({
       settings: applyOverride(settings, override),
       devMode: flags.get("dev") === true,
-      host,
+      host: { ...host, hostName: () => override?.hostName ?? host.hostName() },
     }),
   );
   if (config.dataDir !== "" && (await files.kind(config.dataDir)) === "file")

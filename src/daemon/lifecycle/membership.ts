@@ -16,6 +16,8 @@ import { MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";
 export interface SwarmMembership {
   readonly role: NodeRole;
   readonly nodeId: string;
+  /** The name with which the node was admitted, and to which its token is bound. */
+  readonly nodeName?: string;
   readonly datacenter: string;
   /**
    * Whether this node must bootstrap the cluster. It stays true until the cluster is confirmed to

@@ -29,6 +29,7 @@ export function buildConfigOverride(
   const { role, datacenter, founds, servers, gossipKey, access } = state;
   return {
     drop: [...CLUSTER_SETTINGS, "datacenter"],
+    hostName: state.nodeName,
     // Swarm defaults: a stopped node stays a member and resumes its tasks. A manager becomes a
     // voter as soon as it has caught up, and remains one until it is demoted or removed.
     defaults: {

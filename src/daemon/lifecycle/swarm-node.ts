@@ -585,11 +585,14 @@ export class SwarmNode implements AsyncDisposable {
     if (listener !== undefined) scope.use(listener);
   }
 
-  /** Persists the node ID and clears the bootstrap settings after admission. */
+  /** Persists the node's ID and name, and clears the bootstrap settings after admission. */
   async #recordAdmission({ nodeId }: NodeAdmissionResult): Promise<void> {
     const { membership } = this;
-    if (membership === undefined || (!membership.founds && membership.nodeId === nodeId)) return;
-    await this.#updateMembership({ founds: false, founding: undefined, nodeId });
+    if (membership === undefined) return;
+    const isRecorded = membership.nodeId === nodeId && membership.nodeName !== undefined;
+    if (isRecorded && !membership.founds) return;
+    const nodeName = membership.nodeName ?? this.#deps.inner.agent.name;
+    await this.#updateMembership({ founds: false, founding: undefined, nodeId, nodeName });
   }
 
   async #updateMembership(changed: Partial<SwarmMembership>): Promise<void> {

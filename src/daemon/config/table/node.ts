@@ -19,7 +19,7 @@ export const NODE_SETTINGS: readonly SettingDefinition[] = [
   ),
   stringSetting(
     "node_name",
-    "Name of this node, which must be unique in the cluster. Defaults to the host name.",
+    "Name of this node, which must be unique in the cluster. Defaults to the host name, or in a swarm to the name with which the node joined.",
     { flag: "node" },
   ),
   stringSetting(

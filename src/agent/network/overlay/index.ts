@@ -1,1 +1,2 @@
+export { OutboundRuleKeeper } from "./outbound-rules.ts";
 export { OverlayNetworkManager } from "./overlay.ts";

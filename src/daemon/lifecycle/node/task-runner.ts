@@ -1,7 +1,10 @@
 import { basename, join } from "node:path";
 import { isDeliveryVolume } from "../../../agent/delivery/index.ts";
 import { StaleNodeFence } from "../../../agent/network/fence/index.ts";
-import type { OverlayNetworkManager } from "../../../agent/network/overlay/index.ts";
+import {
+  OutboundRuleKeeper,
+  type OverlayNetworkManager,
+} from "../../../agent/network/overlay/index.ts";
 import type { PortForwardingMode, TrafficRouter } from "../../../agent/network/proxy/index.ts";
 import { startTaskRunner, type TaskRunner } from "../../../agent/tasks/index.ts";
 import type { UsageMonitor } from "../../../agent/usage/index.ts";
@@ -95,7 +98,7 @@ export const EMPTY_ASSIGNMENT_SOURCE: RunTasksOptions["work"] = {
  * Runs the tasks assigned to this node until the scope closes. The tasks keep running afterwards.
  */
 export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<TaskRunnerHandle> {
-  const { agent, nodeId, work, platform, logger, environment, engine, overlay, traffic } = options;
+  const { agent, nodeId, work, platform, logger, environment, overlay, traffic } = options;
   const { config, ownBackend: backend } = agent;
   const { clock } = platform;
   const directory = await createTaskDirectory(options);
@@ -109,8 +112,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
   });
   const endpoints = new TaskEndpoints(scope, { ...options, directory });
   const node = { name: agent.name, address: config.advertiseAddr };
-  // Docker may be installed or started later, so its default socket is probed even if it is absent.
-  const engineAddress = engine ?? (config.engine.host === "none" ? undefined : DEFAULT_DOCKER_HOST);
+  const engineAddress = getEngineAddress(options);
   const transfers = await startVolumeTransfers(scope, {
     ...{ nodeId, node, backend, directory, platform, logger },
     engine: engineAddress,
@@ -215,26 +217,36 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
   if (agent.pools !== undefined)
     for (const listener of [logSender, streams])
       scope.use(agent.pools.lan.onEvent((event) => listener.receive(event)));
+  const outbound = keepOutboundRules(scope, options, runner);
   return {
     described,
     isIdle: () => runner.idle,
-    async handOver() {
-      const until = clock.now() + NODE_DRAIN_TIMEOUT_MS;
-      await sendNodeReport(backend, { nodeId, leaving: true, statuses: [] });
-      while (!runner.idle && clock.now() < until && !scope.closed)
-        await sleepUnlessAborted(clock, NODE_DRAIN_POLL_INTERVAL_MS, scope.signal);
-    },
+    handOver: () => handOver(scope, options, runner),
     async end() {
       ending = true;
       overlay?.withdrawAttachable();
       await kubelet.removeLogs().catch(crashOnBug);
       await runner.removeAll();
-      await fence?.clear();
+      for (const rules of [fence, outbound]) await rules?.clear();
       await registrations.keepOnly(new Set());
       await deliveries.removeFiles().catch(crashOnBug);
       await platform.files.remove(directory);
     },
   };
+}
+
+async function handOver(scope: Scope, options: RunTasksOptions, runner: TaskRunner): Promise<void> {
+  const { agent, nodeId } = options;
+  const { clock } = options.platform;
+  const until = clock.now() + NODE_DRAIN_TIMEOUT_MS;
+  await sendNodeReport(agent.ownBackend, { nodeId, leaving: true, statuses: [] });
+  while (!runner.idle && clock.now() < until && !scope.closed)
+    await sleepUnlessAborted(clock, NODE_DRAIN_POLL_INTERVAL_MS, scope.signal);
+}
+
+/** Falls back on Docker's default socket even if it is absent, because Docker may start later. */
+function getEngineAddress({ engine, agent }: RunTasksOptions): string | undefined {
+  return engine ?? (agent.config.engine.host === "none" ? undefined : DEFAULT_DOCKER_HOST);
 }
 
 async function createTaskDirectory(options: RunTasksOptions): Promise<string> {
@@ -254,6 +266,17 @@ async function listMissingCapabilities({
 }: RunTasksOptions): Promise<MissingCapabilities> {
   if (overlayError !== undefined) return { overlay: { reason: overlayError } };
   return overlay?.missingCapabilities() ?? {};
+}
+
+/** Watches Docker's rules if the agent manages the firewall of a host with a local engine. */
+function keepOutboundRules(
+  scope: Scope,
+  { agent, platform, logger, overlay }: RunTasksOptions,
+  runner: TaskRunner,
+): OutboundRuleKeeper | undefined {
+  if (overlay === undefined || getPublishedPortOptions(agent.config).firewall === undefined)
+    return undefined;
+  return scope.use(new OutboundRuleKeeper({ ...platform, logger, hasTasks: () => !runner.idle }));
 }
 
 /** Opens the fence against stale nodes, unless the agent leaves the host's firewall alone. */

@@ -129,7 +129,7 @@ export class Job implements Disposable {
 
   #getFailures(now: number): FailureStreak | undefined {
     const { isBlocking, graceMs = DEFAULT_GRACE_MS } = this.#spec;
-    const isWaiting = isBlocking && now - (this.#runningSince ?? now) >= graceMs;
+    const isWaiting = isBlocking && now - (this.#runningSince ?? now) > graceMs;
     return isWaiting ? undefined : this.#failures;
   }
 

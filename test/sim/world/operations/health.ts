@@ -18,6 +18,7 @@ const OUTCOME_CODES: readonly ProblemCode[] = [
   "health-unknown",
   "node-down",
   "encryption-failing",
+  "background-job-failing",
   "requests-failing",
   "overlay-failing",
   "proxy-failing",

@@ -12,7 +12,7 @@ import { saveRenewedIdentity } from "./certificates/auto-config.ts";
 import { registerRpcCertificateMetrics } from "./certificates/certificate-metrics.ts";
 import { startAgentComponents } from "./components.ts";
 import { loadAgentId, requestAgentCertificate, runCertificateRenewal } from "./identity.ts";
-import { reportOverdueJobs } from "./job-reports.ts";
+import { reportOverdueJobs } from "./jobs/job-reports.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveGossipPools } from "./membership/leave.ts";
 import { toLanPoolMember } from "./membership/member-source.ts";

@@ -26,7 +26,7 @@ import { startDnsIfConfigured } from "./dns.ts";
 import { startHostMetrics } from "./host-metrics.ts";
 import { buildHttpConfig } from "./http-config.ts";
 import { getConfiguredCertificate, loadHttpsOptions } from "./https.ts";
-import { startKeyCheck } from "./key-check.ts";
+import { startKeyCheck } from "./jobs/key-check.ts";
 import { startLocalAgent } from "./local-agent.ts";
 import { CatalogRemovalNotifier } from "./membership/removal-notifier.ts";
 import type {

@@ -26,7 +26,7 @@ import {
 } from "../../../model/index.ts";
 import type { LanPoolMember, MemberSource, SuspectedMember } from "../../../server/index.ts";
 import { broadcastSyncRequest } from "../announcements.ts";
-import { KEY_CHECK_JOB } from "../key-check.ts";
+import { KEY_CHECK_JOB } from "../jobs/key-check.ts";
 import type { GossipPools } from "../options.ts";
 
 /**

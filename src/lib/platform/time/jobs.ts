@@ -45,11 +45,11 @@ export interface JobSpec {
 }
 
 /** Why a job is overdue. */
-export type JobFault =
+type JobFault =
   | { readonly kind: "failing"; readonly error: string }
   | { readonly kind: "hung"; readonly timeoutMs: number };
 
-export interface JobStatus {
+interface JobStatus {
   readonly name: string;
   readonly problem: string | undefined;
   /** Time since the last success, or `undefined` if there has been none. */

@@ -1,10 +1,10 @@
-import { type GossipService, getFreeTagBytes } from "../../cluster/gossip/index.ts";
+import { type GossipService, getFreeTagBytes } from "../../../cluster/gossip/index.ts";
 import {
   getDelayUntilNextPeriodMs,
   type Platform,
   RecurringTask,
-} from "../../lib/platform/index.ts";
-import { encodeJobsTag, OVERDUE_JOBS_TAG } from "../../model/index.ts";
+} from "../../../lib/platform/index.ts";
+import { encodeJobsTag, OVERDUE_JOBS_TAG } from "../../../model/index.ts";
 
 const REPORT_INTERVAL_MS = 10_000;
 /** Every change of a tag reaches all agents, so a mere change of an error's text waits this long. */

@@ -1,11 +1,11 @@
-import { DataEncryption } from "../../cluster/storage/index.ts";
+import { DataEncryption } from "../../../cluster/storage/index.ts";
 import {
   getDelayUntilNextPeriodMs,
   type Platform,
   RecurringTask,
-} from "../../lib/platform/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
-import type { RuntimeConfig } from "../config/index.ts";
+} from "../../../lib/platform/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
 
 const KEY_CHECK_INTERVAL_MS = 10_000;
 

@@ -105,7 +105,7 @@ async function changeWorkloads(
 
 describe("background jobs [slow]", () => {
   it("are each named in the status when they fail or hang on a leader or a client", async (t) => {
-    const featureNames = ["swarm", "engine", "encryption"];
+    const featureNames = ["swarm", "acls", "engine", "encryption"];
     const settings = () => ({ protect_idle_volumes: true });
     await run({ servers: 1, clients: 1, featureNames, settings }, async (bench) => {
       const { world, faults } = bench;
@@ -141,7 +141,7 @@ describe("background jobs [slow]", () => {
 
   for (const stopped of [2, 3])
     it(`are not overdue during or after an outage of ${stopped} of 3 servers`, () =>
-      run({ clients: 1, featureNames: ["swarm", "engine"] }, async ({ world, faults }) => {
+      run({ clients: 1, featureNames: ["swarm", "acls", "engine"] }, async ({ world, faults }) => {
         const expectNoFaults = async (ms: number): Promise<void> => {
           for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 5_000) {
             await world.scheduler.sleep(5_000);

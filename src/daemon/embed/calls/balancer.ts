@@ -4,6 +4,10 @@ import type { MonotonicClock } from "../../../api/client/index.ts";
 /** An ejection doubles in length with each one that follows without a success. */
 const FIRST_EJECTION_MS = 5_000;
 const MAX_EJECTION_MS = 60_000;
+/** A trial call without a result keeps other calls away from its instance for this long. */
+const TRIAL_TIMEOUT_MS = 5_000;
+/** A single server error is often caused by the request, so only a series ejects an instance. */
+const MAX_CONSECUTIVE_SERVER_ERRORS = 5;
 const TIE_BREAK_STEPS = 2 ** 16;
 
 export interface Weighted<T> {
@@ -19,6 +23,9 @@ export interface Backend<T> {
   credit: number;
   ejectedUntil: number;
   nextEjectionMs: number;
+  /** The deadline of the pending trial call, or 0 if there is none. */
+  trialUntil: number;
+  consecutiveServerErrors: number;
 }
 
 /** Picks instances by smooth weighted round-robin, and skips those that have recently failed. */
@@ -59,11 +66,25 @@ export class Balancer<T> {
     const allowed = excluded
       ? this.#rotation.filter((each) => !excluded.includes(each))
       : this.#rotation;
-    const healthy = allowed.filter(({ ejectedUntil }) => ejectedUntil <= now);
+    const healthy = allowed.filter((each) => !isSkipped(each, now));
     return this.#rotate(healthy.length > 0 ? healthy : allowed);
   }
 
+  /** Starts a trial if the backend has had no success since its ejection (a half-open circuit). */
+  recordAttempt(backend: Backend<T>): void {
+    if (backend.nextEjectionMs > FIRST_EJECTION_MS)
+      backend.trialUntil = this.#clock.now() + TRIAL_TIMEOUT_MS;
+  }
+
+  recordServerError(backend: Backend<T>): void {
+    backend.consecutiveServerErrors++;
+    if (backend.consecutiveServerErrors >= MAX_CONSECUTIVE_SERVER_ERRORS)
+      this.recordFailure(backend, { isReachable: true });
+  }
+
   recordSuccess(backend: Backend<T>): void {
+    backend.trialUntil = 0;
+    backend.consecutiveServerErrors = 0;
     backend.nextEjectionMs = FIRST_EJECTION_MS;
   }
 
@@ -73,8 +94,9 @@ export class Balancer<T> {
    */
   recordFailure(backend: Backend<T>, { isReachable }: { readonly isReachable: boolean }): void {
     const now = this.#clock.now();
+    backend.trialUntil = 0;
     if (backend.ejectedUntil > now) return;
-    const ejected = this.#rotation.filter(({ ejectedUntil }) => ejectedUntil > now);
+    const ejected = this.#rotation.filter((each) => isSkipped(each, now));
     if (isReachable && ejected.length + 1 > this.#backends.size / 2) return;
     backend.ejectedUntil = now + backend.nextEjectionMs;
     backend.nextEjectionMs = Math.min(2 * backend.nextEjectionMs, MAX_EJECTION_MS);
@@ -83,7 +105,15 @@ export class Balancer<T> {
   #createBackend(instance: T): Backend<T> {
     // A fraction of a credit only breaks ties, which gives each balancer its own order.
     const credit = this.#isRandom ? randomInt(TIE_BREAK_STEPS) / TIE_BREAK_STEPS : 0;
-    return { instance, weight: 1, credit, ejectedUntil: 0, nextEjectionMs: FIRST_EJECTION_MS };
+    return {
+      instance,
+      weight: 1,
+      credit,
+      ejectedUntil: 0,
+      nextEjectionMs: FIRST_EJECTION_MS,
+      trialUntil: 0,
+      consecutiveServerErrors: 0,
+    };
   }
 
   #rotate(backends: readonly Backend<T>[]): Backend<T> | undefined {
@@ -104,4 +134,8 @@ export class Balancer<T> {
     this.#hasPicked = true;
     return best;
   }
+}
+
+function isSkipped({ ejectedUntil, trialUntil }: Backend<unknown>, now: number): boolean {
+  return ejectedUntil > now || trialUntil > now;
 }

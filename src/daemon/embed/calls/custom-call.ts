@@ -47,6 +47,7 @@ export async function callService<I, T>(
       send,
       isFailure: options.isFailure ?? (() => true),
       isRefusal: () => false,
+      isServerError: () => false,
       discard: ({ controller }) => controller.abort(),
     });
     controllers.delete(winner.controller);

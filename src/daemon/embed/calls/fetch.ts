@@ -42,6 +42,7 @@ export async function fetchFromService<I extends HttpTarget>(
     // A network error has a cause, and an invalid argument has none.
     isFailure: (error) => Object(error).cause !== undefined,
     isRefusal: ({ status }) => UNAVAILABLE_STATUSES.includes(status),
+    isServerError: ({ status }) => status >= 500,
     // The cancellation rejects if the connection has already broken.
     discard: ({ body }) => void Promise.allSettled([body?.cancel()]),
   });

@@ -33,6 +33,8 @@ interface CallRequest<I, T> {
   isFailure(error: unknown): boolean;
   /** Reports whether a result says that the instance is unavailable. */
   isRefusal(value: T): boolean;
+  /** Reports whether a result counts against the instance, although it is not retried. */
+  isServerError(value: T): boolean;
   /** Releases a result that the caller will not receive. */
   discard(value: T): void;
 }
@@ -102,6 +104,7 @@ class ServiceCall<I, T> {
   #send(backend: Backend<I>): void {
     const attempt: Attempt<I> = { backend, state: "pending" };
     this.#attempts.push(attempt);
+    this.#context.balancer.recordAttempt(backend);
     if (this.#request.repeats === "always") this.#scheduleHedge();
     this.#request
       .send(backend.instance)
@@ -136,7 +139,8 @@ class ServiceCall<I, T> {
       return this.#continueAfter(attempt, undefined);
     }
     const { balancer } = this.#context;
-    balancer.recordSuccess(attempt.backend);
+    if (this.#request.isServerError(value)) balancer.recordServerError(attempt.backend);
+    else balancer.recordSuccess(attempt.backend);
     // An instance that a later attempt has overtaken may be hung.
     for (const { backend, state } of this.#attempts.slice(0, this.#attempts.indexOf(attempt)))
       if (state === "pending") balancer.recordFailure(backend, { isReachable: true });

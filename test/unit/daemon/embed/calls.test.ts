@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { Balancer } from "../../../../src/daemon/embed/calls/balancer.ts";
 import { callService } from "../../../../src/daemon/embed/calls/custom-call.ts";
+import { fetchFromService } from "../../../../src/daemon/embed/calls/fetch.ts";
 import { RetryBudget } from "../../../../src/daemon/embed/calls/retry-budget.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
@@ -45,6 +46,46 @@ describe("a call of a service", () => {
       service.clock.advanceTo(returnsAt);
       assert.equal(service.listRotation(), "ab");
     }
+  });
+
+  it("sends one trial call after an ejection, and more once it has succeeded", async () => {
+    const service = createService("ab");
+    await assert.rejects(callService(service, () => assert.fail("broken"), {}));
+    service.clock.advanceTo(5_000);
+    const calls = Array.from({ length: 10 }, () => callService(service, (name) => name, {}));
+    assert.equal((await Promise.all(calls)).filter((name) => name === "a").length, 1);
+    assert.equal(service.listRotation(), "ab");
+  });
+
+  it("allows another trial call if the first has no result after 5 s", async () => {
+    const service = createService("ab");
+    await assert.rejects(callService(service, () => assert.fail("broken"), {}));
+    service.clock.advanceTo(5_000);
+    for (let calls = 0; calls < 3; calls++) void callService(service, hang, {});
+    assert.equal(service.listRotation(), "b");
+    service.clock.advanceTo(10_000);
+    assert.equal(service.listRotation(), "ab");
+  });
+
+  it("ejects an instance after five consecutive 500s, and repeats none of them", async (t) => {
+    const service = createService("");
+    const balancer = new Balancer<{ address: string; port: number }>(service.clock, {
+      isRandom: false,
+    });
+    balancer.update(
+      ["a", "b"].map((address) => [address, { instance: { address, port: 0 }, weight: 1 }]),
+    );
+    const statusesOfA = [500, 500, 500, 500, 404];
+    const send = t.mock.method(globalThis, "fetch", async (url: string) => ({
+      status: url === "http://a/" ? (statusesOfA.shift() ?? 500) : 200,
+    }));
+    let errors = 0;
+    for (let calls = 0; calls < 40; calls++) {
+      const { status } = await fetchFromService({ ...service, balancer }, "http", "/", {});
+      if (status === 500) errors++;
+    }
+    assert.equal(errors, 4 + 5);
+    assert.equal(send.mock.callCount(), 40);
   });
 
   it("ejects at most half of the instances if it fails everywhere", async (t) => {

@@ -5,6 +5,7 @@ import {
   type ClusterProblem,
   describeProblem,
   explain,
+  isMaintenanceCheck,
   type JournalEventJson,
   type OverviewNode,
 } from "../../model/index.ts";
@@ -22,8 +23,11 @@ export interface ServiceHealth {
     readonly Service: string;
     readonly Address: string;
     readonly Port: number;
+    readonly Tags?: readonly string[] | null;
   };
-  readonly Checks: readonly Readonly<Record<"Name" | "Status" | "Output" | "Notes", string>>[];
+  readonly Checks: readonly Readonly<
+    Record<"CheckID" | "Name" | "Status" | "Output" | "Notes", string>
+  >[];
 }
 
 interface InstanceExplanation {
@@ -36,12 +40,17 @@ interface InstanceExplanation {
   readonly remedies: readonly string[];
 }
 
+interface DnsInstanceExplanation extends InstanceExplanation {
+  /** Whether an agent with `dns_config.fail_open` can return the instance although it fails. */
+  readonly canFailOpen: boolean;
+}
+
 interface CatalogExplanation {
   readonly kind: "catalog-service";
   readonly name: string;
   readonly summary: string;
   /** The least healthy come first. */
-  readonly instances: readonly InstanceExplanation[];
+  readonly instances: readonly DnsInstanceExplanation[];
   readonly omitted: number;
   /** The reason and remedy, if the last instance was removed automatically. */
   readonly loss: readonly string[];
@@ -49,36 +58,71 @@ interface CatalogExplanation {
   readonly events: readonly JournalEventJson[];
 }
 
-/** Explains a catalog service. Returns `undefined` if it is neither registered nor lost. */
+/**
+ * Explains a catalog service. Returns `undefined` if it is neither registered nor lost. With
+ * `staleReason`, any server may respond, and the summary includes that reason.
+ */
 export async function explainCatalogService(
   client: Client,
   name: string,
+  staleReason?: string,
 ): Promise<CatalogExplanation | undefined> {
   const path = `/v1/health/service/${encodeURIComponent(name)}`;
-  const found = (await readJson<readonly ServiceHealth[]>(client, path)) ?? [];
-  const overview = await readOverview(client, found.length === 0 ? { service: name } : {});
+  const stale = staleReason !== undefined;
+  const found = (await readJson<readonly ServiceHealth[]>(client, path, { stale })) ?? [];
+  const overview = await readOverview(
+    client,
+    found.length === 0 ? { service: name, stale } : { stale },
+  );
   const lost = found.length === 0 && overview?.Problems.find(({ Code }) => Code === "service-lost");
   if (found.length === 0 && !lost) return undefined;
-  const query = { service: name, kind: "check", instances: 1, limit: MAX_EVENTS };
+  const query = { service: name, kind: "check", instances: 1, limit: MAX_EVENTS, stale };
   const events =
     (await readJson<readonly JournalEventJson[]>(client, "/v1/agent/journal", query)) ?? [];
   const nodes = new Map(overview?.Nodes.map((node) => [node.Name, node]));
+  const failOpenInstances = selectFailOpenInstances(found);
   const instances = found
-    .map((each) => explainInstance(each, nodes.get(each.Node.Node)))
+    .map((each) => ({
+      ...explainInstance(each, nodes.get(each.Node.Node)),
+      canFailOpen: failOpenInstances.has(each),
+    }))
     .sort((a, b) => STATUSES.indexOf(a.status) - STATUSES.indexOf(b.status));
   const passing = instances.filter(({ status }) => status === "passing").length;
+  const caveat = stale ? `, which may be out of date (${staleReason})` : "";
   return {
     kind: "catalog-service",
     name,
     summary:
       found.length === 0
-        ? "no instance in the catalog"
-        : `${passing} of ${instances.length} passing in the catalog`,
+        ? `no instance in the catalog${caveat}`
+        : `${passing} of ${instances.length} passing in the catalog${caveat}`,
     instances: instances.slice(0, MAX_INSTANCES),
     omitted: Math.max(0, instances.length - MAX_INSTANCES),
     loss: lost ? describeLoss(lost) : [],
     events,
   };
+}
+
+/** Returns the instances outside maintenance mode that have a DNS name with no passing instance. */
+function selectFailOpenInstances(instances: readonly ServiceHealth[]): ReadonlySet<ServiceHealth> {
+  // The empty tag stands for the name without a tag.
+  const listTags = ({ Service }: ServiceHealth): readonly string[] =>
+    ["", ...(Service.Tags ?? [])].map((tag) => tag.toLowerCase());
+  const passing = instances.filter(({ Checks }) =>
+    Checks.every(({ Status }) => Status === "passing"),
+  );
+  const passingTags = new Set(passing.flatMap(listTags));
+  return new Set(
+    instances
+      .filter((each) => listTags(each).some((tag) => !passingTags.has(tag)))
+      .filter(({ Checks }) => !Checks.some(({ CheckID }) => isMaintenanceCheck(CheckID))),
+  );
+}
+
+/** Names the setting instead of reading it, because each agent that serves DNS has its own. */
+function formatStatus(status: string, canFailOpen: boolean): string {
+  if (status !== "critical") return status;
+  return `critical, not in DNS${canFailOpen ? " unless dns_config.fail_open is set" : ""}`;
 }
 
 /** Omits the remedy that suggests `why` itself. */
@@ -96,8 +140,8 @@ export function formatCatalogExplanation(explanation: CatalogExplanation): reado
   const { name, summary, instances, omitted, loss, events } = explanation;
   return [
     `${name}: ${summary}`,
-    ...instances.flatMap(({ id, node, address, status, reasons, remedies }) => [
-      `  ${id} on ${node} (${address})  ${status}${status === "critical" ? ", not in DNS" : ""}`,
+    ...instances.flatMap(({ id, node, address, status, canFailOpen, reasons, remedies }) => [
+      `  ${id} on ${node} (${address})  ${formatStatus(status, canFailOpen)}`,
       ...reasons.map((reason) => `    ${reason}`),
       ...remedies.map((remedy) => `    → ${remedy}`),
     ]),

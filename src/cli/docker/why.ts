@@ -37,12 +37,11 @@ export const whyCommand: DockerCommand = {
     const explanation = await api
       .get("/swarm/why", { query: subject })
       .catch(async (error: unknown) => {
-        const hasNoWorkload =
-          error instanceof EngineResponseError && NO_WORKLOAD_STATUSES.has(error.status);
-        const found =
-          hasNoWorkload &&
-          mayBeInCatalog &&
-          (await catalog.explainCatalogService(api.client, name));
+        if (!(error instanceof EngineResponseError) || !mayBeInCatalog) throw error;
+        // Without a leader, the servers can still serve their last known catalog.
+        const staleReason = error.status === 500 ? error.message : undefined;
+        if (staleReason === undefined && !NO_WORKLOAD_STATUSES.has(error.status)) throw error;
+        const found = await catalog.explainCatalogService(api.client, name, staleReason);
         if (!found) throw error;
         return found;
       });

@@ -359,6 +359,10 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     node: nodeCommandGroup,
     notify: notifyCommandGroup,
     operator,
+    recover: createLeafCommand(
+      "Recovers the store from the most complete copy (Kvorum only)",
+      async () => (await import("./recover/command.ts")).recoverCommand,
+    ),
     reload: fromAgentControl("reloadCommand", "Reloads the configuration of an agent"),
     rtt: createLeafCommand(
       "Estimates the round-trip time between two nodes",

@@ -978,6 +978,25 @@ export const RPC_METHODS = {
     { id: stringSchema, tables: list(stringSchema), hasMajority: booleanSchema },
     returns<void>(),
   ),
+  /** One step of `kvorum recover` between two servers. `daemon/recovery` defines the responses. */
+  "Status.Recovery": defineMethod(
+    {
+      ...LOCAL_WRITE,
+      isRaftStatus: true,
+      catchUp: "never",
+      rateLimits: "none",
+      timeoutMs: REPLICA_CHECK_TIMEOUT_MS,
+    },
+    {
+      step: oneOf("confirm", "examine", "pause", "read", "next", "release"),
+      from: stringSchema,
+      secret: stringSchema,
+      source: optional(stringSchema),
+      snapshot: optional(stringSchema),
+      lineage: unknownSchema,
+    },
+    returns<unknown>(),
+  ),
   "Operator.AutopilotGetConfig": defineMethod(LEADER_READ, {}, returns<AutopilotConfig>()),
   /** Writes unconditionally if `cas` is `undefined`. Returns false if the index does not match. */
   "Operator.AutopilotSetConfig": defineMethod(

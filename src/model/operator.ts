@@ -120,6 +120,8 @@ export interface ServerStats {
   readonly hasLeft?: true;
   /** The epoch of the server's log. Absent if the log is empty, or began before epochs. */
   readonly epoch?: string;
+  /** The lineage of that epoch, which only Raft decodes. */
+  readonly lineage?: unknown;
   readonly condition?: DataCondition;
   /** The problems that the server has found in itself. Version 0.5.0 sends only `condition`. */
   readonly problems?: readonly ClusterProblem[];

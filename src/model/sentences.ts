@@ -472,6 +472,13 @@ export const RECOGNIZED_SENTENCES = {
   "restart-grace": "its tasks are kept during the restart grace period",
   "disk-pressure": "The node gets no new tasks: {text}",
   "data-replaced": "The cluster was recovered without this server, so it serves nothing",
+  "data-kept":
+    "The cluster has another history, so this server stays out. It keeps its writes, up to entry {n} of epoch {text}",
+  "data-awaiting-peers":
+    "This server is empty, and waits for {names}, which may have the data. To start an empty cluster instead, delete its epoch.json and restart it",
+  "history-split": "These servers run a separate cluster with other data: {names}",
+  "snapshot-ignored":
+    "migration.snapshot was not loaded, because the cluster had started without it. Use kvorum snapshot restore, or remove the setting",
   "data-awaiting-restore":
     "This server is empty but has backups or cannot check for them, so it does not start a new cluster",
   "data-mismatch": "These tables differ from those of another server: {names}",
@@ -481,7 +488,7 @@ export const RECOGNIZED_SENTENCES = {
   "fix-check-disk":
     "Check the disk and memory of {node}, and then verify the data again: {command}",
   "fix-mismatch":
-    "Start all servers, so that a majority can repair the others, and compare again: {command}",
+    "Start all servers, and restart those that differ one at a time, which reloads their files. Then compare again: {command}",
   "backup-diverged":
     "The store lacks acknowledged writes that its backup has, as after a start from old disks. That backup is now in {text}. Build a snapshot from it if you need them, and then move it away",
   "backup-lost":

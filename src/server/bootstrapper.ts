@@ -107,7 +107,9 @@ export class ClusterBootstrapper implements AsyncDisposable {
   #areAllNew(stats: readonly ServerStats[]): boolean {
     const waiting = stats.find(({ condition }) => condition !== undefined);
     if (waiting !== undefined) {
-      this.#warnOnce(`Server "${waiting.name}" has damaged data or backups; not bootstrapping`);
+      this.#warnOnce(
+        `Server "${waiting.name}" may have data elsewhere, or damaged data; not bootstrapping`,
+      );
       return false;
     }
     const old = stats.find(({ empty, servers: known }) => !empty || known.length > 0);

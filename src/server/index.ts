@@ -14,6 +14,7 @@ export { CommandTimers } from "./command-timers.ts";
 export type {
   DatacenterRouter,
   GossipPoolService,
+  HistoryView,
   LanPoolMember,
   Member,
   MemberSource,

@@ -108,6 +108,7 @@ export interface ServerSettings extends QuotaSettings {
   readonly initialSnapshot?: string;
   /** Whether this server must not help to bootstrap a cluster, because it may have backups. */
   readonly awaitsRestore?: () => boolean;
+  readonly history?: HistoryView;
   readonly defaultQueryTimeMs: number;
   readonly maxQueryTimeMs: number;
   readonly rpcHoldTimeoutMs: number;
@@ -187,4 +188,17 @@ export interface QuotaSettings {
   readonly storeQuotaBytes?: number;
   /** `limits.kv_prefix_quota_bytes`. */
   readonly kvPrefixQuotaBytes?: Readonly<Record<string, number>>;
+}
+
+/** What the agent knows of this server's history, beyond the state of Raft. */
+export interface HistoryView {
+  /** The files that the server has started without, until they are replaced. */
+  readonly unused:
+    | { readonly epoch: string | undefined; readonly end: { readonly index: number } }
+    | undefined;
+  /** The names of the live servers that have an unrelated history. */
+  readonly rivals: readonly string[];
+  /** Lists the servers of this server's previous cluster that are not running. */
+  listAbsentPeers(): readonly string[];
+  handleRecovery(request: MethodRequest<"Status.Recovery">): Promise<unknown>;
 }

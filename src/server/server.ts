@@ -104,6 +104,8 @@ export interface Server extends AsyncDisposable {
   readonly local: LocalStateReader;
   /** Returns this server's view of the members. */
   members(): readonly Member[];
+  /** Returns whether a verification has found that this replica differs from another. */
+  hasMismatch(): boolean;
   /** Transfers leadership if this server is the leader and there is another voter. */
   handOver(): Promise<void>;
   checkReadiness(): Promise<ReadinessChecks>;
@@ -210,6 +212,7 @@ export function createServer(options: ServerOptions): Server {
     ),
     local: createLocalStateReader(context, reads, executions),
     members: () => context.members.members(),
+    hasMismatch: () => context.verifier.condition?.kind === "mismatch",
     handOver: () => handOver(context),
     checkReadiness: () => checkServerReadiness(context),
     setStoreQuota: (limits) => context.quota.configure(limits),

@@ -179,6 +179,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "daemon/lifecycle",
   ],
   "daemon/lifecycle": [
+    "daemon/recovery",
     "daemon/dns-proxy",
     "api/docker/swarm",
     "lib/docker-client",
@@ -233,7 +234,18 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "server/snapshot-archive",
     "daemon/config",
   ],
+  "daemon/recovery": [
+    "lib/platform",
+    "model",
+    "cluster/raft",
+    "cluster/rpc",
+    "cluster/storage",
+    "server/state",
+    "server/snapshot-archive",
+    "daemon/backup",
+  ],
   "daemon/roles": [
+    "daemon/recovery",
     "daemon/backup",
     "daemon/migration",
     "daemon/migration/takeover",
@@ -264,6 +276,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "agent/external-checks",
   ],
   cli: [
+    "daemon/recovery",
     "daemon/backup",
     "api/compose",
     "lib/archive",

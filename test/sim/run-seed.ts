@@ -69,7 +69,12 @@ export function serversFor(seed: number): number {
   return RAFT_CLUSTER_SIZES[seed % RAFT_CLUSTER_SIZES.length] ?? 3;
 }
 
-function summarize({ scheduler, rules }: Pick<RaftWorld, "scheduler" | "rules">): SeedResult {
+function summarize({
+  scheduler,
+  rules,
+}: Pick<RaftWorld, "scheduler"> & {
+  rules: Pick<RaftWorld["rules"], "terms" | "committedUpTo">;
+}): SeedResult {
   const { events, traceHash, now: virtualMs } = scheduler;
   return { events, traceHash, virtualMs, terms: rules.terms, committed: rules.committedUpTo };
 }

@@ -1,5 +1,6 @@
 import {
   CLUSTER_ID_TAG,
+  EPOCH_TAG,
   KVORUM_ROLE_TAG,
   type PoolMember,
   toSerfStatusCode,
@@ -21,7 +22,7 @@ export function toAgentMember({
     address: ip,
     port,
     tags: Object.fromEntries(
-      [...tags].filter(([tag]) => tag !== CLUSTER_ID_TAG && tag !== KVORUM_ROLE_TAG),
+      [...tags].filter(([tag]) => ![CLUSTER_ID_TAG, EPOCH_TAG, KVORUM_ROLE_TAG].includes(tag)),
     ),
     status: toSerfStatusCode(status),
     protocolMin: protocol.min,

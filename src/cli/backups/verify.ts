@@ -1,10 +1,7 @@
 import type { Client } from "../../api/client/index.ts";
 import { readMasterKeys } from "../../cluster/storage/index.ts";
-import {
-  buildFromBackups,
-  openDestination,
-  waitForBackupIndex,
-} from "../../daemon/backup/index.ts";
+import { openDestination, waitForBackupIndex } from "../../daemon/backup/index.ts";
+import { buildFromBackups } from "../../daemon/recovery/index.ts";
 import { formatGoJsonTime, LocalFileSystem, realClock } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";

@@ -1,17 +1,20 @@
 import {
-  planRecovery,
-  type RecoveryOptions,
-  type RecoveryPlan,
-  recoverCluster,
-  recoverFromSnapshot,
-} from "../../daemon/roles/index.ts";
-import type { Command, Terminal } from "../command.ts";
+  formatTime,
+  type InstallPlan,
+  openSnapshotFile,
+  planFromOwnFiles,
+  planFromSnapshot,
+  StoppedServer,
+} from "../../daemon/recovery/index.ts";
+import type { Command } from "../command.ts";
 import { failCommand } from "../command-helpers.ts";
+import { escapeControlCharacters } from "../escape.ts";
+import { describeStoppedServer } from "../recover/target.ts";
 import { runOffline } from "./offline.ts";
 
 export const raftRecoverCommand: Command = {
   usage: "operator raft recover -data-dir=PATH [options]",
-  help: "Recovers a cluster that has permanently lost its quorum by turning one stopped server into a single-server cluster. Writes\nthat were not replicated to this server are lost. Without -yes, it only prints the plan. Afterward, join the other servers with\nempty data directories. (To recover several servers together, create raft/peers.json as described in raft/peers.info.)",
+  help: "Recovers a cluster that has permanently lost its quorum by turning one stopped server into a single-server cluster. Writes\nthat were not replicated to this server are lost. Without -yes, it only prints the plan. Prefer `kvorum recover`, which also\nexamines the other servers and the backup.",
   flags: [
     {
       name: "address",
@@ -28,6 +31,7 @@ export const raftRecoverCommand: Command = {
       kind: "string",
       help: "File that contains the data directory's encryption key or the swarm's unlock key.",
     },
+    { name: "force", kind: "bool", help: "Accepts a snapshot that lacks writes of this server." },
     {
       name: "snapshot",
       kind: "string",
@@ -38,45 +42,79 @@ export const raftRecoverCommand: Command = {
   run: runOffline("Error recovering", async (platform, flags, terminal) => {
     const directory = flags.string("data-dir", flags.rest[0] ?? "");
     if (directory === "") return failCommand(terminal, "Error recovering: -data-dir is required");
-    const options: RecoveryOptions = {
-      platform,
+    const settings = {
       directory,
       address: flags.string("address"),
       keyFile: flags.string("data-key-file"),
     };
-    const confirm = (plan: RecoveryPlan): boolean => {
-      printPlan(plan, directory, terminal);
-      return flags.bool("yes");
-    };
+    const options = await describeStoppedServer(platform, terminal, settings);
+    const server = await StoppedServer.open(options);
+    await server.checkStopped();
     const snapshot = flags.string("snapshot");
-    if (snapshot !== "") await recoverFromSnapshot(options, snapshot, confirm);
-    else if (confirm(await planRecovery(options))) await recoverCluster(options);
+    const plan =
+      snapshot === ""
+        ? await planFromOwnFiles(server.survey)
+        : await planFromSnapshot(
+            server.survey,
+            await openSnapshotFile(options.access, snapshot),
+            flags.bool("force"),
+          );
+    for (const line of formatPlan(server, plan, directory, snapshot))
+      terminal.print(escapeControlCharacters(line));
     if (!flags.bool("yes")) {
       terminal.print(
         "\nNothing was changed. Run the command again with -yes to perform the recovery.",
       );
       return 1;
     }
+    await server.install(plan);
     const next = snapshot === "" ? "add the others with empty data directories" : "the others";
     terminal.print(`\nDone. Start this server, then ${next}.`);
+    terminal.print(
+      "A server that still has its data rejoins by itself, unless it has other writes.",
+    );
     return 0;
   }),
 };
 
-function printPlan(
-  { id, before, after, lastIndex, lastTerm, losses }: RecoveryPlan,
+function formatPlan(
+  server: StoppedServer,
+  plan: InstallPlan,
   directory: string,
-  terminal: Terminal,
-): void {
-  terminal.print(
-    `Server ${id} in ${directory}; its last entry is ${lastIndex} of term ${lastTerm}.`,
-  );
-  terminal.print("\nServers now:");
-  for (const server of before)
-    terminal.print(`    ${server.name} ${server.address} ${server.suffrage} ${server.id}`);
-  terminal.print("Servers afterwards:");
-  for (const server of after)
-    terminal.print(`    ${server.name} ${server.address} ${server.suffrage} ${server.id}`);
-  terminal.print("\nWhat is lost:");
-  for (const loss of losses) terminal.print(`    ${loss}`);
+  snapshot: string,
+): string[] {
+  const self = server.describeSelf(plan);
+  const { index, term, timeMs, configuration } = plan.trace;
+  const last = server.own.log?.last ?? server.own.end;
+  const before = (server.own.configuration ?? configuration).servers;
+  const formatServer = ({ name, address, suffrage, id }: typeof self): string =>
+    `    ${name} ${address} ${suffrage} ${id}`;
+  const losses =
+    snapshot === ""
+      ? [
+          `Writes that other servers acknowledged after index ${index} (term ${term}) are lost`,
+          `Writes up to index ${index} that were never acknowledged take effect`,
+        ]
+      : [
+          `Writes after index ${index}, at which "${snapshot}" ends, are lost`,
+          "This server's log and snapshots move to raft/damaged",
+        ];
+  const leaving = before
+    .filter(({ id }) => id !== self.id)
+    .map(
+      ({ name, id, address }) =>
+        `Server "${name}" (${id}, ${address}) leaves the cluster; it rejoins only if it has no other writes`,
+    );
+  return [
+    `Server ${self.id} in ${directory}; its last entry is ${last.index} of term ${last.term}.`,
+    `The last write that is kept is from ${formatTime(timeMs)}.`,
+    "",
+    "Servers now:",
+    ...before.map(formatServer),
+    "Servers afterwards:",
+    formatServer(self),
+    "",
+    "What is lost:",
+    ...[...losses, ...leaving].map((loss) => `    ${loss}`),
+  ];
 }

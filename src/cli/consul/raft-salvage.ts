@@ -1,4 +1,10 @@
-import { type SalvageReport, salvage, saveStateFile } from "../../daemon/backup/index.ts";
+import {
+  formatFindings,
+  formatTime,
+  type SalvageReport,
+  salvage,
+  saveStateFile,
+} from "../../daemon/recovery/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { Command } from "../command.ts";
 import { escapeControlCharacters } from "../escape.ts";
@@ -41,16 +47,14 @@ function isComplete({ missing, uncertain }: SalvageReport): boolean {
 }
 
 function formatReport(report: SalvageReport, path: string): string[] {
-  const { state, damage, missing, uncertain } = report;
-  const sections = Object.entries({ Damaged: damage, Missing: missing, Uncertain: uncertain });
+  const { state, timeMs } = report;
   return [
-    ...sections.flatMap(([title, lines]) =>
-      lines.length === 0 ? [] : [`${title}:`, ...lines.map((line) => `    ${line}`)],
-    ),
+    ...formatFindings(report),
+    `The last write is from ${formatTime(timeMs)}`,
     `Saved ${state.tables.kv.rows.size} keys at index ${state.lastIndex} to ${path}`,
     isComplete(report)
       ? "No acknowledged write is missing."
-      : "A backup may be more complete. Compare this with the result of `kvorum snapshot build`.",
+      : "A backup may be more complete. `kvorum recover` also examines that.",
     "To continue from it, pass it to `kvorum operator raft recover -snapshot` on one server.",
   ];
 }

@@ -1,10 +1,6 @@
 import { readMasterKeys } from "../../cluster/storage/index.ts";
-import {
-  type BackupPoint,
-  buildFromBackups,
-  openDestination,
-  saveStateFile,
-} from "../../daemon/backup/index.ts";
+import { openDestination } from "../../daemon/backup/index.ts";
+import { type BackupPoint, buildFromBackups, saveStateFile } from "../../daemon/recovery/index.ts";
 import { formatGoJsonTime, parseRfc3339Time } from "../../lib/platform/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { Command } from "../command.ts";
@@ -21,7 +17,11 @@ export const snapshotBuildCommand: Command = {
       kind: "string",
       help: "The last index or time to include, such as 2026-11-20T10:48:30Z. Defaults to the end.",
     },
-    { name: "epoch", kind: "string", help: "The history to use, if the directories hold several." },
+    {
+      name: "epoch",
+      kind: "string",
+      help: "The epoch to use. Defaults to the one that has succeeded all others.",
+    },
     KEY_FILE_FLAG,
     { name: "out", kind: "string", help: "The snapshot file to create." },
   ],

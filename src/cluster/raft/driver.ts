@@ -16,6 +16,7 @@ import {
 import { RaftEngine, type RaftRequestOutcome } from "./engine.ts";
 import { createReplacedError } from "./epoch.ts";
 import { HandoverMonitor } from "./handover-monitor.ts";
+import type { ReplacementCause } from "./interfaces.ts";
 import { LastContactTracker } from "./last-contact.ts";
 import {
   CONTACT_MARGIN_MS,
@@ -31,7 +32,7 @@ import type { LeadershipStatus, RaftFault, RaftNode, RaftStatus, StorageRepair }
 import type { RaftOptions } from "./options.ts";
 import { type Proposal, ProposalTracker } from "./proposals.ts";
 import { ReadIndexBatcher } from "./read-index-batcher.ts";
-import type { RestoredRaftState } from "./recover.ts";
+import type { RestoredRaftState } from "./restore.ts";
 import { buildRaftStatus, getRaftLeader } from "./status.ts";
 import { type ElapsedTicks, Ticker } from "./ticker.ts";
 import { getRaftTiming, getTickMs } from "./timing.ts";
@@ -64,7 +65,7 @@ export class RaftDriver implements RaftNode {
   readonly traceNext = (listener: (trace: RaftEntryTrace) => void): Disposable =>
     this.#engine.tracer.next(listener);
   #flushDue = false;
-  #isReplaced = false;
+  #replacedBy: ReplacementCause | undefined;
   #slowWriteAt = 0 as MonotonicMs;
   /** The reason that the node stopped, if it has. */
   #ended: KvorumError | undefined;
@@ -109,7 +110,7 @@ export class RaftDriver implements RaftNode {
           if (this.#proposals.gathered > 0) this.#flushSoon();
         },
         diskFailed: (error) => this.#diskFailed(error),
-        replaced: (by) => this.#replaced(by),
+        replaced: (cause) => this.markReplaced(cause),
       },
     });
     this.#ticker = new Ticker({
@@ -141,13 +142,19 @@ export class RaftDriver implements RaftNode {
 
   get fault(): RaftFault | undefined {
     const { core, gate, applier } = this.#engine;
-    if (this.#isReplaced) return { kind: "replaced" };
+    const cause = this.#replacedBy ?? gate.replacedBy;
+    if (cause !== undefined) return { kind: "replaced", cause };
     if (gate.lossReason !== undefined) return { kind: "damaged", damage: gate.lossReason };
-    return applier.appliedIndex < core.floorIndex ? { kind: "refilling" } : undefined;
+    const isRefilling = core.needsAdmission || applier.appliedIndex < core.floorIndex;
+    return isRefilling ? { kind: "refilling" } : undefined;
   }
 
   get lastRepair(): StorageRepair | undefined {
     return this.#engine.repairer.lastRepair;
+  }
+
+  get copiedAt(): number {
+    return this.#engine.core.snapshotMeta?.copiedAt ?? 0;
   }
 
   propose(data: Uint8Array): Promise<unknown> {
@@ -235,6 +242,35 @@ export class RaftDriver implements RaftNode {
   refusePeer(id: NodeId, address: string): void {
     const { core, gate } = this.#engine;
     gate.send(id, { kind: "wrong-epoch", term: core.term }, address);
+  }
+
+  markReplaced(cause: ReplacementCause): void {
+    if (this.#ended !== undefined) return;
+    this.#options.log.warn("Stopping Raft, because the cluster has another history", { cause });
+    this.#replacedBy = cause;
+    this.#ticker.stop();
+    this.#engine.step({ kind: "resign" });
+    this.#end(createReplacedError());
+    this.#leadership.emit({ role: "follower", term: this.#engine.core.term, leader: undefined });
+  }
+
+  followEpoch(epoch: string): void {
+    this.#engine.gate.followEpoch(epoch);
+  }
+
+  async pause(): Promise<void> {
+    this.#engine.gate.isPaused = true;
+    if (this.#ended !== undefined) return;
+    this.#proposals.rejectQueued(createPausedError());
+    await this.#engine.waitUntilStable(this.#engine.core.lastIndex);
+  }
+
+  resume(): void {
+    this.#engine.gate.isPaused = false;
+  }
+
+  suspendSnapshots(isSuspended: boolean): void {
+    this.#engine.snapshotter.isSuspended = isSuspended;
   }
 
   checkStorage(): Promise<readonly string[]> {
@@ -416,6 +452,7 @@ export class RaftDriver implements RaftNode {
 
   #getRejection(action: string): KvorumError | undefined {
     if (this.#ended !== undefined) return this.#ended;
+    if (this.#engine.gate.isPaused) return createPausedError();
     return this.#engine.core.role === "leader"
       ? undefined
       : new KvorumError("not-leader", `Cannot ${action}: this server is not the leader`);
@@ -473,16 +510,6 @@ export class RaftDriver implements RaftNode {
     this.#options.onDiskFailure?.(error);
   }
 
-  #replaced(by: NodeId): void {
-    const error = createReplacedError();
-    this.#options.log.error(error.message, { refusedBy: by });
-    this.#isReplaced = true;
-    this.#ticker.stop();
-    this.#engine.step({ kind: "resign" });
-    this.#end(error);
-    this.#leadership.emit({ role: "follower", term: this.#engine.core.term, leader: undefined });
-  }
-
   #end(error: KvorumError): void {
     this.#ended ??= error;
     this.#handover.stop();
@@ -493,4 +520,8 @@ export class RaftDriver implements RaftNode {
     this.#waiters.close(error);
     this.#transferWaiter.fail(error);
   }
+}
+
+function createPausedError(): KvorumError {
+  return new KvorumError("unavailable", "This server is paused while `kvorum recover` runs");
 }

@@ -3,8 +3,16 @@ import type { LogIndex, NodeId } from "../../lib/util/ids.ts";
 import { Applier } from "./applier.ts";
 import { SnapshotChunkSender } from "./chunk-sender.ts";
 import { CommitNoticeCoalescer } from "./commit-coalescer.ts";
-import { RaftCore, type RaftEffect, type RaftEvent, type RaftMessage } from "./core/index.ts";
+import {
+  extendTermEnds,
+  RaftCore,
+  type RaftEffect,
+  type RaftEvent,
+  type RaftMessage,
+  type SnapshotMeta,
+} from "./core/index.ts";
 import { SnapshotInstaller } from "./installer.ts";
+import type { ReplacementCause } from "./interfaces.ts";
 import { SNAPSHOT_THRESHOLD_ENTRIES, TRAILING_LOG_ENTRIES, TRIMMED_LOG_BYTES } from "./limits.ts";
 import { getLogBudget } from "./log-budget.ts";
 import { LogWriteQueue } from "./log-write-queue.ts";
@@ -12,7 +20,7 @@ import type { RaftMetrics } from "./metrics.ts";
 import type { RaftOptions } from "./options.ts";
 import { PeerGate } from "./peer-gate.ts";
 import type { ProposalTracker } from "./proposals.ts";
-import type { RestoredRaftState } from "./recover.ts";
+import type { RestoredRaftState } from "./restore.ts";
 import { Snapshotter } from "./snapshotter.ts";
 import { SpaceManager } from "./space-manager.ts";
 import { StorageRepairer } from "./storage-repairer.ts";
@@ -32,7 +40,7 @@ interface RaftEngineHooks {
   /** Called when queued proposals may be appended: after a write, a compaction or a snapshot. */
   readonly writable: () => void;
   readonly diskFailed: (error: unknown) => void;
-  readonly replaced: (by: NodeId) => void;
+  readonly replaced: (cause: ReplacementCause) => void;
 }
 
 export interface RaftEngineDeps {
@@ -199,9 +207,12 @@ export class RaftEngine {
         this.#deps.metrics.logBytes.set(this.core.logBytes);
         return this.disk.compact(effect.upTo);
       case "send-chunk":
-        return this.#sender.send(effect);
-      case "receive-chunk":
-        return this.#installer.receive(effect);
+        // The core repeats a chunk that is not acknowledged.
+        return this.snapshotter.isSuspended ? undefined : this.#sender.send(effect);
+      case "receive-chunk": {
+        const meta = { ...effect.meta, copiedAt: effect.meta.index };
+        return this.#installer.receive({ ...effect, meta });
+      }
       default:
         return assertNever(effect);
     }
@@ -284,7 +295,7 @@ export class RaftEngine {
       appliedIndex: () => this.applier.appliedIndex,
       snapshotIndex: () => this.core.snapshotIndex,
       snapshotBytes: () => this.core.snapshotBytes,
-      metaAt: (index) => this.core.snapshotMetaAt(index),
+      metaAt: (index) => describeSnapshotAt(this.core, index),
       stable: (index) => this.waitUntilStable(index),
       saved: (meta, sizeBytes) => this.step({ kind: "snapshot-saved", meta, sizeBytes }),
       finished: () => {
@@ -335,6 +346,19 @@ export class RaftEngine {
       failed: (index) => this.step({ kind: "install-failed", index }),
     });
   }
+}
+
+/** Returns the metadata for a snapshot at `index`, including what it inherits from the last one. */
+function describeSnapshotAt(core: RaftCore, index: LogIndex): SnapshotMeta | undefined {
+  const meta = core.snapshotMetaAt(index);
+  if (meta === undefined) return undefined;
+  const last = core.snapshotMeta;
+  const earlierEnds = last === undefined ? [] : (last.termEnds ?? [last]);
+  return {
+    ...meta,
+    termEnds: extendTermEnds(earlierEnds, core.listEntries(core.snapshotIndex + 1, index)),
+    ...(last?.copiedAt !== undefined && { copiedAt: last.copiedAt }),
+  };
 }
 
 function openCore(options: RaftOptions, { stored, snapshotBytes }: RestoredRaftState): RaftCore {

@@ -1,8 +1,10 @@
 // The epoch of a log is the text `CLUSTER.RECOVERIES.ID`. A log that an earlier version began has
 // the empty epoch, which reads as an empty cluster ID and no recoveries.
+
 import { createHash } from "node:crypto";
 import type { RandomSource } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import type { RaftConfiguration } from "./core/index.ts";
 
 const ID_BYTES = 6;
 
@@ -27,11 +29,22 @@ export function isEpochReplacedBy(own: string, other: string): boolean {
   return ours.cluster === theirs.cluster && ours.recoveries < theirs.recoveries;
 }
 
+/** Reports whether a recovery or an operator has put the history of `other` in place of `own`. */
+export function isEpochSupersededBy(
+  own: string,
+  { epoch = "", lineage }: Pick<RaftConfiguration, "epoch" | "lineage">,
+): boolean {
+  if (epoch === own || isEpochReplacedBy(epoch, own)) return false;
+  return (
+    isEpochReplacedBy(own, epoch) || lineage?.released.some((log) => log.epoch === own) === true
+  );
+}
+
 export function createReplacedError(): KvorumError {
   return new KvorumError(
     "unavailable",
-    "The cluster was recovered without this server, whose data belongs to the replaced history. " +
-      'Stop it, move "raft" out of its data directory, and start it again',
+    "The cluster was recovered without this server, or has otherwise replaced its history. " +
+      "If the server does not rejoin by itself, run `kvorum recover` on it",
   );
 }
 

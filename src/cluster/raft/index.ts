@@ -1,9 +1,25 @@
-export type { WireMessage } from "./core/index.ts";
+export {
+  type ComparedLog,
+  comparePositions,
+  containsLog,
+  extendLineage,
+  extendTermEnds,
+  judgeLog,
+  LOG_START,
+  lineageSchema,
+  termEndsSchema,
+  type WireMessage,
+} from "./core/index.ts";
 export type * from "./core/messages.ts";
 export type * from "./core/types.ts";
-export { createEpoch, createReplacedError, isEpochReplacedBy } from "./epoch.ts";
+export {
+  createEpoch,
+  createReplacedError,
+  isEpochReplacedBy,
+  isEpochSupersededBy,
+} from "./epoch.ts";
 export type * from "./interfaces.ts";
 export type * from "./node.ts";
 export type * from "./options.ts";
-export { getLastConfiguration, recoverFromState, recoverRaft } from "./recover.ts";
+export { planEpoch, storeEpoch } from "./recover.ts";
 export { startRaft } from "./start.ts";

@@ -18,10 +18,15 @@ export interface PersistedRaftState {
   readonly damage?: StorageDamage;
 }
 
+/** What has replaced a server's history: a recovery, or a leader that lacks committed entries. */
+export type ReplacementCause = "recovery" | "divergence";
+
 export interface StorageDamage {
   readonly description: string;
   /** The epoch of the damaged log, if it is still readable. */
   readonly epoch: string | undefined;
+  /** Set if the files may have writes that the cluster lacks. No leader may then refill them. */
+  readonly replacedBy?: ReplacementCause | undefined;
 }
 
 /** A whole log, as Raft holds it in memory. */
@@ -183,8 +188,6 @@ export interface StateMachine {
    * yield to the event loop every 5 ms and leave the old state intact on failure.
    */
   restore(read: () => Promise<Uint8Array>, meta: SnapshotMeta): Promise<void>;
-  /** Called by a recovery before it takes the snapshot at `index`. Must be deterministic. */
-  beginEpoch?(epoch: string, index: LogIndex): void;
 }
 
 export interface StateSnapshot {

@@ -58,8 +58,6 @@ export const PROPOSAL_FLUSH_THRESHOLD = 256;
  * share of a busy event loop than large reads and controllers do.
  */
 export const LONG_COMMAND_TIME_SLICE_MS = 15;
-/** Number of entries applied between clock checks while recovering a cluster. */
-export const ENTRIES_PER_DEADLINE_CHECK = 32;
 
 /**
  * Number of log entries that triggers a snapshot. It is lower than Consul's 16384 because Kvorum's

@@ -8,6 +8,7 @@ import type {
   RaftRole,
   SnapshotMeta,
 } from "./core/types.ts";
+import type { ReplacementCause } from "./interfaces.ts";
 import type { RaftEntryTrace } from "./tracer.ts";
 
 /** A point-in-time copy of a server's Raft status. */
@@ -41,11 +42,11 @@ export interface RaftStatus extends LeadershipStatus {
 
 /** Why a server's state must not be served. */
 export type RaftFault =
-  /** A recovery has replaced this server's history. */
-  | { readonly kind: "replaced" }
+  /** The cluster continues with another history. */
+  | { readonly kind: "replaced"; readonly cause: ReplacementCause }
   /** The server has lost data, and waits for a leader to admit it. */
   | { readonly kind: "damaged"; readonly damage: string }
-  /** A leader has admitted the server, which has not caught up yet. */
+  /** The server is replacing its data with a leader's, and has not caught up yet. */
   | { readonly kind: "refilling" };
 
 export interface StorageRepair {
@@ -74,6 +75,8 @@ export interface RaftNode extends AsyncDisposable {
   readonly fault: RaftFault | undefined;
   /** The latest repair of this server's files since it started. */
   readonly lastRepair: StorageRepair | undefined;
+  /** The index at which this server last installed another server's snapshot, or 0. */
+  readonly copiedAt: number;
   /**
    * Replicates a command and resolves with the state machine's result once it is applied locally.
    */
@@ -109,6 +112,15 @@ export interface RaftNode extends AsyncDisposable {
   bootstrap(servers: readonly RaftConfigurationServer[], epoch?: string): Promise<void>;
   /** Tells a server outside the configuration that its log belongs to another epoch. */
   refusePeer(id: NodeId, address: string): void;
+  /** Stops this node with the fault `replaced`, and leaves its files unchanged. */
+  markReplaced(cause: ReplacementCause): void;
+  /** Allows a leader of this epoch to replace the files that this server has started without. */
+  followEpoch(epoch: string): void;
+  /** Stops replication and refuses writes until `resume`. Resolves once the log is durable. */
+  pause(): Promise<void>;
+  resume(): void;
+  /** While suspended, the node sends no snapshots, and takes one only if it runs out of space. */
+  suspendSnapshots(isSuspended: boolean): void;
   /**
    * Rereads this server's files, and repairs them from memory. Resolves with the damage that it
    * repaired, and rejects if a repair failed.

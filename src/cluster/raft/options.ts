@@ -38,8 +38,6 @@ export interface RaftOptions {
   readonly heapLimitBytes?: number | undefined;
   /** While this returns true, the server neither counts votes nor grants them. */
   readonly holdsElections?: ((configuration: RaftConfiguration) => boolean) | undefined;
-  /** Forces this configuration at startup, after quorum loss. See `recoverRaft`. */
-  readonly recover?: RaftConfiguration | undefined;
   /**
    * Called once on a disk failure. The node has stepped down and rejects all calls with code
    * `disk`.

@@ -10,8 +10,9 @@ import {
   type RaftMessage,
   type WireMessage,
 } from "./core/index.ts";
+import { contradictsCommittedEntry } from "./divergence.ts";
 import { isEpochReplacedBy } from "./epoch.ts";
-import type { RaftTransport, StorageDamage } from "./interfaces.ts";
+import type { RaftTransport, ReplacementCause, StorageDamage } from "./interfaces.ts";
 
 const ROLLBACK_REASON =
   "its log lacks entries that it had acknowledged, as after a restore of its disk from an old copy";
@@ -25,8 +26,8 @@ export interface PeerGateOptions {
   readonly log: Logger;
   readonly step: (event: RaftEvent, onAccepted?: (index: LogIndex) => void) => void;
   readonly holdsElections: () => boolean;
-  /** Called when a server of a later epoch has refused this one. */
-  readonly onReplaced: (by: NodeId) => void;
+  /** Called when a message shows that the cluster continues with another history. */
+  readonly onReplaced: (cause: ReplacementCause) => void;
   /** Called when a leader has admitted this server after a loss of data. */
   readonly onReadmitted: (reason: string) => void;
 }
@@ -37,10 +38,14 @@ export interface PeerGateOptions {
  * describes both protocols.
  */
 export class PeerGate {
+  /** While set, no message passes in either direction. */
+  isPaused = false;
   readonly #options: PeerGateOptions;
   /** The epoch that this server follows while its log is empty. */
   #adoptedEpoch: string | undefined;
-  #damagedEpoch: string | undefined;
+  /** The only epoch whose leader may replace this server's unusable files. */
+  #requiredEpoch: string | undefined;
+  #replacedBy: ReplacementCause | undefined;
   /** This server's request for admission. */
   #request: { readonly nonce: string } | undefined;
   #lossReason: string | undefined;
@@ -59,6 +64,11 @@ export class PeerGate {
     return this.#lossReason;
   }
 
+  /** Why this server has started without its files, and stays out until `followEpoch`. */
+  get replacedBy(): ReplacementCause | undefined {
+    return this.#replacedBy;
+  }
+
   /** The epoch of this server, or `undefined` if it can still join any. */
   get #epoch(): string | undefined {
     const { core } = this.#options;
@@ -66,9 +76,17 @@ export class PeerGate {
   }
 
   start(damage: StorageDamage | undefined): void {
-    this.#damagedEpoch = damage?.epoch;
-    if (damage !== undefined) this.#reportLoss(damage.description);
+    this.#requiredEpoch = damage?.epoch;
+    this.#replacedBy = damage?.replacedBy;
+    if (this.#replacedBy !== undefined) this.#options.step({ kind: "forgot" });
+    else if (damage !== undefined) this.#reportLoss(damage.description);
     else if (this.#options.core.needsAdmission) this.#reportLoss(ROLLBACK_REASON);
+  }
+
+  followEpoch(epoch: string): void {
+    if (this.#requiredEpoch !== epoch) this.#request = undefined;
+    this.#requiredEpoch = epoch;
+    this.#replacedBy = undefined;
   }
 
   /** Keeps this server out of elections and replication until a leader admits it again. */
@@ -84,6 +102,7 @@ export class PeerGate {
 
   send(to: NodeId, message: RaftMessage | GateMessage | ProbeMessage, address?: string): void {
     const { core, transport } = this.#options;
+    if (this.isPaused) return;
     if (this.#lastSent?.message !== message) {
       const epoch = this.#epoch ?? "";
       const wire =
@@ -99,12 +118,13 @@ export class PeerGate {
   /** Returns the message if this server may process it. */
   filter(from: NodeId, message: WireMessage): RaftMessage | ProbeMessage | undefined {
     const { core } = this.#options;
+    if (this.isPaused || this.#replacedBy !== undefined) return undefined;
     const isVote = message.kind === "vote-request" || message.kind === "vote-response";
     if (isVote && this.#options.holdsElections()) return undefined;
     const epoch = message.epoch ?? "";
     // A server that has promised nothing answers each message in the epoch of its sender.
     if (core.term === 0 || this.#adoptedEpoch === undefined)
-      this.#adoptedEpoch = this.#chooseEpoch(epoch);
+      this.#adoptedEpoch = this.#requiredEpoch ?? epoch;
     if (epoch !== this.#epoch) return this.#refuse(from, message);
     switch (message.kind) {
       case "wrong-epoch":
@@ -114,20 +134,18 @@ export class PeerGate {
       case "admission":
         return this.#acceptAdmission(from, message);
       default:
+        if (contradictsCommittedEntry(core, message))
+          return void this.#options.onReplaced("divergence");
         if (this.#showsRollback(message)) this.#reportLoss(ROLLBACK_REASON);
         return this.#mayProcess(message) ? message : this.#requestAdmission(from, message);
     }
   }
 
-  /** Damaged data may be given up only for its own history, or for a later recovery of it. */
-  #chooseEpoch(offered: string): string {
-    const own = this.#damagedEpoch;
-    return own === undefined || isEpochReplacedBy(own, offered) ? offered : own;
-  }
-
   #refuse(from: NodeId, { kind, epoch = "" }: WireMessage): undefined {
     const { core, onReplaced } = this.#options;
-    if (isEpochReplacedBy(this.#epoch ?? "", epoch)) return void onReplaced(from);
+    // A server in term 0 serves nothing, and waits for `followEpoch`.
+    if (isEpochReplacedBy(this.#epoch ?? "", epoch))
+      return core.term === 0 ? undefined : void onReplaced("recovery");
     this.#warnOnce("Refusing a server whose log belongs to another epoch", from);
     if (kind === "heartbeat" || kind === "vote-request")
       this.send(from, { kind: "wrong-epoch", term: core.term });

@@ -52,6 +52,8 @@ export interface SnapshotterOptions {
  * slices.
  */
 export class Snapshotter {
+  /** While set, a background snapshot starts only if memory or disk space runs short. */
+  isSuspended = false;
   readonly #options: SnapshotterOptions;
   #running: Promise<SnapshotMeta> | undefined;
   /** Bytes of the commands applied since the latest snapshot. */
@@ -115,6 +117,7 @@ export class Snapshotter {
   start(): void {
     const { clock, appliedIndex, snapshotIndex } = this.#options;
     if (this.#running !== undefined || appliedIndex() <= snapshotIndex()) return;
+    if (this.isSuspended && !this.#options.isUrgent()) return;
     const failure = this.#failure;
     const hasJustFailed = failure !== undefined && clock.now() < failure.retryAt;
     if (hasJustFailed && this.expectedBytes >= failure.expectedBytes * 0.75) return;

@@ -69,9 +69,14 @@ export class StorageRepairer {
     const logDamage = await scrubber.checkLog();
     if (logDamage !== undefined) {
       await this.#rewriteLog(scrubber);
+      const remaining = await scrubber.checkLog();
+      if (remaining !== undefined) throw new KvorumError("corrupt", remaining);
       this.record(logDamage, "memory");
     }
     const otherDamage = await scrubber.repairOtherFiles(takeSnapshot);
+    // Reread the repaired files, because a failing disk can damage them too.
+    const [remaining] = otherDamage.length > 0 ? await scrubber.repairOtherFiles(takeSnapshot) : [];
+    if (remaining !== undefined) throw new KvorumError("corrupt", remaining);
     for (const damage of otherDamage) this.record(damage, "memory");
     return logDamage === undefined ? otherDamage : [logDamage, ...otherDamage];
   }

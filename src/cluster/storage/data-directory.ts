@@ -5,8 +5,9 @@ import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { CorruptError } from "./errors.ts";
 import { FormatVersionFile } from "./format.ts";
+import { readAroundBadBlocks } from "./read-errors.ts";
 
-const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
+export const NODE_ID_PATTERN = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
 /**
  * Directories that only the owner may read, because they hold keys, tokens and stored values. An
@@ -117,14 +118,17 @@ async function findNodeId(
   wanted: string | undefined,
 ): Promise<NodeId> {
   const path = join(directory, "node-id");
-  const stored = (await platform.files.read(path))?.toString("utf8").trim().toLowerCase();
+  const stored = (await readAroundBadBlocks(platform.files, path))
+    ?.toString("utf8")
+    .trim()
+    .toLowerCase();
   if (wanted === undefined && stored !== undefined) {
-    if (!UUID.test(stored))
+    if (!NODE_ID_PATTERN.test(stored))
       throw new CorruptError(path, `${JSON.stringify(stored.slice(0, 40))} is not a node id`);
     return asNodeId(stored);
   }
   const id = wanted?.toLowerCase() ?? newUuid(platform.random.bytes(16));
-  if (!UUID.test(id))
+  if (!NODE_ID_PATTERN.test(id))
     throw new KvorumError("config", `Cannot use node id "${wanted}": it is not a UUID`);
   const store = (): Promise<void> => platform.files.replace(path, Buffer.from(id));
   if (stored === undefined) await store();

@@ -9,8 +9,7 @@ export class CorruptError extends KvorumError {
   constructor(path: string, problem: string, options?: { readonly cause?: unknown }) {
     super(
       "corrupt",
-      `Cannot use "${path}": ${problem}. If a majority of the other servers still runs, move the data directory away ` +
-        "and let this server join again as a new one. Otherwise, run `kvorum operator raft salvage`. " +
+      `Cannot use "${path}": ${problem}. Run \`kvorum recover\` on this server. ` +
         "Never put back an older copy of the directory, which can lose acknowledged writes",
       options,
     );

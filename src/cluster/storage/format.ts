@@ -2,6 +2,7 @@ import { join } from "node:path";
 import type { FileSystem } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { CorruptError } from "./errors.ts";
+import { readAroundBadBlocks, readWholeFile } from "./read-errors.ts";
 
 /**
  * The format versions stored in `format.json`. Kvorum refuses to open a data directory with an
@@ -14,6 +15,8 @@ import { CorruptError } from "./errors.ts";
 const PLAIN_FORMAT = 1;
 const ENCRYPTED_FORMAT = 2;
 export const LATEST_DATA_FORMAT_VERSION = 11;
+/** The snapshot in the previous format that a leader saves before it finalizes an upgrade. */
+export const UPGRADE_SNAPSHOT_FILE = "before-upgrade.snap";
 
 export interface DataDirectoryFormat {
   /** The highest log version that data in this directory may have. */
@@ -49,7 +52,7 @@ export class FormatVersionFile {
    * the format is newer than this version supports.
    */
   async read(): Promise<DataDirectoryFormat | undefined> {
-    const content = await this.#files.read(this.path);
+    const content = await readWholeFile(this.#files, this.path);
     if (content === undefined) return undefined;
     const { version, encrypted } = this.#parse(content);
     if (version > LATEST_DATA_FORMAT_VERSION) {
@@ -86,7 +89,10 @@ export class FormatVersionFile {
   repair(): Promise<boolean> {
     const done = this.#lastUpdate.then(async () => {
       const content = this.#content;
-      if (content === undefined || (await this.#files.read(this.path))?.equals(content))
+      if (
+        content === undefined ||
+        (await readAroundBadBlocks(this.#files, this.path))?.equals(content)
+      )
         return false;
       await this.#files.replace(this.path, content);
       return true;

@@ -2,7 +2,10 @@ export { openDataDirectory } from "./data-directory.ts";
 export { decryptBackup, encryptBackup } from "./encryption/backup-cipher.ts";
 export { DataEncryption } from "./encryption/data-encryption.ts";
 export { type MasterKey, readMasterKeys } from "./encryption/master-key.ts";
-export { FormatVersionFile } from "./format.ts";
+export { EPOCH_FILE, type EpochRecord, readEpochFile, writeEpochFile } from "./epoch-file.ts";
+export { FormatVersionFile, UPGRADE_SNAPSHOT_FILE } from "./format.ts";
+export { DAMAGED_SETS_RETAINED } from "./limits.ts";
+export { INTERRUPTED_REASON, markForRefill, markReplaced } from "./markers.ts";
 export { openInMemoryStorage } from "./memory.ts";
 export { type LevelDbStorageOptions, loadLevelDb, openLevelDbStorage } from "./open-level.ts";
 export {
@@ -11,16 +14,19 @@ export {
   toRaftConfiguration,
   writePeersInfo,
 } from "./peers-file.ts";
+export type { EntryRecord } from "./record.ts";
 export {
-  markForRefill,
   openRefillableStorage,
   openTrustedStorage,
   replaceStorage,
+  type UnusedFiles,
 } from "./refill.ts";
 export { type MergedLog, mergeLogs } from "./salvage/merge-logs.ts";
 export {
-  findLastConfiguration,
   type IntactData,
   readIntactData,
 } from "./salvage/read-directory.ts";
-export type { FoundSnapshot } from "./salvage/read-snapshot.ts";
+export { readDataKeys } from "./salvage/read-keys.ts";
+export type { FoundSnapshot, SnapshotContent } from "./salvage/read-snapshot.ts";
+export { deleteCoveredSets, listSetAside } from "./set-aside.ts";
+export { checkSmallFiles } from "./small-files.ts";

@@ -1,7 +1,6 @@
 import { copyFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { type FileSystem, getDiskReserveBytes, type Platform } from "../../lib/platform/index.ts";
-import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { RaftLog, RaftStorage, SnapshotStore } from "../raft/index.ts";
 import { applyAfterStartup } from "./data-directory.ts";
@@ -14,7 +13,6 @@ import { LevelDbRaftLog } from "./level-log.ts";
 import { BLOCK_CACHE_BYTES, WRITE_BUFFER_BYTES } from "./limits.ts";
 import type { LogDatabase } from "./log-options.ts";
 import { FileScrubber, finishLogRewrite } from "./scrubber.ts";
-import { getDamagedDirectory } from "./set-aside.ts";
 import { FileSnapshotStore } from "./snapshot-store.ts";
 import { SyncMarkerFile } from "./sync-marker.ts";
 
@@ -106,6 +104,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
   const scrubber = new FileScrubber({
     files,
     directory: options.directory,
+    device: (await files.space(raftDir))?.device,
     nodeId: options.nodeId,
     encryption: options.encryption,
     log: levelLog,
@@ -154,12 +153,6 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
       const space = await files.space(raftDir);
       if (space !== undefined && space.freeBytes < getDiskReserveBytes(space) / 8)
         await levelLog.abandonCompaction();
-      // Damaged files must not take the room of the next snapshot.
-      if (
-        space !== undefined &&
-        space.freeBytes < 2 * getDiskReserveBytes(space) + snapshots.newestBytes
-      )
-        await files.remove(getDamagedDirectory(options.directory)).catch(crashOnBug);
       return (
         space && {
           freeBytes: space.freeBytes,

@@ -2,11 +2,12 @@ import { crc32 } from "node:zlib";
 import { assert, assertNever } from "../../lib/util/assert.ts";
 import { asLogIndex, asNodeId, asTerm, type LogIndex, type NodeId } from "../../lib/util/ids.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
-import type {
-  HardState,
-  RaftConfiguration,
-  RaftConfigurationServer,
-  RaftLogEntry,
+import {
+  type HardState,
+  lineageSchema,
+  type RaftConfiguration,
+  type RaftConfigurationServer,
+  type RaftLogEntry,
 } from "../raft/index.ts";
 
 /*
@@ -191,10 +192,12 @@ export function decodeConfiguration(json: unknown): RaftConfiguration {
   const servers = field(json, "servers");
   if (!Array.isArray(servers)) throw new Error("servers is not a list");
   const [epoch, recoveredAt] = [field(json, "epoch"), field(json, "recoveredAt")];
+  const lineage = field(json, "lineage");
   return {
     servers: servers.map(decodeServer),
     ...(typeof epoch === "string" && { epoch }),
     ...(typeof recoveredAt === "number" && { recoveredAt }),
+    ...(lineage !== undefined && { lineage: lineageSchema(lineage, "lineage") }),
   };
 }
 

@@ -1,24 +1,40 @@
 // Lets a server with damaged files start, so that the leader can refill it.
+
 import { join } from "node:path";
-import type { FileSystem } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
 import { asTerm } from "../../lib/util/ids.ts";
-import type { PersistedRaftState, RaftStorage, StorageDamage } from "../raft/index.ts";
+import type {
+  LogPosition,
+  PersistedRaftState,
+  RaftConfigurationServer,
+  RaftStorage,
+  StorageDamage,
+} from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
+import { INTERRUPTED_REASON, markForRefill, readMarkers, removeMarkers } from "./markers.ts";
 import { type LevelDbStorageOptions, openLevelDbStorage } from "./open-level.ts";
 import { readIntactData } from "./salvage/read-directory.ts";
-import { REFILL_FILE, setAside } from "./set-aside.ts";
+import { markCovered, setAside, unmarkCovered } from "./set-aside.ts";
 
-/** Marks a server's log and snapshots as untrusted from its next start until they are replaced. */
-export function markForRefill(files: FileSystem, dataDir: string, reason: string): Promise<void> {
-  return files.replace(join(dataDir, "raft", REFILL_FILE), Buffer.from(reason));
+/** The files that a server has started without. They stay in place until a leader admits it. */
+export interface UnusedFiles extends StorageDamage {
+  /** The position of the last readable command or snapshot. */
+  readonly end: LogPosition;
+  readonly servers: readonly RaftConfigurationServer[];
+  /** Whether the history that will replace the files has all of their committed writes. */
+  isCovered: boolean;
+}
+
+export interface RefillableStorage extends RaftStorage {
+  readonly unused?: UnusedFiles;
 }
 
 /** Opens and loads the storage. Rejects with `CorruptError` if it is damaged or untrusted. */
 export async function openTrustedStorage(options: LevelDbStorageOptions): Promise<RaftStorage> {
   const raftDir = join(options.directory, "raft");
-  const reason = await options.platform.files.read(join(raftDir, REFILL_FILE));
-  if (reason !== undefined) throw new CorruptError(raftDir, reason.toString("utf8"));
+  const { refillReason, replacedBy } = await readMarkers(options.platform.files, options.directory);
+  if (refillReason !== undefined) throw new CorruptError(raftDir, refillReason);
+  if (replacedBy !== undefined) throw new CorruptError(raftDir, "its history has been replaced");
   const storage = await openLevelDbStorage(options);
   try {
     const unread = [await storage.log.load()];
@@ -37,20 +53,28 @@ export async function openTrustedStorage(options: LevelDbStorageOptions): Promis
 export async function openRefillableStorage(
   options: LevelDbStorageOptions,
   expectsPeers: () => Promise<boolean>,
-): Promise<RaftStorage> {
+): Promise<RefillableStorage> {
   try {
     return await openTrustedStorage(options);
   } catch (error) {
     if (!(error instanceof CorruptError)) throw error;
     const { platform, directory, encryption, nodeId } = options;
-    const { configuration } = await readIntactData(platform.files, directory, encryption?.keys);
+    const files = encryption?.rawFiles ?? platform.files;
+    const { configuration, epoch, end, replacedBy } = await readIntactData(
+      files,
+      directory,
+      encryption?.keys,
+    );
     const servers = configuration?.servers ?? [];
     // A sole server under another ID may be this one, before a change of its ID.
     const isListed = servers.some(({ id }) => id === nodeId);
-    const hasPeers = servers.length > 1 || (!isListed && (await expectsPeers()));
-    if (!hasPeers) throw error;
-    const epoch = configuration && (configuration.epoch ?? "");
-    return createDamagedStorage(options, { description: error.damage, epoch });
+    // A recovery lists only this server until the others have joined.
+    const mayOmitPeers = !isListed || configuration?.recoveredAt !== undefined;
+    const hasPeers = servers.length > 1 || (mayOmitPeers && (await expectsPeers()));
+    if (!hasPeers && replacedBy === undefined) throw error;
+    const isCovered = epoch !== undefined && replacedBy === undefined;
+    const unused = { description: error.damage, epoch, replacedBy, end, servers, isCovered };
+    return { ...createDamagedStorage(options, unused), unused };
   }
 }
 
@@ -60,19 +84,25 @@ export async function openRefillableStorage(
  */
 export async function replaceStorage(
   options: LevelDbStorageOptions,
+  { isCovered }: Pick<UnusedFiles, "isCovered">,
   initialize: (storage: RaftStorage) => Promise<void>,
 ): Promise<RaftStorage> {
   const { directory } = options;
   const { files } = options.platform;
   const raftDir = join(directory, "raft");
-  await markForRefill(files, directory, "the replacement of its files was interrupted");
+  await files.makeDirectory(raftDir, { private: true });
+  if (!isCovered) await unmarkCovered(files, directory);
+  if ((await readMarkers(files, directory)).refillReason === undefined)
+    await markForRefill(files, directory, INTERRUPTED_REASON);
   const torn = (await files.list(raftDir)).filter((name) => name.startsWith("torn-"));
-  await setAside(files, directory, ["log.new", "log", "snapshots", "synced", ...torn]);
+  const names = ["log.new", "log", "snapshots", "synced", ...torn];
+  const replaced = await setAside(files, directory, names);
   const storage = await openLevelDbStorage(options);
   try {
     await storage.log.load();
     await initialize(storage);
-    await files.remove(join(raftDir, REFILL_FILE));
+    await removeMarkers(files, directory);
+    if (isCovered) await markCovered(files, replaced);
     return storage;
   } catch (error) {
     await storage[Symbol.asyncDispose]();
@@ -81,7 +111,7 @@ export async function replaceStorage(
 }
 
 /** Returns storage that leaves the damaged files alone until Raft's first write. */
-function createDamagedStorage(options: LevelDbStorageOptions, damage: StorageDamage): RaftStorage {
+function createDamagedStorage(options: LevelDbStorageOptions, damage: UnusedFiles): RaftStorage {
   let fresh: RaftStorage | undefined;
   let replacing: Promise<RaftStorage> | undefined;
   let onDamage = (): void => {};
@@ -101,7 +131,7 @@ function createDamagedStorage(options: LevelDbStorageOptions, damage: StorageDam
       write: async (batch) => {
         if (fresh !== undefined) return fresh.log.write(batch);
         assert(batch.hardState?.floor !== undefined, "only an admission replaces damaged files");
-        replacing = replaceStorage(options, ({ log }) => log.write(batch));
+        replacing = replaceStorage(options, damage, ({ log }) => log.write(batch));
         fresh = await replacing;
         fresh.scrubber?.onDamage(onDamage);
       },

@@ -1,17 +1,22 @@
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { FileSystem } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { LogContent, StorageScrubber } from "../raft/index.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { findDamagedFile, isValueStored } from "./level/inspect.ts";
 import type { LevelDbRaftLog } from "./level-log.ts";
 import type { LogDatabase } from "./log-options.ts";
-import { setAside } from "./set-aside.ts";
+import { readAroundBadBlocks } from "./read-errors.ts";
+import { markCovered, setAside } from "./set-aside.ts";
 import type { FileSnapshotStore } from "./snapshot-store.ts";
 
 export interface FileScrubberOptions {
   readonly files: FileSystem;
   /** The data directory. */
   readonly directory: string;
+  /** The device that held the data directory when the log was opened. */
+  readonly device: number | undefined;
   readonly nodeId: string | undefined;
   readonly encryption: DataEncryption | undefined;
   readonly log: LevelDbRaftLog;
@@ -36,13 +41,19 @@ export class FileScrubber implements StorageScrubber {
 
   /** Reports whether LevelDB's files pass their own checksums, and calls the listener if not. */
   async areLogFilesIntact(): Promise<boolean> {
-    const damage = await findDamagedFile(this.#options.files, this.#logDir);
+    const damage = await findDamagedFile(this.#options.files, this.#logDir).catch(
+      (error: unknown) => {
+        crashOnBug(error);
+        return getErrorMessage(error);
+      },
+    );
     if (damage !== undefined) this.#listener?.();
     return damage === undefined;
   }
 
   async checkLog(): Promise<string | undefined> {
     const { files, log } = this.#options;
+    await this.#checkDevice();
     const damage = await findDamagedFile(files, this.#logDir);
     if (damage !== undefined) return damage;
     // A compaction gives damaged bytes a valid checksum of LevelDB's, but not of the entry's.
@@ -62,8 +73,9 @@ export class FileScrubber implements StorageScrubber {
     const fresh = await createDatabase(freshDir);
     try {
       await log.rewrite(content, fresh, async () => {
-        await setAside(files, directory, ["log"]);
+        const replaced = await setAside(files, directory, ["log"]);
         await files.rename(freshDir, this.#logDir);
+        await markCovered(files, replaced);
       });
     } finally {
       await fresh.close();
@@ -84,10 +96,21 @@ export class FileScrubber implements StorageScrubber {
     return [...found, ...(await snapshots.check(takeSnapshot))];
   }
 
+  /** Rejects if the disk has been unmounted, because a repair would write below its mount point. */
+  async #checkDevice(): Promise<void> {
+    const { directory, device, encryption } = this.#options;
+    const files = encryption?.rawFiles ?? this.#options.files;
+    if (device === undefined) return;
+    let path = join(directory, "raft");
+    while ((await files.size(path)) === undefined && dirname(path) !== path) path = dirname(path);
+    if (((await files.space(path))?.device ?? device) !== device)
+      throw new KvorumError("disk", `The disk of "${directory}" is no longer mounted`);
+  }
+
   async #repairNodeId(): Promise<boolean> {
     const { files, directory, nodeId } = this.#options;
     const path = join(directory, "node-id");
-    const stored = (await files.read(path))?.toString("utf8").trim().toLowerCase();
+    const stored = (await readAroundBadBlocks(files, path))?.toString("utf8").trim().toLowerCase();
     if (nodeId === undefined || stored === nodeId) return false;
     await files.replace(path, Buffer.from(nodeId));
     return true;

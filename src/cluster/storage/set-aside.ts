@@ -1,37 +1,77 @@
+// Keeps the files that a repair or a recovery has replaced, in `raft/damaged/<number>`.
 import { join } from "node:path";
-import type { FileSystem } from "../../lib/platform/index.ts";
-import { DAMAGED_SETS_RETAINED } from "./limits.ts";
+import type { FileSystem, Platform } from "../../lib/platform/index.ts";
+import { KEY_FILES } from "./encryption/stored-keys.ts";
+import { EPOCH_FILE } from "./epoch-file.ts";
+import { REFILL_FILE, REPLACED_FILE } from "./markers.ts";
+import { readAroundBadBlocks } from "./read-errors.ts";
 
-/** The file in `raft` that marks its other files as untrusted. It holds the reason. */
-export const REFILL_FILE = "refill";
+/** Marks a set whose committed writes are all in the history that this server follows. */
+const COVERED_FILE = "covered";
+/** These files describe a log. Without `node-id`, a set does not pass for a server's current log. */
+const COPIED_FILES = [...KEY_FILES, EPOCH_FILE, `raft/${REPLACED_FILE}`, `raft/${REFILL_FILE}`];
 
-export function getDamagedDirectory(dataDir: string): string {
-  return join(dataDir, "raft", "damaged");
+interface SetAsideFiles {
+  readonly number: number;
+  /** A directory with the layout of a data directory. */
+  readonly path: string;
 }
 
-/**
- * Moves the named entries of `raft` into a new directory that `salvage` can read as a data
- * directory, and deletes the oldest such directories.
- */
+/** Lists the sets, newest first. */
+export async function listSetAside(files: FileSystem, dataDir: string): Promise<SetAsideFiles[]> {
+  const parent = join(dataDir, "raft", "damaged");
+  return (await files.list(parent))
+    .filter((name) => /^\d+$/.test(name))
+    .map((name) => ({ number: Number(name), path: join(parent, name) }))
+    .sort((a, b) => b.number - a.number);
+}
+
+/** Moves the named entries of `raft` into a new set, and returns its path. */
 export async function setAside(
   files: FileSystem,
   dataDir: string,
   names: readonly string[],
-): Promise<void> {
-  const parent = getDamagedDirectory(dataDir);
-  const numbers = (await files.list(parent))
-    .map(Number)
-    .filter(Number.isInteger)
-    .sort((a, b) => b - a);
-  for (const number of numbers.slice(DAMAGED_SETS_RETAINED - 1))
-    await files.remove(join(parent, String(number)));
-  const target = join(parent, String((numbers[0] ?? 0) + 1));
+): Promise<string> {
+  const [newest] = await listSetAside(files, dataDir);
+  const parent = join(dataDir, "raft", "damaged");
+  const target = join(parent, String((newest?.number ?? 0) + 1));
   for (const path of [parent, target, join(target, "raft")])
     await files.makeDirectory(path, { private: true });
-  // Without `node-id`, a salvage does not take these files for the server's current log.
-  const keys = await files.read(join(dataDir, "encryption.json"));
-  if (keys !== undefined) await files.replace(join(target, "encryption.json"), keys);
+  for (const name of COPIED_FILES) {
+    const content = await readAroundBadBlocks(files, join(dataDir, name));
+    if (content !== undefined) await files.replace(join(target, name), content);
+  }
   const present = await files.list(join(dataDir, "raft"));
   for (const name of names.filter((each) => present.includes(each)))
     await files.rename(join(dataDir, "raft", name), join(target, "raft", name));
+  return target;
+}
+
+export function markCovered(files: FileSystem, setPath: string): Promise<void> {
+  return files.replace(join(setPath, COVERED_FILE), Buffer.alloc(0));
+}
+
+/** Removes the mark from all sets, before the server follows a history that may lack writes. */
+export async function unmarkCovered(files: FileSystem, dataDir: string): Promise<void> {
+  for (const { path } of await listSetAside(files, dataDir))
+    await files.remove(join(path, COVERED_FILE));
+}
+
+/** Deletes the covered sets, except for the newest `retained` of them. */
+export async function deleteCoveredSets(
+  { files, log }: Pick<Platform, "files" | "log">,
+  dataDir: string,
+  retained: number,
+): Promise<void> {
+  const covered: string[] = [];
+  for (const { path } of await listSetAside(files, dataDir))
+    if ((await files.list(path)).includes(COVERED_FILE)) covered.push(path);
+  for (const path of covered.slice(retained)) {
+    // Delete the mark last, so that the next call finishes an interrupted deletion.
+    await files.remove(join(path, "raft"));
+    await files.remove(path);
+    log.logger
+      .named("storage")
+      .info("Deleted replaced files whose writes the cluster has", { path });
+  }
 }

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
-import type { SnapshotMeta } from "../raft/index.ts";
+import { type SnapshotMeta, termEndsSchema } from "../raft/index.ts";
 import { decodeConfiguration } from "./record.ts";
 
 /** A snapshot's on-disk metadata: its Raft metadata and the checksums of its content. */
@@ -64,6 +64,7 @@ export function decodeStoredSnapshot(bytes: Buffer): StoredSnapshot {
   if (crc32(JSON.stringify(snapshot)) !== checksum) throw new Error("it fails its checksum");
   const { index, term, configuration, configurationIndex, sizeBytes, blockBytes, blockCrcs } =
     asObject(snapshot);
+  const { termEnds, copiedAt } = asObject(snapshot);
   if (typeof blockCrcs !== "string") throw new Error("it holds no checksums");
   const blocks = Buffer.from(blockCrcs, "base64");
   return {
@@ -72,6 +73,8 @@ export function decodeStoredSnapshot(bytes: Buffer): StoredSnapshot {
       term: asTerm(asCount(term)),
       configuration: decodeConfiguration(configuration),
       configurationIndex: asLogIndex(asCount(configurationIndex)),
+      ...(termEnds !== undefined && { termEnds: termEndsSchema(termEnds, "termEnds") }),
+      ...(copiedAt !== undefined && { copiedAt: asCount(copiedAt) }),
     },
     sizeBytes: asCount(sizeBytes),
     blockBytes: asCount(blockBytes),

@@ -16,6 +16,7 @@ import {
   OVERSIZED_SNAPSHOT_RATIO,
   SNAPSHOTS_RETAINED,
 } from "./limits.ts";
+import { isBadBlockError } from "./read-errors.ts";
 import { decodeStoredSnapshot, type StoredSnapshot } from "./snapshot-meta.ts";
 import { FileSnapshotSink } from "./snapshot-sink.ts";
 
@@ -69,8 +70,8 @@ export class FileSnapshotStore implements SnapshotStore {
 
   /**
    * Opens the store and verifies every snapshot without modifying it. Damaged snapshots are
-   * ignored, so that an older snapshot can be used. An I/O error is not treated as damage, and
-   * rejects with code `disk`.
+   * ignored, so that an older snapshot can be used. Rejects with code `disk` if a file cannot be
+   * read for a reason other than a bad block.
    */
   static async open(options: SnapshotStoreOptions): Promise<FileSnapshotStore> {
     const { files, directory, logger } = options;
@@ -90,7 +91,7 @@ export class FileSnapshotStore implements SnapshotStore {
           number: Number(number),
         });
       } catch (error) {
-        if (error instanceof KvorumError && error.code === "disk") throw error;
+        if (!isDamage(error)) throw error;
         logger.warn("Found a damaged snapshot", { snapshot: join(directory, name), error });
         unusable.push(name);
       }
@@ -132,8 +133,12 @@ export class FileSnapshotStore implements SnapshotStore {
       const path = join(directory, snapshot.name);
       const error = await verify(files, path).then(
         () => undefined,
-        (cause: unknown) =>
-          cause instanceof CorruptError ? cause : new CorruptError(path, getErrorMessage(cause)),
+        (cause: unknown) => {
+          if (!isDamage(cause) && this.#snapshots.includes(snapshot)) throw cause;
+          return cause instanceof CorruptError
+            ? cause
+            : new CorruptError(path, getErrorMessage(cause));
+        },
       );
       // A snapshot that was deleted meanwhile is not damaged.
       if (error === undefined || !this.#snapshots.includes(snapshot)) continue;
@@ -317,6 +322,10 @@ class FileSnapshotSource implements SnapshotSource {
     this.#block = { number, bytes };
     return bytes;
   }
+}
+
+function isDamage(error: unknown): boolean {
+  return isBadBlockError(error) || !(error instanceof KvorumError && error.code === "disk");
 }
 
 async function verify(files: FileSystem, directory: string): Promise<StoredSnapshot> {

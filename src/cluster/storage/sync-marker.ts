@@ -33,8 +33,12 @@ export class SyncMarkerFile {
       await created.close();
       return open(path, "r+");
     });
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(MARK_BYTES), 0, MARK_BYTES, 0);
-    return { mark: new SyncMarkerFile(file), sequence: decodeMark(buffer.subarray(0, bytesRead)) };
+    const sequence = await file.read(Buffer.alloc(MARK_BYTES), 0, MARK_BYTES, 0).then(
+      ({ buffer, bytesRead }) => decodeMark(buffer.subarray(0, bytesRead)),
+      // The file is on a bad block. Truncating it lets the next write use another one.
+      () => file.truncate(0).then(() => undefined),
+    );
+    return { mark: new SyncMarkerFile(file), sequence };
   }
 
   /**

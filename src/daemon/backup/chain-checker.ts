@@ -3,7 +3,7 @@ import type { MasterKey } from "../../cluster/storage/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
-import { decodeCommands, type Frame } from "./frames.ts";
+import { decodeFrame, type Frame } from "./frames.ts";
 import { REREAD_INTERVAL_MS } from "./limits.ts";
 import { LogSummaryCache } from "./log-summaries.ts";
 import type { LogSource } from "./log-tail.ts";
@@ -101,10 +101,12 @@ export class ChainChecker {
   async #differsFromStore(frame: Frame, epoch: string): Promise<boolean> {
     const { raft, state, getMasterKey } = this.#options;
     const master = getMasterKey();
-    const commands = await decodeCommands(frame, master ? [master] : []).catch((error: unknown) => {
-      if (isWrongKey(error)) return [];
-      throw error;
-    });
+    const { commands } = await decodeFrame(frame, master ? [master] : []).catch(
+      (error: unknown) => {
+        if (isWrongKey(error)) return { commands: [] };
+        throw error;
+      },
+    );
     // A deposed leader would otherwise take the frames of its successor for lost writes.
     await raft.readBarrier();
     const entries = raft.listAppliedAfter(state.toLogIndex(frame.after));

@@ -6,9 +6,25 @@ import { decryptBackup, encryptBackup, type MasterKey } from "../../cluster/stor
  *
  * The payload is a sequence of commands, each: index u48 | length u32 | data. With a master key, it
  * is encrypted as a snapshot is. Indexes are those of the state.
+ *
+ * From log version 10, the payload can end with a trailer, in the form of a command with index 0 and
+ * the data: running hash i32 | term u48
  */
 const HEADER_BYTES = 24;
 const COMMAND_HEADER_BYTES = 10;
+const TRAILER_BYTES = 10;
+
+export interface FrameTrailer {
+  /** The state's running hash after the frame's last command. */
+  readonly logHash: number;
+  /** The term of the frame's last entry. */
+  readonly term: number;
+}
+
+export interface FrameContent {
+  readonly commands: readonly ArchivedCommand[];
+  readonly trailer: FrameTrailer | undefined;
+}
 
 export interface ArchivedCommand {
   readonly index: number;
@@ -26,10 +42,11 @@ export interface Frame extends FrameRange {
 }
 
 export async function encodeFrame(
-  { after, last }: FrameRange,
-  commands: readonly ArchivedCommand[],
+  { after, last, trailer }: FrameRange & Partial<Pick<FrameContent, "trailer">>,
+  archived: readonly ArchivedCommand[],
   master: MasterKey | undefined,
 ): Promise<Buffer> {
+  const commands = trailer === undefined ? archived : [...archived, encodeTrailer(trailer)];
   const sizeBytes = commands.reduce((sum, { data }) => sum + COMMAND_HEADER_BYTES + data.length, 0);
   const plain = Buffer.allocUnsafe(sizeBytes);
   let at = 0;
@@ -47,6 +64,13 @@ export async function encodeFrame(
   header.writeUIntBE(last, 18, 6);
   header.writeUInt32BE(crc32(header.subarray(4)), 0);
   return Buffer.concat([header, payload]);
+}
+
+function encodeTrailer({ logHash, term }: FrameTrailer): ArchivedCommand {
+  const data = Buffer.alloc(TRAILER_BYTES);
+  data.writeInt32BE(logHash, 0);
+  data.writeUIntBE(term, 4, 6);
+  return { index: 0, data };
 }
 
 export interface FrameScan {
@@ -78,19 +102,22 @@ export function scanFrames(file: Buffer): FrameScan {
 }
 
 /** Rejects with code `config` if none of the keys can decrypt the frame. */
-export async function decodeCommands(
+export async function decodeFrame(
   { payload }: Frame,
   masters: readonly MasterKey[],
-): Promise<ArchivedCommand[]> {
+): Promise<FrameContent> {
   const plain = await concat(decryptBackup([payload], masters));
   const commands: ArchivedCommand[] = [];
+  let trailer: FrameTrailer | undefined;
   for (let at = 0; at < plain.length; ) {
     const start = at + COMMAND_HEADER_BYTES;
     const end = start + plain.readUInt32BE(at + 6);
-    commands.push({ index: plain.readUIntBE(at, 6), data: plain.subarray(start, end) });
+    const index = plain.readUIntBE(at, 6);
+    if (index > 0) commands.push({ index, data: plain.subarray(start, end) });
+    else trailer = { logHash: plain.readInt32BE(start), term: plain.readUIntBE(start + 4, 6) };
     at = end;
   }
-  return commands;
+  return { commands, trailer };
 }
 
 async function concat(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {

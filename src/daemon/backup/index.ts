@@ -1,13 +1,13 @@
-export { type BackupPoint, buildFromBackups } from "./build.ts";
 export { ChainChecker } from "./chain-checker.ts";
+export type { Destination } from "./destination/interfaces.ts";
 export { openDestination } from "./destination/open.ts";
 export { DestinationGuard, initializeDestination } from "./destination-guard.ts";
+export { decodeFrame, type Frame, type FrameContent, type FrameRange } from "./frames.ts";
 export { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS, BACKUP_TIMEOUT_MS } from "./limits.ts";
 export { LogArchiver } from "./log-archiver.ts";
-export { listBackups } from "./objects.ts";
-export { loadStateFile, saveStateFile } from "./offline-state.ts";
+export { selectByIndex } from "./names.ts";
+export { type BackupObject, listBackups, readFrames } from "./objects.ts";
 export type { BackupOptions } from "./options.ts";
 export { runBackups } from "./run.ts";
-export { type SalvageReport, salvage } from "./salvage.ts";
 export { BackupScheduler } from "./scheduler.ts";
 export { waitForBackupIndex } from "./wait-for-index.ts";

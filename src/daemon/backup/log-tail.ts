@@ -1,6 +1,6 @@
 import type { RaftNode } from "../../cluster/raft/index.ts";
 import { type Command, readCommandType, type StateStore } from "../../server/state/index.ts";
-import type { ArchivedCommand } from "./frames.ts";
+import type { ArchivedCommand, FrameTrailer } from "./frames.ts";
 import { FRAME_TARGET_BYTES, MAX_UNARCHIVED_BYTES } from "./limits.ts";
 
 /** The memory that a waiting command uses beside its data. */
@@ -13,7 +13,7 @@ const PERIODIC_COMMANDS = new Set<Command["type"] | undefined>([
 
 export interface LogSource {
   readonly raft: Pick<RaftNode, "listAppliedAfter" | "onApplied">;
-  readonly state: Pick<StateStore, "epoch" | "lastIndex" | "toLogIndex">;
+  readonly state: Pick<StateStore, "epoch" | "lastIndex" | "logHash" | "toLogIndex">;
   /** Returns the index of the last verification that a client has asked for. */
   readonly getRequestedCheckpoint: () => number;
 }
@@ -24,6 +24,7 @@ export interface CommandBatch {
   last: number;
   readonly commands: ArchivedCommand[];
   sizeBytes: number;
+  trailer?: FrameTrailer | undefined;
 }
 
 /** Collects the commands of one epoch as they are applied, before Raft can compact them. */
@@ -95,6 +96,9 @@ export class LogTail implements Disposable {
         this.#batches.push(batch);
       }
       batch.last = ++this.#position;
+      // The state has the running hash only of its last command.
+      const logHash = batch.last >= state.lastIndex ? state.logHash : undefined;
+      batch.trailer = logHash === undefined ? undefined : { logHash, term: entry.term };
       if (entry.kind !== "command") continue;
       const sizeBytes = COMMAND_OVERHEAD_BYTES + entry.data.length;
       batch.commands.push({ index: batch.last, data: entry.data });

@@ -7,8 +7,10 @@ import { type FrameScan, scanFrames } from "./frames.ts";
 import { type BackupName, parseBackupName, selectByIndex } from "./names.ts";
 import type { BackupOptions } from "./options.ts";
 
+type ReadableDestination = Pick<Destination, "location" | "list" | "get">;
+
 export interface BackupObject extends BackupName {
-  readonly destination: Destination;
+  readonly destination: ReadableDestination;
   readonly name: string;
   /** The object's path or URL, for messages. */
   readonly path: string;
@@ -26,7 +28,7 @@ export interface EpochListing {
 }
 
 /** Lists the backups of a destination. Those of one datacenter are in the order of their times. */
-export async function listBackups(destination: Destination): Promise<BackupObject[]> {
+export async function listBackups(destination: ReadableDestination): Promise<BackupObject[]> {
   return toBackupObjects(destination, await destination.list());
 }
 
@@ -43,7 +45,10 @@ export async function listEpoch(
   return { epoch, names, snapshots, logs: selectByIndex(own, "log") };
 }
 
-function toBackupObjects(destination: Destination, names: readonly string[]): BackupObject[] {
+function toBackupObjects(
+  destination: ReadableDestination,
+  names: readonly string[],
+): BackupObject[] {
   return names.flatMap((name) => {
     const parsed = parseBackupName(name);
     const path = `${destination.location}/${name}`;
@@ -66,7 +71,7 @@ export async function verifySnapshot(
 
 /** Returns the content of a small object, or `undefined` if it does not exist. */
 export async function readObject(
-  destination: Destination,
+  destination: ReadableDestination,
   name: string,
 ): Promise<Buffer | undefined> {
   const chunks: Uint8Array[] = [];

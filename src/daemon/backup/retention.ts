@@ -48,7 +48,8 @@ export class BackupRetention {
     // The last log stays, because a new leader compares it with its own.
     for (const log of logs.slice(0, -1).filter(({ index }) => index < oldest)) {
       const { frames } = await readFrames(log);
-      if (frames.every(({ last }) => last <= oldest)) await log.destination.delete(log.name);
+      if (frames.every(({ last }) => last <= oldest))
+        await this.#options.destination.delete(log.name);
     }
   }
 

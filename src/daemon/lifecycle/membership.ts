@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { EPOCH_FILE, UPGRADE_SNAPSHOT_FILE } from "../../cluster/storage/index.ts";
 import type { FileSystem } from "../../lib/platform/index.ts";
 import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -9,7 +10,6 @@ import type {
 } from "../../model/workload/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import type { AgentIdentity } from "../roles/index.ts";
-import { UPGRADE_SNAPSHOT_FILE } from "../roles/index.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";
 
 /** The persisted result of `swarm init` or `swarm join`: the agent's swarm and how to rejoin it. */
@@ -63,7 +63,13 @@ export interface SwarmMembership {
 export type MembershipState = "configured" | "alone" | "locked" | SwarmMembership;
 
 const FILE = "swarm.json";
-const CLUSTER_FILES = [FILE, "acl-tokens.json", "serf/local.keyring", "serf/remote.keyring"];
+const CLUSTER_FILES = [
+  FILE,
+  EPOCH_FILE,
+  "acl-tokens.json",
+  "serf/local.keyring",
+  "serf/remote.keyring",
+];
 
 /** Persists the membership in the data directory. */
 export class MembershipFile {
@@ -130,6 +136,7 @@ export class MembershipFile {
     await this.deleteRaftData();
     await this.deleteTokens();
     await this.#remove("serf");
+    await this.#remove(EPOCH_FILE);
     await this.#remove(FILE);
   }
 

@@ -86,12 +86,12 @@ export class RestartableAgent implements AsyncDisposable {
     id: string,
   ): Promise<RestartableAgent> {
     let started: RestartableAgent | undefined;
-    const restart = (between: () => Promise<void>): void => {
-      if (started === undefined || started.changing || started.#isStopped) return;
-      // `change` logs its failures.
-      started.#restarting = started
-        .change({ state: started.state, leaves: false, between })
-        .catch(crashOnBug);
+    const restart = async (between: () => Promise<void>): Promise<void> => {
+      if (started === undefined || started.changing || started.#isStopped)
+        throw new KvorumError("unavailable", "The agent is starting or stopping. Try again");
+      const changed = started.change({ state: started.state, leaves: false, between });
+      started.#restarting = changed.catch(crashOnBug);
+      await changed;
     };
     const own = { ...options, restart, readFloors: new Map() };
     started = new RestartableAgent(own, state, await startWithMembership(own, state, { id }));

@@ -106,12 +106,10 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     const swarm = createOnDemandMember({ inner: () => inner, runtime: () => runtime, startNode });
     const beforeStop = async (cause: "signal" | "leave"): Promise<void> =>
       runtime?.node.announceStop(cause);
-    const plainFiles = options.platform.files;
     const agentOptions = {
       ...options,
       platform,
       encryption,
-      plainFiles,
       swarm,
       beforeStop,
       startNode,

@@ -7,6 +7,7 @@ import {
   type Logger,
   type RandomSource,
   sleepUnlessAborted,
+  TimeSlicer,
   waitAtMost,
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
@@ -26,12 +27,8 @@ import {
 } from "../../model/workload/index.ts";
 import { watchClusterEvents } from "../../orchestrator/index.ts";
 import type { NetInterface } from "../config/index.ts";
-import {
-  hasOtherVoter,
-  type RunningClient,
-  type RunningServer,
-  recoverCluster,
-} from "../roles/index.ts";
+import type { Reporter } from "../recovery/index.ts";
+import { hasOtherVoter, type RunningClient, type RunningServer } from "../roles/index.ts";
 import { getInsecureAccessWarning, logInsecureAccessWarning } from "./access-warning.ts";
 import {
   type ManagerAddresses,
@@ -357,25 +354,35 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Makes this node the cluster's only manager after all other managers have been permanently lost.
-   * Writes that were not replicated to this node are lost. Throws `SwarmRequestError`.
+   * Makes this node the only voter of a new epoch, as `kvorum recover -force -yes` does. Writes that
+   * no reachable copy has are lost. Throws `SwarmRequestError`.
    */
   async forceNewCluster(): Promise<void> {
-    const { inner, platform, encryption } = this.#deps;
-    const { dataDir } = this.agent.config;
-    if (dataDir === "")
+    const { inner } = this.#deps;
+    const { agent } = this;
+    if (agent.config.dataDir === "" || !("raft" in agent))
       throw new SwarmRequestError(
         400,
         "This node has no data directory, so there is no state to recover from",
       );
     const state =
       this.membership === undefined ? inner.state : { ...this.#currentMembership(), servers: [] };
-    await this.change({
-      state,
-      leaves: false,
-      between: async () =>
-        void (await recoverCluster({ platform, directory: dataDir, address: "", encryption })),
-    });
+    const request = { from: [], keep: "", isConfirmed: true, isForced: true };
+    const slicer = new TimeSlicer(this.clock);
+    const reporter: Reporter = {
+      print: (...items) =>
+        this.#logger.warn("Forcing a new cluster", { report: items.flat().join("; ") }),
+      onProgress: async () => slicer.next(),
+    };
+    const recovery = await agent.loadRecovery();
+    const outcome = await recovery.recover(request, reporter, (between) =>
+      this.change({ state, leaves: false, between }),
+    );
+    if (outcome !== "done")
+      throw new SwarmRequestError(
+        503,
+        "The managers have conflicting data, or none. Run `kvorum recover` to compare them",
+      );
   }
 
   /**

@@ -1,4 +1,5 @@
 import { RpcTransport } from "../../cluster/rpc/index.ts";
+import { readEpochFile } from "../../cluster/storage/index.ts";
 import { RecurringTask } from "../../lib/platform/index.ts";
 import { KvorumError, NoLeaderError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
@@ -11,6 +12,7 @@ import { type AgentIdentity, AgentTlsManager } from "./agent-security.ts";
 import { saveRenewedIdentity } from "./certificates/auto-config.ts";
 import { registerRpcCertificateMetrics } from "./certificates/certificate-metrics.ts";
 import { startAgentComponents } from "./components.ts";
+import { ClientEpochTracker } from "./history/client-epoch.ts";
 import { loadAgentId, requestAgentCertificate, runCertificateRenewal } from "./identity.ts";
 import { reportOverdueJobs } from "./jobs/job-reports.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
@@ -32,6 +34,8 @@ import type { ShutdownController } from "./shutdown.ts";
  */
 const SERVER_REBALANCE_INTERVAL_MS = 120_000;
 const SERVER_REBALANCE_JITTER_MS = 60_000;
+const OTHER_HISTORY_HINT =
+  " with the history that this agent has used. Start those servers. If they are lost, run `kvorum recover -force` on another";
 
 /**
  * Starts a client agent, which has a node ID, a gossip pool and an HTTP API, and forwards requests
@@ -83,6 +87,10 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       clock,
       signal: scope.signal,
     });
+    const stored = await readEpochFile(platform.files, config.dataDir);
+    const epochs = scope.use(
+      new ClientEpochTracker(options, { lan: pools.lan, rpc, servers, stored }),
+    );
     const remote = new RemoteBackend({
       rpc,
       servers,
@@ -94,9 +102,13 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       readFloors: options.readFloors,
       onFailure: () => failures.recordFailure(),
       noServersError: () =>
-        new KvorumError("internal", "No known Consul servers", { cause: new NoLeaderError() }),
+        new KvorumError(
+          "internal",
+          `No known Consul servers${epochs.hasRefusedServers ? OTHER_HISTORY_HINT : ""}`,
+          { cause: new NoLeaderError() },
+        ),
     });
-    scope.use(trackServers(pools, servers, remote, options));
+    scope.use(trackServers(pools, epochs, remote, options));
     const repeating = repeatWrites(remote, platform);
     const relay = await openRelay(options, scope, pools, repeating);
     const client = createRunningClient(options, {
@@ -145,7 +157,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
  */
 function trackServers(
   { lan }: GossipPools,
-  servers: ServerList,
+  epochs: ClientEpochTracker,
   remote: RemoteBackend,
   { config, platform }: NodeOptions,
 ): Disposable {
@@ -157,10 +169,7 @@ function trackServers(
       // Only a relay knows whether the store of migrating servers is active.
       .filter(({ tags }) => hasRelay || tags.get("role") === "consul")
       .flatMap((member) => toLanPoolMember(member, config.datacenter, clock.now(), hasRelay) ?? []);
-    // Include servers that are leaving, because no event follows if one refutes a `force-leave`.
-    servers.update(
-      agents.filter(({ server, status }) => server && (status === "alive" || status === "leaving")),
-    );
+    epochs.setMembers(agents.filter(({ server }) => server));
   };
   const pauseMs = (): number =>
     SERVER_REBALANCE_INTERVAL_MS + random.int(SERVER_REBALANCE_JITTER_MS);

@@ -21,17 +21,9 @@ export type {
   RunningServer,
   StopReason,
 } from "./options.ts";
-export {
-  planRecovery,
-  type RecoveryOptions,
-  type RecoveryPlan,
-  recoverCluster,
-} from "./recovery.ts";
 export { waitForSwap } from "./relay.ts";
 export { startServerAgent } from "./server.ts";
 export { disposeWithinTimeout, StartupAbortedError } from "./shutdown.ts";
-export { recoverFromSnapshot } from "./snapshot-recovery.ts";
 export { startAgent } from "./start.ts";
 export { openNodeStorage } from "./storage.ts";
-export { UPGRADE_SNAPSHOT_FILE } from "./upgrade-snapshot.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";

@@ -3,7 +3,7 @@ import type { CallerAuthorizationPolicy } from "../../api/callers/index.ts";
 import type { HttpServer, SwarmMember } from "../../api/consul/index.ts";
 import type { GossipService } from "../../cluster/gossip/index.ts";
 import type { RaftNode, RaftStorage, StateMachine } from "../../cluster/raft/index.ts";
-import type { DataEncryption } from "../../cluster/storage/index.ts";
+import type { DataEncryption, UnusedFiles } from "../../cluster/storage/index.ts";
 import type {
   EventLoopLagMonitor,
   GrpcClient,
@@ -28,6 +28,7 @@ import type {
 } from "../../server/index.ts";
 import type { StateStore } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
+import type { RecoveryService } from "../recovery/index.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
 import type { AgentIdentity } from "./agent-security.ts";
 
@@ -54,6 +55,8 @@ export interface GossipPools {
   readonly lan: GossipService;
   /** The WAN pool, which only servers join. */
   readonly wan: GossipService | undefined;
+  /** Returns how often the LAN pool has refused a server of another cluster. */
+  readonly countClusterRefusals?: () => number;
 }
 
 /** The parameters for opening a node's storage. */
@@ -73,6 +76,7 @@ export interface OpenedStorage extends AsyncDisposable {
   readonly logVersion?: number | undefined;
   readonly id: NodeId;
   readonly raft: RaftStorage;
+  readonly unused?: UnusedFiles | undefined;
 }
 
 /**
@@ -83,7 +87,7 @@ type StorageOpener = (request: OpenStorageOptions) => Promise<OpenedStorage>;
 
 export interface NodeOptions {
   /** Stops the agent and starts it again in this process. Runs `between` while it is stopped. */
-  readonly restart?: (between: () => Promise<void>) => void;
+  readonly restart?: (between: () => Promise<void>) => Promise<void>;
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
   readonly openStorage?: StorageOpener;
@@ -92,8 +96,6 @@ export interface NodeOptions {
    * default, it is configured from `data_key_file`.
    */
   readonly encryption?: DataEncryption | undefined;
-  /** The file system that `encryption` wraps. */
-  readonly plainFiles?: NodePlatform["files"];
   /**
    * Re-reads the configuration for `agent/reload` and SIGHUP. Throws a `config` error if the new
    * configuration is invalid, in which case the old configuration stays in effect.
@@ -238,6 +240,7 @@ export interface RunningServer extends RunningAgent {
   members(): readonly Member[];
   /** Returns whether `leave` has confirmed this server's removal from the Raft configuration. */
   hasLeftRaft(): boolean;
+  loadRecovery(): Promise<RecoveryService>;
   checkReadiness(): Promise<ReadinessChecks>;
   loadKubernetesAuthority(): Promise<KubernetesAuthority>;
 }

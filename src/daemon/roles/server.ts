@@ -1,8 +1,9 @@
 import { tmpdir } from "node:os";
-import { type PoolMember, parseServerTags } from "../../cluster/gossip/index.ts";
-import { createEpoch, type RaftNode, startRaft } from "../../cluster/raft/index.ts";
+import type { PoolMember } from "../../cluster/gossip/index.ts";
+import { type RaftNode, startRaft } from "../../cluster/raft/index.ts";
 import { RpcTransport } from "../../cluster/rpc/index.ts";
-import { deletePeersFile, markForRefill } from "../../cluster/storage/index.ts";
+import { markForRefill, readEpochFile } from "../../cluster/storage/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
@@ -30,15 +31,16 @@ import { registerRpcCertificateMetrics } from "./certificates/certificate-metric
 import { serveCertificateRequests } from "./certificates/certificate-signer.ts";
 import { startAgentComponents } from "./components.ts";
 import { WanDatacenterRouter } from "./datacenters.ts";
+import { ServerHistory } from "./history/server-history.ts";
+import { bootstrapAlone } from "./history/sole-bootstrap.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveAsServer } from "./membership/leave.ts";
 import { GossipMemberSource, toLanPoolMember } from "./membership/member-source.ts";
-import { hasSavedMembers, openGossipPools } from "./membership/pools.ts";
+import { listSavedMembers, openGossipPools } from "./membership/pools.ts";
 import { enforceMaxRejoinAge } from "./membership/rejoin-age.ts";
 import { createServerGossipOperations } from "./membership/server-pools.ts";
 import type { GossipPools, NodeOptions, OpenedStorage, RunningServer } from "./options.ts";
 import { rejoinConnectedServers } from "./reconnecting.ts";
-import { readRecoveryConfiguration } from "./recovery.ts";
 import { openRelay } from "./relay.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RequestLimiter } from "./request-limits.ts";
@@ -59,14 +61,14 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
   const logger = platform.log.logger;
   const { scope, stopping } = createAgentScope(options, logger);
   try {
+    const savedMembers = await listSavedMembers(options);
+    const joinAddresses = getJoinRpcAddresses(config);
     const storage = scope.use(
       await (options.openStorage ?? openNodeStorage)({
         directory: config.dataDir,
         wantedId: config.nodeId,
         expectsPeers: async () =>
-          config.bootstrapExpect > 1 ||
-          getJoinRpcAddresses(config).length > 0 ||
-          hasSavedMembers(options),
+          config.bootstrapExpect > 1 || joinAddresses.length > 0 || savedMembers.length > 0,
         platform,
         encryption,
       }),
@@ -77,20 +79,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     const requestLimiter = new RequestLimiter(config.requestLimits, platform);
     const { id } = storage;
     const security = await AgentTlsManager.open(config, platform.files, options.identity);
-    const rpc = scope.use(
-      await RpcTransport.start({
-        platform,
-        id,
-        name: config.nodeName,
-        datacenter: config.datacenter,
-        bind: config.rpcBind,
-        advertise: config.rpcAdvertise,
-        pools: config.gossip,
-        maxConnectionsPerHost: config.limits.rpcMaxConnsPerClient,
-        helloTimeoutMs: config.limits.rpcHandshakeTimeoutMs,
-        security: security.current,
-      }),
-    );
+    const rpc = scope.use(await startRpc(options, id, security));
     stopping.checkpoint();
     const hub = new StateEventPublisher(platform, new CommandTimers(platform));
     security.attach(rpc);
@@ -122,6 +111,10 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     const reporting = { ...config, clock: platform.clock, jobs: platform.jobs };
     for (const report of [reportCertificateExpiry, reportCertificateFault])
       if (pools !== undefined) scope.use(report(pools.lan, security, reporting));
+    const lan = pools?.lan;
+    const stored = await readEpochFile(platform.files, config.dataDir);
+    const historyParts = { storage, raft, rpc, pools, stored, state: hub.state, scope };
+    const history = new ServerHistory(options, { ...historyParts, joinAddresses });
     const restoreGate = new RestoreGate(options, raft);
     const own: { tokens?: AgentTokenStore } = {};
     const server = scope.use(
@@ -132,18 +125,19 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         raft,
         pools,
         requestLimiter,
+        history,
         awaitsRestore: () => restoreGate.isClosed,
         replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
       }),
     );
     scope.defer(() => handOver(server, options));
-    const joinsFirst =
-      pools !== undefined &&
-      config.devMode &&
-      [...config.join.startJoin, ...config.join.retryJoin].length > 0;
-    await restoreGate.runWhenOpen(scope, async () => {
-      if (!joinsFirst) await bootstrap(options, raft, rpc);
-    });
+    history.start(server);
+    const { startJoin, retryJoin } = config.join;
+    const addresses =
+      lan === undefined ? joinAddresses : [...startJoin, ...retryJoin, ...savedMembers];
+    await restoreGate.runWhenOpen(scope, () =>
+      bootstrapAlone(options, { raft, rpc, lan, history, scope, addresses }),
+    );
     const relay = await openRelay(options, scope, pools, server.backend);
     const node = createRunningNode(options, relay?.backend ?? server.backend, {
       storage,
@@ -151,6 +145,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       hub,
       raft,
       server,
+      history,
       stopping,
       pools,
       security,
@@ -171,8 +166,6 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         scope,
         onExhausted: () => stopping.begin("not-joined"),
       });
-    if (joinsFirst && !(await foundExistingServers(pools, config)))
-      await bootstrap(options, raft, rpc);
     stopping.checkpoint();
     stopping.markStarted({
       depart: () => node.depart(),
@@ -188,12 +181,32 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
   }
 }
 
+function startRpc(
+  { config, platform }: NodeOptions,
+  id: ServerSettings["id"],
+  security: AgentTlsManager,
+): Promise<RpcTransport> {
+  return RpcTransport.start({
+    platform,
+    id,
+    name: config.nodeName,
+    datacenter: config.datacenter,
+    bind: config.rpcBind,
+    advertise: config.rpcAdvertise,
+    pools: config.gossip,
+    maxConnectionsPerHost: config.limits.rpcMaxConnsPerClient,
+    helloTimeoutMs: config.limits.rpcHandshakeTimeoutMs,
+    security: security.current,
+  });
+}
+
 interface ServerComponents {
   readonly storage: OpenedStorage;
   readonly rpc: RpcTransport;
   readonly hub: StateEventPublisher;
   readonly raft: RaftNode;
   readonly server: Server;
+  readonly history: ServerHistory;
   readonly stopping: ShutdownController;
   readonly pools: GossipPools | undefined;
   readonly security: AgentTlsManager;
@@ -211,6 +224,7 @@ function buildServer(
     requestLimiter,
     replicationToken,
     awaitsRestore,
+    history,
   }: Omit<ServerComponents, "server" | "stopping" | "security"> & {
     readonly replicationToken: () => string;
     readonly awaitsRestore: () => boolean;
@@ -235,11 +249,15 @@ function buildServer(
       usesSwarmCertificates: identity !== undefined,
       logVersion,
       awaitsRestore,
+      history,
     },
     refill:
       config.dataDir === ""
         ? undefined
-        : (reason) => restart?.(() => markForRefill(platform.files, config.dataDir, reason)),
+        : (reason) =>
+            restart?.(() => markForRefill(platform.files, config.dataDir, reason)).catch(
+              crashOnBug,
+            ),
     readFloors,
     platform,
     raft,
@@ -307,17 +325,7 @@ async function startRaftNode(
   { storage, rpc, hub, stopping }: Pick<ServerComponents, "storage" | "rpc" | "hub" | "stopping">,
 ): Promise<RaftNode> {
   const logger = platform.log.logger.named("server").named("raft");
-  const recoveryConfig = await readRecoveryConfiguration({
-    files: platform.files,
-    directory: config.dataDir,
-    storage: storage.raft,
-  });
-  if (recoveryConfig !== undefined)
-    logger.warn("Recovering from peers.json: writes that only the removed servers had are lost", {
-      servers: recoveryConfig.servers.length,
-    });
-  const raft = await startRaft({
-    recover: recoveryConfig,
+  return startRaft({
     id: storage.id,
     storage: storage.raft,
     transport: rpc,
@@ -339,41 +347,6 @@ async function startRaftNode(
       stopping.begin("disk");
     },
   });
-  if (recoveryConfig !== undefined) await deletePeersFile(platform.files, config.dataDir);
-  return raft;
-}
-
-/**
- * Reports whether a dev agent found existing servers at its join addresses. In that case, the agent
- * joins those servers instead of bootstrapping a new cluster.
- */
-async function foundExistingServers(
-  { lan }: GossipPools,
-  { join, datacenter }: RuntimeConfig,
-): Promise<boolean> {
-  if (join.retryJoin.length > 0) await lan.join(join.retryJoin);
-  return lan
-    .members()
-    .some(
-      (member) =>
-        member.name !== lan.name &&
-        member.status === "alive" &&
-        parseServerTags(member)?.datacenter === datacenter,
-    );
-}
-
-/** Bootstraps a new cluster if the server is configured to and has no Raft state. */
-async function bootstrap(
-  { config, platform }: NodeOptions,
-  raft: RaftNode,
-  rpc: RpcTransport,
-): Promise<void> {
-  const { lastLogIndex, id } = raft.status();
-  if (!(config.bootstrap || config.devMode) || lastLogIndex > 0 || raft.fault !== undefined) return;
-  await raft.bootstrap(
-    [{ id, address: rpc.address, name: config.nodeName, suffrage: "voter" }],
-    createEpoch(platform.random),
-  );
 }
 
 /**
@@ -433,6 +406,7 @@ function createRunningNode(
     depart,
   });
   return Object.assign(handle, {
+    loadRecovery: () => components.history.loadRecovery(),
     hasLeftRaft: () => hasLeftRaft,
     backend,
     ...own,

@@ -44,10 +44,5 @@ async function withEncryption(options: NodeOptions): Promise<NodeOptions> {
     directory: config.dataDir,
     keyFile: config.dataKeyFile,
   });
-  return {
-    ...options,
-    encryption,
-    plainFiles: platform.files,
-    platform: { ...platform, files: encryption.files },
-  };
+  return { ...options, encryption, platform: { ...platform, files: encryption.files } };
 }

@@ -1,8 +1,10 @@
 import {
+  DataEncryption,
   FormatVersionFile,
   openDataDirectory,
   openInMemoryStorage,
   openRefillableStorage,
+  readPeersFile,
   writePeersInfo,
 } from "../../cluster/storage/index.ts";
 import { ignoreOperationalError } from "../../lib/util/errors.ts";
@@ -11,7 +13,7 @@ import { generateUuid } from "../../server/index.ts";
 import { getEntryLogVersion, getSnapshotClusterVersion } from "../../server/state/index.ts";
 import type { OpenedStorage, OpenStorageOptions } from "./options.ts";
 
-export const LOG_VERSION_READER = {
+const LOG_VERSION_READER = {
   entryVersion: getEntryLogVersion,
   snapshotVersion: getSnapshotClusterVersion,
 };
@@ -35,6 +37,11 @@ export async function openNodeStorage({
       [Symbol.asyncDispose]: () => memory[Symbol.asyncDispose](),
     };
   }
+  if ((await readPeersFile(platform.files, directory)) !== undefined) {
+    const { recoverFromPeersFile } = await import("../recovery/index.ts");
+    const keys = encryption ?? (await DataEncryption.open({ platform, directory, keyFile: "" }));
+    await recoverFromPeersFile({ platform, directory, encryption: keys });
+  }
   const data = await openDataDirectory({ platform, directory, encryption });
   try {
     const id = await data.nodeId(wantedId === "" ? undefined : wantedId);
@@ -49,7 +56,13 @@ export async function openNodeStorage({
     const format = await new FormatVersionFile(platform.files, directory)
       .read()
       .catch(ignoreOperationalError);
-    return { id, raft, logVersion: format?.logVersion, [Symbol.asyncDispose]: close };
+    return {
+      id,
+      raft,
+      unused: raft.unused,
+      logVersion: format?.logVersion,
+      [Symbol.asyncDispose]: close,
+    };
   } catch (error) {
     await data[Symbol.asyncDispose]();
     throw error;

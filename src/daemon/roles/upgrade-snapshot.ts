@@ -1,21 +1,21 @@
 import { join } from "node:path";
-import { encryptBackup } from "../../cluster/storage/index.ts";
+import { encryptBackup, UPGRADE_SNAPSHOT_FILE } from "../../cluster/storage/index.ts";
 import { DiskSpaceGuard } from "../../lib/platform/index.ts";
 import type { Server } from "../../server/index.ts";
 import type { NodeOptions } from "./options.ts";
 
 /** The name of the snapshot in the data directory. Each upgrade replaces the previous file. */
-export const UPGRADE_SNAPSHOT_FILE = "before-upgrade.snap";
 
 /**
  * Saves the snapshot from which an operator can undo a finalized upgrade. It is encrypted like a
  * backup, so that it can be read without the data directory. Rejects with code `disk`.
  */
 export async function saveUpgradeSnapshot(
-  { config, platform, encryption, plainFiles: files = platform.files }: NodeOptions,
+  { config, platform, encryption }: NodeOptions,
   server: Pick<Server, "saveBackup">,
   signal: AbortSignal,
 ): Promise<void> {
+  const files = encryption?.rawFiles ?? platform.files;
   const directory = config.dataDir;
   if (directory === "") return;
   const path = join(directory, UPGRADE_SNAPSHOT_FILE);

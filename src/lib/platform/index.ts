@@ -35,6 +35,7 @@ export { CONTENDED_IDLE_MS, SMALL_REQUEST_BYTES } from "./flow/levels.ts";
 export { isLargeBody, readBoundedBody } from "./flow/request-bodies.ts";
 export { CURRENT_VERSION_LINK } from "./fs/atomic-directory.ts";
 export { getBlockBytes } from "./fs/block-size.ts";
+export { isDirectoryLocked } from "./fs/directory-lock.ts";
 export { runAsDirectoryOwner } from "./fs/directory-owner.ts";
 export { DiskSpaceGuard, getDiskReserveBytes } from "./fs/disk-space.ts";
 export { LocalFileSystem, measureDiskSpace } from "./fs/files.ts";

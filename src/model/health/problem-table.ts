@@ -108,7 +108,18 @@ const PROBLEMS = {
   "data-replaced": {
     title: "Server of a replaced history",
     area: "cluster",
-    meaning: "A server's data belongs to a history that a recovery has replaced",
+    meaning:
+      "A server stays out of the cluster, because it may have [writes that the cluster lacks](operations.md#histories)",
+  },
+  "history-split": {
+    title: "Two clusters in one pool",
+    area: "cluster",
+    meaning: "Live servers have unrelated [histories](operations.md#histories)",
+  },
+  "snapshot-ignored": {
+    title: "Snapshot not loaded",
+    area: "cluster",
+    meaning: "`migration.snapshot` was set after the cluster had started",
   },
   "background-job-failing": {
     title: "Background job failing",

@@ -9,6 +9,11 @@ export interface ReplicaCheck {
   readonly repaired: readonly string[];
   /** Why the server could not check or repair its files. */
   readonly failure?: string;
+  /** The running hash of the log. Absent before log version 10. */
+  readonly logHash?: number | undefined;
+  /** The log indexes at which the replica was last copied from another, and last verified. */
+  readonly copiedAt?: number;
+  readonly verifiedAt?: number;
 }
 
 export interface ServerVerdict {
@@ -34,8 +39,12 @@ export interface VerificationReport {
 
 /** What a server knows to be wrong with its own data. */
 export type DataCondition =
-  | { readonly kind: "replaced" }
-  | { readonly kind: "awaiting-restore" }
+  /** `kept` describes the files that the server keeps, and `peers` the servers that it waits for. */
+  | {
+      readonly kind: "replaced";
+      readonly kept?: { readonly epoch: string; readonly index: number };
+    }
+  | { readonly kind: "awaiting-restore"; readonly peers?: readonly string[] }
   /** `damaged` waits for a refill, and `unrepaired` still runs from memory. */
   | { readonly kind: "damaged" | "unrepaired" | "repaired"; readonly damage: string }
   | { readonly kind: "mismatch"; readonly tables: readonly string[] };

@@ -332,6 +332,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Status.Pledge": OPEN,
   "Status.CheckReplica": OPEN, // needs the random ID of a checkpoint, which only the log holds
   "Status.ReplicaVerdict": OPEN, // likewise
+  "Status.Recovery": OPEN, // the handler confirms the run with a server of the pool
   "Status.Server": OPEN,
   "Journal.Read": OPEN, // filters each event by read access
   "Internal.Overview": OPEN, // filters each entry by read access

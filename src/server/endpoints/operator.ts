@@ -153,12 +153,12 @@ export function checkServerCanJoin(
   const hasLog = !stats.empty && stats.lastIndex > 0;
   const sharesHistory = (): boolean =>
     stats.epoch === epoch && (epoch !== undefined || stats.servers.some(isMember));
-  if (hasLog && !sharesHistory()) {
-    if (isEpochReplacedBy(stats.epoch ?? "", epoch ?? ""))
+  if (stats.condition?.kind === "replaced" || (hasLog && !sharesHistory())) {
+    if (hasLog && isEpochReplacedBy(stats.epoch ?? "", epoch ?? ""))
       context.raft.refusePeer(asNodeId(stats.id), address);
     throw new KvorumError(
       "conflict",
-      `Cannot add server at "${address}": it has a log of its own; start it with an empty data directory`,
+      `Cannot add server at "${address}": it has a log of its own; run \`kvorum recover\` to compare the two`,
     );
   }
   const sameName = servers.find((server) => server.name.toLowerCase() === stats.name.toLowerCase());

@@ -34,7 +34,7 @@ export function getServerStats(context: ServerContext): ServerStats {
   const status = context.raft.status();
   const { settings, rpc } = context;
   const replication = context.replication.getHealth();
-  const { epoch } = status.configuration;
+  const { epoch, lineage } = status.configuration;
   const { leaderless } = context.leadership;
   const condition = getDataCondition(context);
   return {
@@ -59,10 +59,11 @@ export function getServerStats(context: ServerContext): ServerStats {
     ...(context.members.hasLeft() && { hasLeft: true }),
     ...(replication && { replication }),
     ...(epoch !== undefined && { epoch }),
+    ...(lineage && { lineage }),
     ...(condition && { condition }),
     problems: listLocalProblems(context),
     ...(leaderless && { leaderless }),
     // A server that has lost its data must not pass for a new one, which could bootstrap a cluster.
-    empty: status.lastLogIndex === 0 && condition?.kind !== "damaged",
+    empty: status.lastLogIndex === 0 && context.raft.fault === undefined,
   };
 }

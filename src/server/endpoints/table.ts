@@ -1,3 +1,4 @@
+import { KvorumError } from "../../lib/util/errors.ts";
 import {
   getWriteId,
   type MethodName,
@@ -111,6 +112,11 @@ export const LOCAL_HANDLERS: {
   "Status.Server": getServerStats,
   "Status.Pledge": ({ promises }, request) => promises.requestPromise(request),
   "Status.CheckReplica": ({ verifier }, request) => verifier.check(request),
+  "Status.Recovery": ({ settings }, request) => {
+    if (settings.history === undefined)
+      throw new KvorumError("unavailable", "This server cannot take part in a recovery");
+    return settings.history.handleRecovery(request);
+  },
   "Status.ReplicaVerdict": ({ verifier }, request) => verifier.acceptVerdict(request),
 };
 

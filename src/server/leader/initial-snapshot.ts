@@ -19,6 +19,13 @@ export function isAwaitingSnapshot({ settings, state }: ServerContext): boolean 
   return state.tables.indexOf("nodes", "kvs") === 0 && getRestoreIndex(state.tables) === 0;
 }
 
+/** Reports whether this leader's cluster was already in use when `migration.snapshot` was set. */
+export function isIgnoringSnapshot(context: ServerContext): boolean {
+  const { settings, state, raft } = context;
+  if (!settings.initialSnapshot || !raft.holdsLease()) return false;
+  return !isAwaitingSnapshot(context) && getRestoreIndex(state.tables) === 0;
+}
+
 export function createAwaitingSnapshotError(): KvorumError {
   return new KvorumError(
     "unavailable",

@@ -22,8 +22,12 @@ export interface ArchiveMeta {
   readonly configuration: {
     readonly servers: readonly SnapshotArchiveServerInfo[];
     readonly epoch?: string;
+    /** Only a recovery decodes this. */
+    readonly lineage?: unknown;
   };
   readonly configurationIndex: LogIndex;
+  /** Set by a salvage whose state may lack writes from before `index`. */
+  readonly hasGaps?: boolean | undefined;
 }
 
 /** Contents of `meta.json`: Consul's fields, plus `Kvorum` with the state format version. */
@@ -60,7 +64,12 @@ export function encodeArchiveMeta(header: Omit<ArchiveHeader, "version">): Buffe
     Kvorum:
       stateFormat === undefined
         ? undefined
-        : { StateFormat: stateFormat, LogEpoch: configuration.epoch },
+        : {
+            StateFormat: stateFormat,
+            LogEpoch: configuration.epoch,
+            Lineage: configuration.lineage,
+            HasGaps: header.hasGaps || undefined,
+          },
   };
   return Buffer.from(`${JSON.stringify(json)}\n`, "utf8");
 }
@@ -71,7 +80,7 @@ export function decodeArchiveMeta(bytes: Buffer): ArchiveHeader {
   const servers = expectObject(json["Configuration"], "Configuration")["Servers"];
   if (!Array.isArray(servers)) throw new Error("Servers is not a list");
   const kvorum = json["Kvorum"];
-  const epoch = kvorum === undefined ? undefined : expectObject(kvorum, "Kvorum")["LogEpoch"];
+  const { LogEpoch: epoch, Lineage: lineage, HasGaps } = expectObject(kvorum ?? {}, "Kvorum");
   return {
     version: getUnsignedInteger(json, "Version"),
     id: getString(json, "ID"),
@@ -80,7 +89,9 @@ export function decodeArchiveMeta(bytes: Buffer): ArchiveHeader {
     configuration: {
       servers: servers.map(decodeServer),
       ...(typeof epoch === "string" && { epoch }),
+      ...(lineage !== undefined && { lineage }),
     },
+    ...(HasGaps === true && { hasGaps: true }),
     configurationIndex: asLogIndex(getUnsignedInteger(json, "ConfigurationIndex")),
     sizeBytes: getUnsignedInteger(json, "Size"),
     stateFormat:

@@ -17,6 +17,7 @@ export {
 export { openUndoLog } from "./history/undo-log.ts";
 export type { IndexedResult } from "./indexed.ts";
 export { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";
+export { extendLogHash } from "./log-hash.ts";
 export { findRowNamespace } from "./objects/namespaces.ts";
 export { isTaskAssigned, listVolumeNodeIds } from "./objects/workloads.ts";
 export { PageScan } from "./page-scan.ts";
@@ -28,6 +29,7 @@ export {
   getSnapshotClusterVersion,
   inspectSnapshot,
   measureSnapshot,
+  readSnapshotHeader,
   SnapshotLoader,
   type StateSnapshot,
 } from "./snapshot.ts";
@@ -37,7 +39,7 @@ export { SnapshotRecordReader } from "./snapshot-format.ts";
 export { mendSnapshot, type SnapshotBlocks } from "./snapshot-mender.ts";
 export { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 export type { PagePosition, StateRead } from "./state-read.ts";
-export { type CommandObserver, StateStore } from "./store.ts";
+export { type CommandObserver, type ReplacedState, StateStore } from "./store.ts";
 export { findCheck } from "./tables/checks.ts";
 export { INTERNAL_CONFIG_KIND } from "./tables/config-entry-reader.ts";
 export { getSessionCheckIds } from "./tables/definitions.ts";

@@ -32,4 +32,6 @@ export const REPLAY_RULES = {
   restoreKeepsVolumes: 9,
   /** A retention rule records what shortened its history. */
   historyShortage: 9,
+  /** The state keeps a running hash of its commands, and the time of the last one. */
+  runningHash: 10,
 } as const;

@@ -46,6 +46,9 @@ interface Header {
   /** The offset that is added to Raft indexes to obtain state indexes. See `StateStore`. */
   readonly ahead: number;
   readonly epoch?: string | undefined;
+  readonly logHash?: number | undefined;
+  /** The Unix time of the last command, in milliseconds. */
+  readonly lastWriteMs?: number | undefined;
 }
 interface Staged {
   readonly id: string;
@@ -56,6 +59,8 @@ const headerSchema = record<Header>({
   index: integerSchema,
   ahead: (value, path) => (value === undefined ? 0 : integerSchema(value, path)),
   epoch: optional(stringSchema),
+  logHash: optional(integerSchema),
+  lastWriteMs: optional(integerSchema),
 });
 const formatSchema = record<Pick<Header, "format">>({ format: integerSchema });
 const stagedSchema = record<Staged>({ id: stringSchema, bytes: bytesSchema });
@@ -75,9 +80,12 @@ export function takeSnapshot(
     readonly lockDelays?: readonly LockDelay[] | undefined;
     readonly clusterVersion: number;
     readonly epoch?: string;
+    readonly logHash?: number | undefined;
+    readonly lastWriteMs?: number;
   },
 ): StateSnapshot {
   const { index, ahead, staged, lockDelays = [], clusterVersion, epoch = "" } = at;
+  const { logHash, lastWriteMs } = at;
   let sections: readonly ((to: SnapshotChunkWriter) => Iterable<unknown>)[] | undefined = [
     ...tables.stored.map(([, table]) => table.freeze()),
     writeRecords(STAGED_RESTORE_RECORD_TYPE, staged),
@@ -94,6 +102,7 @@ export function takeSnapshot(
         index,
         ahead,
         ...(epoch !== "" && { epoch }),
+        ...(logHash !== undefined && { logHash, lastWriteMs }),
       } satisfies Header);
       for (const write of sections ?? []) {
         for (const _ of write(writer)) {
@@ -188,13 +197,17 @@ export function getClusterVersionFromFormat(format: number): number {
  * has no valid header; that error is reported later, when the snapshot is loaded.
  */
 export function getSnapshotClusterVersion(firstChunk: Uint8Array): number {
+  const header = readSnapshotHeader(firstChunk);
+  return header === undefined ? 0 : getClusterVersionFromFormat(header.format);
+}
+
+/** Returns the header at the start of a snapshot, or `undefined` if it is damaged. */
+export function readSnapshotHeader(firstChunk: Uint8Array): Header | undefined {
   try {
     const [first] = new SnapshotRecordReader().push(firstChunk);
-    return first?.number === HEADER_RECORD_TYPE
-      ? getClusterVersionFromFormat(decodeHeader(first.body).format)
-      : 0;
+    return first?.number === HEADER_RECORD_TYPE ? decodeHeader(first.body) : undefined;
   } catch (error) {
-    if (error instanceof KvorumError && error.code === "corrupt") return 0;
+    if (error instanceof KvorumError && error.code === "corrupt") return undefined;
     throw error;
   }
 }

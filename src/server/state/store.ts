@@ -20,6 +20,7 @@ import { type ConditionalCommandType, previewWrite, type WritePreview } from "./
 import { recordHistory } from "./history/record.ts";
 import { createIndexedResult, type IndexedResult } from "./indexed.ts";
 import { EVENTS_PER_APPLY_PART, RESTORE_ROWS_PER_TICK, ROWS_PER_APPLY_PART } from "./limits.ts";
+import { extendLogHash } from "./log-hash.ts";
 import {
   COMMAND_RESULT_VOID,
   CommandRejectedError,
@@ -67,6 +68,14 @@ import { readStamp, skipStamp, type WriteStamp } from "./write-stamp.ts";
 export interface CommandObserver {
   begin(command: Command, state: StateStore): void;
   end(): void;
+}
+
+/** The state of a running cluster that a recovery replaces at `timeMs`. */
+export interface ReplacedState {
+  readonly state: StateStore;
+  readonly timeMs: number;
+  /** The management token to keep, as in a restore, or an empty string. */
+  readonly tokenId: string;
 }
 
 export interface StateStoreOptions {
@@ -128,6 +137,8 @@ export class StateStore implements TableReadContext {
    */
   #recordedVersion = 0;
   #epoch = "";
+  #logHash = 0;
+  #lastWriteMs = 0;
 
   constructor(options: StateStoreOptions) {
     this.#options = options;
@@ -151,6 +162,11 @@ export class StateStore implements TableReadContext {
   /** The ID of the history that the indexes refer to. Empty before log version 9. */
   get epoch(): string {
     return this.#epoch;
+  }
+
+  /** Identifies the commands that this state has applied. `undefined` before log version 10. */
+  get logHash(): number | undefined {
+    return this.#recordedVersion < REPLAY_RULES.runningHash ? undefined : this.#logHash;
   }
 
   /** The ID of the restore in progress, if any. */
@@ -276,6 +292,15 @@ export class StateStore implements TableReadContext {
    * snapshots see the state from before the command.
    */
   applyPart(raftIndex: number, data: Uint8Array): unknown {
+    const result = this.#runPart(raftIndex, data);
+    if (!this.isApplying && this.logHash !== undefined) {
+      this.#logHash = extendLogHash(this.#logHash, data);
+      this.#lastWriteMs = readStamp(data).timeMs || this.#lastWriteMs;
+    }
+    return result;
+  }
+
+  #runPart(raftIndex: number, data: Uint8Array): unknown {
     if (this.#unfinished !== undefined) {
       markActivity("command", "long command");
       return this.#endPart(this.#continue(this.#unfinished));
@@ -346,6 +371,8 @@ export class StateStore implements TableReadContext {
       lockDelays: this.#options.listLockDelays?.(),
       clusterVersion: this.#recordedVersion,
       epoch: this.#epoch,
+      logHash: this.logHash,
+      lastWriteMs: this.#lastWriteMs,
     });
   }
 
@@ -367,25 +394,44 @@ export class StateStore implements TableReadContext {
         if (++rows % RESTORE_ROWS_PER_TICK === 0) await this.#options.pause();
       }
     }
-    const { index, ahead, format, epoch = "" } = loader.finish(reader.pendingBytes);
+    const header = loader.finish(reader.pendingBytes);
+    const { index, ahead, format, epoch = "", logHash = 0, lastWriteMs = 0 } = header;
     const staging = await this.#reloadStaging(loader);
     this.#unfinished = undefined;
     this.#indexOffset = ahead;
     this.#recordedVersion = getClusterVersionFromFormat(format);
     this.#lastIndex = meta === undefined ? index : meta.index + ahead;
     this.#epoch = epoch;
+    this.#logHash = logHash;
+    this.#lastWriteMs = lastWriteMs;
     this.#staging = staging;
     this.#replace(tables);
     this.hub.flush();
   }
 
-  /** Starts an epoch for a recovery, whose log continues after `raftIndex`. */
-  beginEpoch(logEpoch: string, raftIndex: number): void {
+  /**
+   * Starts an epoch for a recovery, whose log continues after `raftIndex`. If the recovery takes
+   * the place of a state that is in use, it keeps the rows of `replaced` that a restore would keep.
+   */
+  beginEpoch(logEpoch: string, raftIndex: number, replaced?: ReplacedState): void {
     this.#epoch = deriveEpochId(`${logEpoch} ${raftIndex}`);
     // The last index depends on when a server loaded a snapshot, so it must not affect the result.
     const recoveredIndex = raftIndex + this.#indexOffset;
-    this.#indexOffset += getEpochIndexStep(this.#epoch);
-    this.#lastIndex = raftIndex + this.#indexOffset;
+    const highestIndex = Math.max(recoveredIndex, replaced?.state.lastIndex ?? 0);
+    this.#lastIndex = highestIndex + getEpochIndexStep(this.#epoch);
+    this.#indexOffset = this.#lastIndex - raftIndex;
+    if (replaced !== undefined) {
+      this.#raiseVersion(replaced.state.clusterVersion);
+      const steps = applyRestoreRules({
+        current: replaced.state.tables,
+        restored: this.#tables,
+        index: this.#lastIndex,
+        timeMs: replaced.timeMs,
+        callerTokenId: replaced.tokenId,
+        logVersion: this.clusterVersion,
+      });
+      for (const _ of steps);
+    }
     recordRestore(this.#tables, recoveredIndex, this.#lastIndex);
     this.#replace(this.#tables);
   }

@@ -8,6 +8,7 @@ import {
   toProblemText,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
+import { isIgnoringSnapshot } from "../leader/initial-snapshot.ts";
 
 /** Returns what is wrong with this server's data, if anything. */
 export function getDataCondition({
@@ -15,13 +16,39 @@ export function getDataCondition({
   raft,
   verifier,
 }: ServerContext): DataCondition | undefined {
-  const isWaiting = settings.awaitsRestore?.() === true && raft.status().lastLogIndex === 0;
-  return verifier.condition ?? (isWaiting ? { kind: "awaiting-restore" } : undefined);
+  const { condition } = verifier;
+  const unused = settings.history?.unused;
+  if (condition?.kind === "replaced" && unused !== undefined)
+    return { kind: "replaced", kept: { epoch: unused.epoch || "none", index: unused.end.index } };
+  if (condition !== undefined || raft.fault !== undefined || raft.status().lastLogIndex > 0)
+    return condition;
+  if (settings.awaitsRestore?.() === true) return { kind: "awaiting-restore" };
+  const peers = settings.history?.listAbsentPeers() ?? [];
+  return peers.length === 0 ? undefined : { kind: "awaiting-restore", peers };
 }
 
 /** Lists the problems with this server's data. Other servers receive them in its statistics. */
 export function listDataProblems(context: ServerContext): ClusterProblem[] {
-  return listConditionProblems(context, context.settings.nodeName, getDataCondition(context));
+  const { nodeName: Node, history } = context.settings;
+  const problems = listConditionProblems(context, Node, getDataCondition(context));
+  const names = history?.rivals.join(", ") ?? "";
+  const subject = { Service: "", Node, Count: 1 };
+  if (names !== "")
+    problems.push({
+      Code: "history-split",
+      Severity: "critical",
+      ...subject,
+      ...toProblemText(explain("history-split", { names })),
+      Remedies: [suggestRecovery()],
+    });
+  if (isIgnoringSnapshot(context))
+    problems.push({
+      Code: "snapshot-ignored",
+      Severity: "warning",
+      ...subject,
+      ...toProblemText(explain("snapshot-ignored")),
+    });
+  return problems;
 }
 
 /** Converts the condition of a server's data to its problem, if it has one. */
@@ -44,9 +71,15 @@ export function listConditionProblems(
 export function explainMissingData(
   context: ServerContext,
 ): (Pick<ClusterProblem, "Remedies"> & ReturnType<typeof toProblemText>) | undefined {
-  const kind = getDataCondition(context)?.kind;
+  const condition = getDataCondition(context);
+  const kind = condition?.kind;
   if (kind !== "damaged" && kind !== "replaced" && kind !== "awaiting-restore") return undefined;
-  const redacted = { kind, damage: "its log names the damaged file" };
+  const awaitsPeers = condition !== undefined && "peers" in condition;
+  const redacted = {
+    kind,
+    damage: "its log names the damaged file",
+    ...(awaitsPeers && { peers: ["its previous peers"] }),
+  };
   const [, reason, ...Remedies] = describeCondition(redacted, "this server", false);
   return { ...toProblemText(reason), Remedies };
 }
@@ -58,15 +91,22 @@ function describeCondition(
 ): readonly [ProblemCode, Explanation, ...Explanation[]] {
   const command = "kvorum operator verify";
   switch (condition.kind) {
-    case "replaced":
-      return ["data-replaced", explain("data-replaced"), suggestRecovery()];
-    case "awaiting-restore":
-      return ["data-damaged", explain("data-awaiting-restore"), suggestRecovery()];
+    case "replaced": {
+      const { kept } = condition;
+      const reason = kept && explain("data-kept", { text: kept.epoch, n: kept.index });
+      return ["data-replaced", reason ?? explain("data-replaced"), suggestRecovery()];
+    }
+    case "awaiting-restore": {
+      const reason =
+        condition.peers && explain("data-awaiting-peers", { names: condition.peers.join(", ") });
+      return ["data-damaged", reason ?? explain("data-awaiting-restore"), suggestRecovery()];
+    }
     case "mismatch":
       return [
         "data-mismatch",
         explain("data-mismatch", { names: condition.tables.join(", ") }),
         explain("fix-mismatch", { command }),
+        suggestRecovery(),
       ];
     case "damaged":
       return [

@@ -7,6 +7,7 @@ import type { DataCondition, MethodRequest, ReplicaCheck } from "../../model/ind
 import type { StateTables } from "../state/index.ts";
 import type { StateEventPublisher } from "../state-events.ts";
 import { hashTables } from "./table-hashes.ts";
+import { LOG_DIFFERENCE } from "./verdict.ts";
 
 /** How long a server waits for a checkpoint, and keeps its tables for the leader's request. */
 const CHECKPOINT_WAIT_MS = 15_000;
@@ -23,6 +24,7 @@ interface Checkpoint {
   readonly id: string;
   readonly epoch: string;
   readonly index: number;
+  readonly logHash: number | undefined;
 }
 
 /** Checks this server's replica and files for the leader, and remembers what is wrong with them. */
@@ -33,7 +35,9 @@ export class ReplicaVerifier implements Disposable {
   /** The checkpoint's tables. They hold replaced rows in memory, so they are not kept for long. */
   #frozen: { readonly tables: StateTables; readonly expiry: Disposable } | undefined;
   /** The checkpoint whose hashes this server last returned. */
-  #checkedId: string | undefined;
+  #checked: MethodRequest<"Status.CheckReplica"> | undefined;
+  /** The log index at which this replica last agreed with a majority. */
+  #verifiedAt = 0;
   #differingTables: readonly string[] = [];
   #failure: string | undefined;
   /** A repair is a problem until a later check has found the files intact. */
@@ -69,30 +73,43 @@ export class ReplicaVerifier implements Disposable {
     if (this.#checkpoint?.id !== id || tables === undefined)
       throw new KvorumError("unavailable", "The server was catching up, and missed the checkpoint");
     this.#release();
+    const origin = {
+      logHash: this.#checkpoint.logHash,
+      copiedAt: raft.copiedAt,
+      verifiedAt: this.#verifiedAt,
+    };
     const hashes = await new TimeSlicer(platform.clock).drive(hashTables(tables));
-    this.#checkedId = id;
+    this.#checked = { id, logIndex };
     const earlierRepair = raft.lastRepair;
     try {
       const repaired = await raft.checkStorage();
       this.#failure = undefined;
       this.#confirmedRepair = earlierRepair;
-      return { hashes, repaired };
+      return { hashes, repaired, ...origin };
     } catch (error) {
       crashOnBug(error);
       this.#failure = getErrorMessage(error);
-      return { hashes, repaired: [], failure: this.#failure };
+      return { hashes, repaired: [], failure: this.#failure, ...origin };
     }
   }
 
   acceptVerdict({ id, tables, hasMajority }: MethodRequest<"Status.ReplicaVerdict">): void {
     // Agreement with only a minority does not disprove an earlier mismatch.
-    if (id !== this.#checkedId || (tables.length === 0 && !hasMajority)) return;
+    if (id !== this.#checked?.id || (tables.length === 0 && !hasMajority)) return;
     this.#differingTables = tables;
-    if (tables.length === 0) return;
-    const { platform, refill } = this.#options;
+    const { platform, refill, raft } = this.#options;
+    // A snapshot would spread a wrong replica to this server's files and to other servers.
+    raft.suspendSnapshots(tables.length > 0);
+    if (tables.length === 0) {
+      this.#verifiedAt = this.#checked.logIndex;
+      return;
+    }
     const names = tables.join(", ");
     platform.log.logger.error("This server's data differs from another's", { tables: names });
-    if (hasMajority) refill?.(`its tables differed from those of the majority: ${names}`);
+    if (!hasMajority) return;
+    // A replica with another log has writes that the majority lacks.
+    if (tables.includes(LOG_DIFFERENCE)) raft.markReplaced("divergence");
+    else refill?.(`its tables differed from those of the majority: ${names}`);
   }
 
   [Symbol.dispose](): void {
@@ -104,7 +121,7 @@ export class ReplicaVerifier implements Disposable {
     const { hub, platform } = this.#options;
     const { tables, epoch, lastIndex } = hub.state.freeze();
     this.#release();
-    this.#checkpoint = { id, epoch, index: lastIndex };
+    this.#checkpoint = { id, logHash: hub.state.logHash, epoch, index: lastIndex };
     this.#frozen = {
       tables,
       expiry: platform.clock.after(CHECKPOINT_WAIT_MS, () => this.#release()),

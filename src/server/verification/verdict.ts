@@ -2,6 +2,9 @@ import { assert } from "../../lib/util/assert.ts";
 import type { ReplicaCheck, ServerVerdict, VerificationReport } from "../../model/index.ts";
 import { combineHashes } from "./table-hashes.ts";
 
+/** Is listed among the differing tables if the replicas have applied different commands. */
+export const LOG_DIFFERENCE = "log";
+
 export interface ServerAnswer {
   readonly id: string;
   readonly name: string;
@@ -20,7 +23,11 @@ export function judgeReplicas(
   const healthy = listChecks(voters).filter(({ failure }) => failure === undefined);
   const reference = healthy.find((check) => {
     const equal = healthy.filter((other) => listDifferences(check, other).length === 0);
-    return equal.length > voters.length / 2;
+    const dissenters = listChecks(answers).filter(
+      (other) => listDifferences(check, other).length > 0,
+    );
+    const counts = dissenters.map((dissenter) => countWitnesses(equal, dissenter));
+    return Math.min(equal.length, ...counts) > voters.length / 2;
   });
   const references = reference === undefined ? listChecks(answers) : [reference];
   const HasMajority = reference !== undefined;
@@ -33,6 +40,15 @@ export function judgeReplicas(
     "a replica is discarded only while a majority of the voters keep intact ones",
   );
   return { HasMajority, Servers };
+}
+
+/**
+ * Counts the replicas that have applied the log themselves since the dissenter was last known to
+ * equal another. A later copy would only repeat an error of its origin.
+ */
+function countWitnesses(equal: readonly ReplicaCheck[], dissenter: ReplicaCheck): number {
+  const since = Math.max(dissenter.copiedAt ?? 0, dissenter.verifiedAt ?? 0);
+  return equal.filter(({ copiedAt = 0 }) => copiedAt <= since).length;
 }
 
 function judgeServer(
@@ -60,6 +76,9 @@ function judgeFiles({ repaired, failure }: ReplicaCheck): ServerVerdict["Result"
   return repaired.length > 0 ? "repaired" : "ok";
 }
 
-function listDifferences({ hashes: a }: ReplicaCheck, { hashes: b }: ReplicaCheck): string[] {
-  return Object.keys({ ...a, ...b }).filter((table) => a[table] !== b[table]);
+function listDifferences(a: ReplicaCheck, b: ReplicaCheck): string[] {
+  const tables = Object.keys({ ...a.hashes, ...b.hashes }).filter(
+    (table) => a.hashes[table] !== b.hashes[table],
+  );
+  return a.logHash === b.logHash ? tables : [...tables, LOG_DIFFERENCE];
 }

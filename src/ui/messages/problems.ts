@@ -38,6 +38,12 @@ export const PROBLEM_MESSAGES = {
   "server-unhealthy": { en: "Server unhealthy", ru: "Сбой сервера", zh: "服务器异常" },
   "data-damaged": { en: "Damaged data", ru: "Данные повреждены", zh: "数据损坏" },
   "data-mismatch": { en: "Replicas differ", ru: "Реплики различаются", zh: "副本不一致" },
+  "history-split": {
+    en: "Two clusters in one pool",
+    ru: "Два кластера в одном пуле",
+    zh: "一个池中有两个集群",
+  },
+  "snapshot-ignored": { en: "Snapshot not loaded", ru: "Снимок не загружен", zh: "快照未加载" },
   "data-replaced": {
     en: "Server of a replaced history",
     ru: "Сервер с заменённой историей",

@@ -232,7 +232,7 @@ async function assertStartFails(server: ServerProcess): Promise<void> {
   const log = server.logTail();
   assert(code !== null && code !== 0, `expected a non-zero exit code, got ${code}\n${log}`);
   assert.match(log, /Cannot use ".*raft.*"/);
-  assert.match(log, /kvorum operator raft salvage/);
+  assert.match(log, /kvorum recover/);
 }
 
 /** Returns the path of the newest write-ahead log file. */

@@ -26,8 +26,8 @@ describe("the only server", OPTIONS, () => {
     await using site = await RemedySite.create();
     const server = await startAndDamageEntry(site, "data/10");
     const before = hashDirectory(server.dataDir);
-    assert.match(await readStartupError(server), /\d+\.log.*kvorum operator raft salvage/);
-    assert.match((await recover(server, "-yes")).err, /kvorum operator raft salvage/);
+    assert.match(await readStartupError(server), /\d+\.log.*kvorum recover/);
+    assert.match((await recover(server, "-yes")).err, /kvorum recover/);
 
     const [prefix, most] = [site.getPath("prefix.snap"), site.getPath("most.snap")];
     const stopped = await salvage([server], prefix);
@@ -70,7 +70,7 @@ describe("the only server", OPTIONS, () => {
     for (const fraction of [0, 0.2, 0.4, 0.6]) {
       writeFileSync(table, intact);
       zeroBlock(table, fraction);
-      assert.match(await readStartupError(server), RegExp(`${basename(table)}.*raft salvage`));
+      assert.match(await readStartupError(server), RegExp(`${basename(table)}.*kvorum recover`));
     }
 
     const snapshot = site.getPath("saved.snap");
@@ -107,7 +107,7 @@ describe("the only server", OPTIONS, () => {
     await server.stop();
     zeroBlock(join(server.dataDir, "node-id"), 0);
     const error = await readStartupError(server);
-    assert.match(error, /node-id.*kvorum operator raft salvage/);
+    assert.match(error, /node-id.*kvorum recover/);
 
     const snapshot = site.getPath("saved.snap");
     assert.match((await salvage([server], snapshot)).out, /Saved 5 keys/);

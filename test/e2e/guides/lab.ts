@@ -19,6 +19,7 @@ export class Lab implements AsyncDisposable {
   readonly outside: Machine;
   readonly #network: Network;
   #initOutput = "";
+  #lastOutput = "";
   /** The ACL token that the page last exported. */
   #token = "";
 
@@ -31,6 +32,10 @@ export class Lab implements AsyncDisposable {
     );
     this.outside = machines.pop() ?? assert.fail("The network has no hosts");
     this.machines = machines;
+  }
+
+  get token(): string {
+    return this.#token;
   }
 
   machine(name: string): Machine {
@@ -90,12 +95,14 @@ export class Lab implements AsyncDisposable {
   async #runStep(machine: Machine, step: CommandStep): Promise<void> {
     const title = `${machine.host.name}$ ${step.command}`;
     const command = step.command
+      .replace("-keep=backup:…", /-keep=backup:\S+/.exec(this.#lastOutput)?.[0] ?? "")
       .replace("SWMTKN-1-…", /SWMTKN-1-\S+/.exec(this.#initOutput)?.[0] ?? "")
       .replace("KVORUM_HTTP_TOKEN=…", /KVORUM_HTTP_TOKEN=\S+/.exec(this.#initOutput)?.[0] ?? "");
     this.#token = /^export KVORUM_HTTP_TOKEN=(\S+)/.exec(command)?.[1] ?? this.#token;
     const attempt = async (): Promise<true> => {
       const output = await machine.run(step.flags.includes("fails") ? `! ${command}` : command);
       if (command.includes("kvorum init")) this.#initOutput = output;
+      this.#lastOutput = output;
       const message = `${title}\n${output}\nThe page shows:\n${step.output}`;
       assert.ok(matchesOutput(step, output), message);
       return true;

@@ -70,7 +70,8 @@ export class Machine {
       .replace("install -o kvorum", "install")
       .replaceAll("sudo ", "env -u KVORUM_HTTP_TOKEN ");
     const shell = ["timeout", "150", "bash", "--norc", "-c", SESSION, "bash", script];
-    return this.host.command("env", ...this.#environment, ...shell);
+    const configDir = this.#relocate("KVORUM_CONFIG_DIR=/etc/kvorum");
+    return this.host.command("env", ...this.#environment, configDir, ...shell);
   }
 
   /** Sends a request to the agent's default HTTP address. */

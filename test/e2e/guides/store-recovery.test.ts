@@ -13,10 +13,9 @@ import { PREFIX, StoreClients } from "./store-clients.ts";
 
 const MISSING =
   findMissingNetworkRequirement() ?? (existsSync("/usr/bin/curl") ? undefined : "curl");
-const MANAGEMENT_TOKEN = "practice";
 const MAX_BACKUP_LAG_MS = 5_000;
 
-/** The guide's servers, and applications on a fourth machine whose client agent never restarts. */
+/** The guide's servers, and applications on a fourth machine whose agent joins as a worker. */
 class Drill implements AsyncDisposable {
   readonly lab = new Lab(3);
   readonly #socket = join(this.lab.directory, "http");
@@ -34,18 +33,15 @@ class Drill implements AsyncDisposable {
   }
 
   async startClients(): Promise<void> {
-    const { outside, machines } = this.lab;
+    const { outside } = this.lab;
     const policy = { Name: "load", Rules: `key_prefix "${PREFIX}" { policy = "write" }` };
     await this.#call("PUT", "/v1/acl/policy", policy);
     const token = { SecretID: this.#token, Policies: [{ Name: policy.Name }] };
     await this.#call("PUT", "/v1/acl/token", token);
-    const config = {
-      retry_join: machines.map(({ host }) => host.address),
-      addresses: { http: `unix://${this.#socket}` },
-      acl: { enabled: true, default_policy: "deny", tokens: { agent: MANAGEMENT_TOKEN } },
-    };
+    const config = { addresses: { http: `127.0.0.1 unix://${this.#socket}` } };
     outside.write("/etc/kvorum/client.json", JSON.stringify(config));
     await outside.startAgent();
+    await this.#joinWorker();
     await this.#clients.start();
     await this.#clients.waitForWrites(30);
     await this.checkAgreement({ voters: 3, epochs: 1 });
@@ -84,7 +80,7 @@ class Drill implements AsyncDisposable {
     ] as const;
     const checks = machines.flatMap((machine) =>
       requests.map(async ([method, path]) => {
-        const { status, body } = await machine.request(method, path, { token: MANAGEMENT_TOKEN });
+        const { status, body } = await machine.request(method, path, { token: this.lab.token });
         assert.ok(status >= 500, `${machine.host.name}: ${method} ${path}: ${status} ${body}`);
       }),
     );
@@ -100,6 +96,8 @@ class Drill implements AsyncDisposable {
   }
 
   async checkRestore(t: TestContext): Promise<void> {
+    await this.lab.outside.run("sudo kvorum swarm leave --force");
+    await this.#joinWorker();
     const lost = await this.#clients.listLostKeys();
     const { acknowledged } = this.#clients;
     t.diagnostic(`The backup lacks ${lost.length} of ${acknowledged.size} writes`);
@@ -115,15 +113,23 @@ class Drill implements AsyncDisposable {
     await this.#clients[Symbol.asyncDispose]();
   }
 
+  async #joinWorker(): Promise<void> {
+    const manager = this.lab.machine("node-1");
+    const token = (await manager.run("kvorum swarm join-token -q worker")).trim();
+    await this.lab.outside.run(
+      `sudo kvorum swarm join --token ${token} ${manager.host.address}:2377`,
+    );
+  }
+
   async #call<T>(method: string, path: string, json?: object): Promise<T> {
-    const options = { token: MANAGEMENT_TOKEN, json };
+    const options = { token: this.lab.token, json };
     const { status, body } = await this.lab.machine("node-1").request(method, path, options);
     assert.equal(status, 200, body);
     return JSON.parse(body);
   }
 }
 
-it("the store recovers from each disaster as written in the guide", {
+it("a cluster from `kvorum init` recovers from three incidents as written in the guide", {
   timeout: 900_000,
 }, async (t) => {
   if (MISSING) return cannotRun(t, MISSING);
@@ -131,19 +137,12 @@ it("the store recovers from each disaster as written in the guide", {
   const { lab } = drill;
   await drill.boot();
   await lab.follow("docs/guides/store-recovery.md", {
-    "1. Prepare": () => drill.startClients(),
-    "2. One disk is damaged": () => drill.checkAgreement({ voters: 3, epochs: 1 }),
-    "While the servers run": () => drill.checkAgreement({ voters: 3, epochs: 1 }),
-    "While the servers are stopped": () => drill.checkRefusal(lab.machines),
-    "Salvage the data": () => drill.checkAgreement({ voters: 3, epochs: 2 }),
-    "4. The majority is lost": () => drill.checkAgreement({ voters: 1, epochs: 3 }),
-    "The lost servers return": async () => {
-      await drill.checkRefusal(lab.machines.slice(1));
-      await drill.checkAgreement({ voters: 1, epochs: 3 });
-    },
-    "Reuse them": () => drill.checkAgreement({ voters: 3, epochs: 3 }),
-    "5. All disks are lost": () => drill.replaceMachines(),
-    "Start new servers": () => drill.checkRefusal(lab.machines),
+    Prepare: () => drill.startClients(),
+    "Incident 1: all disks are damaged": () => drill.checkRefusal(lab.machines),
+    "Combine the disks": () => drill.checkAgreement({ voters: 3, epochs: 2 }),
+    "Incident 2: the majority is lost": () => drill.checkAgreement({ voters: 1, epochs: 3 }),
+    "The lost servers return": () => drill.checkAgreement({ voters: 3, epochs: 3 }),
+    "Incident 3: all disks are lost": () => drill.replaceMachines(),
     "Restore the backup": () => drill.checkRestore(t),
   });
 });

@@ -3,6 +3,7 @@ import type { HardState } from "../../../src/cluster/raft/core/types.ts";
 import type {
   LogWriteBatch,
   PersistedRaftState,
+  RaftConfiguration,
   RaftLogEntry,
   RaftStorage,
   SnapshotStore,
@@ -14,6 +15,9 @@ import type { Scheduler } from "../engine/scheduler.ts";
 
 /** Is notified when a server loads its Raft state, and before each write. */
 export interface StorageWatcher {
+  /** Whether an operator may have run a recovery, whose scenario then checks the writes. */
+  readonly allowsNewEpochs?: boolean;
+  storesConfiguration?(process: SimProcess, configuration: RaftConfiguration): void;
   wrote(process: SimProcess, batch: LogWriteBatch): void;
   loaded(process: SimProcess, stored: PersistedRaftState): void;
 }
@@ -31,6 +35,7 @@ export class StorageLedger {
   readonly #scheduler: Scheduler;
   readonly #disk: SimDisk;
   #hardState: HardState = { term: asTerm(0), votedFor: undefined };
+  #epoch: string | undefined;
   #isDiscarded = (): boolean => false;
 
   constructor(scheduler: Scheduler, disk: SimDisk) {
@@ -43,12 +48,15 @@ export class StorageLedger {
     const { log } = storage;
     return {
       ...storage,
-      snapshots: this.#observeSnapshots(storage.snapshots),
+      snapshots: this.#observeSnapshots(storage.snapshots, (configuration) =>
+        watcher?.storesConfiguration?.(process, configuration),
+      ),
       log: {
         ...log,
         load: async () => {
           const stored = await log.load();
-          const loss = this.#isDiscarded() ? undefined : this.#findLoss(stored);
+          const isReplaced = watcher?.allowsNewEpochs === true && this.#showsRecovery(stored);
+          const loss = isReplaced || this.#isDiscarded() ? undefined : this.#findLoss(stored);
           if (loss !== undefined)
             this.#scheduler.fail("stable storage", `${process.name} has lost ${loss}`);
           this.#reset(stored);
@@ -72,15 +80,20 @@ export class StorageLedger {
     };
   }
 
-  #observeSnapshots(snapshots: SnapshotStore): SnapshotStore {
+  #observeSnapshots(
+    snapshots: SnapshotStore,
+    onCreate: (configuration: RaftConfiguration) => void,
+  ): SnapshotStore {
     return {
       ...snapshots,
       create: async (meta, ...rest) => {
+        onCreate(meta.configuration);
         const sink = await snapshots.create(meta, ...rest);
         const commit = async (): Promise<void> => {
           await sink.commit();
           this.snapshotIndex = Math.max(this.snapshotIndex, meta.index);
           this.lastSnapshot = meta;
+          this.#epoch = meta.configuration.epoch;
         };
         return { ...sink, commit };
       },
@@ -95,10 +108,21 @@ export class StorageLedger {
   #reset({ hardState, entries, snapshot }: PersistedRaftState): void {
     this.#hardState = hardState;
     this.entries = [...entries];
+    this.#epoch = snapshot?.configuration.epoch;
     this.snapshotIndex = snapshot?.index ?? 0;
     const directory = this.#disk.tree.getDirectory(`${this.#disk.dataDir}/raft`);
     const { unlinks } = directory;
     this.#isDiscarded = () => directory.unlinks > unlinks;
+  }
+
+  /** Reports whether the server has been replaced, or starts an epoch that it has not stored. */
+  #showsRecovery({ damage, snapshot }: PersistedRaftState): boolean {
+    if (damage !== undefined)
+      return damage.replacedBy !== undefined || /interrupted/.test(damage.description);
+    return (
+      snapshot?.configuration.recoveredAt !== undefined &&
+      snapshot.configuration.epoch !== this.#epoch
+    );
   }
 
   #findLoss({ hardState, entries, snapshot, damage }: PersistedRaftState): string | undefined {

@@ -102,6 +102,13 @@ export class SimDisk {
     content.subarray(start, start + BLOCK_BYTES).fill(0);
   }
 
+  /** Makes reads of the block that contains `offset` fail with EIO. */
+  breakBlock(path: string, offset = this.#pickOffset(path)): void {
+    const start = offset - (offset % BLOCK_BYTES);
+    this.zeroBlock(path, offset);
+    this.tree.getFile(path).badRanges.push([start, start + BLOCK_BYTES]);
+  }
+
   /** Copies all files at one instant, including their unsynced data. */
   copyImage(): DiskImage {
     const image = new Map<string, Buffer | undefined>();

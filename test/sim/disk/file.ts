@@ -5,6 +5,8 @@ const SECTOR_BYTES = 512;
 
 /** The content of a file in the page cache, and the part of it that has reached the disk. */
 export class SimFile {
+  /** The ranges of bytes at which a read fails with EIO, until the file is truncated. */
+  badRanges: (readonly [start: number, end: number])[] = [];
   #buffer: Buffer;
   #size: number;
   #syncedSize: number;
@@ -31,6 +33,13 @@ export class SimFile {
     return this.#overwritten === undefined && this.#size === this.#syncedSize;
   }
 
+  /** Returns a view of a range, or throws as a disk does if it includes a bad block. */
+  read(from = 0, to = this.#size): Buffer {
+    if (this.badRanges.some(([start, end]) => start < to && from < end))
+      throw Object.assign(new Error("EIO: i/o error, read"), { code: "EIO" });
+    return this.content.subarray(from, to);
+  }
+
   write(bytes: Uint8Array, position: number): void {
     this.#preserveFrom(position);
     if (position + bytes.length > this.#size) this.resize(position + bytes.length);
@@ -39,6 +48,7 @@ export class SimFile {
 
   resize(size: number): void {
     this.#preserveFrom(size);
+    this.badRanges = this.badRanges.filter(([start]) => start < size);
     if (size > this.#buffer.length) this.#buffer = Buffer.concat([this.content], 2 * size);
     if (size < this.#size) this.#buffer.fill(0, size, this.#size);
     this.#size = size;

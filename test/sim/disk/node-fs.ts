@@ -35,14 +35,14 @@ class SimFileHandle {
   read(buffer: Buffer, ...[offset = 0, length = buffer.length - offset, position]: Range) {
     return this.#run("cached", () => {
       const start = position ?? this.#position;
-      const bytesRead = this.#file.content.subarray(start, start + length).copy(buffer, offset);
+      const bytesRead = this.#file.read(start, start + length).copy(buffer, offset);
       if (typeof position !== "number") this.#position += bytesRead;
       return { buffer, bytesRead };
     });
   }
 
   readFile(): Promise<Buffer> {
-    return this.#run("cached", () => Buffer.from(this.#file.content.subarray(this.#position)));
+    return this.#run("cached", () => Buffer.from(this.#file.read(this.#position)));
   }
 
   write(data: Data, ...range: Range) {
@@ -109,7 +109,7 @@ export function createFsPromises(mounts: Pick<MountTable, "resolve">) {
     run(path, () => new SimFileHandle(mounts.resolve(path), path, flags));
   const readFile = (path: string, encoding?: BufferEncoding): Promise<Data> =>
     run(path, ({ tree }) => {
-      const { content } = tree.getFile(path);
+      const content = tree.getFile(path).read();
       return encoding === undefined ? Buffer.from(content) : content.toString(encoding);
     });
   const writeFile = async (path: string, data: Data, { flag = "w", flush = false } = {}) => {

@@ -14,7 +14,7 @@ import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
 import { generateUuid, type StateEventPublisher } from "../../../src/server/index.ts";
 import { getEntryLogVersion } from "../../../src/server/state/index.ts";
 import type { ChangeMirror } from "../../support/change-mirror.ts";
-import type { RaftInvariants } from "../checkers/raft-rules.ts";
+import type { EpochInvariants } from "../checkers/epoch-rules.ts";
 import { StorageLedger } from "../checkers/storage-ledger.ts";
 import { SimDisk } from "../disk/disk.ts";
 import type { MountTable } from "../disk/mounts.ts";
@@ -49,7 +49,7 @@ export interface WorldInternals extends World {
   readonly servers: readonly SimAgent[];
   readonly internet: SimInternet;
   readonly sockets: SocketNetwork;
-  readonly rules: RaftInvariants;
+  readonly rules: EpochInvariants;
   readonly ledgers: Map<NodeId, StorageLedger>;
   readonly mounts: MountTable;
   readonly features: ReadonlyMap<string, FeatureRun>;
@@ -304,7 +304,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
 
   #createMachine(run: Run, hub: StateEventPublisher, logVersion: number | undefined): StateMachine {
     const { scheduler, rules, features } = this.#world;
-    return observeMachine(hub.state, run.process, rules, {
+    return observeMachine(hub.state, run.process, () => rules.of(this.id), {
       beforeCommand: (index, data) => {
         if (logVersion !== undefined && getEntryLogVersion(data) > logVersion)
           scheduler.fail(
@@ -325,9 +325,9 @@ export class SimAgent implements WorldAgent, FaultTarget {
     if (server === undefined || server === this.#observed) return;
     this.#observed = server;
     const { rules } = this.#world;
-    server.raft.onLeadership(({ role, term }) => role === "leader" && rules.leads(id, term));
-    rules.configured(id, server.raft.status().configuration);
-    server.raft.onConfiguration((configuration) => rules.configured(id, configuration));
+    server.raft.onLeadership(({ role, term }) => role === "leader" && rules.of(id).leads(id, term));
+    rules.of(id).configured(id, server.raft.status().configuration);
+    server.raft.onConfiguration((configuration) => rules.of(id).configured(id, configuration));
   }
 }
 

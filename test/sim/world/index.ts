@@ -24,6 +24,8 @@ export { KubernetesClient } from "./kubernetes/client.ts";
 /** @public */
 export { chooseFeatures, createPlan, listChoices } from "./plan.ts";
 /** @public */
+export { damageLog, followAdvice, runRecover } from "./storage/recovery-operator.ts";
+/** @public */
 export { VolumeClient } from "./volumes/client.ts";
 /** @public */
 export { VolumeUser } from "./volumes/user.ts";

@@ -222,8 +222,8 @@ export interface World {
   partition(side: readonly WorldAgent[], others: readonly WorldAgent[]): Disposable;
   /** Attempts a fault at random intervals. The faults last until it has happened. Call in `run`. */
   repeatFault(name: string, meanMs: number, attempt: FaultAttempt): void;
-  /** Starts Raft's invariants anew for the servers that start from now on, as after a recovery. */
-  beginHistory(): void;
+  /** Declares that an operator intervenes, after which Raft's invariants hold within each epoch. */
+  allowNewEpochs(): void;
   /** Returns a platform for offline commands on the disks of stopped agents. */
   createOperatorPlatform(machines: readonly WorldAgent[]): OperatorPlatform;
   pause(agent: WorldAgent, ms: number): void;

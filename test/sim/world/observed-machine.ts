@@ -16,7 +16,7 @@ interface MachineObserver {
 export function observeMachine(
   machine: Required<StateMachine>,
   process: SimProcess,
-  rules: RaftInvariants,
+  getRules: () => RaftInvariants,
   observer: MachineObserver,
 ): StateMachine {
   const observe =
@@ -27,7 +27,7 @@ export function observeMachine(
       if (machine.isApplying) return result;
       const digest = hashBytes(data);
       const chain = digest ^ hashText(serializeResult(result));
-      rules.appliedCommand(process, { index, chain, digest });
+      getRules().appliedCommand(process, { index, chain, digest });
       countCommand();
       return result;
     };
@@ -42,7 +42,7 @@ export function observeMachine(
     applyPart: observe("applyPart"),
     applied: (upTo) => {
       machine.applied(upTo);
-      rules.appliedUpTo(process);
+      getRules().appliedUpTo(process);
       observer.afterBatch();
     },
     snapshot: () => machine.snapshot(),

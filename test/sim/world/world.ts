@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 import type { NodeId } from "../../../src/lib/util/ids.ts";
 import { generateUuid } from "../../../src/server/index.ts";
-import { RaftInvariants } from "../checkers/raft-rules.ts";
+import { EpochInvariants } from "../checkers/epoch-rules.ts";
 import type { StorageLedger } from "../checkers/storage-ledger.ts";
 import type { MountTable } from "../disk/mounts.ts";
 import { createProcessFiles } from "../disk/process-files.ts";
@@ -61,7 +61,7 @@ export class AgentWorld implements World {
   readonly mounts: MountTable;
   readonly readFixture: Sandbox["readFixture"];
   readonly internet: SimInternet;
-  rules: RaftInvariants;
+  readonly rules: EpochInvariants;
   readonly ledgers = new Map<NodeId, StorageLedger>();
   readonly agents: SimAgent[] = [];
   readonly chosen: ReadonlySet<string>;
@@ -261,9 +261,8 @@ export class AgentWorld implements World {
     return record;
   }
 
-  beginHistory(): void {
-    this.ledgers.clear();
-    this.rules = this.#createRules();
+  allowNewEpochs(): void {
+    this.rules.allowsNewEpochs = true;
   }
 
   createOperatorPlatform(machines: readonly WorldAgent[]): OperatorPlatform {
@@ -273,9 +272,9 @@ export class AgentWorld implements World {
     return { clock, log, files: createProcessFiles(clock), random: this.#random.fork("operator") };
   }
 
-  #createRules(): RaftInvariants {
+  #createRules(): EpochInvariants {
     const { scheduler } = this;
-    return new RaftInvariants({
+    return new EpochInvariants({
       scheduler,
       ledgers: this.ledgers,
       idOf: ({ number }) => this.getAgent(number - 1).id,

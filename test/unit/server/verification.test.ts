@@ -92,3 +92,17 @@ describe("the verdict of a verification", () => {
     assert.deepEqual(judge("aa?", { failure: "log" }), [false, "damaged", "ok", "unknown"]);
   });
 });
+
+describe("the witnesses of a verification", () => {
+  it("exclude a replica that was copied since the dissenter was last verified", () => {
+    assert.equal(judge("aab", { copiedAt: 300 })[0], false);
+  });
+
+  it("include a copy if no replica differs", () => {
+    assert.equal(judge("aa?", { copiedAt: 300 })[0], true);
+  });
+
+  it("name the log if a replica has applied other commands", () => {
+    assert.deepEqual(judge("aaa", { logHash: 1 }), [true, "mismatch log", "ok", "ok"]);
+  });
+});

@@ -16,6 +16,8 @@ export interface LanMergeGuardOptions {
   readonly name: string;
   readonly id: string;
   readonly segment?: string;
+  /** Called when a server of another cluster is refused. */
+  readonly onOtherCluster?: (() => void) | undefined;
   /** Returns the pool, or `undefined` if it is not open yet. */
   readonly pool?: () => Pick<GossipService, "member" | "members"> | undefined;
 }
@@ -30,7 +32,7 @@ export function createLanMergeGuard(own: LanMergeGuardOptions): MergeGuard {
     refuse: (node) =>
       checkDatacenterAndSegment(node, own) ??
       checkLocalIdConflict(node, own) ??
-      checkClusterId(node, own.pool?.()) ??
+      checkClusterId(node, own.pool?.(), own.onOtherCluster) ??
       holders.claim(node, own.pool?.()),
     refuseList: (nodes) => checkDuplicateIds(nodes),
   };
@@ -74,6 +76,7 @@ function checkLocalIdConflict(node: MergeCandidate, own: LanMergeGuardOptions): 
 function checkClusterId(
   { name, tags, gone }: MergeCandidate,
   pool: Pick<GossipService, "member" | "members"> | undefined,
+  onRefused: (() => void) | undefined,
 ): string | undefined {
   const theirs = tags.get(CLUSTER_ID_TAG);
   if (theirs === undefined || gone || pool === undefined || pool.member(name) !== undefined)
@@ -81,9 +84,9 @@ function checkClusterId(
   const own = pool
     .members()
     .find((member) => member.status === "alive" && member.tags.has(CLUSTER_ID_TAG));
-  return own === undefined || own.tags.get(CLUSTER_ID_TAG) === theirs
-    ? undefined
-    : "it is a server of another cluster";
+  if (own === undefined || own.tags.get(CLUSTER_ID_TAG) === theirs) return undefined;
+  onRefused?.();
+  return "it is a server of another cluster";
 }
 
 function checkDuplicateIds(nodes: readonly MergeCandidate[]): string | undefined {

@@ -6,6 +6,8 @@ import { CONSUL_VERSION } from "../../../model/index.ts";
  * hidden from member listings.
  */
 export const CLUSTER_ID_TAG = "cluster";
+/** The epoch of a server's log. A server that serves no log has no such tag. */
+export const EPOCH_TAG = "epoch";
 
 /** A hidden tag that is `server` on Kvorum's servers, and `relay` on its migrating clients. */
 export const KVORUM_ROLE_TAG = "kvorum";

@@ -157,6 +157,9 @@ export class RaftCore {
   get snapshotBytes(): number {
     return this.#state.snapshot?.sizeBytes ?? 0;
   }
+  get snapshotMeta(): SnapshotMeta | undefined {
+    return this.#state.snapshot?.meta;
+  }
   get snapshotIndex(): LogIndex {
     return this.#state.snapshot?.meta.index ?? asLogIndex(0);
   }
@@ -184,6 +187,10 @@ export class RaftCore {
   /** Returns the entries from `first`, which must not be compacted, up to `last`. */
   listEntries(first: number, last: number): readonly RaftLogEntry[] {
     return this.#state.log.slice(first, last - first + 1, Number.POSITIVE_INFINITY);
+  }
+
+  termAt(index: number): Term | undefined {
+    return this.#state.log.termAt(index);
   }
 
   entryAt(index: number): RaftLogEntry | undefined {

@@ -1,10 +1,10 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
-
 import {
   MAX_ENTRIES_PER_RECEIVED_MESSAGE,
   MAX_RECEIVED_CHUNK_BYTES,
   MAX_SERVERS,
 } from "./limits.ts";
+import { lineageSchema, termEndsSchema } from "./lineage.ts";
 import type { WireMessage } from "./messages.ts";
 import type { RaftConfiguration, RaftLogEntry, SnapshotMeta } from "./types.ts";
 
@@ -112,6 +112,7 @@ export function decodeConfiguration(raw: unknown): RaftConfiguration {
   const fields = expectObject(raw, "configuration");
   if (fields["epoch"] !== undefined) expectString(fields, "epoch");
   if (fields["recoveredAt"] !== undefined) expectUint(fields, "recoveredAt");
+  if (fields["lineage"] !== undefined) lineageSchema(fields["lineage"], "lineage");
   const servers = fields["servers"];
   if (!Array.isArray(servers) || servers.length > MAX_SERVERS) return throwInvalid("servers");
   const seen = new Set<unknown>();
@@ -133,6 +134,7 @@ function decodeSnapshotMeta(raw: unknown): SnapshotMeta {
   expectUint(meta, "index");
   expectUint(meta, "term");
   expectUint(meta, "configurationIndex");
+  if (meta["termEnds"] !== undefined) termEndsSchema(meta["termEnds"], "termEnds");
   decodeConfiguration(meta["configuration"]);
   return raw as SnapshotMeta;
 }

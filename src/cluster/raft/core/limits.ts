@@ -35,3 +35,8 @@ export const MAX_ENTRIES_PER_RECEIVED_MESSAGE = 65_536;
 export const MAX_RECEIVED_CHUNK_BYTES = 4 * 1024 * 1024;
 /** Maximum servers in a configuration, including learners. */
 export const MAX_SERVERS = 64;
+
+/** The number of term ends in a `LogExtent`, and of released logs in a `Lineage`. */
+export const MAX_LINEAGE_POSITIONS = 32;
+/** A server that has missed more recoveries than this needs a decision by the operator. */
+export const MAX_ANCESTORS = 8;

@@ -2,6 +2,7 @@ import type { ErrorCode } from "../../../lib/util/errors.ts";
 import { asLogIndex, type LogIndex, type NodeId } from "../../../lib/util/ids.ts";
 import { MAX_SERVERS } from "./limits.ts";
 import type {
+  Lineage,
   MembershipChange,
   RaftConfiguration,
   RaftConfigurationServer,
@@ -110,10 +111,10 @@ export function countVoters(configuration: RaftConfiguration): number {
 /** Builds a configuration with the servers sorted by ID. */
 export function buildRaftConfiguration(
   servers: Iterable<RaftConfigurationServer>,
-  epoch = "",
+  { epoch = "", lineage }: { readonly epoch?: string | undefined; readonly lineage?: Lineage } = {},
 ): RaftConfiguration {
   const sorted = [...servers].sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0));
-  return epoch === "" ? { servers: sorted } : { servers: sorted, epoch };
+  return { servers: sorted, ...(epoch !== "" && { epoch }), ...(lineage && { lineage }) };
 }
 
 /** Validates a bootstrap configuration. Returns the problem, or `undefined` if it is valid. */
@@ -141,7 +142,7 @@ const SUFFRAGE_AFTER = {
   demote: "learner",
   remove: undefined,
 } as const satisfies Record<
-  Exclude<MembershipChange["kind"], "add-learner">,
+  Exclude<MembershipChange["kind"], "add-learner" | "set-lineage">,
   RaftConfigurationServer["suffrage"] | undefined
 >;
 
@@ -153,6 +154,10 @@ export function planMembershipChange(
   current: RaftConfiguration,
   change: MembershipChange,
 ): MembershipChangePlan {
+  if (change.kind === "set-lineage") {
+    const history = { epoch: current.epoch, lineage: change.lineage };
+    return { kind: "change", configuration: buildRaftConfiguration(current.servers, history) };
+  }
   const known = findServer(current, change.id);
   if (change.kind === "add-learner") return planAdd(current, known, change);
   if (known === undefined)
@@ -179,8 +184,8 @@ export function planMembershipChange(
     kind: "change",
     configuration:
       suffrage === undefined
-        ? buildRaftConfiguration(others, current.epoch)
-        : buildRaftConfiguration([...others, { ...known, suffrage }], current.epoch),
+        ? buildRaftConfiguration(others, current)
+        : buildRaftConfiguration([...others, { ...known, suffrage }], current),
   };
 }
 
@@ -208,7 +213,7 @@ function planAdd(
     kind: "change",
     configuration: buildRaftConfiguration(
       [...current.servers.filter((server) => server !== known), added],
-      current.epoch,
+      current,
     ),
   };
 }

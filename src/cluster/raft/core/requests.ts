@@ -123,7 +123,7 @@ export function bootstrap(
     kind: "config",
     term,
     index: asLogIndex(1),
-    configuration: buildRaftConfiguration(servers, epoch),
+    configuration: buildRaftConfiguration(servers, { epoch }),
   };
   state.log.append([entry]);
   state.configs.append([entry]);

@@ -46,6 +46,33 @@ export interface RaftConfiguration {
   readonly epoch?: string;
   /** The index of the recovery that forced this configuration, if one did. */
   readonly recoveredAt?: number;
+  readonly lineage?: Lineage;
+}
+
+/** Describes which entries a log has, without their contents. */
+export interface LogExtent {
+  /** The last entry that is known to be committed. The term is a lower bound. */
+  readonly committed: LogPosition;
+  /** The last entry of each of the log's latest terms, in ascending order. */
+  readonly termEnds: readonly LogPosition[];
+}
+
+/** An earlier epoch, and the part of its log that a recovery carried over. */
+export interface Ancestor extends LogExtent {
+  readonly epoch: string;
+}
+
+/** A server's log whose writes the operator has given up, as far as `end`. */
+export interface ReleasedLog {
+  readonly serverId: string;
+  readonly epoch: string;
+  readonly end: LogPosition;
+}
+
+/** Records where an epoch comes from. Both lists have the newest element last. */
+export interface Lineage {
+  readonly ancestors: readonly Ancestor[];
+  readonly released: readonly ReleasedLog[];
 }
 
 /** State that must be persisted before responding to RPCs (Raft paper, figure 2). */
@@ -68,6 +95,10 @@ export interface SnapshotMeta {
   readonly configuration: RaftConfiguration;
   /** Index of the entry that introduced `configuration`. */
   readonly configurationIndex: LogIndex;
+  /** As in `LogExtent`. Absent if an earlier version took the snapshot. */
+  readonly termEnds?: readonly LogPosition[];
+  /** The index at which this server last installed another server's snapshot. */
+  readonly copiedAt?: number;
 }
 
 export type RaftRole = "follower" | "pre-candidate" | "candidate" | "leader";
@@ -90,4 +121,6 @@ export type MembershipChange =
    */
   | { readonly kind: "promote"; readonly id: NodeId }
   | { readonly kind: "demote"; readonly id: NodeId }
-  | { readonly kind: "remove"; readonly id: NodeId };
+  | { readonly kind: "remove"; readonly id: NodeId }
+  /** Replaces the lineage, and leaves the servers unchanged. */
+  | { readonly kind: "set-lineage"; readonly lineage: Lineage };

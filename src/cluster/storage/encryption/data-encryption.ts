@@ -4,9 +4,8 @@ import type { FileSystem, Logger, Platform } from "../../../lib/platform/index.t
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { DeferredChanges } from "../deferred-changes.ts";
-import { CorruptError } from "../errors.ts";
-import { FormatVersionFile } from "../format.ts";
-import { getDamagedDirectory } from "../set-aside.ts";
+import { FormatVersionFile, UPGRADE_SNAPSHOT_FILE } from "../format.ts";
+import { deleteCoveredSets, listSetAside } from "../set-aside.ts";
 import {
   containsEncryptedRecord,
   DataKeyring,
@@ -17,10 +16,10 @@ import { EncryptedFileSystem } from "./encrypted-files.ts";
 import { isAgentFile, isQuarantinedFile, listEncryptableFiles } from "./layout.ts";
 import { type MasterKey, parseMasterKey, readMasterKeys } from "./master-key.ts";
 import {
-  encodeWrappedDataKeys,
+  areKeyFilesCurrent,
   type KeyProtection,
   readWrappedDataKeys,
-  unwrapKey,
+  unwrapKeys,
   type WrappedDataKeys,
   wrapKey,
   writeWrappedDataKeys,
@@ -61,7 +60,8 @@ export class DataEncryption {
   /** The unwrapped data keys, or `undefined` while locked. */
   #plain: ReadonlyMap<number, Buffer> | undefined;
   #master: MasterKey | undefined;
-  #configured: MasterKey | undefined;
+  /** The keys of the key file. The first one is in use. */
+  #configured: readonly MasterKey[] = [];
   #unlockKey: MasterKey | undefined;
   #owned = false;
   #keyChangeError: string | undefined;
@@ -97,7 +97,7 @@ export class DataEncryption {
     if (stored === undefined && (await encryption.format.read())?.encrypted === true)
       await checkNothingEncrypted(platform.files, directory);
     const masters = keyFile === "" ? [] : await readMasterKeys(platform.files, keyFile);
-    encryption.#configured = masters[0];
+    encryption.#configured = masters;
     if (stored === undefined) encryption.#plain = new Map();
     else if (
       !masters.some((master) => encryption.#open(master)) &&
@@ -113,24 +113,19 @@ export class DataEncryption {
     return encryption;
   }
 
-  /** Returns only the data keys, even if `format.json` is damaged. Rejects as `open` does. */
-  static async readKeys(options: DataEncryptionOptions): Promise<DataKeyring> {
-    const { platform, directory } = options;
-    const format = await new FormatVersionFile(platform.files, directory)
-      .read()
-      .catch((error: unknown) => {
-        if (!(error instanceof CorruptError)) throw error;
-      });
-    const stored = await readWrappedDataKeys(platform.files, directory);
-    if (stored === undefined && format?.encrypted !== true) return new DataKeyring();
-    const { keys, locked } = await DataEncryption.open(options);
-    if (!locked) return keys;
-    throw new KvorumError("config", `Cannot read "${directory}": it needs the swarm's unlock key`);
+  /** The file system without decryption, from which a salvage reads damaged files. */
+  get rawFiles(): FileSystem {
+    return this.#options.platform.files;
   }
 
   /** The key that protects the data directory, or `undefined` if it is not encrypted. */
   get masterKey(): MasterKey | undefined {
-    return this.#unlockKey ?? this.#configured;
+    return this.#unlockKey ?? this.#configured[0];
+  }
+
+  /** All known master keys, with which a recovery can also read older files. */
+  get masterKeys(): readonly MasterKey[] {
+    return [...(this.#unlockKey === undefined ? [] : [this.#unlockKey]), ...this.#configured];
   }
 
   /** Why the last change of the master key, or the re-encryption after it, has failed. */
@@ -158,10 +153,10 @@ export class DataEncryption {
    * If the file is invalid, rejects with code `config` and changes nothing.
    */
   async prepare(keyFile: string): Promise<() => Promise<void>> {
-    const [master] =
+    const masters =
       keyFile === "" ? [] : await readMasterKeys(this.#options.platform.files, keyFile);
     return () => {
-      this.#configured = master;
+      this.#configured = masters;
       return this.#applyMasterKey();
     };
   }
@@ -193,6 +188,7 @@ export class DataEncryption {
       if (ending.signal.aborted || this.#options.keepsKeys === true) return;
       this.#owned = true;
       await this.#applyMasterKey();
+      if (await this.repairKeyFile()) this.#logger.info("Wrote both copies of the data keys");
       working = this.#runReencryptionLoop(ending.signal);
     };
     await (isNew ? begin() : this.changes.apply(begin));
@@ -218,14 +214,12 @@ export class DataEncryption {
     };
   }
 
-  /** Rewrites `encryption.json` if it differs from the keys in use. Returns whether it did. */
+  /** Rewrites the key files if either differs from the keys in use. Returns whether it did. */
   repairKeyFile(): Promise<boolean> {
     const { platform, directory } = this.#options;
     const done = this.#queue.then(async () => {
       if (this.#stored === undefined) return false;
-      const found = await readWrappedDataKeys(platform.files, directory).catch(crashOnBug);
-      if (found && encodeWrappedDataKeys(found).equals(encodeWrappedDataKeys(this.#stored)))
-        return false;
+      if (await areKeyFilesCurrent(platform.files, directory, this.#stored)) return false;
       await writeWrappedDataKeys(platform.files, directory, this.#stored);
       return true;
     });
@@ -246,18 +240,9 @@ export class DataEncryption {
   }
 
   #open(master: MasterKey | undefined): boolean {
-    const {
-      holder = "anybody",
-      current = 0,
-      keys = new Map<number, Buffer>(),
-    } = this.#stored ?? {};
-    if ((holder === "anybody") !== (master === undefined)) return false;
-    const plain = new Map<number, Buffer>();
-    for (const [number, key] of keys) {
-      const opened = master === undefined ? key : unwrapKey(master, number, key);
-      if (opened === undefined) return false;
-      plain.set(number, opened);
-    }
+    const plain = this.#stored && unwrapKeys(this.#stored, master);
+    if (this.#stored === undefined || plain === undefined) return false;
+    const { holder, current } = this.#stored;
     this.#plain = plain;
     this.#master = master;
     if (holder === "unlock-key") this.#unlockKey = master;
@@ -274,10 +259,10 @@ export class DataEncryption {
       const holder: KeyProtection =
         this.#unlockKey !== undefined
           ? "unlock-key"
-          : this.#configured !== undefined
+          : this.#configured.length > 0
             ? "key-file"
             : "anybody";
-      const master = this.#unlockKey ?? this.#configured;
+      const master = this.masterKey;
       if (!this.#owned || this.#plain === undefined) return;
       if (isSameKey(master, this.#master) && holder === (this.#stored?.holder ?? "anybody")) return;
       const plain = new Map(this.#plain);
@@ -362,7 +347,13 @@ export class DataEncryption {
     // the log has not been loaded yet
     else if ((await platform.files.list(join(directory, "raft", "log"))).length > 0) return;
     // These files would otherwise stay readable without a key, or with the replaced one.
-    await platform.files.remove(getDamagedDirectory(directory));
+    await platform.files.remove(join(directory, UPGRADE_SNAPSHOT_FILE));
+    await deleteCoveredSets(platform, directory, 0);
+    for (const { path } of await listSetAside(platform.files, directory))
+      this.#logger.warn(
+        "The new key does not protect these files, which may have the only copy of some writes. Delete them if you do not need them",
+        { path },
+      );
     const done = this.#queue.then(async () => {
       // Compare the key sets by object identity to detect a change. The key number alone is not
       // enough, because it is 0 again after encryption has been turned on and then off.
@@ -400,7 +391,7 @@ function isSameKey(a: MasterKey | undefined, b: MasterKey | undefined): boolean 
  * `encryption.json`. The check inspects the data itself, because a crash can leave the `encrypted`
  * flag in `format.json` out of sync with `encryption.json`.
  */
-async function checkNothingEncrypted(files: FileSystem, dataDir: string): Promise<void> {
+export async function checkNothingEncrypted(files: FileSystem, dataDir: string): Promise<void> {
   const encrypted = await findEncryptedFile(files, dataDir);
   if (encrypted === undefined) return;
   throw new KvorumError(

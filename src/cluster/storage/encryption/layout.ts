@@ -10,14 +10,16 @@ import { wrapError } from "../../../lib/util/errors.ts";
  */
 const NEVER_ENCRYPTED: readonly RegExp[] = [
   // The agent needs these files before the encryption keys are available.
-  /^(?:format\.json|encryption\.json|node-id|overlay\.json)(?:\.tmp)?$/,
+  /^(?:format\.json|encryption(?:-copy)?\.json|epoch\.json|node-id|overlay\.json)(?:\.tmp)?$/,
   /^lock(?:\.|$)/,
   // The Raft log encrypts each record itself, and `raft/synced` holds only a sequence number.
   /^raft\/(?:log(?:\.new)?(?:\/|$)|synced$)/,
-  // Damaged files stay as they were found, and `refill` only names one.
-  /^raft\/(?:damaged(?:\/|$)|refill)/,
+  // Damaged files stay as they were found, and the markers hold no data.
+  /^raft\/(?:damaged(?:\/|$)|refill|replaced)/,
   // The operator reads or writes these files directly.
   /^(?:acl-bootstrap-reset|raft\/peers\.(?:json|info))$/,
+  // `kvorum recover` exchanges these files with the agent, and has no key.
+  /^raft\/recovery-/,
   // Serf snapshots hold only member names and addresses, and are appended to line by line.
   /^serf\/[^/]+\.snapshot(?:\.|$)/,
   // Task process IDs and logs. Tasks outlive the agent and write these files directly.

@@ -1,8 +1,11 @@
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { join } from "node:path";
+import { crc32 } from "node:zlib";
 import type { FileSystem } from "../../../lib/platform/index.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, ignoreOperationalError } from "../../../lib/util/errors.ts";
 import { CorruptError } from "../errors.ts";
+import { FormatVersionFile } from "../format.ts";
+import { readAroundBadBlocks, readWholeFile } from "../read-errors.ts";
 import type { MasterKey } from "./master-key.ts";
 
 /**
@@ -25,20 +28,36 @@ export interface WrappedDataKeys {
   readonly keys: ReadonlyMap<number, Buffer>;
 }
 
-const FILE = "encryption.json";
+/** Both files have the same content. Earlier versions use only the first. */
+export const KEY_FILES = ["encryption.json", "encryption-copy.json"] as const;
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
 /**
  * Reads the stored keys, or returns `undefined` if the directory is not encrypted. Rejects with
- * code `corrupt`.
+ * code `corrupt` if neither file is intact.
  */
 export async function readWrappedDataKeys(
   files: FileSystem,
   dataDir: string,
 ): Promise<WrappedDataKeys | undefined> {
-  const path = join(dataDir, FILE);
-  const content = await files.read(path);
+  const readCopy = (): ReturnType<typeof readKeyFile> =>
+    readKeyFile(files, join(dataDir, KEY_FILES[1]));
+  const stored = await readKeyFile(files, join(dataDir, KEY_FILES[0])).catch(
+    async (error: unknown) => {
+      const copy = error instanceof CorruptError ? await readCopy() : undefined;
+      if (copy === undefined) throw error;
+      return copy;
+    },
+  );
+  if (stored !== undefined) return stored;
+  // An earlier version leaves the copy behind when it decrypts the directory.
+  const format = await new FormatVersionFile(files, dataDir).read().catch(ignoreOperationalError);
+  return format?.encrypted === false ? undefined : readCopy();
+}
+
+async function readKeyFile(files: FileSystem, path: string): Promise<WrappedDataKeys | undefined> {
+  const content = await readWholeFile(files, path);
   if (content === undefined) return undefined;
   try {
     return decode(JSON.parse(content.toString("utf8")));
@@ -47,28 +66,59 @@ export async function readWrappedDataKeys(
   }
 }
 
-/** Writes the stored keys, or deletes the file if `stored` is `undefined`. */
+/** Writes the stored keys, or deletes both files if `stored` is `undefined`. */
 export async function writeWrappedDataKeys(
   files: FileSystem,
   dataDir: string,
   stored: WrappedDataKeys | undefined,
 ): Promise<void> {
-  const path = join(dataDir, FILE);
-  if (stored === undefined) return files.remove(path);
-  await files.replace(path, encodeWrappedDataKeys(stored));
+  for (const name of KEY_FILES.toReversed()) {
+    const path = join(dataDir, name);
+    if (stored === undefined) await files.remove(path);
+    else await files.replace(path, encodeWrappedDataKeys(stored));
+  }
 }
 
-export function encodeWrappedDataKeys(stored: WrappedDataKeys): Buffer {
+/** Reports whether both files hold exactly these keys. */
+export async function areKeyFilesCurrent(
+  files: FileSystem,
+  dataDir: string,
+  stored: WrappedDataKeys,
+): Promise<boolean> {
+  const expected = encodeWrappedDataKeys(stored);
+  for (const name of KEY_FILES)
+    if (!(await readAroundBadBlocks(files, join(dataDir, name)))?.equals(expected)) return false;
+  return true;
+}
+
+function encodeWrappedDataKeys(stored: WrappedDataKeys): Buffer {
   const keys = Object.fromEntries(
     [...stored.keys].map(([number, key]) => [number, key.toString("base64")]),
   );
-  return Buffer.from(`${JSON.stringify({ ...stored, keys })}\n`);
+  const { holder, current, complete } = stored;
+  const fields = { holder, current, complete, keys };
+  return Buffer.from(`${JSON.stringify({ ...fields, checksum: crc32(JSON.stringify(fields)) })}\n`);
 }
 
 export function wrapKey(master: MasterKey, number: number, key: Buffer): Buffer {
   const nonce = randomBytes(NONCE_BYTES);
   const cipher = createCipheriv("aes-256-gcm", master, nonce).setAAD(buildAad(number));
   return Buffer.concat([nonce, cipher.update(key), cipher.final(), cipher.getAuthTag()]);
+}
+
+/** Unwraps the data keys. Returns `undefined` if they were wrapped with another master key. */
+export function unwrapKeys(
+  { holder, keys }: WrappedDataKeys,
+  master: MasterKey | undefined,
+): ReadonlyMap<number, Buffer> | undefined {
+  if ((holder === "anybody") !== (master === undefined)) return undefined;
+  const plain = new Map<number, Buffer>();
+  for (const [number, key] of keys) {
+    const opened = master === undefined ? key : unwrapKey(master, number, key);
+    if (opened === undefined) return undefined;
+    plain.set(number, opened);
+  }
+  return plain;
 }
 
 /** Unwraps a data key. Returns `undefined` if it was wrapped with another master key. */
@@ -91,7 +141,10 @@ function buildAad(number: number): Buffer {
 
 function decode(json: unknown): WrappedDataKeys {
   if (typeof json !== "object" || json === null) throw new Error("it is not an object");
-  const { holder, current, complete, keys } = json as Readonly<Record<string, unknown>>;
+  const { checksum, ...fields } = json as Readonly<Record<string, unknown>>;
+  if (checksum !== undefined && checksum !== crc32(JSON.stringify(fields)))
+    throw new Error("it fails its checksum");
+  const { holder, current, complete, keys } = fields;
   if (holder !== "key-file" && holder !== "unlock-key" && holder !== "anybody")
     throw new Error("its key holder is missing or invalid");
   if (typeof current !== "number" || typeof keys !== "object" || keys === null)

@@ -1,7 +1,8 @@
 import { join } from "node:path";
 import type { FileSystem } from "../../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { CorruptError } from "../errors.ts";
+import { readWholeFile } from "../read-errors.ts";
 import { findRecordsAfter, scanLogFile } from "./log-file.ts";
 import { type LevelDbManifest, readManifest } from "./manifest.ts";
 import { verifySstable } from "./table-file.ts";
@@ -37,7 +38,7 @@ const MAX_SEQUENCE_STEP = 1 << 24;
  */
 export async function inspectLevelDb(files: FileSystem, directory: string): Promise<LevelDbStatus> {
   const names = await files.list(directory);
-  const current = await files.read(join(directory, "CURRENT"));
+  const current = await readWholeFile(files, join(directory, "CURRENT"));
   if (current === undefined) {
     const table = names.find((name) => /\.(ldb|sst|log)$/.test(name));
     if (table !== undefined)
@@ -69,8 +70,8 @@ export async function findDamagedFile(
       if (tornManifest !== undefined) throw new CorruptError(tornManifest, "its end is damaged");
       return isNew ? `"${directory}": it is empty` : undefined;
     } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      const damage = error instanceof CorruptError ? error.damage : error.message;
+      if (!(error instanceof CorruptError)) throw error;
+      const { damage } = error;
       if (damage === previous) return damage;
       previous = damage;
     }
@@ -89,7 +90,7 @@ export async function isValueStored(
   const names = await files.list(directory);
   const newestFirst = names.filter((name) => /^\d+\.(log|ldb)$/.test(name)).reverse();
   for (const name of newestFirst) {
-    const content = await files.read(join(directory, name));
+    const content = await readWholeFile(files, join(directory, name));
     // A compaction has moved the file's values meanwhile.
     if (content === undefined) return isValueStored(files, directory, value);
     const stored = name.endsWith(".log") ? scanLogFile(content).records.at(-1) : content;
@@ -103,7 +104,7 @@ export async function isValueStored(
  * unfinished compaction. Returns none if the manifest is torn, because it may then be incomplete.
  */
 export async function listOrphanedTables(files: FileSystem, directory: string): Promise<string[]> {
-  const current = await files.read(join(directory, "CURRENT"));
+  const current = await readWholeFile(files, join(directory, "CURRENT"));
   if (current === undefined) return [];
   const manifest = await inspectManifest(files, join(directory, manifestName(directory, current)));
   if (!manifest.isIntact) return [];
@@ -123,7 +124,7 @@ async function inspectManifest(
   files: FileSystem,
   path: string,
 ): Promise<LevelDbManifest & { readonly isIntact: boolean }> {
-  const content = await files.read(path);
+  const content = await readWholeFile(files, path);
   if (content === undefined) throw new CorruptError(path, "it is missing");
   const scan = scanLogFile(content);
   if (scan.brokenAt !== undefined && !findRecordsAfter(content, scan.brokenAt).next().done) {
@@ -143,7 +144,7 @@ async function checkTable(
   table: { readonly number: number; readonly sizeBytes: number },
 ): Promise<void> {
   const path = join(directory, `${String(table.number).padStart(6, "0")}.ldb`);
-  const content = await files.read(path);
+  const content = await readWholeFile(files, path);
   if (content === undefined) throw new CorruptError(path, "it is missing");
   if (content.length !== table.sizeBytes)
     throw new CorruptError(path, `it has ${content.length} bytes in place of ${table.sizeBytes}`);
@@ -164,7 +165,7 @@ async function inspectLogs(
   let sequence = 0;
   for (const number of live) {
     const path = logPath(directory, number);
-    const content = (await files.read(path)) ?? Buffer.alloc(0);
+    const content = (await readWholeFile(files, path)) ?? Buffer.alloc(0);
     // LevelDB creates its next log before it retires a torn one, and may crash in between.
     if (content.length === 0) continue;
     if (torn !== undefined)

@@ -1,6 +1,6 @@
-import type { LogPosition, RaftLogEntry } from "../../raft/index.ts";
+import { comparePositions, type LogPosition, type RaftLogEntry } from "../../raft/index.ts";
 import type { EntryRecord } from "../record.ts";
-import { comparePositions, type IntactData } from "./read-directory.ts";
+import type { IntactData } from "./read-directory.ts";
 
 export interface MergedLog {
   /** The entries by index. An index that no directory has is absent. */
@@ -11,14 +11,16 @@ export interface MergedLog {
   readonly lastIndex: number;
 }
 
+interface MergeInput extends Pick<IntactData, "records" | "head"> {
+  readonly snapshots: readonly LogPosition[];
+}
+
 interface Copy extends EntryRecord {
   readonly source: number;
 }
 
 /** Rebuilds the log that would win an election among the directories. See the module's README. */
-export function mergeLogs(
-  sources: readonly Pick<IntactData, "records" | "head" | "snapshots">[],
-): MergedLog {
+export function mergeLogs(sources: readonly MergeInput[]): MergedLog {
   const copies = new Map<number, Copy[]>();
   let end: LogPosition | undefined = sources
     .flatMap(({ snapshots }) => snapshots)

@@ -18,10 +18,12 @@ export interface FoundSnapshot extends LogPosition {
   readonly path: string;
   /** `undefined` if `meta.json` is damaged. The content cannot be verified then. */
   readonly meta: SnapshotMeta | undefined;
+  /** Equal for two snapshots only if they were written with the same bytes. */
+  readonly contentId: string | undefined;
   read(): Promise<SnapshotContent>;
 }
 
-interface SnapshotContent {
+export interface SnapshotContent {
   /** The blocks of the state in order, with `undefined` for each damaged one. */
   readonly blocks: readonly (Buffer | undefined)[];
   /** The number of blocks in which the checksum has located a single wrong bit. */
@@ -50,6 +52,7 @@ export async function findSnapshots(
       term: asTerm(Number(term)),
       index: asLogIndex(Number(index)),
       meta: stored?.meta,
+      contentId: stored && `${index}-${stored.sizeBytes}-${crc32(stored.blockCrcs.join())}`,
       read: async () => splitIntoBlocks(await read("state.bin"), stored),
     });
   }

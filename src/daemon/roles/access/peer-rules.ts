@@ -236,6 +236,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Status.Server": open,
   "Status.Pledge": managers,
   "Status.CheckReplica": managers,
+  "Status.Recovery": managers,
   "Status.ReplicaVerdict": managers,
 
   "Operator.RaftServers": open,

@@ -75,7 +75,7 @@ export class RestoreGate {
     if (hasBackups)
       platform.log.logger.warn(
         "This server is empty but has backups, so it only joins an existing cluster. To restore them, " +
-          "run `kvorum snapshot build` and set migration.snapshot. To start empty, move them away",
+          "run `kvorum recover`. To start empty, move them away",
         { directory },
       );
   }

@@ -54,29 +54,38 @@ export async function openGossipPools(
       : await openPool("wan", wan, request);
   try {
     const wanJoinPort = wanPool === undefined ? undefined : parseAddress(wanPool.address).port;
-    return { lan: await openPool("lan", lan, request, wanJoinPort), wan: wanPool };
+    let refusals = 0;
+    const lanPool = await openPool(
+      "lan",
+      lan,
+      { ...request, onOtherCluster: () => refusals++ },
+      wanJoinPort,
+    );
+    return { lan: lanPool, wan: wanPool, countClusterRefusals: () => refusals };
   } catch (error) {
     await wanPool?.[Symbol.asyncDispose]();
     throw error;
   }
 }
 
-/** Reports whether the agent has saved other members of the LAN pool, which it will rejoin. */
-export async function hasSavedMembers({ config, platform }: NodeOptions): Promise<boolean> {
-  if (config.dataDir === "") return false;
+/** Lists the gossip addresses of the other members that this agent knew before its restart. */
+export async function listSavedMembers({ config, platform }: NodeOptions): Promise<string[]> {
+  if (config.dataDir === "") return [];
   const { snapshot } = getPoolFilePaths(config.dataDir, "lan");
   const { rejoinAfterLeave } = config.join;
   const { alive, failed } = await readSerfSnapshot(platform.files, snapshot, rejoinAfterLeave);
-  return [...alive.keys(), ...failed.keys()].some((name) => name !== config.nodeName);
+  return [...alive, ...failed].flatMap(([name, address]) =>
+    name === config.nodeName ? [] : address,
+  );
 }
 
 async function openPool(
   kind: PoolKind,
   pool: GossipPoolSettings,
-  request: OpenGossipPoolsOptions,
+  request: OpenGossipPoolsOptions & { readonly onOtherCluster?: () => void },
   wanJoinPort?: number,
 ): Promise<GossipService> {
-  const { config, platform, id } = request;
+  const { config, platform, id, onOtherCluster } = request;
   const { datacenter, nodeName, dataDir, devMode, gossip } = config;
   const files = dataDir === "" ? undefined : getPoolFilePaths(dataDir, kind);
   if (files !== undefined)
@@ -89,7 +98,7 @@ async function openPool(
   const { verifyIncoming, verifyOutgoing } = gossip;
   const guard =
     kind === "lan"
-      ? createLanMergeGuard({ datacenter, name: nodeName, id, pool: () => opened })
+      ? createLanMergeGuard({ datacenter, name: nodeName, id, pool: () => opened, onOtherCluster })
       : createWanMergeGuard();
   let opened: GossipService | undefined;
   opened = await startGossip(

@@ -53,7 +53,7 @@ export async function lockDataDirectory(directory: string): Promise<AsyncDisposa
     const holder = `process ${Number.parseInt(held, 10)}`;
     if (!isCopy && (held === own || (await isAlive(held))))
       throw createLockError(directory, `${holder} uses it`);
-    if (await isHolderListening(directory))
+    if (await isDirectoryLocked(directory))
       throw createLockError(directory, `${holder} of another container uses it`);
   };
 
@@ -146,7 +146,8 @@ async function listenOnLockSocket(directory: string): Promise<Server | undefined
   );
 }
 
-async function isHolderListening(directory: string): Promise<boolean> {
+/** Reports whether a running process holds the lock, without changing any file. */
+export async function isDirectoryLocked(directory: string): Promise<boolean> {
   const failure = await withShortPath(directory, probeUnixSocket);
   // EAGAIN means that the listen queue is full.
   return failure === undefined || failure === "EAGAIN";

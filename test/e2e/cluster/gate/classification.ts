@@ -142,7 +142,7 @@ const METHODS = {
   `,
   managers: `
     Acl.Bootstrap; Acl.Introduce; Swarm.Admit; Status.Pledge; Kubernetes.Announce;
-    Status.CheckReplica; Status.ReplicaVerdict;
+    Status.CheckReplica; Status.ReplicaVerdict; Status.Recovery;
     Internal.LeaderProblems;
   `,
   own: `

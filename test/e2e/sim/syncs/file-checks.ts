@@ -1,4 +1,5 @@
 // Backups and state files are on disk when the code that writes them has finished.
+
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { AgentStateFileWriter } from "../../../../src/cli/agent-files.ts";
@@ -7,13 +8,13 @@ import { writeStateFile } from "../../../../src/cli/output-file.ts";
 import { createGossipMetrics } from "../../../../src/cluster/gossip/metrics.ts";
 import { GossipRateLimitedLog } from "../../../../src/cluster/gossip/rate-limited-log.ts";
 import { SerfSnapshotFile } from "../../../../src/cluster/gossip/snapshot.ts";
-import { saveStateFile } from "../../../../src/daemon/backup/index.ts";
 import { FRAME_TARGET_BYTES } from "../../../../src/daemon/backup/limits.ts";
 import {
   LAST_ADVERTISE_ADDRESS_FILE,
   type RuntimeConfig,
 } from "../../../../src/daemon/config/index.ts";
 import { MirrorCache } from "../../../../src/daemon/embed/mirror-cache.ts";
+import { saveStateFile } from "../../../../src/daemon/recovery/index.ts";
 import { createStore } from "../../../unit/daemon/backup/backed-up-store.ts";
 import type { SyncChecks } from "./sync-tracker.ts";
 

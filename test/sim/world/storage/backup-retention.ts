@@ -1,8 +1,10 @@
 // Lets a continuous backup expire its files, and checks that the rest still restores.
+
 import assert from "node:assert/strict";
 import { basename } from "node:path";
-import { buildFromBackups, openDestination } from "../../../../src/daemon/backup/index.ts";
+import { openDestination } from "../../../../src/daemon/backup/index.ts";
 import { parseBackupName } from "../../../../src/daemon/backup/names.ts";
+import { buildFromBackups } from "../../../../src/daemon/recovery/index.ts";
 import type { StateStore } from "../../../../src/server/state/index.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import { defineCases } from "../cases.ts";

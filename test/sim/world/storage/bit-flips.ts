@@ -42,7 +42,7 @@ export const bitFlipsFeature: Feature = {
 function damageFile(world: World, { disk, name }: WorldAgent, random: SimRandom): void {
   const paths = disk.listFiles(`${disk.dataDir}/raft`);
   const path = random.pick(paths.filter((each) => !UNUSED_FILE.test(each)));
-  const damage = random.chance(0.8) ? "flipBit" : "zeroBlock";
+  const damage = random.chance(0.6) ? "flipBit" : random.pick(["zeroBlock", "breakBlock"] as const);
   world.scheduler.trace(`${name} disk is damaged: ${damage} ${path}`);
   disk[damage](path);
 }

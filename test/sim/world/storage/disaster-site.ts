@@ -49,6 +49,14 @@ export class DisasterSite {
     });
   }
 
+  untilAllConnected(): Promise<void> {
+    return this.until("all servers see each other", () =>
+      this.servers.every(({ server }) =>
+        this.servers.every(({ name }) => server?.pools?.lan.member(name)?.status === "alive"),
+      ),
+    );
+  }
+
   untilAllVote(): Promise<void> {
     return this.until("all servers vote", () =>
       this.servers.every(({ server }) => {

@@ -1,16 +1,11 @@
 // Disasters that strike after a seed's faults and checks, each with the operator's recovery.
+
 import assert from "node:assert/strict";
-import { DataEncryption } from "../../../../src/cluster/storage/index.ts";
-import {
-  buildFromBackups,
-  openDestination,
-  salvage,
-  saveStateFile,
-} from "../../../../src/daemon/backup/index.ts";
-import { recoverCluster, recoverFromSnapshot } from "../../../../src/daemon/roles/index.ts";
+import { openDestination } from "../../../../src/daemon/backup/index.ts";
+import { buildFromBackups } from "../../../../src/daemon/recovery/index.ts";
 import type { SimRandom } from "../../engine/random.ts";
-import type { Feature, FeatureRun, OperatorPlatform, World, WorldAgent } from "../interfaces.ts";
-import { requestVerification } from "../replicas.ts";
+import type { Feature, FeatureRun, World, WorldAgent } from "../interfaces.ts";
+import { checkVerification, requestVerification } from "../replicas.ts";
 import {
   backupRetentionFeature,
   checkRetainedStates,
@@ -18,11 +13,9 @@ import {
   writeUntilExpiry,
 } from "./backup-retention.ts";
 import { DisasterSite } from "./disaster-site.ts";
+import { damageLog, followAdvice } from "./recovery-operator.ts";
 
 type Strike = (site: DisasterSite, world: World, random: SimRandom) => Promise<void>;
-
-/** The offline commands here get no keys. The guide's test recovers real encrypted servers. */
-const OFFLINE = ["encryption"];
 
 function defineDisaster(
   name: string,
@@ -49,12 +42,6 @@ function defineDisaster(
   };
 }
 
-/** Opens a directory as its agent does, because the simulated files have no owner to switch to. */
-async function openForRecovery(platform: OperatorPlatform, directory: string) {
-  const encryption = await DataEncryption.open({ platform, directory, keyFile: "" });
-  return { platform, directory, encryption, address: "" };
-}
-
 /** One replica gains a row. It stays without a majority, and is replaced with one. */
 const divergence = defineDisaster("divergence", [], async (site, world, random) => {
   const alter = (agent: WorldAgent) =>
@@ -62,6 +49,8 @@ const divergence = defineDisaster("divergence", [], async (site, world, random) 
   const victim = random.pick(site.servers);
   const others = site.servers.filter((server) => server !== victim);
   const runs = site.servers.map(({ server }) => server);
+  // A replica that was copied since the last verification would not count as a witness.
+  await checkVerification(world);
   // The rows are later removed only from memory, so no snapshot may become due meanwhile.
   // The first request may only wait for an older snapshot that is still being written.
   for (let round = 0; round < 2; round++)
@@ -84,46 +73,38 @@ const divergence = defineDisaster("divergence", [], async (site, world, random) 
 });
 
 /** One server is recovered alone, while the others continue behind a partition that then ends. */
-const lostMajority = defineDisaster("lost-majority", OFFLINE, async (site, world, random) => {
+const lostMajority = defineDisaster("lost-majority", [], async (site, world, random) => {
   const survivor = random.pick(site.servers);
   const lost = site.servers.filter((server) => server !== survivor);
   await world.scheduler.sleep(1_000);
   survivor.crash(true);
   await site.write(5, { isDoomed: true });
   const partition = world.partition(lost, world.agents);
-  const platform = world.createOperatorPlatform([survivor]);
-  await recoverCluster(await openForRecovery(platform, survivor.disk.dataDir));
-  world.beginHistory();
   survivor.start();
+  await site.until("the server runs", () => survivor.server !== undefined);
+  assert.equal((await followAdvice(world, survivor)).outcome, "done");
   await world.scheduler.sleep(random.between(1_000, 40_000));
   partition[Symbol.dispose]();
   for (const agent of lost) {
     await site.until(
-      `${agent.name} is refused`,
-      () => agent.server?.raft.fault?.kind === "replaced",
+      `${agent.name} restarts without its files`,
+      () => agent.server?.raft.fault?.kind === "replaced" && agent.server.raft.status().term === 0,
     );
     assert.equal((await agent.http("GET", "/v1/kv/?keys&stale")).status, 500);
     await site.untilReported(survivor, "data-replaced", agent);
   }
-  for (const agent of lost) {
-    agent.crash(false);
-    await world.createOperatorPlatform([agent]).files.remove(`${agent.disk.dataDir}/raft`);
-    agent.start();
-  }
+  const via = random.pick(site.servers);
+  await site.untilAllConnected();
+  assert.equal((await followAdvice(world, via)).outcome, "refused");
+  assert.equal((await followAdvice(world, via, { keep: survivor.name })).outcome, "done");
 });
 
 /** Every server loses a bit of its log, and the operator combines them. */
-const allDamaged = defineDisaster("salvage", OFFLINE, async (site, world, random) => {
+const allDamaged = defineDisaster("salvage", [], async (site, world, random) => {
   const { servers } = site;
   for (const [at, agent] of servers.entries()) {
     agent.crash(false);
-    const { disk } = agent;
-    const files = disk
-      .listFiles(`${disk.dataDir}/raft/log`)
-      .filter((path) => /\.(log|ldb)$/.test(path));
-    const getSize = (path: string): number => disk.tree.getFile(path).size;
-    const [largest = ""] = files.sort((a, b) => getSize(b) - getSize(a));
-    disk.flipBit(largest, Math.floor((getSize(largest) * at) / servers.length));
+    damageLog(agent, at / servers.length);
     agent.start();
   }
   await world.scheduler.sleep(10_000);
@@ -131,28 +112,15 @@ const allDamaged = defineDisaster("salvage", OFFLINE, async (site, world, random
     servers.every(({ server }) => server?.raft.fault?.kind === "damaged"),
     "all wait",
   );
-  for (const agent of servers) agent.crash(false);
-  const platform = world.createOperatorPlatform(servers);
-  const directories = servers.map(({ disk }) => disk.dataDir);
-  const report = await salvage({ platform, directories, keyFile: "", skipsGaps: false });
-  assert.deepEqual([...report.missing, ...report.uncertain], []);
-  const { mountPoint, dataDir: directory } = random.pick(servers).disk;
-  await saveStateFile(platform, `${mountPoint}/salvaged.snap`, report);
-  await recoverFromSnapshot(
-    await openForRecovery(platform, directory),
-    `${mountPoint}/salvaged.snap`,
-    () => true,
-  );
-  world.beginHistory();
-  for (const agent of servers) agent.start();
+  await site.untilAllConnected();
+  const { output } = await followAdvice(world, random.pick(servers));
+  assert.match(output, /No acknowledged write is missing.*Recovered/s);
 });
-
-const getRestorePath = ({ disk }: WorldAgent): string => `${disk.mountPoint}/restore.snap`;
 
 /** The servers keep only their continuous backups, which ran through all of the seed's faults. */
 const lostDisks = defineDisaster(
   "continuous-backup",
-  [...OFFLINE, "workloads"],
+  ["encryption", "workloads"],
   async (site, world, random) => {
     const { servers } = site;
     const states = world.has("backup-retention") ? await writeUntilExpiry(site, world) : undefined;
@@ -166,11 +134,9 @@ const lostDisks = defineDisaster(
     if (states !== undefined) await checkRetainedStates(world, leader, states, random);
     const { files } = world.createOperatorPlatform(servers);
     for (const { disk } of servers) await files.remove(disk.dataDir);
-    world.beginHistory();
     for (const agent of servers) agent.start();
     await world.scheduler.sleep(20_000);
     assert.equal(world.leader(), undefined, "the empty servers form no cluster");
-    for (const agent of servers) agent.crash(false);
     const platform = world.createOperatorPlatform(servers);
     for (const agent of servers) await platform.files.makeDirectory(getBackupDirectory(agent));
     const built = await buildFromBackups({
@@ -182,19 +148,12 @@ const lostDisks = defineDisaster(
       at: { index: expected.lastIndex },
     });
     assert.equal(built.state.freeze().stateHash(), expected.stateHash());
-    for (const agent of servers) await saveStateFile(platform, getRestorePath(agent), built);
-    for (const agent of servers) agent.start();
+    // Each server has a backup directory of its own, which the recovery must find.
+    const { outcome, output } = await followAdvice(world, random.pick(servers));
+    assert.equal(outcome, "done", output);
   },
   {
-    settings: (agent) => {
-      const hasSnapshot = agent.disk
-        .listFiles(agent.disk.mountPoint)
-        .includes(getRestorePath(agent));
-      return {
-        backup: { directory: getBackupDirectory(agent), continuous: true },
-        ...(hasSnapshot && { migration: { snapshot: getRestorePath(agent) } }),
-      };
-    },
+    settings: (agent) => ({ backup: { directory: getBackupDirectory(agent), continuous: true } }),
   },
 );
 

@@ -350,6 +350,7 @@ const DEFAULTS: Required<Script> = {
   "Status.Peers": () => ["10.0.0.1:8300"],
   "Operator.Verify": () => ({ Epoch: "", Index: 1, HasMajority: true, Servers: [] }),
   "Status.CheckReplica": () => ({ hashes: {}, repaired: [] }),
+  "Status.Recovery": () => undefined,
   "Status.ReplicaVerdict": () => undefined,
   "Status.Pledge": () => "",
   "Status.Server": () => {

@@ -1,16 +1,9 @@
 import { afterEach } from "node:test";
-import type { RaftConfigurationServer } from "../../../../src/cluster/raft/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import type { FakeDisk } from "./fakes.ts";
-import { World } from "./world.ts";
+import { voter, World } from "./world.ts";
 
-export const voter = (name: string): RaftConfigurationServer => ({
-  id: asNodeId(name),
-  address: `${name}:8300`,
-  suffrage: "voter",
-  name,
-});
+export { voter };
 export const hasErrorCode = (expected: string) => (error: unknown) =>
   error instanceof KvorumError && error.code === expected;
 /** The simulated clusters that the current test has created. They are closed after each test. */

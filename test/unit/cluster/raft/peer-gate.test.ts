@@ -3,19 +3,9 @@ import { describe, it } from "node:test";
 import type { RaftStorage } from "../../../../src/cluster/raft/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { FakeDisk } from "./fakes.ts";
-import { World } from "./world.ts";
+import { voter, World } from "./world.ts";
 
 const NAMES = ["a", "b", "c"];
-
-function recoverWith(...names: string[]) {
-  const servers = names.map((name) => ({
-    id: asNodeId(name),
-    address: `${name}:8300`,
-    suffrage: "voter" as const,
-    name,
-  }));
-  return { recover: { servers } };
-}
 
 /** Returns three servers of which `a` leads, and which all have the command "first". */
 async function form(): Promise<World> {
@@ -55,7 +45,7 @@ describe("Raft's epochs", () => {
     const world = await form();
     for (const name of NAMES) world.kill(name);
     isolate(world, "a");
-    await world.start("a", recoverWith("a"));
+    await world.recover("a", ["a"]);
     for (const name of ["b", "c"]) await world.start(name);
     await world.until(() => listLeaders(world).length === 2);
     for (const name of listLeaders(world)) await world.finish(world.propose(name, name));
@@ -75,7 +65,7 @@ describe("Raft's epochs", () => {
     await world.finish(world.propose(listLeaders(world).at(-1) ?? "", "second"));
     for (const name of NAMES) world.kill(name);
     world.cut.clear();
-    for (const name of NAMES) await world.start(name, recoverWith(...NAMES));
+    for (const name of NAMES) await world.recover(name, NAMES);
     await world.finish(world.propose(await world.leader(), "third"));
     await untilAllHave(world, ["first", "second", "third"]);
   });
@@ -83,13 +73,84 @@ describe("Raft's epochs", () => {
   it("elects no leader until every recovered server is up, also if one was recovered twice", async () => {
     const world = await form();
     for (const name of NAMES) world.kill(name);
-    for (const name of ["b", "c"]) await world.start(name, recoverWith(...NAMES));
+    for (const name of ["b", "c"]) await world.recover(name, NAMES);
     await world.clock.run(3_000);
     assert.deepEqual(listLeaders(world), []);
     world.kill("b");
-    for (const name of ["a", "b"]) await world.start(name, recoverWith(...NAMES));
+    for (const name of ["a", "b"]) await world.recover(name, NAMES);
     await world.finish(world.propose(await world.leader(), "second"));
     await untilAllHave(world, ["first", "second"]);
+  });
+
+  it("rejects a recovery without voters", async () => {
+    const world = await form();
+    world.kill("a");
+    await assert.rejects(world.recover("a", []), { code: "bad-request" });
+  });
+
+  it("refills a damaged server from a later epoch only after `followEpoch`", async () => {
+    const world = await form();
+    const { epoch: previous = "" } = world.node("a").status().configuration;
+    for (const name of NAMES) world.kill(name);
+    await world.recover("a", ["a"]);
+    await world.start("b", damage(world, "b", previous));
+    const leader = world.node("a");
+    await world.until(() => leader.holdsLease());
+    await world.finish(leader.changeMembership({ kind: "add-learner", ...voter("b") }));
+    await world.clock.run(3_000);
+    assert.equal(world.at("b").disk.hardState.term, 0);
+    world.node("b").followEpoch(leader.status().configuration.epoch ?? "");
+    await world.until(() => world.at("b").machine.list.join() === "first");
+  });
+
+  for (const payload of ["entries", "a snapshot"])
+    it(`keeps committed entries that a leader with an old disk contradicts with ${payload}`, async () => {
+      const world = await form();
+      const { hardState, entries } = world.at("b").disk;
+      const oldDisk = Object.assign(new FakeDisk(), { hardState, entries: [...entries] });
+      world.kill("c");
+      await world.finish(world.propose("a", "acknowledged"));
+      isolate(world, "a");
+      world.kill("b");
+      world.setDisk("b", oldDisk);
+      for (const name of ["b", "c"]) await world.start(name, { tailEntries: 0 });
+      await world.until(() => listLeaders(world).some((name) => name !== "a"));
+      const leader = listLeaders(world).at(-1) ?? "";
+      for (const text of ["x", "y", "z"]) await world.finish(world.propose(leader, text));
+      if (payload === "a snapshot") await world.finish(world.node(leader).snapshotNow());
+      const kept = [...world.at("a").disk.entries];
+      world.cut.clear();
+      await world.until(() => world.node("a").fault !== undefined);
+      assert.deepEqual(world.node("a").fault, { kind: "replaced", cause: "divergence" });
+      assert.deepEqual([world.at("a").disk.entries, world.at("a").disk.snapshots], [kept, []]);
+    });
+
+  it("neither accepts nor stores writes on a paused server", async () => {
+    const world = await form();
+    await world.finish(world.node("b").pause());
+    await world.finish(world.propose("a", "second"));
+    await world.finish(world.node("a").pause());
+    await assert.rejects(world.propose("a", "refused"), /paused/);
+    await world.clock.run(200);
+    assert.deepEqual(world.at("b").machine.list, ["first"]);
+    for (const name of NAMES) world.node(name).resume();
+    await untilAllHave(world, ["first", "second"]);
+  });
+
+  it("sends no snapshot while snapshots are suspended, and marks the later copy", async () => {
+    const world = await form();
+    for (const name of NAMES) world.kill(name);
+    for (const name of ["a", "b"]) await world.start(name, { tailEntries: 0 });
+    const name = await world.leader();
+    await world.finish(world.propose(name, "second"));
+    const { index } = await world.finish(world.node(name).snapshotNow());
+    world.node(name).suspendSnapshots(true);
+    await world.start("c");
+    await world.clock.run(3_000);
+    assert.deepEqual(world.at("c").disk.snapshots, []);
+    world.node(name).suspendSnapshots(false);
+    await untilAllHave(world, ["first", "second"]);
+    assert.deepEqual([world.node(name).copiedAt, world.node("c").copiedAt], [0, index]);
   });
 
   it("does not let a replaced history refill a damaged server", async () => {

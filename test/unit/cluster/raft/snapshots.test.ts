@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { recoverRaft } from "../../../../src/cluster/raft/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { FakeDisk, ListMachine } from "./fakes.ts";
-import { hasErrorCode, startSingleServer, startThreeServers, voter, worlds } from "./groups.ts";
+import { hasErrorCode, startSingleServer, voter, worlds } from "./groups.ts";
 import { World } from "./world.ts";
 
 /** Starts three servers, kills one, and advances the log far past it. */
@@ -132,66 +130,5 @@ describe("startRaft, snapshots", () => {
     assert.deepEqual(world.at(lagging).machine.list, []);
     broken = false;
     await world.until(() => world.at(lagging).machine.list.length === 60);
-  });
-});
-
-describe("recoverRaft", () => {
-  async function createDiskAfterQuorumLoss(): Promise<FakeDisk> {
-    const { world, leader, others } = await startThreeServers();
-    await world.finish(world.propose(leader, "x"));
-    await world.clock.run(50);
-    for (const name of others) world.kill(name);
-    const late = world.propose(leader, "never acknowledged");
-    late.catch(() => {});
-    await world.clock.run(20);
-    world.kill(leader);
-    return world.at(leader).disk;
-  }
-
-  it("recovers a single server and applies its whole log, including uncommitted entries", async () => {
-    const disk = await createDiskAfterQuorumLoss();
-    const world = await startSingleServer({ recover: { servers: [voter("a")] } }, disk);
-    await world.until(() => world.node("a").status().role === "leader");
-    assert.deepEqual(world.at("a").machine.list, ["x", "never acknowledged"]);
-    assert.deepEqual(world.node("a").status().configuration.servers, [voter("a")]);
-    assert.equal(await world.finish(world.propose("a", "y")), 3);
-    assert.deepEqual(disk.entries[0]?.index, (disk.snapshots.at(-1)?.meta.index ?? 0) + 1);
-  });
-
-  it("produces the same state when run twice on the same storage", async () => {
-    const disk = await createDiskAfterQuorumLoss();
-    const world = new World();
-    for (let n = 0; n < 2; n++) {
-      const machine = new ListMachine();
-      const { stored } = await recoverRaft({
-        storage: disk.open(),
-        machine,
-        clock: world.clock,
-        random: world.random,
-        configuration: { servers: [voter("a")] },
-      });
-      assert.deepEqual(
-        [machine.list, stored.entries, stored.snapshot?.configuration.servers],
-        [["x", "never acknowledged"], [], [voter("a")]],
-      );
-    }
-  });
-
-  it("rejects an empty disk and a configuration without voters", async () => {
-    const world = new World();
-    const from = (disk: FakeDisk) => ({
-      storage: disk.open(),
-      machine: new ListMachine(),
-      clock: world.clock,
-      random: world.random,
-    });
-    await assert.rejects(
-      recoverRaft({ ...from(new FakeDisk()), configuration: { servers: [voter("a")] } }),
-      hasErrorCode("conflict"),
-    );
-    await assert.rejects(
-      recoverRaft({ ...from(await createDiskAfterQuorumLoss()), configuration: { servers: [] } }),
-      hasErrorCode("bad-request"),
-    );
   });
 });

@@ -1,10 +1,14 @@
 import {
+  LOG_START,
+  planEpoch,
   type RaftConfigurationServer,
   type RaftNode,
   type RaftOptions,
   type RaftTransport,
   startRaft,
+  storeEpoch,
 } from "../../../../src/cluster/raft/index.ts";
+import { restoreRaft } from "../../../../src/cluster/raft/restore.ts";
 import { asNodeId, type NodeId } from "../../../../src/lib/util/ids.ts";
 import { FakeClock, FakeDisk, ListMachine, RecordingMetrics, SILENT } from "./fakes.ts";
 
@@ -85,6 +89,32 @@ export class World {
     });
     server.node = node;
     return node;
+  }
+
+  /** Starts a stopped server in a new epoch with these voters, from its whole log. */
+  async recover(name: string, voters: readonly string[]): Promise<void> {
+    const machine = new ListMachine();
+    const { stored, appliedIndex } = await restoreRaft({
+      storage: this.at(name).disk.open(),
+      machine,
+    });
+    let configuration = stored.snapshot?.configuration;
+    for (const entry of stored.entries.filter(({ index }) => index > appliedIndex)) {
+      if (entry.kind === "command") machine.apply(entry.index, entry.data);
+      if (entry.kind === "config") configuration = entry.configuration;
+    }
+    const last = stored.entries.at(-1) ?? stored.snapshot ?? LOG_START;
+    const point = {
+      last,
+      replaces: configuration?.epoch ?? "",
+      isRepeated: configuration?.recoveredAt === last.index,
+      servers: voters.map(voter),
+      lineage: { ancestors: [], released: [] },
+    };
+    const meta = planEpoch(point, this.random);
+    this.setDisk(name, new FakeDisk());
+    await storeEpoch({ storage: this.at(name).disk.open(), machine }, meta);
+    await this.start(name);
   }
 
   /** Simulates kill -9: the server stops sending and writing, and its connections close. */
@@ -200,4 +230,8 @@ export class World {
       receive: (handler, unreachable) => void this.#handlers.set(name, { handler, unreachable }),
     };
   }
+}
+
+export function voter(name: string) {
+  return { id: asNodeId(name), address: `${name}:8300`, suffrage: "voter" as const, name };
 }

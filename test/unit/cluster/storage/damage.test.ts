@@ -111,7 +111,7 @@ describe("storage after a torn write", () => {
     const { size } = await stat(path);
     await truncate(path, size - 10);
     const message =
-      /Cannot use ".*\.log": the last 1 acknowledged batches are missing .*kept in ".*torn-.*\.log".*raft salvage/;
+      /Cannot use ".*\.log": the last 1 acknowledged batches are missing .*kept in ".*torn-.*\.log".*kvorum recover/;
 
     await assert.rejects(bench.loadStored(), { code: "corrupt", message });
     // A second attempt to open the storage must fail too.

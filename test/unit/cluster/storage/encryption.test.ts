@@ -232,13 +232,31 @@ describe("encryption of the data directory", () => {
     });
   }
 
-  it("refuses a directory whose encryption.json is missing, even if only the log is encrypted", async () => {
+  it("opens a directory with one damaged or missing key file, and rewrites that file", async () => {
     await using server = await TestDataDir.create();
     const key = await server.key("key");
     await server.use(key, ({ log }) =>
       log.write(batch([markerEntry(1)], { hardState: hardState(1, "a") })),
     );
-    await rm(join(server.directory, "encryption.json"));
+    for (const name of ["encryption.json", "encryption-copy.json"]) {
+      const path = join(server.directory, name);
+      const changed = (await readFile(path, "utf8")).replace(/"1":"..../, '"1":"AAAA');
+      for (const damage of [() => writeFile(path, changed), () => rm(path)]) {
+        await damage();
+        await server.use(key, async ({ stored }) => assert.equal(stored.entries.length, 1));
+        assert.notEqual(await readFile(path, "utf8"), changed);
+      }
+    }
+  });
+
+  it("refuses a directory whose key files are both missing, even if only the log is encrypted", async () => {
+    await using server = await TestDataDir.create();
+    const key = await server.key("key");
+    await server.use(key, ({ log }) =>
+      log.write(batch([markerEntry(1)], { hardState: hardState(1, "a") })),
+    );
+    for (const name of ["encryption.json", "encryption-copy.json"])
+      await rm(join(server.directory, name));
     await assert.rejects(DataEncryption.open({ ...server, keyFile: key }), {
       code: "corrupt",
       message: /"encryption\.json" is missing/,

@@ -3,10 +3,12 @@ import { readdirSync, renameSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import {
+  deleteCoveredSets,
   openRefillableStorage,
   openTrustedStorage,
   replaceStorage,
 } from "../../../../src/cluster/storage/index.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asLogIndex } from "../../../../src/lib/util/ids.ts";
 import { findFile, flipBit, hashDirectory, zeroBlock } from "./file-damage.ts";
 import {
@@ -71,7 +73,7 @@ describe("repairing storage", () => {
       damage(fixture.logDirectory);
       await assert.rejects(
         openRefillableStorage(fixture, async () => false),
-        /operator raft salvage/,
+        /kvorum recover/,
       );
       await using storage = await openRefillableStorage(fixture, async () => true);
       const { entries, damage: found } = await storage.log.load();
@@ -98,6 +100,7 @@ describe("repairing storage", () => {
     assert.deepEqual((await storage.log.load()).hardState, admitted);
     assert.deepEqual(readdirSync(join(fixture.directory, "raft/damaged/1/raft")), [
       "log",
+      "refill",
       "snapshots",
       "synced",
     ]);
@@ -106,7 +109,9 @@ describe("repairing storage", () => {
   it("does not pass for a new server after an interrupted replacement", async () => {
     await using fixture = await StorageFixture.create();
     await (await openFilled(fixture))[Symbol.asyncDispose]();
-    await assert.rejects(replaceStorage(fixture, () => Promise.reject(new Error("crash"))));
+    await assert.rejects(
+      replaceStorage(fixture, { isCovered: true }, () => Promise.reject(new Error("crash"))),
+    );
     await assert.rejects(openTrustedStorage(fixture), /interrupted/);
   });
 
@@ -116,9 +121,40 @@ describe("repairing storage", () => {
       await using storage = await openFilled(fixture);
       for (let round = 0; round < 3; round++) await storage.scrubber.rewriteLog(CONTENT);
     }
+    await deleteCoveredSets(fixture.platform, fixture.directory, 2);
     assert.deepEqual(readdirSync(join(fixture.directory, "raft/damaged")), ["2", "3"]);
     renameSync(fixture.logDirectory, `${fixture.logDirectory}.new`);
     assertEntries((await fixture.loadStored()).entries, CONTENT.entries);
+  });
+
+  it("deletes no earlier files once a replacement may lack writes", async () => {
+    await using fixture = await StorageFixture.create();
+    await (await openFilled(fixture))[Symbol.asyncDispose]();
+    for (const isCovered of [true, false, true])
+      await (await replaceStorage(fixture, { isCovered }, async () => {}))[Symbol.asyncDispose]();
+    await deleteCoveredSets(fixture.platform, fixture.directory, 0);
+    assert.deepEqual(readdirSync(join(fixture.directory, "raft/damaged")), ["1", "2"]);
+  });
+
+  for (const [code, isDamage] of [
+    ["EIO", true],
+    ["EMFILE", false],
+  ] as const)
+    it(`${isDamage ? "takes" : "does not take"} a read that fails with ${code} for damage`, async (t) => {
+      await using fixture = await StorageFixture.create();
+      await using storage = await openFilled(fixture);
+      const error = new KvorumError("disk", code, { cause: { code } });
+      t.mock.method(fixture.platform.files, "read", () => Promise.reject(error));
+      if (isDamage) assert.match((await storage.scrubber.checkLog()) ?? "", /cannot read it/);
+      else await assert.rejects(storage.scrubber.checkLog(), error);
+    });
+
+  it("attempts no repair after the disk has been unmounted", async (t) => {
+    await using fixture = await StorageFixture.create();
+    await using storage = await openFilled(fixture);
+    const space = await fixture.platform.files.space(fixture.directory);
+    t.mock.method(fixture.platform.files, "space", async () => ({ ...space, device: -1 }));
+    await assert.rejects(storage.scrubber.checkLog(), /no longer mounted/);
   });
 
   it("keeps a damaged snapshot until a new one has replaced it", async () => {

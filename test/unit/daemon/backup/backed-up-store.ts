@@ -5,20 +5,19 @@ import type { TestContext } from "node:test";
 import type { RaftLogEntry } from "../../../../src/cluster/raft/index.ts";
 import { scanFrames } from "../../../../src/daemon/backup/frames.ts";
 import {
-  type BackupPoint,
   BackupScheduler,
-  buildFromBackups,
   ChainChecker,
   DestinationGuard,
   LogArchiver,
   openDestination,
 } from "../../../../src/daemon/backup/index.ts";
-import { createOfflineStore } from "../../../../src/daemon/backup/offline-state.ts";
+import { type BackupPoint, buildFromBackups } from "../../../../src/daemon/recovery/index.ts";
 import { type Clock, JobSupervisor } from "../../../../src/lib/platform/index.ts";
 import { asLogIndex } from "../../../../src/lib/util/ids.ts";
 import { Listeners } from "../../../../src/lib/util/listeners.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { writeArchive } from "../../../../src/server/snapshot-archive/index.ts";
+import { StateStore } from "../../../../src/server/state/index.ts";
 import { until } from "../../../support/until.ts";
 import { command, metaAt, StorageFixture } from "../../cluster/storage/fixture.ts";
 import { listKeys, put, raiseVersion } from "./commands.ts";
@@ -45,7 +44,7 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
   const after: Clock["after"] = (ms, run) => fixture.platform.clock.after(ms / 100, run);
   const files: typeof fixture.platform.files = Object.create(fixture.platform.files);
   files.size = (path) => control.disk.then(() => fixture.platform.files.size(path));
-  const state = createOfflineStore();
+  const state = new StateStore({ pause: async () => {} });
   const log: RaftLogEntry[] = [];
   const applied = new Listeners<void>();
   const apply = (data: Uint8Array) => {

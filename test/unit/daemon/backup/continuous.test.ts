@@ -110,13 +110,14 @@ describe("continuous backup", () => {
     assert.deepEqual(store.list("snap"), snapshots);
   });
 
-  it("expires no backup of another epoch, and makes the operator choose one", async (t) => {
+  it("expires no backup of another epoch, and builds the later epoch by default", async (t) => {
     const store = await createStore(t);
     await store.serveTerm("a");
     store.state.beginEpoch("recovery", 2);
     await store.serveTerm("b");
     for (let hour = 0; hour < 3; hour++) await store.passInterval();
-    await assert.rejects(store.build(), /choose one of the histories/);
+    assert.equal(await store.build(), "ab");
+    await assert.rejects(store.build({}, "unknown"), /choose one of the histories.*1 keys.*2 keys/);
     assert.deepEqual(
       [await store.build({}, EPOCH), await store.build({}, store.state.epoch)],
       ["a", "ab"],

@@ -4,12 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
-import {
-  planRecovery,
-  type RunningServer,
-  recoverCluster,
-  startServerAgent,
-} from "../../../../src/daemon/roles/index.ts";
+import { planFromOwnFiles, StoppedServer } from "../../../../src/daemon/recovery/index.ts";
+import { type RunningServer, startServerAgent } from "../../../../src/daemon/roles/index.ts";
 import {
   createRealPlatform,
   type OsSignalSource,
@@ -158,14 +154,21 @@ describe("startServerAgent", () => {
         log: { level: "error", write: () => undefined },
       });
 
-      const plan = await planRecovery({ platform, directory, address: "" });
-      assert.equal(plan.before.length, 3);
-      assert.deepEqual(
-        plan.after.map((server) => server.id),
-        [node.id],
-      );
-      assert.equal(plan.losses.length, 4);
-      await recoverCluster({ platform, directory, address: "127.0.0.1:8300" });
+      const access = { ...platform, masters: [], env: {} };
+      // A second recovery of the same files must give the same state.
+      for (const voters of [3, 1]) {
+        const server = await StoppedServer.open({
+          platform,
+          access,
+          directory,
+          keyFile: "",
+          address: "127.0.0.1:8300",
+        });
+        const plan = await planFromOwnFiles(server.survey);
+        assert.equal(plan.trace.configuration.servers.length, voters);
+        assert.equal(server.describeSelf(plan).id, node.id);
+        assert.equal(await server.install(plan), 1);
+      }
 
       const alone = await start(scope, config);
       await waitForLeadership(alone);

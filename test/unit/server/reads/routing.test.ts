@@ -125,7 +125,8 @@ describe("local reads for DNS", () => {
     "replays its log": ({ status }) => Object.assign(status, { appliedIndex: 9 }),
     "catches up after joining": ({ status }) => Object.assign(status, { catchUpIndex: 11 }),
     "is refilled": ({ raft }) => Object.assign(raft, { fault: { kind: "refilling" } }),
-    "was replaced": ({ raft }) => Object.assign(raft, { fault: { kind: "replaced" } }),
+    "was replaced": ({ raft }) =>
+      Object.assign(raft, { fault: { kind: "replaced", cause: "recovery" } }),
     "awaits its first snapshot": ({ settings }) =>
       Object.assign(settings, { initialSnapshot: "a" }),
     "exceeds max_stale": ({ status }) => Object.assign(status, { lastContactMs: 101 }),
@@ -190,7 +191,7 @@ describe("the condition of a server", () => {
 
   it("makes a replaced server refuse instead of forward", async (t) => {
     const { raft, get } = createServer(t, "follower");
-    raft.fault = { kind: "replaced" };
+    raft.fault = { kind: "replaced", cause: "recovery" };
     await assert.rejects(get({}), /recovered without this server/);
   });
 

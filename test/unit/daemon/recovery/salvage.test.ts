@@ -11,9 +11,9 @@ import {
   openTrustedStorage,
 } from "../../../../src/cluster/storage/index.ts";
 import { decodeSegment, encodeSegment } from "../../../../src/cluster/storage/record.ts";
-import { salvage } from "../../../../src/daemon/backup/index.ts";
-import { createOfflineStore } from "../../../../src/daemon/backup/offline-state.ts";
+import { salvage } from "../../../../src/daemon/recovery/index.ts";
 import { asLogIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
+import { StateStore } from "../../../../src/server/state/index.ts";
 import { findFile, flipBit, hashDirectory, zeroBlock } from "../../cluster/storage/file-damage.ts";
 import {
   batch,
@@ -24,7 +24,7 @@ import {
   StorageFixture,
   saveSnapshot,
 } from "../../cluster/storage/fixture.ts";
-import { listKeys, put, raiseVersion } from "./commands.ts";
+import { listKeys, put, raiseVersion } from "../backup/commands.ts";
 
 const KEYS = Array.from({ length: 60 }, (_, at) => `k${String(at).padStart(2, "0")}`);
 
@@ -70,7 +70,7 @@ async function writeCluster(fixture: StorageFixture, shape: ClusterShape) {
     await data.nodeId(servers[at]?.id);
     const storage = await openTrustedStorage(options);
     if (isCompacted) {
-      const state = createOfflineStore();
+      const state = new StateStore({ pause: async () => {} });
       for (const [offset, data] of all.slice(0, 49 + at).entries()) state.apply(offset + 2, data);
       await saveSnapshot(
         storage,

@@ -1,0 +1,130 @@
+// One run of `kvorum recover` on a running server, up to the point at which the server must stop.
+import { assert } from "../../../lib/util/assert.ts";
+import { MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
+import { type ReplacedState, StateStore } from "../../../server/state/index.ts";
+import { installEpoch } from "../install.ts";
+import { type InstallPlan, type Plan, planRecovery, toReleasedLog } from "../plan.ts";
+import {
+  findReasonToStop,
+  type Outcome,
+  printPlan,
+  type RecoveryRequest,
+  type Reporter,
+} from "../report.ts";
+import { examineLocations } from "../sources/locations.ts";
+import { joinSurveys, type Source, type Survey } from "../sources/source.ts";
+import {
+  examineServer,
+  getLocationAccess,
+  type LocalServer,
+  pauseServer,
+  releaseLogs,
+} from "./local-server.ts";
+import { PeerClient } from "./peer-client.ts";
+
+/** Starts the new epoch. The caller must stop the server first, and start it again afterward. */
+export type Installer = () => Promise<void>;
+
+export async function runRecovery(
+  server: LocalServer,
+  secret: string,
+  request: RecoveryRequest,
+  reporter: Reporter,
+): Promise<Outcome | Installer> {
+  const { onProgress } = reporter;
+  const clients = server
+    .listPeers()
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .map((peer) => new PeerClient(server, peer, secret));
+  const findClient = (source: Source): PeerClient | undefined =>
+    clients.find(({ peer }) => peer.id === source.log?.nodeId);
+  const paused = new Set<string>();
+  // Each round pauses at least one more server, because a log can grow until its server is paused.
+  for (;;) {
+    await onProgress("Examining the servers and the backup");
+    const servers = await Promise.all([
+      examineServer(server),
+      ...clients.map((client) => client.examine()),
+    ]);
+    const peerBackups = await Promise.all(clients.map((client) => client.listBackups()));
+    const others = await examineLocations(getLocationAccess(server), request.from, peerBackups);
+    const survey = joinSurveys([...servers, others]);
+    const plan = await planRecovery(survey, { ...request, onProgress });
+    const outcome = findReasonToStop(plan, request);
+    const unpaused = listAffectedServers(survey, plan).filter(({ name }) => !paused.has(name));
+    if (outcome === undefined && unpaused.length > 0) {
+      await Promise.all(
+        unpaused.map((source) => findClient(source)?.pause() ?? pauseServer(server)),
+      );
+      for (const { name } of unpaused) paused.add(name);
+      continue;
+    }
+    await printPlan(reporter, survey, plan, request);
+    if (outcome !== undefined) return outcome;
+    if (plan.kind === "install") return createInstaller(server, survey, plan, reporter);
+    assert(plan.kind === "continue", "only two kinds of plan are carried out");
+    const released = plan.released.map(toReleasedLog);
+    await (findClient(plan.leader)?.release(released) ?? releaseLogs(server, released));
+    reporter.print(
+      "",
+      "Done. The servers now join by themselves. Follow that with `kvorum status`.",
+    );
+    return "done";
+  }
+}
+
+function listAffectedServers({ sources }: Survey, plan: Plan): readonly Source[] {
+  return plan.kind === "continue" ? plan.released : sources.filter(({ kind }) => kind === "server");
+}
+
+function createInstaller(
+  server: LocalServer,
+  { sources: [own] }: Survey,
+  plan: InstallPlan,
+  reporter: Reporter,
+): Installer {
+  const { id, name, address, raft, state } = server;
+  assert(own !== undefined, "the first source is the local server");
+  const rewinds =
+    plan.trace.hasPassedPoint ||
+    (plan.released.includes(own) && !plan.history.sources.includes(own));
+  // A server that has had no leader since its start has not applied its log.
+  const { appliedIndex, snapshotIndex } = raft.status();
+  const isApplied =
+    appliedIndex > snapshotIndex || (appliedIndex > 0 && appliedIndex >= own.end.index);
+  const replaced =
+    rewinds && isApplied && raft.fault === undefined ? describeReplacedState(server) : undefined;
+  const servers = [{ id, name, address, suffrage: "voter" } as const];
+  // The caller keeps this function until the server has restarted, which must not keep the entries.
+  const plans = [plan];
+  return async () => {
+    const taken = plans.pop();
+    assert(taken !== undefined, "a plan is installed once");
+    // Free the stopped server's rows, so that only one state is in memory.
+    state.tables.rollBack(new StateStore({ pause: async () => {} }).tables.save());
+    const keys = await installEpoch(taken, {
+      ...server,
+      own,
+      servers,
+      replaced,
+      onProgress: reporter.onProgress,
+    });
+    reporter.print(
+      "",
+      `Recovered ${keys} keys. The other servers now join by themselves. Follow that with \`kvorum status\`.`,
+    );
+  };
+}
+
+function describeReplacedState({ state, platform }: LocalServer): ReplacedState {
+  // The oldest management token is the one that `kvorum init` has given to the administrator.
+  const [token] = state.tables.objects.rows.aclTokens
+    .valuesUnder("")
+    .filter(({ policies }) => policies.some(({ id }) => id === MANAGEMENT_POLICY_ID))
+    .sort((a, b) => a.createIndex - b.createIndex);
+  return {
+    state: state.freeze(),
+    timeMs: Math.floor(platform.clock.wall()),
+    tokenId: token?.id ?? "",
+  };
+}

@@ -1,0 +1,112 @@
+// Groups sources into histories, and finds those that no other history contains.
+import {
+  type ComparedLog,
+  comparePositions,
+  isEpochSupersededBy,
+  judgeLog,
+  type RaftConfiguration,
+} from "../../cluster/raft/index.ts";
+import type { Source } from "./sources/source.ts";
+
+export interface History {
+  readonly epoch: string;
+  readonly sources: readonly Source[];
+  readonly configuration: RaftConfiguration;
+  readonly hasDiverged: boolean;
+}
+
+/** Returns the newest configuration among sources of one history. */
+export function findConfiguration(sources: readonly Source[]): RaftConfiguration {
+  const ranked = sources.toSorted((a, b) =>
+    comparePositions(b.log?.last ?? b.end, a.log?.last ?? a.end),
+  );
+  // Damage can hide a log's last configuration.
+  const intactFirst = [
+    ...ranked.filter(({ log, damage }) => log && damage.length === 0 && log.isEndKnown),
+    ...ranked,
+  ];
+  const epoch = sources.find((source) => source.epoch !== undefined)?.epoch;
+  const found = intactFirst.find(
+    ({ configuration }) =>
+      configuration && (epoch === undefined || (configuration.epoch ?? "") === epoch),
+  );
+  return found?.configuration ?? { servers: [], ...(epoch && { epoch }) };
+}
+
+export function groupHistories(sources: readonly Source[]): History[] {
+  const withData = sources.filter(
+    ({ end, configuration }) => end.index > 0 || configuration !== undefined,
+  );
+  const groups: Source[][] = [];
+  for (const source of withData.filter(({ epoch }) => epoch !== undefined)) {
+    const group = groups.find((members) => members.some((other) => shareHistory(source, other)));
+    if (group === undefined) groups.push([source]);
+    else group.push(source);
+  }
+  // A log whose epoch is unreadable can be assigned only if there is no alternative.
+  for (const source of withData.filter(({ epoch }) => epoch === undefined)) {
+    if (groups.length === 1) groups[0]?.push(source);
+    else groups.push([source]);
+  }
+  return groups.map(toHistory);
+}
+
+export function toHistory(sources: readonly Source[]): History {
+  const configuration = findConfiguration(sources);
+  const hasDiverged = sources.some(({ log }) => log?.hasDiverged === true);
+  return { epoch: configuration.epoch ?? "", sources, configuration, hasDiverged };
+}
+
+function shareHistory(a: Source, b: Source): boolean {
+  if (a.epoch !== b.epoch || a.log?.hasDiverged || b.log?.hasDiverged) return false;
+  // Clusters that began before epochs can be told apart only by their servers.
+  if (a.epoch !== "" || a.configuration === undefined || b.configuration === undefined) return true;
+  const ids = new Set(a.configuration.servers.map(({ id }) => id));
+  return b.configuration.servers.some(({ id }) => ids.has(id));
+}
+
+/** Reports whether a source is in use or was named, as opposed to an archived copy. */
+export function isPrimary({ kind }: Source): boolean {
+  return kind !== "set-aside" && kind !== "backup";
+}
+
+export function toComparedLog({ log, epoch = "", end }: Source): ComparedLog {
+  return { serverId: log?.nodeId, epoch, end, hasDiverged: log?.hasDiverged === true };
+}
+
+/** Returns why a source of another history may give way to this configuration, if it may. */
+export function judgeSource(
+  { lineage }: Pick<RaftConfiguration, "lineage">,
+  source: Source,
+): ReturnType<typeof judgeLog> {
+  if (source.log !== undefined) return judgeLog(lineage, toComparedLog(source));
+  const ancestor = lineage?.ancestors.find(({ epoch }) => epoch === source.epoch);
+  const ends = ancestor === undefined ? [] : [ancestor.committed, ...ancestor.termEnds];
+  return ends.some(({ index }) => source.end.index <= index) ? "contained" : undefined;
+}
+
+/** Returns the histories among which the operator must choose, if there are several. */
+export function listContenders(histories: readonly History[]): History[] {
+  const primary = histories.filter(({ sources }) => sources.some(isPrimary));
+  const supersedes = (later: History, earlier: History): boolean =>
+    isEpochSupersededBy(earlier.epoch, later.configuration);
+  // An archived history counts only if it is the latest, because an earlier one was given up.
+  const archived = histories.filter(
+    (history) =>
+      !primary.includes(history) &&
+      !history.hasDiverged &&
+      !histories.some((other) => supersedes(other, history)) &&
+      (primary.length === 0 || primary.some((other) => supersedes(history, other))),
+  );
+  const pool = [...primary, ...archived];
+  const isSettled = (history: History): boolean =>
+    pool.some(
+      (other) =>
+        other !== history &&
+        history.sources
+          .filter(isPrimary)
+          .every((source) => judgeSource(other.configuration, source)),
+    );
+  const contenders = [...primary.filter((history) => !isSettled(history)), ...archived];
+  return contenders.length > 0 ? contenders : [...histories];
+}

@@ -1,0 +1,71 @@
+import { planEpoch, type RaftConfigurationServer, storeEpoch } from "../../cluster/raft/index.ts";
+import {
+  type DataEncryption,
+  deletePeersFile,
+  openDataDirectory,
+  replaceStorage,
+  writeEpochFile,
+} from "../../cluster/storage/index.ts";
+import { DiskSpaceGuard, type Platform } from "../../lib/platform/index.ts";
+import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
+import {
+  getEntryLogVersion,
+  getSnapshotClusterVersion,
+  type ReplacedState,
+} from "../../server/state/index.ts";
+import { judgeSource } from "./histories.ts";
+import type { InstallPlan } from "./plan.ts";
+import type { Source } from "./sources/source.ts";
+import type { TraceOptions } from "./trace.ts";
+
+export interface InstallTarget extends Pick<TraceOptions, "onProgress"> {
+  readonly platform: Pick<Platform, "log" | "random">;
+  /** The data directory of a stopped server. */
+  readonly directory: string;
+  readonly encryption: DataEncryption;
+  /** The files that the directory holds now. */
+  readonly own: Source;
+  readonly servers: readonly RaftConfigurationServer[];
+  readonly replaced?: ReplacedState | undefined;
+}
+
+/** Sets a stopped server's files aside, and starts a new epoch. Returns the number of keys. */
+export async function installEpoch(plan: InstallPlan, target: InstallTarget): Promise<number> {
+  const { trace, history } = plan;
+  const { directory, encryption, own, servers, replaced } = target;
+  const { files } = encryption;
+  const platform = { ...target.platform, files };
+  await using _lock = await openDataDirectory({ platform, directory, encryption });
+  const isJoint = servers.length > 1;
+  // Servers that are recovered together must get one epoch, even if a crash made one of them repeat.
+  const isRepeated = isJoint && trace.configuration.recoveredAt === trace.index;
+  const meta = planEpoch(
+    {
+      last: { term: asTerm(trace.term), index: asLogIndex(trace.index) },
+      replaces: isJoint ? history.epoch : plan.replaces,
+      isRepeated,
+      servers,
+      lineage: (isRepeated ? trace.configuration.lineage : undefined) ?? plan.lineage,
+    },
+    platform.random,
+  );
+  const { epoch = "" } = meta.configuration;
+  const state = await trace.build();
+  if (!isRepeated) state.beginEpoch(epoch, meta.index, replaced);
+  let sizeBytes = 0;
+  for (const chunk of state.snapshot().chunks()) {
+    sizeBytes += chunk.length;
+    await target.onProgress?.("Writing the new snapshot");
+  }
+  await new DiskSpaceGuard({ files, directory, getKeptBytes: () => 0 }).expect(sizeBytes);
+  const isCovered =
+    trace.missing.length === 0 && !trace.hasPassedPoint && judgeSource(plan, own) === "contained";
+  const versions = { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion };
+  const options = { platform, directory, encryption, versions };
+  await using _storage = await replaceStorage(options, { isCovered }, async (storage) => {
+    await storeEpoch({ storage, machine: state }, meta);
+    await writeEpochFile(files, directory, { newest: epoch, own: epoch, nodeId: own.log?.nodeId });
+  });
+  await deletePeersFile(files, directory);
+  return state.tables.kv.rows.size;
+}

@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { runSite, type Site } from "./site.ts";
+
+/** Leaves the third server behind, and damages the two that have the later writes. */
+async function damageMajority(
+  site: Site,
+  damage: "flipBit" | "breakBlock" = "flipBit",
+): Promise<void> {
+  const [a, b, c] = site.servers;
+  site.kill(c);
+  await site.writeEverywhere(50);
+  site.kill(a, b);
+  site.modules.damageLog(a, 0.5, damage);
+  site.modules.damageLog(b, 0.8, damage);
+}
+
+describe("kvorum recover [slow]", () => {
+  for (const damage of ["flipBit", "breakBlock"] as const)
+    it(`combines two damaged servers on the one that is behind (${damage})`, () =>
+      runSite({ featureNames: ["acls", "encryption"] }, async (site) => {
+        await damageMajority(site, damage);
+        await site.start(...site.servers);
+        assert.match(
+          await site.recover(site.servers[2], "done"),
+          /No acknowledged write is missing/,
+        );
+        await site.checkRecovered();
+      }));
+
+  it("keeps damaged servers out of an epoch that lacks their writes, and can return to them", () =>
+    runSite({}, async (site) => {
+      const [a, b, c] = site.servers;
+      await damageMajority(site);
+      await site.start(c);
+      assert.match(await site.recover(c, "done"), /can come back, start it first/);
+      await site.start(a, b, c);
+      for (const via of [a, b])
+        await site.untilReported(via, /critical data-replaced .*keeps its writes/);
+      await site.start(a, b, c);
+      await site.recover(c, "refused");
+      await site.recover(c, "done", { keep: a.name });
+      await site.checkRecovered();
+    }));
+
+  it("changes nothing in a healthy cluster, even with -yes", () =>
+    runSite({}, async (site) => {
+      const runs = site.servers.map(({ server }) => server);
+      for (const agent of site.servers)
+        await site.recover(agent, "unneeded", { isConfirmed: true });
+      assert.ok(site.servers.every(({ server }, at) => server === runs[at]));
+      await site.checkRecovered();
+    }));
+
+  it("says that waiting is enough if an intact majority has no leader", () =>
+    runSite({}, async (site) => {
+      for (const { server } of site.servers) await server?.raft.pause();
+      await site.until("the leader steps down", () => site.world.leader() === undefined);
+      assert.match(await site.recover(site.servers[0], "unneeded"), /Waiting is enough/);
+    }));
+
+  it("stops at a time, and can undo that from the files that it has set aside", () =>
+    runSite({}, async (site) => {
+      const [a] = site.servers;
+      const atMs = site.world.leader()?.run?.process.wall();
+      await site.world.scheduler.sleep(1_000);
+      const undone = await site.write(5);
+      const all = site.keys;
+      await site.recover(a, "done", { atMs });
+      site.giveUp(undone);
+      await site.checkRecovered();
+      await site.recover(a, "done", { keep: `${a.name}:damaged/1` });
+      site.keys = all;
+      await site.checkRecovered();
+    }));
+
+  it("loses no concurrent write when it is forced on a healthy cluster", () =>
+    runSite({}, async (site) => {
+      let isDone = false;
+      const writeUntilDone = async () => {
+        while (!isDone) await site.write(1);
+      };
+      const writing = writeUntilDone();
+      const follower =
+        site.servers.find((agent) => agent !== site.world.leader()) ?? site.servers[0];
+      await site.recover(follower, "done", { isForced: true, isConfirmed: true });
+      isDone = true;
+      await writing;
+      await site.checkRecovered();
+    }));
+
+  it("gives no data to a caller that the named server does not confirm", () =>
+    runSite({}, async (site) => {
+      const [a, b] = site.servers;
+      for (const from of [b.id, site.client.id])
+        for (const step of ["examine", "pause", "read"] as const)
+          await assert.rejects(
+            async () =>
+              a.server?.backend.call("Status.Recovery", {
+                step,
+                from,
+                secret: "guess",
+                source: a.name,
+              }),
+            { code: "permission-denied" },
+          );
+    }));
+});

@@ -42,6 +42,7 @@ import { benchPlanning } from "./bench/planning.ts";
 import { benchPolicies } from "./bench/policies.ts";
 import { benchPressure } from "./bench/pressure/index.ts";
 import { benchRates } from "./bench/rates.ts";
+import { benchRecovery } from "./bench/recovery.ts";
 import { type BenchResult, BenchResults, printTable, SECTION_PEERS } from "./bench/results.ts";
 import { benchScheduling } from "./bench/scheduling.ts";
 import { benchServiceCalls } from "./bench/service-calls.ts";
@@ -67,6 +68,7 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   million: benchMillion,
   expiry: benchExpiry,
   integrity: benchIntegrity,
+  recovery: benchRecovery,
   pressure: benchPressure,
   migration: benchMigration,
   cutover: benchCutover,

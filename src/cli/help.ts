@@ -37,6 +37,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     "snapshot",
     "backup",
     "migrate",
+    "recover",
     "operator",
     "validate",
     "reload",

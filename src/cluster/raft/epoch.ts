@@ -3,7 +3,7 @@
 
 import { createHash } from "node:crypto";
 import type { RandomSource } from "../../lib/platform/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, NoLeaderError } from "../../lib/util/errors.ts";
 import type { RaftConfiguration } from "./core/index.ts";
 
 const ID_BYTES = 6;
@@ -45,6 +45,7 @@ export function createReplacedError(): KvorumError {
     "unavailable",
     "The cluster was recovered without this server, or has otherwise replaced its history. " +
       "If the server does not rejoin by itself, run `kvorum recover` on it",
+    { cause: new NoLeaderError() },
   );
 }
 

@@ -1,7 +1,6 @@
 export {
   type ComparedLog,
   comparePositions,
-  containsLog,
   extendLineage,
   extendTermEnds,
   judgeLog,

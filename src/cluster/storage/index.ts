@@ -7,7 +7,7 @@ export { FormatVersionFile, UPGRADE_SNAPSHOT_FILE } from "./format.ts";
 export { DAMAGED_SETS_RETAINED } from "./limits.ts";
 export { INTERRUPTED_REASON, markForRefill, markReplaced } from "./markers.ts";
 export { openInMemoryStorage } from "./memory.ts";
-export { type LevelDbStorageOptions, loadLevelDb, openLevelDbStorage } from "./open-level.ts";
+export { loadLevelDb, openLevelDbStorage } from "./open-level.ts";
 export {
   deletePeersFile,
   readPeersFile,

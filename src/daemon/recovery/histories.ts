@@ -66,7 +66,7 @@ function shareHistory(a: Source, b: Source): boolean {
 }
 
 /** Reports whether a source is in use or was named, as opposed to an archived copy. */
-export function isPrimary({ kind }: Source): boolean {
+function isPrimary({ kind }: Source): boolean {
   return kind !== "set-aside" && kind !== "backup";
 }
 

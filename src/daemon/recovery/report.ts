@@ -68,6 +68,7 @@ function describeSource(source: Source, plan: Plan): string[] {
   // The files of a server that is writing can end with an incomplete record.
   const isInUse = condition !== undefined && condition !== "unused";
   const notes = [isInUse ? condition : damage.length > 0 ? "damaged" : "readable"];
+  if (condition === "unused") notes.push("not in use");
   if ("history" in plan && !plan.history.sources.includes(source))
     notes.push(
       judgeSource(plan.history.configuration, source) === "contained"

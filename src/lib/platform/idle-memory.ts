@@ -28,17 +28,20 @@ const THIS_PROCESS: CollectableProcess = {
     const heap = getHeapStatistics();
     return heap.total_physical_size + heap.external_memory;
   },
-  async collect() {
-    if (!process.features.inspector) return;
-    const session = new Session();
-    try {
-      session.connect();
-      await session.post("HeapProfiler.collectGarbage");
-    } finally {
-      session.disconnect();
-    }
-  },
+  collect: collectGarbage,
 };
+
+/** Runs a full collection, which blocks the event loop, and returns the free memory to the system. */
+export async function collectGarbage(): Promise<void> {
+  if (!process.features.inspector) return;
+  const session = new Session();
+  try {
+    session.connect();
+    await session.post("HeapProfiler.collectGarbage");
+  } finally {
+    session.disconnect();
+  }
+}
 
 /** Compacts the heap after each idle period that finds it grown. Runs until `signal` aborts. */
 export async function releaseMemoryWhenIdle(

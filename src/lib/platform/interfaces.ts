@@ -409,6 +409,8 @@ export interface Platform {
   readonly jobs: JobSupervisor;
   /** Undefined in simulations, where memory is unlimited. */
   readonly memory?: MemoryLimits | undefined;
+  /** Frees unused memory at once, and blocks the event loop meanwhile. */
+  readonly collectGarbage?: () => Promise<void>;
   /**
    * Leads to a simulated Docker Engine, whose networks span all nodes. If undefined, the agent
    * reaches its engine over HTTP.

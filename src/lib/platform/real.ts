@@ -143,6 +143,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
     metrics,
     jobs: new JobSupervisor(realClock),
     memory: readMemoryLimits(),
+    collectGarbage: async () => (await import("./idle-memory.ts")).collectGarbage(),
     metricsView: metrics,
     loopLag,
     signals: processSignals,

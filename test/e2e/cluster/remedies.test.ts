@@ -35,14 +35,49 @@ describe("the only server", OPTIONS, () => {
     const skipped = await salvage([server], most, "-skip-gaps");
     assert.match(skipped.out, /Missing:.*Uncertain:.*after a gap.*Saved 19 keys/s);
     assert.deepEqual([stopped.code, skipped.code], [2, 2]);
-    assert.match((await recover(server, `-snapshot=${prefix}`)).out, /Nothing was changed/);
+    assert.match(
+      (await recover(server, `-snapshot=${prefix}`, "-yes")).err,
+      /ends at 2.*lacks writes.*-force/,
+    );
+    assert.match(
+      (await recover(server, `-snapshot=${prefix}`, "-force")).out,
+      /Nothing was changed/,
+    );
     assert.equal(hashDirectory(server.dataDir), before);
 
-    await startFromSnapshot(server, prefix);
+    await startFromSnapshot(server, prefix, "-force");
     assert.deepEqual(await site.listLostKeys(server), [...site.written.keys()].slice(10));
     await server.stop();
-    await startFromSnapshot(server, most);
+    await startFromSnapshot(server, most, "-force");
     assert.deepEqual(await site.listLostKeys(server), ["data/10"]);
+  });
+
+  it("loses only the damaged entry with `kvorum recover`, which also rewrites format.json", async () => {
+    await using site = await RemedySite.create();
+    const server = await startAndDamageEntry(site, "data/10");
+    writeFileSync(join(server.dataDir, "format.json"), "");
+    const run = (...flags: string[]) =>
+      server.try(["recover", `-data-dir=${server.dataDir}`, ...flags]);
+    assert.match((await run("-yes")).out, /rewrite \S+format\.json.*Done/s);
+    const before = hashDirectory(server.dataDir);
+    const plan = await run();
+    assert.match(plan.out, /Missing:\s+Log entry \d+.*with -yes/s);
+    assert.deepEqual([plan.code, hashDirectory(server.dataDir)], [2, before]);
+
+    assert.match((await run("-yes")).out, /Recovered 19 keys/);
+    await server.start();
+    assert.deepEqual(await site.listLostKeys(server), ["data/10"]);
+  });
+
+  it("rewrites its files from memory soon after they are deleted, and reports that", async () => {
+    await using site = await RemedySite.create();
+    const server = await site.form(1);
+    await site.write(server, 5);
+    rmSync(join(server.dataDir, "raft"), { recursive: true });
+    await waitForStatus(server, REPAIRED);
+    await server.stop();
+    await server.start();
+    await site.checkHealthy(server, 1);
   });
 
   it("is salvaged and recovered by the ordinary user who owns its data", async () => {
@@ -50,6 +85,10 @@ describe("the only server", OPTIONS, () => {
     await using user = new OrdinaryUser();
     await user.install();
     const server = await startAndDamageEntry(site, "data/10");
+    assert.match(
+      await user.run(`! kvorum recover -data-dir=${server.dataDir} 2>&1`),
+      /Run this command as root/,
+    );
     execFileSync("chown", ["-R", `${user.uid}`, site.directory]);
 
     await user.run(`
@@ -124,7 +163,7 @@ describe("one of three servers", OPTIONS, () => {
     await site.write(server, 5);
     await server.kill();
     zeroBlock(join(server.dataDir, "node-id"), 0);
-    assert.match(await readStartupError(server), /node-id.*move the data directory away/);
+    assert.match(await readStartupError(server), /node-id.*kvorum recover/);
 
     renameSync(server.dataDir, site.getPath("moved"));
     await server.start();
@@ -143,7 +182,7 @@ describe("one of three servers", OPTIONS, () => {
     await site.write(others[0], 5);
     assert.equal((await recover(mistaken, "-yes")).code, 0);
     await mistaken.start();
-    for (const other of others) await waitForStatus(other, /recovered without this server/);
+    for (const other of others) await waitForStatus(other, /keeps its writes, up to entry \d+/);
     assert.equal((await site.listLostKeys(mistaken)).length, 5);
 
     await Promise.all(site.machines.map((server) => server.stop()));
@@ -259,8 +298,8 @@ function recover(server: Machine, ...flags: readonly string[]): Promise<CommandR
   return server.try(["operator", "raft", "recover", `-data-dir=${server.dataDir}`, ...flags]);
 }
 
-async function startFromSnapshot(server: Machine, path: string): Promise<void> {
-  const { code, err } = await recover(server, `-snapshot=${path}`, "-yes");
+async function startFromSnapshot(server: Machine, path: string, ...flags: string[]): Promise<void> {
+  const { code, err } = await recover(server, `-snapshot=${path}`, "-yes", ...flags);
   assert.equal(code, 0, err);
   await server.start();
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe, it, mock } from "node:test";
 import {
   ReplicaVerifier,
   type ReplicaVerifierOptions,
@@ -15,7 +15,12 @@ function createVerifier() {
     emit = listener;
     return { [Symbol.dispose]() {} };
   };
-  const raft = { waitApplied: async () => {}, checkStorage: async (): Promise<string[]> => [] };
+  const raft = {
+    waitApplied: async () => {},
+    checkStorage: async (): Promise<string[]> => [],
+    suspendSnapshots: mock.fn(),
+    markReplaced: mock.fn(),
+  };
   const verifier = new ReplicaVerifier({
     platform: { clock: new ManualClock(), log: { logger: { error() {} } } },
     raft,
@@ -27,6 +32,24 @@ function createVerifier() {
 }
 
 describe("a verified server", () => {
+  it("suspends its snapshots while a mismatch is open", async () => {
+    const { verifier, raft, check } = createVerifier();
+    await check();
+    verifier.acceptVerdict({ id: "c1", tables: ["kv"], hasMajority: false });
+    verifier.acceptVerdict({ id: "c1", tables: [], hasMajority: true });
+    assert.deepEqual(
+      raft.suspendSnapshots.mock.calls.map((call) => call.arguments[0]),
+      [true, false],
+    );
+  });
+
+  it("keeps its files if the majority has applied another log", async () => {
+    const { verifier, raft, refills, check } = createVerifier();
+    await check();
+    verifier.acceptVerdict({ id: "c1", tables: ["kv", "log"], hasMajority: true });
+    assert.deepEqual([refills, raft.markReplaced.mock.callCount()], [[], 1]);
+  });
+
   it("discards its replica only if a majority contradicts the hashes that it last gave", async () => {
     const { verifier, refills, check } = createVerifier();
     const verdict = { id: "c1", tables: ["kv"], hasMajority: true };

@@ -52,7 +52,7 @@ export function hasEntry(termEnds: readonly LogPosition[], position: LogPosition
 }
 
 /** Reports whether `extent` is known to have every committed write of another log of its epoch. */
-export function containsLog(
+function containsLog(
   { committed, termEnds }: LogExtent,
   { end, hasDiverged }: Pick<ComparedLog, "end" | "hasDiverged">,
 ): boolean {

@@ -3,7 +3,7 @@ import { assert } from "../../../lib/util/assert.ts";
 import { MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
 import { type ReplacedState, StateStore } from "../../../server/state/index.ts";
 import { installEpoch } from "../install.ts";
-import { type InstallPlan, type Plan, planRecovery, toReleasedLog } from "../plan.ts";
+import { type InstallPlan, planRecovery, toReleasedLog } from "../plan.ts";
 import {
   findReasonToStop,
   type Outcome,
@@ -39,6 +39,13 @@ export async function runRecovery(
   const findClient = (source: Source): PeerClient | undefined =>
     clients.find(({ peer }) => peer.id === source.log?.nodeId);
   const paused = new Set<string>();
+  /** Pauses the servers among the sources. Returns false if all of them were already paused. */
+  const pause = async (sources: readonly Source[]): Promise<boolean> => {
+    const running = sources.filter(({ kind, name }) => kind === "server" && !paused.has(name));
+    await Promise.all(running.map((source) => findClient(source)?.pause() ?? pauseServer(server)));
+    for (const { name } of running) paused.add(name);
+    return running.length > 0;
+  };
   // Each round pauses at least one more server, because a log can grow until its server is paused.
   for (;;) {
     await onProgress("Examining the servers and the backup");
@@ -49,16 +56,14 @@ export async function runRecovery(
     const peerBackups = await Promise.all(clients.map((client) => client.listBackups()));
     const others = await examineLocations(getLocationAccess(server), request.from, peerBackups);
     const survey = joinSurveys([...servers, others]);
+    // Without a leader, a pause interrupts nothing, and saves reading the data twice.
+    const isDown = survey.sources.every(({ condition }) => condition !== "leader");
+    if (request.isConfirmed && isDown && (await pause(survey.sources))) continue;
+    if (paused.has(server.name)) await server.platform.collectGarbage?.();
     const plan = await planRecovery(survey, { ...request, onProgress });
     const outcome = findReasonToStop(plan, request);
-    const unpaused = listAffectedServers(survey, plan).filter(({ name }) => !paused.has(name));
-    if (outcome === undefined && unpaused.length > 0) {
-      await Promise.all(
-        unpaused.map((source) => findClient(source)?.pause() ?? pauseServer(server)),
-      );
-      for (const { name } of unpaused) paused.add(name);
-      continue;
-    }
+    const affected = plan.kind === "continue" ? plan.released : survey.sources;
+    if (outcome === undefined && (await pause(affected))) continue;
     await printPlan(reporter, survey, plan, request);
     if (outcome !== undefined) return outcome;
     if (plan.kind === "install") return createInstaller(server, survey, plan, reporter);
@@ -71,10 +76,6 @@ export async function runRecovery(
     );
     return "done";
   }
-}
-
-function listAffectedServers({ sources }: Survey, plan: Plan): readonly Source[] {
-  return plan.kind === "continue" ? plan.released : sources.filter(({ kind }) => kind === "server");
 }
 
 function createInstaller(
@@ -97,18 +98,23 @@ function createInstaller(
   const servers = [{ id, name, address, suffrage: "voter" } as const];
   // The caller keeps this function until the server has restarted, which must not keep the entries.
   const plans = [plan];
-  return async () => {
+  const install = (): Promise<number> => {
     const taken = plans.pop();
     assert(taken !== undefined, "a plan is installed once");
-    // Free the stopped server's rows, so that only one state is in memory.
-    state.tables.rollBack(new StateStore({ pause: async () => {} }).tables.save());
-    const keys = await installEpoch(taken, {
+    return installEpoch(taken, {
       ...server,
       own,
       servers,
       replaced,
       onProgress: reporter.onProgress,
     });
+  };
+  return async () => {
+    // The old, the rebuilt and the restarted server's state must not be in memory together.
+    state.tables.rollBack(new StateStore({ pause: async () => {} }).tables.save());
+    await server.platform.collectGarbage?.();
+    const keys = await install();
+    await server.platform.collectGarbage?.();
     reporter.print(
       "",
       `Recovered ${keys} keys. The other servers now join by themselves. Follow that with \`kvorum status\`.`,

@@ -71,7 +71,7 @@ export interface SourceSnapshotContent extends SnapshotContent {
   readonly hasGaps?: boolean | undefined;
 }
 
-export interface BackupLog {
+interface BackupLog {
   /** The index before the object's first command. */
   readonly after: number;
   read(): Promise<readonly BackupFrame[]>;

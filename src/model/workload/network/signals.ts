@@ -17,7 +17,7 @@ export interface SilentPort {
 }
 
 /** `degraded`: attempts keep failing. `failing`: at least half of them do. */
-export type OutcomeVerdict = "ok" | "degraded" | "failing";
+type OutcomeVerdict = "ok" | "degraded" | "failing";
 
 export type RequestFailure = "no-task" | "unreachable" | "timeout" | "server-error";
 

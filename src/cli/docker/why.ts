@@ -1,4 +1,4 @@
-import { formatRemedy } from "../../model/index.ts";
+import { findPart, formatRemedy } from "../../model/index.ts";
 import type {
   AutoscalingExplanation,
   TaskPlacementExplanation,
@@ -61,14 +61,25 @@ function formatExplanation(
   { name, summary, kind, tasks, omitted, autoscaling, condition }: WorkloadExplainResponse,
   now: number,
 ): readonly string[] {
+  const shortened = tasks.map((task) => omitRepeatedReason(task, summary));
   return [
     `${name}: ${summary}`,
     // The summary of a healthy object already says that it runs or is ready.
     ...([undefined, "running", "ready"].includes(condition) ? [] : [`  State: ${condition}`]),
     ...(autoscaling === undefined ? [] : formatAutoscaling(autoscaling, now)),
-    ...(kind === "task" ? tasks.flatMap(formatRemedies) : formatTasks(tasks, now)),
+    ...(kind === "task" ? tasks.flatMap(formatRemedies) : formatTasks(shortened, now)),
     ...(omitted > 0 ? [`  … and ${omitted} more`] : []),
   ];
+}
+
+/** Omits the reason why a task is pending if the summary has already given it. */
+function omitRepeatedReason(
+  task: TaskPlacementExplanation,
+  summary: string,
+): TaskPlacementExplanation {
+  const reason = findPart(task.explanation, "task-pending")?.Params?.["reason"];
+  if (typeof reason !== "object" || !summary.includes(reason.Text)) return task;
+  return { ...task, text: task.text.replace(reason.Text, "see above") };
 }
 
 function formatAutoscaling(

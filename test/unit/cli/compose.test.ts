@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { explain, quote } from "../../../src/model/index.ts";
 import { withDeliveredFiles } from "../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
@@ -482,4 +483,22 @@ it("lists a service's ended tasks in why after the current ones, with their ages
   ]);
   const { out } = await kvorum(["why", "db"], agent);
   assert.equal(out, "db: 1 runs\n  db.2  Runs\nEnded tasks:\n  db.1  Failed (5 hours ago)\n");
+});
+
+it("gives each reason for pending tasks once in why", async () => {
+  const tasks = ["n2 is down", "no memory"].map((reason, index) => {
+    const explanation = explain("task-pending", { reason: quote(reason) });
+    return { name: `db.${index + 1}`, state: "pending", text: explanation.Text, explanation };
+  });
+  const summary = "2 wait for a node: n2 is down";
+  const answer = JSON.stringify({ kind: "service", name: "db", summary, tasks });
+  await using agent = await ScriptedAgent.start([
+    { request: "GET /v1/engine/swarm/why?name=db", answer },
+  ]);
+  const { out } = await kvorum(["why", "db"], agent);
+  assert.deepEqual(out.match(/n2 is down|see above|no memory/g), [
+    "n2 is down",
+    "see above",
+    "no memory",
+  ]);
 });

@@ -1,6 +1,11 @@
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
-import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type JobSupervisor,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { type LogLine, listContainers, type TaskRow } from "../../model/workload/index.ts";
@@ -22,6 +27,7 @@ export interface PodLogWriterOptions {
   /** If false, logs are copied only while a task on this node mounts their directory. */
   readonly isAlwaysOn: boolean;
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
   listTasks(): readonly TaskRow[];
   listPods(): Promise<readonly LocalPod[]>;
@@ -59,8 +65,9 @@ export class PodLogWriter {
 
   /** Follows the node's pods until the signal aborts. The files remain for the next agent. */
   async run(signal: AbortSignal): Promise<void> {
+    const job = this.#options.jobs.add({ name: "pod log sync", signal });
     while (!signal.aborted) {
-      await this.#sync().catch((error: unknown) => this.#logFailure(error));
+      await job.run(() => this.#sync()).catch((error: unknown) => this.#logFailure(error));
       await sleepUnlessAborted(this.#options.clock, LOG_SYNC_INTERVAL_MS, signal);
     }
     await this.#updateCopies([]);
@@ -100,14 +107,33 @@ export class PodLogWriter {
 
   /** Copies one run's output. The stream also ends when the engine restarts, so it is reopened. */
   async #copy(copy: Copy): Promise<void> {
-    const { clock, readLogs } = this.#options;
+    const { clock, jobs, readLogs } = this.#options;
     const { signal } = copy.abort;
+    let hasReadFailed = false;
+    using job = jobs.add({
+      name: "pod log copy",
+      isBlocking: true,
+      timeoutMs: Number.POSITIVE_INFINITY,
+      // An unavailable engine and a lost container are problems of their own.
+      isSuspended: () => hasReadFailed,
+    });
     while (!signal.aborted) {
       const { task, name, number, hasEnded } = copy.run;
       const options = { ...ALL_OUTPUT, follow: !hasEnded, run: { name, number } };
+      async function* read(sinceMs: number): AsyncGenerator<readonly LogLine[]> {
+        try {
+          yield* readLogs(task, { ...options, sinceMs }, signal);
+        } catch (error) {
+          hasReadFailed = true;
+          throw error;
+        }
+      }
+      hasReadFailed = false;
       try {
-        const file = await CriLogFile.open(await this.#directory.prepare(copy.run), clock);
-        await file.copy((sinceMs) => readLogs(task, { ...options, sinceMs }, signal));
+        await job.run(async () => {
+          const file = await CriLogFile.open(await this.#directory.prepare(copy.run), clock);
+          await file.copy(read);
+        });
         if (hasEnded) return;
       } catch (error) {
         if (!signal.aborted) this.#logFailure(error);

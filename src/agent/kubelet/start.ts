@@ -56,6 +56,7 @@ export function startKubelet(scope: Scope, options: KubeletOptions): Kubelet {
     scope.spawn("kubelet port", (signal) => serveMetrics(options, pods, signal));
   const logs = new PodLogWriter({
     clock,
+    jobs: options.jobs,
     logger,
     root: LOG_ROOT,
     owner: options.directory,

@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "../../lib/platform/index.ts";
+import type { Clock, Job, JobSupervisor, Logger } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -8,6 +8,7 @@ import { TOKEN_REFRESH_MAX_MS, TOKEN_RETRY_MAX_MS, TOKEN_RETRY_MIN_MS } from "./
 
 export interface AccountTokenOptions {
   readonly clock: Clock;
+  readonly jobs: JobSupervisor;
   readonly logger: Logger;
   /** Asks the leader for a task's tokens. See `Kubernetes.TaskTokens`. */
   readonly fetchTokens: (taskId: string) => Promise<readonly string[]>;
@@ -22,6 +23,7 @@ export class AccountTokenCache implements Disposable {
   readonly #options: AccountTokenOptions;
   readonly #task: TaskRow;
   readonly #onRefresh: () => Promise<void> | undefined;
+  readonly #job: Job;
   #tokens: readonly string[] | undefined;
   #timer: Disposable | undefined;
   #fetching: Promise<readonly string[]> | undefined;
@@ -36,6 +38,7 @@ export class AccountTokenCache implements Disposable {
     this.#task = task;
     this.#options = options;
     this.#onRefresh = onRefresh;
+    this.#job = options.jobs.add({ name: "service account token refresh" });
   }
 
   /**
@@ -44,7 +47,7 @@ export class AccountTokenCache implements Disposable {
    */
   async get(): Promise<readonly string[]> {
     try {
-      return this.#tokens ?? (await this.#fetch());
+      return this.#tokens ?? (await this.#job.run(() => this.#fetch()));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       const message = `cannot fetch the service account token: ${error.message}`;
@@ -54,6 +57,7 @@ export class AccountTokenCache implements Disposable {
 
   [Symbol.dispose](): void {
     this.#isDisposed = true;
+    this.#job[Symbol.dispose]();
     this.#timer?.[Symbol.dispose]();
   }
 
@@ -77,14 +81,29 @@ export class AccountTokenCache implements Disposable {
     }
   }
 
+  async #refresh(): Promise<void> {
+    await this.#fetch();
+    if (this.#isDisposed) return;
+    try {
+      await this.#onRefresh();
+    } catch (error) {
+      if (error instanceof TaskError) {
+        // A retry cannot help a volume whose other data is missing or invalid.
+        const fields = { task: this.#task.id, error };
+        return this.#options.logger.debug("Cannot update all volumes of a task", fields);
+      }
+      // The token in the file can expire before the next regular refresh.
+      this.#schedule(TOKEN_RETRY_MAX_MS);
+      throw error;
+    }
+  }
+
   #schedule(delayMs: number): void {
     const { clock, logger } = this.#options;
     this.#timer?.[Symbol.dispose]();
     if (this.#isDisposed) return;
     this.#timer = clock.after(delayMs, () => {
-      const refreshed = this.#fetch().then(() =>
-        this.#isDisposed ? undefined : this.#onRefresh(),
-      );
+      const refreshed = this.#job.run(() => this.#refresh());
       runInBackground(refreshed, (error) =>
         logger.debug("Failed to refresh a service account token; retrying", {
           task: this.#task.id,

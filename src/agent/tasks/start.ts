@@ -449,6 +449,7 @@ function createTaskServices(
   const fileVolumes = scope.use(
     new FileVolumeWriter(drivers.taskFiles, platform.privateFiles, {
       clock,
+      jobs: platform.jobs,
       logger,
       fetchTokens: async (taskId) => (await port.fetchTokens?.(taskId)) ?? [],
     }),

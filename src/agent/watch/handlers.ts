@@ -1,5 +1,6 @@
 import {
   formatCommandOutput,
+  type Job,
   type Logger,
   type OutboundHttpClient,
   type ProcessRunner,
@@ -16,6 +17,7 @@ export interface WatchHandlerDeps {
   readonly processes: ProcessRunner | undefined;
   readonly web: OutboundHttpClient | undefined;
   readonly logger: Logger;
+  readonly job: Job;
 }
 
 interface Invocation extends WatchHandlerDeps {
@@ -24,7 +26,7 @@ interface Invocation extends WatchHandlerDeps {
   readonly signal: AbortSignal;
 }
 
-/** Runs a handler to completion. Failures are logged and not retried. */
+/** Runs a handler to completion. Failures are logged and recorded in the job, but not retried. */
 export async function runWatchHandler(
   handler: WatchHandler,
   change: WatchHandlerInput,
@@ -33,16 +35,20 @@ export async function runWatchHandler(
 ): Promise<void> {
   const body = Buffer.from(`${change.text}\n`);
   const call = { ...dependencies, index: change.index, body, signal };
-  return handler.kind === "web" ? callHttpHandler(handler, call) : runProgram(handler, call);
+  return dependencies.job.run(() =>
+    handler.kind === "web" ? callHttpHandler(handler, call) : runProgram(handler, call),
+  );
 }
 
 async function runProgram(
   { command, timeoutMs }: WatchHandler & { readonly kind: "program" },
-  { index, body, signal, processes, logger }: Invocation,
+  { index, body, signal, processes, logger, job }: Invocation,
 ): Promise<void> {
   const name = typeof command === "string" ? command : `[${command.join(", ")}]`;
-  const failed = (error: string): void =>
+  const failed = (error: string): void => {
+    job.recordFailure(error);
     logger.error("Failed to run watch handler", { watch_handler: name, error });
+  };
   if (processes === undefined) return failed("this agent cannot run programs");
   try {
     const { exitCode, timedOut, output } = await processes.run({
@@ -67,13 +73,14 @@ async function runProgram(
 
 async function callHttpHandler(
   { url, method, headers, timeoutMs, skipVerify }: WatchHandler & { readonly kind: "web" },
-  { index, body, signal, web, logger }: Invocation,
+  { index, body, signal, web, logger, job }: Invocation,
 ): Promise<void> {
-  if (web === undefined)
-    return logger.error("Failed to invoke http watch handler", {
-      watch: url,
-      error: "this agent cannot make HTTP requests",
-    });
+  const failed = (error: string): void => {
+    // The URL of a webhook is often a secret, and the job's error is gossiped.
+    job.recordFailure(error.replace(/https?:\/\/[^\s"]+/gi, "URL"));
+    logger.error("Failed to invoke http watch handler", { watch: url, error });
+  };
+  if (web === undefined) return failed("this agent cannot make HTTP requests");
   try {
     const response = await web.request({
       method,
@@ -98,9 +105,10 @@ async function callHttpHandler(
       output: formatCommandOutput(response.body),
     };
     if (response.status >= 200 && response.status < 300)
-      logger.trace("HTTP watch handler succeeded", fields);
-    else logger.error("HTTP watch handler failed with output", fields);
+      return logger.trace("HTTP watch handler succeeded", fields);
+    job.recordFailure(`HTTP status ${response.status}`);
+    logger.error("HTTP watch handler failed with output", fields);
   } catch (error) {
-    if (!signal.aborted) logger.error("Failed to invoke http watch handler", { watch: url, error });
+    if (!signal.aborted) failed(getErrorMessage(error));
   }
 }

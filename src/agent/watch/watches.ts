@@ -1,6 +1,7 @@
 import {
   type Clock,
   type FileSystem,
+  type JobSupervisor,
   type Logger,
   type OutboundHttpClient,
   type ProcessRunner,
@@ -24,6 +25,8 @@ const MAX_CONCURRENT_HANDLERS = 32;
  * concurrency limit.
  */
 const SLOW_HANDLER_THRESHOLD_MS = 1_000;
+/** A handler may be a deployment script, so it gets more time than other jobs. */
+const HANDLER_OVERDUE_MS = 15 * 60_000;
 
 /** A client that queries the agent with a fixed token. */
 interface WatchClient extends Disposable {
@@ -38,6 +41,7 @@ export interface WatchManagerOptions {
   readonly platform: {
     readonly clock: Clock;
     readonly files: FileSystem;
+    readonly jobs: JobSupervisor;
     readonly processes?: ProcessRunner;
     readonly web?: OutboundHttpClient;
   };
@@ -121,7 +125,12 @@ export class WatchManager implements AsyncDisposable {
   async #run({ id, plan, handler, fireAtStart }: AgentWatch, signal: AbortSignal): Promise<void> {
     const { createClient, platform, logger } = this.#options;
     using client = createClient(plan.token);
-    const dependencies = { processes: platform.processes, web: platform.web, logger };
+    const { jobs, processes, web } = platform;
+    // Job names are gossiped, so they omit the watched key and the handler's arguments.
+    const name = `${plan.type} watch`;
+    const queryJob = jobs.add({ name, isBlocking: true, signal });
+    const job = jobs.add({ name: `${name} handler`, timeoutMs: HANDLER_OVERDUE_MS, signal });
+    const dependencies = { processes, web, logger, job };
     const core = new WatchStateMachine({
       plan,
       digest: computeWatchDigest,
@@ -130,7 +139,7 @@ export class WatchManager implements AsyncDisposable {
     });
     const inSlot = this.#slots.owner();
     const deps: WatchDeps = {
-      ask: client.ask,
+      ask: (question, options) => queryJob.run(() => client.ask(question, options)),
       handle: async (change) => {
         await inSlot(async () =>
           signal.aborted ? undefined : runWatchHandler(handler, change, dependencies, signal),

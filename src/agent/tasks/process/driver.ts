@@ -52,7 +52,7 @@ import { applyCgroupLimits, writeSecretsAndConfigs } from "./setup.ts";
 
 export interface ProcessDriverOptions
   extends ExecContextOptions,
-    Pick<RealPlatform, "clock" | "random" | "files" | "network">,
+    Pick<RealPlatform, "clock" | "jobs" | "random" | "files" | "network">,
     Pick<RealPlatform, "detached" | "processes" | "limitedGroups" | "growingFiles"> {
   readonly logger: Logger;
   /** Parent of the per-task directories. */
@@ -325,15 +325,16 @@ export class ProcessDriver implements TaskDriver {
    * once more after the abort to capture the final output.
    */
   async #maintainOutput(taskId: string, signal: AbortSignal): Promise<void> {
-    try {
-      await this.#output(taskId).maintain(signal);
-    } catch (error) {
+    const { jobs, logger } = this.#options;
+    using job = jobs.add({ name: "process log rotation" });
+    let hasWarned = false;
+    const warnOnce = (error: unknown): void => {
       crashOnBug(error);
-      this.#options.logger.warn("Cannot limit the size of a task's output", {
-        task: taskId,
-        error,
-      });
-    }
+      if (!hasWarned)
+        logger.warn("Cannot limit the size of a task's output", { task: taskId, error });
+      hasWarned = true;
+    };
+    await this.#output(taskId).maintain(job, warnOnce, signal).catch(warnOnce);
   }
 
   /** Sends the task's stop signal, and waits for at most its grace period. */

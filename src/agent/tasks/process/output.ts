@@ -1,6 +1,7 @@
 import {
   type Clock,
   InterruptibleSleeper,
+  type Job,
   type LogFileAccessor,
   sleepUnlessAborted,
   waitForTimeSlice,
@@ -44,12 +45,15 @@ export class ProcessLogManager {
     this.#files = { stdout: openStreamFile("stdout"), stderr: openStreamFile("stderr") };
   }
 
-  /** Records timestamps and rotates the files until the signal aborts. */
-  async maintain(signal: AbortSignal): Promise<void> {
+  /** Records timestamps and rotates the files until the signal aborts. Retries after a failure. */
+  async maintain(job: Job, onError: (error: unknown) => void, signal: AbortSignal): Promise<void> {
     const { clock } = this.#options;
     using changes = new OutputWatcher(this.#options);
-    for (let isOver = false; ; ) {
+    const recordTimestamps = async (): Promise<void> => {
       for (const stream of STREAMS) await this.#files[stream].recordTimestamp();
+    };
+    for (let isOver = false; ; ) {
+      await job.run(recordTimestamps).catch(onError);
       if (isOver) return;
       await sleepUnlessAborted(clock, LOG_TIMESTAMP_INTERVAL_MS, signal);
       await changes.next(signal);

@@ -9,6 +9,7 @@ const DEFAULT_GRACE_MS = 30_000;
 const DEFAULT_TIMEOUT_MS = 120_000;
 /** Exceeds the longest wait of a blocking query. */
 const BLOCKING_TIMEOUT_MS = 15 * 60_000;
+const PASSIVE_FAILURE_LIFETIME_MS = 60_000;
 /** Bounds the reports that a server sends to the leader. */
 const MAX_ERROR_LENGTH = 500;
 
@@ -38,6 +39,11 @@ export interface JobSpec {
    * so it ends the failures.
    */
   readonly isBlocking?: boolean;
+  /**
+   * True if the job has no runs, and only records the outcomes of traffic. No retry may follow its
+   * failures, so they expire after a minute.
+   */
+  readonly isPassive?: boolean;
   /** Reports that the job cannot work now, for a reason that the agent reports by other means. */
   readonly isSuspended?: () => boolean;
   /** Ends the supervision. Unlike with `using`, a loop that an error has ended stays overdue. */
@@ -128,7 +134,9 @@ export class Job implements Disposable {
   }
 
   #getFailures(now: number): FailureStreak | undefined {
-    const { isBlocking, graceMs = DEFAULT_GRACE_MS } = this.#spec;
+    const { isBlocking, isPassive, graceMs = DEFAULT_GRACE_MS } = this.#spec;
+    const failureAgeMs = now - (this.#failures?.lastAt ?? now);
+    if (isPassive && failureAgeMs > PASSIVE_FAILURE_LIFETIME_MS) return undefined;
     const isWaiting = isBlocking && now - (this.#runningSince ?? now) > graceMs;
     return isWaiting ? undefined : this.#failures;
   }
@@ -168,10 +176,12 @@ export class JobSupervisor {
     return [...this.#jobs].flatMap(([job, spec]) => (spec.isSuspended?.() ? [] : job.getStatus()));
   }
 
+  /** Returns one overdue job of each name, because a node can run the same job for every task. */
   listOverdue(): (Pick<JobStatus, "name" | "problem"> & { readonly fault: JobFault })[] {
-    return this.list().flatMap(({ name, problem, fault }) =>
+    const overdue = this.list().flatMap(({ name, problem, fault }) =>
       fault ? { name, problem, fault } : [],
     );
+    return [...new Map(overdue.map((job) => [job.name, job])).values()];
   }
 
   #removeAborted(): void {

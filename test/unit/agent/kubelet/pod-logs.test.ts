@@ -1,13 +1,23 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { MAX_LOG_FILE_BYTES } from "../../../../src/agent/kubelet/limits.ts";
 import { PodLogDirectory } from "../../../../src/agent/kubelet/log-directory.ts";
 import { CriLogFile } from "../../../../src/agent/kubelet/log-file.ts";
-import { realClock } from "../../../../src/lib/platform/index.ts";
-import type { LogLine } from "../../../../src/model/workload/index.ts";
+import { PodLogWriter } from "../../../../src/agent/kubelet/pod-logs.ts";
+import { type Logger, realClock } from "../../../../src/lib/platform/index.ts";
+import type { LogLine, TaskRow } from "../../../../src/model/workload/index.ts";
+import { ImmediateJobSupervisor } from "../../../support/job-failures.ts";
 
 const POD = { taskId: "t", namespace: "shop", name: "web", uid: "u" };
 
@@ -82,5 +92,32 @@ describe("the directory of pod logs", () => {
     for (const name of await restarted.list()) await restarted.remove(name);
     assert.deepEqual(readdirSync(join(root, "pods")), ["of_a_kubelet", "shop_web_u2"]);
     assert.deepEqual(readdirSync(join(root, "containers")), ["web_shop_app-other.log"]);
+  });
+});
+
+describe("the writer of pod logs", () => {
+  it("reports a log that it cannot write as a job", async (t) => {
+    const root = createRoot(t);
+    writeFileSync(join(root, "containers"), "");
+    const jobs = new ImmediateJobSupervisor();
+    const containers = [{ name: "app", restarts: 0, state: "running", containerId: "" }];
+    const task = { id: "t", status: { containers } } as unknown as TaskRow;
+    const writer = new PodLogWriter({
+      root,
+      jobs,
+      owner: "agent",
+      isAlwaysOn: true,
+      clock: realClock,
+      logger: { warn: () => undefined } as unknown as Logger,
+      listTasks: () => [task],
+      listPods: async () => [{ ...POD, task }],
+      readLogs: () => assert.fail(),
+    });
+    const stop = new AbortController();
+    const ended = writer.run(stop.signal);
+    const error = await jobs.waitForError("pod log copy").finally(() => stop.abort());
+    await ended;
+    assert.match(error, /containers/);
+    assert.deepEqual(jobs.list(), []);
   });
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { AccountTokenCache } from "../../../../src/agent/tasks/account-tokens.ts";
-import type { Logger } from "../../../../src/lib/platform/index.ts";
+import { JobSupervisor, type Logger } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { supervisedTask } from "./supervised.ts";
@@ -11,6 +11,8 @@ import { supervisedTask } from "./supervised.ts";
 function createCache() {
   const clock = new ManualClock();
   const leader: { token: string | undefined; calls: number } = { token: "first", calls: 0 };
+  const jobs = new JobSupervisor(clock);
+  const disk = { isFull: false };
   const written: string[] = [];
   const file = { Path: "token", Mode: 0o644, Account: "app", LifetimeSeconds: 600 };
   const task = supervisedTask({ Volumes: [{ Name: "api", Files: [], Tokens: [file] }] });
@@ -22,8 +24,9 @@ function createCache() {
   const logger = { debug: () => undefined } as unknown as Logger;
   const cache: AccountTokenCache = new AccountTokenCache(
     task,
-    { clock, logger, fetchTokens },
+    { clock, jobs, logger, fetchTokens },
     async () => {
+      if (disk.isFull) throw new KvorumError("disk", "no space");
       written.push(...(await cache.get()));
     },
   );
@@ -31,7 +34,7 @@ function createCache() {
     clock.advanceTo(clock.now() + ms);
     await setImmediate();
   };
-  return { cache, clock, leader, written, advance };
+  return { jobs, disk, cache, clock, leader, written, advance };
 }
 
 describe("a task's service account tokens", () => {
@@ -58,6 +61,20 @@ describe("a task's service account tokens", () => {
     leader.token = "second";
     await advance(30_000);
     assert.deepEqual(written, ["second"]);
+  });
+
+  it("are retried and reported as an overdue job while they cannot be written", async () => {
+    const { cache, jobs, disk, written, advance } = createCache();
+    await cache.get();
+    disk.isFull = true;
+    await advance(300_000);
+    await advance(30_000);
+    assert.deepEqual(jobs.listOverdue()[0]?.fault, { kind: "failing", error: "no space" });
+    disk.isFull = false;
+    await advance(30_000);
+    assert.deepEqual([written, jobs.listOverdue()], [["first"], []]);
+    cache[Symbol.dispose]();
+    assert.deepEqual(jobs.list(), []);
   });
 
   it("make a container wait for the leader, but not for a missing account", async () => {

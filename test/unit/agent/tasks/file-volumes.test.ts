@@ -13,6 +13,7 @@ import type {
   Logger,
   PrivateFileWriter,
 } from "../../../../src/lib/platform/index.ts";
+import { JobSupervisor } from "../../../../src/lib/platform/index.ts";
 import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import type { TaskVolume } from "../../../../src/model/workload/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -46,6 +47,7 @@ async function writeVolumes(Volumes: readonly TaskVolume[], entries: Record<stri
   });
   using writer = new FileVolumeWriter(store, files, {
     clock: new ManualClock(),
+    jobs: new JobSupervisor(realClock),
     logger: {} as Logger,
     fetchTokens: async () => ["token"],
   });

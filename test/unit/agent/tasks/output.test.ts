@@ -12,9 +12,11 @@ import { FALLOC_FL_COLLAPSE_RANGE } from "../../../../src/lib/platform/linux.ts"
 import { LocalLogFileAccessor } from "../../../../src/lib/platform/logging/log-files.ts";
 import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { realClock } from "../../../../src/lib/platform/time/clock.ts";
+import { ImmediateJobSupervisor } from "../../../support/job-failures.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { cannotRun } from "../../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
+import { until } from "../../../support/until.ts";
 
 const MB = 1024 * 1024;
 const LINE_END = 10;
@@ -73,6 +75,25 @@ describe("process log files", () => {
     const { from, bytes } = await file.read();
     assert.equal(from + bytes.length, all.length);
     assert(bytes.length >= 4 * MB && statSync(`${path}.1`).size <= 4 * MB);
+  });
+
+  it("reports failed upkeep as a job, and resumes it when the fault ends", async (t) => {
+    const jobs = new ImmediateJobSupervisor();
+    const files = new LocalLogFileAccessor();
+    const append = t.mock.method(files, "append", () => Promise.reject(new Error("no space")));
+    writeFileSync(join(directory, "output"), "one\n");
+    const output = new ProcessLogManager({ clock: realClock, files, directory });
+    const stop = new AbortController();
+    const ended = output.maintain(jobs.add({ name: "upkeep" }), () => undefined, stop.signal);
+    t.after(() => {
+      stop.abort();
+      return ended;
+    });
+    assert.equal(await jobs.waitForError("upkeep"), "no space");
+    append.mock.restore();
+    appendFileSync(join(directory, "output"), "two\n");
+    await until("the job recovers", async () => jobs.listOverdue().length === 0);
+    assert(statSync(join(directory, "output.times")).size > 0);
   });
 
   for (const way of ["the file is collapsed", "the file is truncated"]) {

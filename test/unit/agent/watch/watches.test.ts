@@ -9,6 +9,7 @@ import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platf
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { JsonObject, JsonValue } from "../../../../src/lib/util/json.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import { ImmediateJobSupervisor } from "../../../support/job-failures.ts";
 import { createTempDirectory, isAlive, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
@@ -47,6 +48,7 @@ describe("agent watches", () => {
   let scope: Scope;
   let platform: RealPlatform;
   let agent: FakeAgent;
+  let jobs: ImmediateJobSupervisor;
   const log: string[] = [];
 
   beforeEach(() => {
@@ -57,6 +59,7 @@ describe("agent watches", () => {
       log: { level: "trace", write: (text) => void log.push(text) },
     });
     agent = new FakeAgent();
+    jobs = new ImmediateJobSupervisor();
   });
   afterEach(async () => {
     await scope[Symbol.asyncDispose]();
@@ -70,7 +73,7 @@ describe("agent watches", () => {
     const watches = scope.use(
       await WatchManager.open({
         directory: dataDir,
-        platform,
+        platform: { ...platform, jobs },
         logger: platform.log.logger.named("watch"),
         createClient: () => ({
           ask: (_question, { index, signal }) => agent.read(index, signal),
@@ -108,6 +111,28 @@ describe("agent watches", () => {
     assert.equal(readOutput("a"), '7 {"web":[]}\n8 {"web":["v2"]}\n');
     assert.equal(readOutput("b"), readOutput("a"));
     assert.ok(log.some((line) => line.includes("'handler' field of a watch is deprecated")));
+  });
+
+  it("report a failing query as a job until the watch is removed", async () => {
+    agent.read = () => Promise.reject(new KvorumError("permission-denied", "ACL not found"));
+    const watches = await startWatches([recordingWatch("a")]);
+    assert.equal(await jobs.waitForError("services watch"), "ACL not found");
+    await watches.configure([]);
+    assert.deepEqual(jobs.list(), []);
+  });
+
+  it("report a failing handler as a job until it succeeds", async () => {
+    await startWatches([{ type: "services", args: ["grep", "v2"] }]);
+    assert.equal(await jobs.waitForError("services watch handler"), "exit status 1");
+    agent.set({ web: ["v2"] });
+    await until("the job recovers", async () => jobs.listOverdue().length === 0);
+  });
+
+  it("omit the URL of an HTTP handler from the job's error", async (t) => {
+    const path = "https://hooks.test/secret";
+    t.mock.method(platform.web, "request", () => Promise.reject(new Error(`Post "${path}": EOF`)));
+    await startWatches([{ type: "services", handler_type: "http", http_handler_config: { path } }]);
+    assert.equal(await jobs.waitForError("services watch handler"), 'Post "URL": EOF');
   });
 
   it("fire after a restart only if the value changed or fire_on_start is set", async () => {

@@ -82,3 +82,29 @@ describe("a supervised job", () => {
     assert.deepEqual(jobs.list(), []);
   });
 });
+
+describe("the list of overdue jobs", () => {
+  it("drops a passive job after a minute without attempts", () => {
+    let now = 0;
+    const jobs = new JobSupervisor({ now: () => now });
+    const job = jobs.add({ name: "forwarding", isPassive: true });
+    job.recordFailure("timeout");
+    now += 30_000;
+    job.recordFailure("timeout");
+    assert.equal(jobs.listOverdue().length, 1);
+    now += 61_000;
+    assert.deepEqual(jobs.listOverdue(), []);
+    job.recordFailure("timeout");
+    assert.deepEqual(jobs.listOverdue(), []);
+  });
+
+  it("has one entry for a job that fails for many tasks", () => {
+    const jobs = new JobSupervisor({ now: () => 0 });
+    for (const name of ["rotation", "sync", "rotation"])
+      jobs.add({ name, graceMs: 0 }).recordFailure("no space");
+    assert.deepEqual(
+      jobs.listOverdue().map(({ name }) => name),
+      ["rotation", "sync"],
+    );
+  });
+});

@@ -1,6 +1,5 @@
 import type {
   MetricsReader,
-  OutcomeWindow,
   Platform,
   Profiler,
   UnixSocketPermissions,
@@ -22,7 +21,7 @@ import type {
   MethodRequest,
   MethodResponse,
   ReadinessChecks,
-  RequestFault,
+  RequestOutcomes,
   RpcBackend,
   ServiceDefinition,
 } from "../../model/index.ts";
@@ -304,7 +303,7 @@ export interface HttpOptions {
   /** Determines which callers may use privileged routes. If omitted, all callers may. */
   readonly callers?: CallerAuthorizationPolicy | undefined;
   /** Receives the outcomes of requests for keys, sessions and discovery. */
-  readonly outcomes?: Pick<OutcomeWindow<RequestFault>, "record"> | undefined;
+  readonly outcomes?: RequestOutcomes | undefined;
   /** If omitted, the `cached` parameter is ignored. */
   readonly cache?: AgentReadCache | undefined;
   readonly config: HttpConfig;

@@ -10,6 +10,7 @@ import {
   type MethodRequest,
   type MethodResponse,
   type ReadOptions,
+  type RequestOutcomes,
 } from "../../model/index.ts";
 import type {
   DnsAgentCache,
@@ -24,6 +25,7 @@ import type {
 import { LastAnswers } from "./last-answers.ts";
 import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
 import { LookupCache } from "./lookup-cache.ts";
+import { recordLookupOutcome } from "./lookup-outcomes.ts";
 import {
   type CatalogLookup,
   FAILED_LOOKUP,
@@ -39,6 +41,7 @@ import { SharedLookups } from "./shared-lookups.ts";
 
 export interface LookupResolverOptions {
   readonly identity: DnsIdentity;
+  readonly outcomes?: RequestOutcomes | undefined;
   /** Local server state, or `undefined` on a client agent. */
   readonly local: DnsLocalStateReader | undefined;
   readonly backend: DnsRpcBackend;
@@ -294,8 +297,11 @@ export class LookupResolver {
   ): Promise<LookupResult> {
     sources.markUncacheable();
     const { local, identity } = this.#options;
-    const fetch = (): Promise<FetchedLookup | undefined> =>
-      this.#fetch(lookup, settings).catch((error: unknown) => this.#handleError(lookup, error));
+    const fetch = (): Promise<FetchedLookup | undefined> => {
+      const pending = this.#fetch(lookup, settings);
+      recordLookupOutcome(lookup, pending, this.#options);
+      return pending.catch((error: unknown) => this.#handleError(lookup, error));
+    };
     // A server also answers from its own state, so its last remote result may not be its newest.
     if (local !== undefined || lookup.kind === "elsewhere")
       return fetch().then((fetched) => fetched?.found ?? FAILED_LOOKUP);

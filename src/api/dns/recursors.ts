@@ -1,10 +1,12 @@
 import dnsPacket, { type Answer } from "dns-packet";
 import {
   type Connection,
+  type Job,
   type Logger,
   type Platform,
   parseAddress,
 } from "../../lib/platform/index.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { DnsTcpMessageReader, frameDnsMessage } from "./frames.ts";
 import { MAX_CONCURRENT_RECURSIONS, UDP_MAX_BYTES } from "./limits.ts";
 import type { DnsMetrics } from "./metrics.ts";
@@ -25,16 +27,19 @@ export class UpstreamDnsForwarder {
   readonly #platform: Pick<Platform, "network" | "clock" | "random">;
   readonly #metrics: DnsMetrics;
   readonly #logger: Logger;
+  readonly #job: Job;
   #inFlight = 0;
 
   constructor(
     platform: Pick<Platform, "network" | "clock" | "random">,
     metrics: DnsMetrics,
     logger: Logger,
+    job: Job,
   ) {
     this.#platform = platform;
     this.#metrics = metrics;
     this.#logger = logger;
+    this.#job = job;
   }
 
   /**
@@ -102,10 +107,13 @@ export class UpstreamDnsForwarder {
   ): Promise<Buffer | undefined> {
     try {
       const answer = await this.#exchange(recursor, question, transport, timeoutMs);
+      // An error code may be the fault of the queried domain, so any response is a success.
+      this.#job.recordSuccess();
       const code = (answer[3] ?? 0) & 15;
       if (code === NO_ERROR || code === NAME_ERROR) return answer;
       this.#logger.debug("Recursor returned an error", { recursor, code });
     } catch (error) {
+      this.#job.recordFailure(`recursor ${recursor}: ${getErrorMessage(error)}`);
       this.#logger.warn("Recursor did not respond", { recursor, error });
     }
     this.#metrics.recursorFailed.add(1);

@@ -1,5 +1,6 @@
 import { type Network, type Platform, TickBudget } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
+import type { RequestOutcomes } from "../../model/index.ts";
 import type { AuthoritativeZone, PerClientNameResolver } from "./client-zone.ts";
 import type {
   DnsAgentCache,
@@ -28,6 +29,7 @@ export interface DnsOptions {
   readonly cache: DnsAgentCache | undefined;
   readonly members?: DnsMemberList | undefined;
   readonly registrations?: DnsRegistrations | undefined;
+  readonly outcomes?: RequestOutcomes | undefined;
   readonly platform: Platform;
   /** Network to listen on, if different from the process's own. */
   readonly listenOn?: Network;
@@ -53,12 +55,15 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
   const { identity, settings, listenAddresses, local, backend, cache, platform } = options;
   const logger = platform.log.logger.named("dns");
   const metrics = createDnsMetrics(platform.metrics, identity.nodeName);
-  const recursors = new UpstreamDnsForwarder(platform, metrics, logger);
+  const scope = new Scope();
+  const job = scope.use(platform.jobs.add({ name: "DNS forwarding", isPassive: true }));
+  const recursors = new UpstreamDnsForwarder(platform, metrics, logger, job);
   const resolver = new LookupResolver({
     identity,
     local,
     backend,
     cache,
+    outcomes: options.outcomes,
     members: options.members,
     registrations: options.registrations,
     recursors,
@@ -77,7 +82,6 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
     metrics,
     logger,
   });
-  const scope = new Scope();
   const clearCache = (): void => {
     responder.clearCache();
     resolver.clearCache();

@@ -1,3 +1,4 @@
+import type { Job } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NetworkCoordinateCache } from "./coordinates.ts";
@@ -54,6 +55,8 @@ export class GossipEffectExecutor implements GossipDriverHooks {
   readonly #deps: GossipPoolDeps;
   readonly #coordinates: NetworkCoordinateCache;
   readonly #getInternals: () => GossipPoolComponents;
+  /** Any direct ack is a success, so the job fails on a blocked node and not on its peers. */
+  readonly #udpJob: Job;
   #oldMessages = 0;
 
   constructor(
@@ -64,6 +67,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
     this.#deps = deps;
     this.#coordinates = coordinates;
     this.#getInternals = getInternals;
+    this.#udpJob = deps.platform.jobs.add({ name: "gossip probes", isPassive: true });
     const lost = (): void => deps.metrics.lostItems.add(1);
     this.members = new EventFeed(lost);
     this.events = new EventFeed(lost);
@@ -72,6 +76,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
   }
 
   close(): void {
+    this.#udpJob[Symbol.dispose]();
     for (const feed of [this.members, this.events, this.incomingQueries, this.suspicions])
       feed.close();
     for (const wake of this.waiting.values()) wake();
@@ -129,6 +134,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
       case "user":
         return this.user(effect.payloads);
       case "round-trip":
+        this.#udpJob.recordSuccess();
         metrics.probe.observe(effect.rttMs);
         return this.#coordinates.observeAck(effect.name, effect.rttMs, effect.payload);
       case "probed":
@@ -218,6 +224,9 @@ export class GossipEffectExecutor implements GossipDriverHooks {
         return metrics.probeFailed.add(1);
       case "only-stream-works":
         metrics.onlyStream.add(1);
+        this.#udpJob.recordFailure(
+          `members answer only over TCP. Allow UDP on port ${this.#deps.address.port}`,
+        );
         return rateLog.warn(
           "only-stream",
           "A member answers on TCP but not on UDP: is UDP blocked?",

@@ -120,8 +120,10 @@ export async function startAgentComponents(
     logger: log.logger.named("agent.cache"),
   });
   scope.use(readCache);
+  const monitor = scope.use(startServingMonitor(agent, options));
   const dns = await startDnsIfConfigured({
     options,
+    outcomes: monitor.lookups,
     backend: backends.dns,
     cache: {
       get: (method, request, ...rest) =>
@@ -146,7 +148,7 @@ export async function startAgentComponents(
     platform.log.logger
       .named("agent")
       .warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
-  const outcomes = scope.use(startServingMonitor(agent, options)).requests;
+  const outcomes = monitor.requests;
   const common = { outcomes, agent: agentApi, config: buildHttpConfig(config), platform };
   const openEndpoint: RunningAgent["openTaskEndpoint"] = (address, namespace) =>
     startTaskEndpoint({ ...common, backend: agent.backend, listenAddresses: [address], namespace });

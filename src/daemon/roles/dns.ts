@@ -18,6 +18,7 @@ interface DnsDeps {
   readonly local: DnsLocalStateReader | undefined;
   readonly members: DnsOptions["members"];
   readonly registrations: DnsOptions["registrations"];
+  readonly outcomes: DnsOptions["outcomes"];
   readonly scope: Scope;
 }
 
@@ -29,6 +30,7 @@ export async function startDnsIfConfigured({
   local,
   members,
   registrations,
+  outcomes,
   scope,
 }: DnsDeps): Promise<DnsServer | undefined> {
   const { config, platform } = options;
@@ -51,6 +53,7 @@ export async function startDnsIfConfigured({
       cache,
       members,
       registrations,
+      outcomes,
       platform,
     }),
   );

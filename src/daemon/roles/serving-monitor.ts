@@ -27,6 +27,8 @@ interface ServingMonitorOptions {
  */
 export class ServingMonitor implements Disposable {
   readonly requests: OutcomeWindow<RequestFault>;
+  /** Judged separately, so that many good DNS lookups do not hide failing HTTP requests. */
+  readonly lookups: OutcomeWindow<RequestFault>;
   readonly #options: ServingMonitorOptions;
   readonly #descriptors: OutcomeWindow<"exhausted">;
   readonly #disk: OutcomeWindow<"slow">;
@@ -39,6 +41,7 @@ export class ServingMonitor implements Disposable {
     const { clock } = options.platform;
     this.#options = options;
     this.requests = new OutcomeWindow(clock);
+    this.lookups = new OutcomeWindow(clock);
     this.#descriptors = new OutcomeWindow(clock);
     this.#disk = new OutcomeWindow(clock);
     this.#cpu = new OutcomeWindow(clock);
@@ -69,10 +72,10 @@ export class ServingMonitor implements Disposable {
     if (this.#disk.judge() !== "ok") return { kind: "disk" };
     // Some late samples are normal on a busy machine.
     if (this.#cpu.judge() === "failing") return { kind: "cpu" };
-    const kind = this.requests.cause;
-    if (kind === undefined || this.requests.judge() === "ok") return undefined;
-    const { total, failed } = this.requests.countJudged();
-    return { kind, percent: Math.ceil((100 * failed) / total) };
+    const outcomes = [this.requests, this.lookups].find((each) => each.judge() !== "ok");
+    if (outcomes?.cause === undefined) return undefined;
+    const { total, failed } = outcomes.countJudged();
+    return { ...outcomes.cause, percent: Math.ceil((100 * failed) / total) };
   }
 
   #report(fault: ServingFault | undefined): void {

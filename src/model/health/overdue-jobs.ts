@@ -39,11 +39,14 @@ export function encodeJobsTag(jobs: readonly OverdueJob[], maxBytes: number): st
 
 function encodeRow({ name, problem = "", fault }: OverdueJob, maxErrorLength: number): unknown[] {
   if (fault.kind === "hung") return [name, problem, fault.timeoutMs];
-  const { error } = fault;
-  if (error.length <= maxErrorLength) return [name, problem, error];
-  // An error usually starts with the operation and ends with the cause.
-  const half = Math.floor(maxErrorLength / 2);
-  return [name, problem, `${error.slice(0, half)}…${error.slice(error.length - half)}`];
+  return [name, problem, shortenError(fault.error, maxErrorLength)];
+}
+
+/** Omits the middle of a long error, to keep the operation and the cause. */
+export function shortenError(error: string, maxLength: number): string {
+  if (error.length <= maxLength) return error;
+  const half = Math.floor(maxLength / 2);
+  return `${error.slice(0, half)}…${error.slice(error.length - half)}`;
 }
 
 /** Decodes another agent's tag. A part that cannot be read counts as an omitted job. */

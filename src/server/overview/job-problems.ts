@@ -45,6 +45,9 @@ export function buildJobProblems(node: string, { jobs, omitted = 0 }: JobReport)
       Node: Code === "backup-failing" ? "" : node,
       Count: group.length + unnamed,
       ...toProblemText(reason),
+      ...(Code === "backup-failing" && {
+        Remedies: [explain("fix-read-log", { node, command: "kvorum monitor" })],
+      }),
       ...(Code === "encryption-failing" && {
         Remedies: [explain("fix-data-key", { node, command: "kvorum reload" })],
       }),

@@ -3,8 +3,10 @@
 import {
   type ClusterProblem,
   explain,
+  findPart,
   getProblemId,
   type ProblemCode,
+  quote,
   type ServingFault,
   toProblemText,
 } from "../../model/index.ts";
@@ -39,14 +41,15 @@ export function listServingProblems(
   if (slowDisk === undefined) return problems;
   const CausedBy = getProblemId(slowDisk);
   return problems.map((each) =>
-    each.Reason?.Code === "serving-slow" ? { ...each, CausedBy } : each,
+    findPart(each.Reason, "serving-slow") ? { ...each, CausedBy } : each,
   );
 }
 
-function buildProblem(Node: string, { kind, percent = 0 }: ServingFault): ClusterProblem {
+function buildProblem(Node: string, { kind, percent = 0, detail }: ServingFault): ClusterProblem {
   // Load alone can cause the other faults, so they are only warnings.
   const Severity = kind === "descriptors" ? "critical" : "warning";
-  const reason = explain(`serving-${kind}`, { n: percent });
+  const what = explain(`serving-${kind}`, { n: percent });
+  const reason = detail ? explain("with-detail", { what, reason: quote(detail) }) : what;
   return {
     Code: CODE_BY_FAULT[kind],
     Severity,

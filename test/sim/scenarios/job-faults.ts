@@ -16,6 +16,8 @@ function shortenLongTimers(clock: Clock): Clock {
 export class JobFaults {
   /** Replaces the limits of the runs that have a fault, which saves simulated time. */
   limits: Pick<JobSpec, "graceMs" | "timeoutMs"> = {};
+  /** The jobs that have no runs into which a fault could be injected. */
+  readonly passiveNames = new Set<string>();
   readonly #supervisors = new Map<WorldAgent, JobSupervisor>();
   readonly #faults = new Map<string, () => Promise<void>>();
 
@@ -26,6 +28,7 @@ export class JobFaults {
     this.#supervisors.set(agent, jobs);
     const add = jobs.add.bind(jobs);
     jobs.add = (spec) => {
+      if (spec.isPassive) this.passiveNames.add(spec.name);
       let isFaulty = false;
       const getSetting = (_: JobSpec, key: keyof JobSpec) =>
         (isFaulty ? { ...spec, ...this.limits } : spec)[key];

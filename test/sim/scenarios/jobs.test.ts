@@ -65,9 +65,12 @@ async function checkJob({ world, faults, modules }: Bench, agent: WorldAgent, na
   for (const text of [hung, failing]) await waitForStatus(world, text, false);
 }
 
-/** Checks every job that the agent's supervisor lists, and returns their names. */
+/** Checks every job of the agent's supervisor that has runs, and returns their names. */
 async function checkAllJobs(bench: Bench, agent: WorldAgent): Promise<readonly string[]> {
-  const names = bench.faults.listJobs(agent).map(({ name }) => name);
+  const names = bench.faults
+    .listJobs(agent)
+    .map(({ name }) => name)
+    .filter((name) => !bench.faults.passiveNames.has(name));
   const queue = new Set(names).values();
   const work = async (): Promise<void> => {
     for (const name of queue) await checkJob(bench, agent, name);

@@ -378,3 +378,54 @@ describe("the store's health [slow]", () => {
     });
   });
 });
+
+describe("an agent's own reports [slow]", () => {
+  it("name only the node whose UDP is blocked, even without coordinates", () => {
+    let blocked: WorldAgent | undefined;
+    const extendPlatform: FeatureRun["extendPlatform"] = ({ agent }, { network }) => ({
+      network: {
+        ...network,
+        bindDatagrams: (address, handlers) =>
+          network.bindDatagrams(address, {
+            ...handlers,
+            onMessage: (bytes, from) => {
+              if (agent !== blocked) handlers.onMessage(bytes, from);
+            },
+          }),
+      },
+    });
+    const settings = () => ({ disable_coordinates: true });
+    return runScenario(
+      { seed: 1, servers: 1, clients: 2, settings, extendPlatform },
+      async (world) => {
+        const server = world.getAgent(0);
+        await expectStatus(world, server, 0);
+        blocked = world.getAgent(1);
+        await world.scheduler.sleep(60_000);
+        const { Problems } = await expectStatus(
+          world,
+          server,
+          0,
+          `background-job-failing ${blocked.name}`,
+        );
+        assert.match(Problems[0]?.Message ?? "", /Allow UDP on port 8301/);
+        blocked = undefined;
+        await expectStatus(world, server, 0);
+      },
+    );
+  });
+
+  it("give the error of DNS lookups whose token does not exist", () =>
+    runScenario({ seed: 1, servers: 1, clients: 1, featureNames: ["acls"] }, async (world) => {
+      const client = world.getAgent(1);
+      await expectStatus(world, client, 0);
+      const body = { Token: "deleted" };
+      assert.equal((await client.http("PUT", "/v1/agent/token/dns", { body })).status, 200);
+      for (let second = 0; second < 30; second++) {
+        await client.dns("web.service.consul", "A");
+        await world.scheduler.sleep(1_000);
+      }
+      const { Problems } = await expectStatus(world, client, 0, `api-degraded ${client.name}`);
+      assert.match(Problems[0]?.Message ?? "", /^100% .*DNS lookup: .*ACL not found/);
+    }));
+});

@@ -10,6 +10,7 @@ import {
   buildJobProblems,
   omitJobsDuringOutages,
 } from "../../../src/server/overview/job-problems.ts";
+import { addNextStep } from "../../../src/server/overview/next-step.ts";
 import { buildNodeProblem } from "../../../src/server/overview/store-health.ts";
 
 function buildJob(error: string, problem?: string): OverdueJob {
@@ -46,4 +47,11 @@ describe("the problems of overdue jobs", () => {
     const ofCluster = buildNodeProblem("commits-stalled", "");
     assert.deepEqual(omitJobsDuringOutages([ofCluster, ...ofJobs]), [ofCluster]);
   });
+});
+
+it("suggests the log of the server whose backup job fails, even if it is a follower", () => {
+  const fault = { kind: "failing", error: "EMFILE" } as const;
+  const jobs = [{ name: "scheduled backup", problem: "backup-failing", fault }];
+  const [problem = assert.fail()] = buildJobProblems("follower", { jobs });
+  assert.match(addNextStep(problem, "leader").Remedies?.[0]?.Text ?? "", /log on follower/);
 });

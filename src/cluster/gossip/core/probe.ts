@@ -136,7 +136,7 @@ export class Prober {
     }
     const probe = this.#probe;
     if (probe === undefined || probe.seqNo !== message.seqNo || nowMs > probe.deadlineMs) return;
-    if (message.payload !== undefined && !probe.indirect)
+    if (!probe.indirect)
       effects.push({
         kind: "round-trip",
         name: probe.row.name,

@@ -33,7 +33,7 @@ describe("the record of request outcomes", () => {
   for (const [title, error, query, expected] of CASES)
     it(`${title}, on the fast path and in Koa`, async () => {
       const recorded: string[] = [];
-      const outcomes = { record: (fault = "ok") => void recorded.push(fault) };
+      const outcomes = { record: (fault = { kind: "ok" }) => void recorded.push(fault.kind) };
       const apply = (): boolean => {
         if (error !== undefined) throw error;
         return true;

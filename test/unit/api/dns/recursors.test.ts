@@ -59,6 +59,24 @@ describe("Recursors", () => {
     assert.equal(failed, 2);
   });
 
+  it("reports silent recursors as a job until one responds, even with an error", async () => {
+    await using silent = await TestRecursor.start(SILENT);
+    await using failing = await TestRecursor.start(FAILING);
+    await using dns = await TestDns.start(
+      {},
+      { recursors: [silent.address], recursorTimeoutMs: 10 },
+    );
+    const query = { server: "127.0.0.1", port: dns.port, text: "A www.example.test" };
+    await queryDns(query);
+    assert.equal(
+      await dns.jobs.waitForError("DNS forwarding"),
+      `recursor ${silent.address}: no response in 10 ms`,
+    );
+    dns.configure({ recursors: [failing.address] });
+    await queryDns(query);
+    assert.deepEqual(dns.jobs.listOverdue(), []);
+  });
+
   it("spreads queries over the recursors with the random strategy", async () => {
     await using first = await TestRecursor.start(GOOD);
     await using second = await TestRecursor.start(GOOD);

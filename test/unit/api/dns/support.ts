@@ -11,6 +11,7 @@ import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platf
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { InstanceWithChecks } from "../../../../src/model/index.ts";
+import { ImmediateJobSupervisor } from "../../../support/job-failures.ts";
 import { sampleService } from "../../../support/samples.ts";
 
 export const SETTINGS: DnsSettings = {
@@ -56,6 +57,7 @@ export function buildInstances(service: string, count: number): readonly Instanc
 /** An in-process DNS server on a free port that serves a fixed set of services. */
 export class TestDns implements AsyncDisposable {
   readonly platform: RealPlatform;
+  readonly jobs = new ImmediateJobSupervisor();
   readonly #scope = new Scope();
   #server: DnsServer | undefined;
 
@@ -101,7 +103,7 @@ export class TestDns implements AsyncDisposable {
       registrations: deps.registrations,
       ...(deps.clientZone === undefined ? {} : { clientZone: deps.clientZone }),
       ...(deps.clientNames === undefined ? {} : { clientNames: deps.clientNames }),
-      platform: test.platform,
+      platform: { ...test.platform, jobs: test.jobs },
     });
     return test;
   }

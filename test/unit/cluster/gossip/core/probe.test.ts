@@ -41,7 +41,7 @@ describe("a gossip probe (SWIM §4.1)", () => {
     assert.deepEqual([node.core.healthScore, node.core.dueMs], [0, 1001]);
     assert.deepEqual([node.tick(1000), node.tick(1001)], [[], ["ping to a"]]);
     assert.deepEqual(node.sent, [ping("s", { seqNo: 2, node: "a" })]);
-    assert.deepEqual(node.receive(ack(2)), []);
+    assert.deepEqual(node.receive(ack(2)), ["round-trip a"]);
   });
 
   it("asks live helpers and tries TCP after the timeout, then suspects the member", () => {

@@ -476,6 +476,7 @@ export const RECOGNIZED_SENTENCES = {
     "The cluster has another history, so this server stays out. It keeps its writes, up to entry {n} of epoch {text}",
   "data-awaiting-peers":
     "This server is empty, and waits for {names}, which may have the data. To start an empty cluster instead, delete its epoch.json and restart it",
+  "recovery-paused": "A recovery has paused this server. If it was interrupted, run it again",
   "history-split": "These servers run a separate cluster with other data: {names}",
   "snapshot-ignored":
     "migration.snapshot was not loaded, because the cluster had started without it. Use kvorum snapshot restore, or remove the setting",

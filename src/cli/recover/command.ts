@@ -172,7 +172,11 @@ async function saveSnapshot(
 ): Promise<number> {
   const server = await StoppedServer.open(options);
   const survey = joinSurveys([server.survey, await examineLocations(options.access, request.from)]);
-  const plan = await planRecovery(survey, { ...request, onProgress: reporter.onProgress });
+  const plan = await planRecovery(survey, {
+    ...request,
+    isExport: true,
+    onProgress: reporter.onProgress,
+  });
   if (plan.kind !== "install") {
     await printPlan(reporter, survey, plan, request);
     return EXIT_CODES.refused;

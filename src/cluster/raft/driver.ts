@@ -153,6 +153,10 @@ export class RaftDriver implements RaftNode {
     return this.#engine.repairer.lastRepair;
   }
 
+  get isPaused(): boolean {
+    return this.#engine.gate.isPaused;
+  }
+
   get copiedAt(): number {
     return this.#engine.core.snapshotMeta?.copiedAt ?? 0;
   }

@@ -119,6 +119,7 @@ export interface RaftNode extends AsyncDisposable {
   /** Stops replication and refuses writes until `resume`. Resolves once the log is durable. */
   pause(): Promise<void>;
   resume(): void;
+  readonly isPaused: boolean;
   /** While suspended, the node sends no snapshots, and takes one only if it runs out of space. */
   suspendSnapshots(isSuspended: boolean): void;
   /**

@@ -5,7 +5,7 @@ export { DestinationGuard, initializeDestination } from "./destination-guard.ts"
 export { decodeFrame, type Frame, type FrameContent, type FrameRange } from "./frames.ts";
 export { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS, BACKUP_TIMEOUT_MS } from "./limits.ts";
 export { LogArchiver } from "./log-archiver.ts";
-export { selectByIndex } from "./names.ts";
+export { DIVERGED_PREFIX, selectByIndex } from "./names.ts";
 export { type BackupObject, listBackups, readFrames } from "./objects.ts";
 export type { BackupOptions } from "./options.ts";
 export { runBackups } from "./run.ts";

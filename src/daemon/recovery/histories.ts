@@ -53,12 +53,12 @@ export function groupHistories(sources: readonly Source[]): History[] {
 
 export function toHistory(sources: readonly Source[]): History {
   const configuration = findConfiguration(sources);
-  const hasDiverged = sources.some(({ log }) => log?.hasDiverged === true);
+  const hasDiverged = sources.some((source) => source.hasDiverged);
   return { epoch: configuration.epoch ?? "", sources, configuration, hasDiverged };
 }
 
 function shareHistory(a: Source, b: Source): boolean {
-  if (a.epoch !== b.epoch || a.log?.hasDiverged || b.log?.hasDiverged) return false;
+  if (a.epoch !== b.epoch || a.hasDiverged || b.hasDiverged) return false;
   // Clusters that began before epochs can be told apart only by their servers.
   if (a.epoch !== "" || a.configuration === undefined || b.configuration === undefined) return true;
   const ids = new Set(a.configuration.servers.map(({ id }) => id));
@@ -70,8 +70,8 @@ function isPrimary({ kind }: Source): boolean {
   return kind !== "set-aside" && kind !== "backup";
 }
 
-export function toComparedLog({ log, epoch = "", end }: Source): ComparedLog {
-  return { serverId: log?.nodeId, epoch, end, hasDiverged: log?.hasDiverged === true };
+export function toComparedLog({ log, epoch = "", end, hasDiverged = false }: Source): ComparedLog {
+  return { serverId: log?.nodeId, epoch, end, hasDiverged };
 }
 
 /** Returns why a source of another history may give way to this configuration, if it may. */
@@ -80,6 +80,7 @@ export function judgeSource(
   source: Source,
 ): ReturnType<typeof judgeLog> {
   if (source.log !== undefined) return judgeLog(lineage, toComparedLog(source));
+  if (source.hasDiverged) return undefined;
   const ancestor = lineage?.ancestors.find(({ epoch }) => epoch === source.epoch);
   const ends = ancestor === undefined ? [] : [ancestor.committed, ...ancestor.termEnds];
   return ends.some(({ index }) => source.end.index <= index) ? "contained" : undefined;

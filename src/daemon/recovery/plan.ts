@@ -6,7 +6,7 @@ import {
   LOG_START,
   type ReleasedLog,
 } from "../../cluster/raft/index.ts";
-import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, ignoreNotFound, KvorumError } from "../../lib/util/errors.ts";
 import { ForkError } from "./fork-error.ts";
 import {
   groupHistories,
@@ -25,6 +25,8 @@ export interface PlanOptions extends Pick<TraceOptions, "onProgress"> {
   readonly atMs?: number | undefined;
   /** Whether to start a new epoch although the cluster could continue, or data is not examined. */
   readonly isForced: boolean;
+  /** Whether the result is only saved to a file. */
+  readonly isExport?: boolean;
 }
 
 export interface InstallPlan {
@@ -59,7 +61,7 @@ export async function planRecovery(survey: Survey, options: PlanOptions): Promis
   const histories = groupHistories(survey.sources);
   const kept = findKeptSource(histories, options.keep);
   const choices =
-    kept === undefined ? listContenders(histories) : selectKeptHistory(histories, kept);
+    kept === undefined ? listContenders(histories) : selectKeptHistory(histories, kept, options);
   const [history] = choices;
   if (history === undefined) return { kind: "no-data" };
   if (choices.length > 1) return { kind: "choose", choices };
@@ -96,13 +98,18 @@ function findKeptSource(histories: readonly History[], keep: string): Source | u
 }
 
 /** Returns the source's history, or its successor if an earlier run has already recovered it. */
-function selectKeptHistory(histories: readonly History[], kept: Source): History[] {
-  const successors = listContenders(histories).filter(
-    ({ configuration }) => judgeSource(configuration, kept) === "contained",
-  );
-  return successors.length === 1
-    ? successors
-    : histories.filter(({ sources }) => sources.includes(kept));
+function selectKeptHistory(
+  histories: readonly History[],
+  kept: Source,
+  options: PlanOptions,
+): History[] {
+  const own = histories.filter(({ sources }) => sources.includes(kept));
+  const isRecoveredBy = ({ configuration }: History): boolean =>
+    own
+      .flatMap(({ sources }) => sources)
+      .every((source) => judgeSource(configuration, source) === "contained");
+  const successors = options.isExport ? [] : listContenders(histories).filter(isRecoveredBy);
+  return successors.length === 1 ? successors : own;
 }
 
 function planWithoutNewEpoch({ sources }: Survey, history: History): Plan | undefined {
@@ -128,28 +135,32 @@ async function planFromHistory(
   history: History,
   options: PlanOptions,
 ): Promise<Plan> {
+  const previous = options.atMs === undefined ? undefined : findPrevious(survey, history);
+  let trace: Trace;
   try {
-    return planInstall(
-      survey,
-      history,
-      await traceHistory(history.sources, toTraceOptions(options)),
-    );
+    trace = await traceHistory(history.sources, toTraceOptions(options));
   } catch (error) {
     if (error instanceof ForkError) return planFromFork(survey, history, error, options);
-    const isTooEarly =
-      error instanceof KvorumError && error.code === "not-found" && options.atMs !== undefined;
-    // The stop time precedes this epoch, so it lies in an ancestor.
-    const parent = isTooEarly ? findParent(survey, history) : undefined;
-    if (parent === undefined) throw error;
-    return planFromHistory(survey, parent, options);
+    const isTooEarly = error instanceof KvorumError && error.code === "not-found";
+    if (!isTooEarly || previous === undefined) throw error;
+    return planFromHistory(survey, previous, options);
   }
+  // If this epoch began after the stop time, the previous one had the store at that time.
+  if (previous !== undefined && trace.isAtEpochStart) {
+    const earlier = await planFromHistory(survey, previous, options).catch(ignoreNotFound);
+    if (earlier?.kind === "install" && earlier.trace.timeMs > trace.timeMs) return earlier;
+  }
+  return planInstall(survey, history, trace);
 }
 
-function findParent({ sources }: Survey, { configuration }: History): History | undefined {
-  const histories = groupHistories(sources).filter(({ hasDiverged }) => !hasDiverged);
-  return configuration.lineage?.ancestors
-    .flatMap(({ epoch }) => histories.filter((history) => history.epoch === epoch))
-    .at(-1);
+/** Returns the latest history that a recovery has replaced with this one. */
+function findPrevious({ sources }: Survey, history: History): History | undefined {
+  const earlier = groupHistories(sources).filter(
+    ({ epoch, hasDiverged }) => !hasDiverged && isEpochReplacedBy(epoch, history.epoch),
+  );
+  return earlier.find(
+    ({ epoch }) => !earlier.some((other) => isEpochReplacedBy(epoch, other.epoch)),
+  );
 }
 
 async function planFromFork(

@@ -11,7 +11,7 @@ import { traceHistory } from "./trace.ts";
 /** A line of text, or the rows of a table. */
 export type ReportItem = string | readonly (readonly string[])[];
 
-export interface RecoveryRequest extends Omit<PlanOptions, "onProgress"> {
+export interface RecoveryRequest extends Omit<PlanOptions, "onProgress" | "isExport"> {
   /** Additional data directories, backups and snapshot files. */
   readonly from: readonly string[];
   readonly isConfirmed: boolean;
@@ -127,6 +127,7 @@ async function describePlan(survey: Survey, plan: Plan, reporter: Reporter): Pro
         ];
       return [
         `No recovery is needed: ${plan.leader.name} leads the cluster, and refills the servers that need it.`,
+        ...describeLeftOut(survey, plan.history),
         ...(await describeAlternatives(survey, plan.history, reporter)),
       ];
     case "install":
@@ -138,7 +139,7 @@ async function describePlan(survey: Survey, plan: Plan, reporter: Reporter): Pro
 export async function describeChoices(
   choices: readonly History[],
   { onProgress }: Partial<Reporter>,
-  getFlag = (history: History): string => `-keep=${history.sources[0]?.name}`,
+  getFlag = formatKeepFlag,
 ): Promise<string[]> {
   const lines: string[] = [];
   for (const history of choices) {
@@ -153,6 +154,30 @@ export async function describeChoices(
     );
   }
   return lines;
+}
+
+/** Names a history by its leader, or else by its source with the latest write. */
+function formatKeepFlag({ sources }: History): string {
+  const [latest] = sources.toSorted((a, b) => b.lastWriteMs - a.lastWriteMs);
+  return `-keep=${(sources.find(({ condition }) => condition === "leader") ?? latest)?.name}`;
+}
+
+/** Points to the earlier histories of this cluster whose writes it does not all have. */
+function describeLeftOut({ sources }: Survey, history: History): string[] {
+  const leftOut = sources.filter(
+    (source) =>
+      !history.sources.includes(source) &&
+      !isOfOtherCluster(source, history) &&
+      judgeSource(history.configuration, source) !== "contained",
+  );
+  return formatSection(
+    "The cluster lacks writes of these sources. Save one with -out=FILE, or return to it with -yes",
+    groupHistories(leftOut).map(formatKeepFlag),
+  );
+}
+
+function isOfOtherCluster({ epoch = "" }: Source, history: History): boolean {
+  return epoch !== history.epoch && !isEpochSupersededBy(epoch, history.configuration);
 }
 
 function describeInstall(survey: Survey, plan: InstallPlan): string[] {
@@ -182,10 +207,7 @@ async function describeAlternatives(
   reporter: Reporter,
 ): Promise<string[]> {
   const others = sources.filter(
-    ({ epoch = "", kind }) =>
-      kind !== "server" &&
-      epoch !== history.epoch &&
-      !isEpochSupersededBy(epoch, history.configuration),
+    (source) => source.kind !== "server" && isOfOtherCluster(source, history),
   );
   const choices = await describeChoices(listContenders(groupHistories(others)), reporter);
   return choices.length === 0

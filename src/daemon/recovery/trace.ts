@@ -34,6 +34,8 @@ export interface Trace extends Findings, Pick<Walk, "index" | "timeMs" | "hasPas
   readonly extent: LogExtent;
   /** Whether the state may lack writes from before `index`. */
   readonly hasGaps: boolean;
+  /** Whether the state is the one with which a recovery began the epoch. */
+  readonly isAtEpochStart: boolean;
   /** Builds the state. Call this once. It reads the backups again, but no server. */
   build(): Promise<StateStore>;
 }
@@ -90,6 +92,7 @@ async function traceWithLogs(
     hasPassedPoint: whole.hasPassedPoint,
     extent: isBaseExact ? walk.extent : NO_EXTENT,
     hasGaps: !isBaseExact || walk.contiguousIndex < walk.index || walk.uncertain.length > 0,
+    isAtEpochStart: base.startsEpoch === true && walk.commands === 0,
     build: () => buildState(base, walk, walking, onProgress),
   };
 }

@@ -111,6 +111,11 @@ const PROBLEMS = {
     meaning:
       "A server stays out of the cluster, because it may have [writes that the cluster lacks](operations.md#histories)",
   },
+  "recovery-paused": {
+    title: "Paused for a recovery",
+    area: "cluster",
+    meaning: "[`kvorum recover`](operations.md#recovery) is running, or its machine has failed",
+  },
   "history-split": {
     title: "Two clusters in one pool",
     area: "cluster",

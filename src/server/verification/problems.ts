@@ -41,6 +41,14 @@ export function listDataProblems(context: ServerContext): ClusterProblem[] {
       ...toProblemText(explain("history-split", { names })),
       Remedies: [suggestRecovery()],
     });
+  if (context.raft.isPaused)
+    problems.push({
+      Code: "recovery-paused",
+      Severity: "critical",
+      ...subject,
+      ...toProblemText(explain("recovery-paused")),
+      Remedies: [suggestRecovery()],
+    });
   if (isIgnoringSnapshot(context))
     problems.push({
       Code: "snapshot-ignored",

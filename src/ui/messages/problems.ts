@@ -38,6 +38,11 @@ export const PROBLEM_MESSAGES = {
   "server-unhealthy": { en: "Server unhealthy", ru: "Сбой сервера", zh: "服务器异常" },
   "data-damaged": { en: "Damaged data", ru: "Данные повреждены", zh: "数据损坏" },
   "data-mismatch": { en: "Replicas differ", ru: "Реплики различаются", zh: "副本不一致" },
+  "recovery-paused": {
+    en: "Paused for a recovery",
+    ru: "Пауза для восстановления",
+    zh: "因恢复而暂停",
+  },
   "history-split": {
     en: "Two clusters in one pool",
     ru: "Два кластера в одном пуле",

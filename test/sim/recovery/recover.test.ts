@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { WorldAgent } from "../world/interfaces.ts";
 import { runSite, type Site } from "./site.ts";
 
 /** Leaves the third server behind, and damages the two that have the later writes. */
@@ -38,8 +39,8 @@ describe("kvorum recover [slow]", () => {
       for (const via of [a, b])
         await site.untilReported(via, /critical data-replaced .*keeps its writes/);
       await site.start(a, b, c);
-      await site.recover(c, "refused");
-      await site.recover(c, "done", { keep: a.name });
+      const [, keep = ""] = /-keep=(\S+) \(70 keys/.exec(await site.recover(c, "refused")) ?? [];
+      await site.recover(c, "done", { keep });
       await site.checkRecovered();
     }));
 
@@ -72,6 +73,49 @@ describe("kvorum recover [slow]", () => {
       await site.recover(a, "done", { keep: `${a.name}:damaged/1` });
       site.keys = all;
       await site.checkRecovered();
+    }));
+
+  it("corrects a stop time that was too early", () =>
+    runSite({}, async (site) => {
+      const times: (number | undefined)[] = [];
+      for (let round = 0; round < 2; round++) {
+        await site.writeEverywhere(2);
+        times.push(site.world.leader()?.run?.process.wall());
+        await site.world.scheduler.sleep(1_000);
+      }
+      site.giveUp(await site.write(2));
+      for (const atMs of times) {
+        await site.recover(site.servers[0], "done", { atMs });
+        await site.until("all servers vote", () => site.isWhole);
+      }
+      await site.checkRecovered();
+    }));
+
+  it("needs -force if writes may be missing and the configured backup is not there", () => {
+    const settings = ({ disk }: WorldAgent) => ({
+      backup: { directory: `${disk.mountPoint}/share`, continuous: true },
+    });
+    return runSite({ settings }, async (site) => {
+      const [a] = site.servers;
+      site.kill(...site.servers);
+      await site.world.createOperatorPlatform([a]).files.remove(`${a.disk.mountPoint}/share`);
+      await site.start(a);
+      assert.match(await site.recover(a, "refused"), /share may have more/);
+      await site.recover(a, "done", { isForced: true });
+    });
+  });
+
+  it("reports the servers that a failed machine has left paused, and resumes them", () =>
+    runSite({}, async (site) => {
+      const [a, b, c] = site.servers;
+      const run = site.recover(a, "failed", { isForced: true, isConfirmed: true });
+      while (a.disk.tree.find(`${a.disk.dataDir}/raft/refill`) === undefined)
+        await site.world.scheduler.sleep(1);
+      a.crash(true);
+      await run;
+      await site.untilReported(b, /critical recovery-paused/);
+      await site.recover(c, "unneeded");
+      await site.checkKeys();
     }));
 
   it("loses no concurrent write when it is forced on a healthy cluster", () =>

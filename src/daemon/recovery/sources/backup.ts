@@ -1,3 +1,4 @@
+import { basename } from "node:path";
 import { LOG_START } from "../../../cluster/raft/index.ts";
 import type { MasterKey } from "../../../cluster/storage/index.ts";
 import { ignoreOperationalError, KvorumError } from "../../../lib/util/errors.ts";
@@ -5,6 +6,7 @@ import { asLogIndex } from "../../../lib/util/ids.ts";
 import { readStamp } from "../../../server/state/index.ts";
 import {
   type BackupObject,
+  DIVERGED_PREFIX,
   decodeFrame,
   type Frame,
   readFrames,
@@ -63,6 +65,7 @@ export async function examineBackups(
           ...source,
           name: locations.size > 1 ? `${name}:${location}` : name,
           stateEpoch,
+          hasDiverged: basename(location).startsWith(DIVERGED_PREFIX),
         });
       }
     } catch (failure) {

@@ -82,8 +82,9 @@ async function summarize(
     configuration,
     end,
     damage,
+    hasDiverged,
     lastWriteMs: command === undefined ? await readSnapshotTime(data) : readStamp(command).timeMs,
-    log: { nodeId, head, isEndKnown, last, endHash, hasDiverged, newestEpoch },
+    log: { nodeId, head, isEndKnown, last, endHash, newestEpoch },
     snapshots: data.snapshots.map((snapshot) => toSourceSnapshot(snapshot, isUntrusted)),
   };
 }

@@ -1,6 +1,11 @@
 import type { Clock } from "../../../lib/platform/index.ts";
-import { getSystemErrorCode, KvorumError } from "../../../lib/util/errors.ts";
-import { type BackupObject, listBackups, openDestination } from "../../backup/index.ts";
+import { getSystemErrorCode, ignoreNotFound, KvorumError } from "../../../lib/util/errors.ts";
+import {
+  type BackupObject,
+  DIVERGED_PREFIX,
+  listBackups,
+  openDestination,
+} from "../../backup/index.ts";
 import { openSnapshotFile } from "./archive.ts";
 import { examineBackups } from "./backup.ts";
 import { examineDirectory, type FileAccess } from "./directory.ts";
@@ -26,8 +31,6 @@ export async function examineLocations(
 ): Promise<Survey> {
   const surveys: Survey[] = [];
   let objects: BackupObject[] = [];
-  const list = async (location: string): Promise<BackupObject[]> =>
-    listBackups(await openDestination(location, { platform: access, env: access.env }));
   for (const location of new Set(given)) {
     const kind = await classify(access, location);
     if (kind === "snapshot")
@@ -35,7 +38,7 @@ export async function examineLocations(
     else if (kind === "directory")
       surveys.push(await examineDirectory(access, location, { name: location, kind }));
     else {
-      const found = await list(location);
+      const found = await listWithDiverged(access, location);
       if (found.every(({ epoch }) => epoch === ""))
         throw new KvorumError(
           "not-found",
@@ -45,22 +48,38 @@ export async function examineLocations(
     }
   }
   const { location = "", datacenter } = access.backup ?? {};
-  if (location !== "" && !given.includes(location)) {
-    try {
-      const configured = (await list(location)).filter((each) => each.datacenter === datacenter);
-      objects = objects.concat(configured);
-    } catch (error) {
-      const isAbsent = error instanceof KvorumError && error.code === "not-found";
-      surveys.push(describeUnseen(location, error, !isAbsent));
-    }
+  const addOnce = (listed: readonly BackupObject[]): void => {
+    const known = new Set(objects.map(({ name }) => name));
+    objects = objects.concat(
+      listed.filter((each) => each.datacenter === datacenter && !known.has(each.name)),
+    );
+  };
+  let failure: unknown;
+  try {
+    if (location !== "")
+      addOnce((await listWithDiverged(access, location).catch(ignoreNotFound)) ?? []);
+  } catch (error) {
+    failure = error;
   }
   for (const listed of peerBackups) {
-    const known = new Set(objects.map(({ name }) => name));
-    const isShared = listed.some(({ name }) => known.has(name));
-    if (!isShared)
-      objects = objects.concat(listed.filter((each) => each.datacenter === datacenter));
+    const names = new Set(listed.map(({ name }) => name));
+    const isShared = objects.some(({ name }) => names.has(name));
+    if (!isShared) addOnce(listed);
   }
+  if (location !== "" && objects.length === 0)
+    failure ??= new KvorumError("not-found", "it has no backups. If it is a share, mount it");
+  if (failure !== undefined) surveys.push(describeUnseen(location, failure, true));
   return joinSurveys([...surveys, await examineBackups(objects, access.masters)]);
+}
+
+/** Lists the backups of a destination, and those that a leader has moved to a subdirectory. */
+async function listWithDiverged(access: LocationAccess, location: string): Promise<BackupObject[]> {
+  const destination = await openDestination(location, { platform: access, env: access.env });
+  const lists = [await listBackups(destination)];
+  for (const name of await destination.list())
+    if (name.startsWith(DIVERGED_PREFIX))
+      lists.push(await listWithDiverged(access, `${location.replace(/\/+$/, "")}/${name}`));
+  return lists.flat();
 }
 
 async function classify(

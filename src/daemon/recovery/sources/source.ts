@@ -21,6 +21,8 @@ export interface SourceSummary {
   /** The Unix time of the last command in milliseconds, or 0 if it is unknown. */
   readonly lastWriteMs: number;
   readonly damage: readonly string[];
+  /** Whether it has committed writes that a leader of its epoch has contradicted. */
+  readonly hasDiverged?: boolean;
   /** Set for a source that has a Raft log. */
   readonly log?: LogSummary | undefined;
   /** Set for the current files of a running server. */
@@ -32,7 +34,6 @@ interface LogSummary extends Pick<IntactData, "nodeId" | "head" | "isEndKnown"> 
   readonly last: LogPosition;
   /** The hash of the command at `end`, unless a snapshot has replaced it. */
   readonly endHash: number | undefined;
-  readonly hasDiverged: boolean;
   /** The newest epoch that the server has seen. */
   readonly newestEpoch: string | undefined;
 }

@@ -41,7 +41,6 @@ function server(name: string, text: string, lostIndex = 0): Source {
       isEndKnown: true,
       last: end,
       endHash: extendLogHash(0, data),
-      hasDiverged: false,
       newestEpoch: undefined,
     },
     snapshots: [],
@@ -156,6 +155,16 @@ describe("the plan of a recovery", () => {
     }));
     assert.equal((await plan(sources)).kind, "choose");
     assert.deepEqual(sources.map((await recover(sources, "s2")).judge), ["released", "released"]);
+  });
+
+  it("uses a backup that was set aside as diverged only on request", async () => {
+    const sources = [server("s1", "a1 x2"), { ...backup("b", "a1 b1 c1"), hasDiverged: true }];
+    assert.equal((await recover(sources)).keys, "ax");
+    const { keys, judge } = await recover(sources, "b");
+    assert.deepEqual(
+      [keys, judge(server("s1", "a1 x2")), judge(server("s2", "a1 x2"))],
+      ["abc", "released", undefined],
+    );
   });
 
   it("prefers the backup of a recovery to a longer backup of the replaced epoch", async () => {

@@ -5,6 +5,7 @@ import type { ServerContext } from "./context.ts";
 import type { LeaderDeps } from "./endpoints/table.ts";
 import type { OrchestratorService } from "./orchestrator-service.ts";
 import { listClusterProblems } from "./overview/overview.ts";
+import { getLocalEvidence, listStoreProblems } from "./overview/store-health.ts";
 
 /**
  * Registers the gauges that the alert rules use. Dispose of the returned handle to unregister the
@@ -80,6 +81,11 @@ async function countProblems(
     byCode.set(Code, (byCode.get(Code) ?? 0) + 1);
     bySeverity[Severity] += 1;
   }
+  // `status` shows a dead server as `node-down`, but existing alerts expect it in this series too.
+  const unhealthy = listStoreProblems(context, getLocalEvidence(context)).filter(
+    ({ Code }) => Code === "server-unhealthy",
+  );
+  byCode.set("server-unhealthy", unhealthy.length);
   return [
     ...[...byCode].map(([code, value]) => ({
       name: "store.problems",

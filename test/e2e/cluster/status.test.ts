@@ -8,6 +8,13 @@ import { RemedySite, waitForStatus } from "./remedy-site.ts";
 
 const site = await RemedySite.create();
 
+async function readMetrics(machines: readonly { address: string }[]): Promise<string> {
+  const pages = machines.map(async ({ address }) =>
+    (await fetch(`http://${address}:8500/v1/agent/metrics?format=prometheus`)).text(),
+  );
+  return (await Promise.all(pages)).join("\n");
+}
+
 describe("the status of another server", { timeout: 300_000 }, () => {
   const [observer, faulty, third] = site.machines;
   before(() => site.form(3));
@@ -18,10 +25,7 @@ describe("the status of another server", { timeout: 300_000 }, () => {
     await assert.rejects(faulty.reload({ ...settings, log_level: "loud" }));
     await waitForStatus(observer, /^WARNING: 1 problem.*s2: Reload failed/s);
     await until("the leader exports the problem", async () => {
-      const pages = site.machines.map(async ({ address }) =>
-        (await fetch(`http://${address}:8500/v1/agent/metrics?format=prometheus`)).text(),
-      );
-      const text = (await Promise.all(pages)).join("\n");
+      const text = await readMetrics(site.machines);
       assert.match(text, /^consul_store_problems\{code="reload-failed"\} 1$/m);
       assert.match(text, /^consul_problems\{severity="warning"\} 1$/m);
       return true;
@@ -45,6 +49,10 @@ describe("the status of another server", { timeout: 300_000 }, () => {
     await third.kill();
     // This write needs the server, which therefore has all earlier ones on its disk.
     await site.write(faulty, 1);
+    await until("the dead server is in both series", async () => {
+      const text = await readMetrics([observer, faulty]);
+      return ["node-down", "server-unhealthy"].every((code) => text.includes(`{code="${code}"} 1`));
+    });
     await faulty.kill();
     const path = findFile(faulty.dataDir, /raft\/log\/\d+\.log$/);
     writeFileSync(path, readFileSync(path).fill("!", 200, 216));

@@ -988,11 +988,12 @@ export const RPC_METHODS = {
       timeoutMs: REPLICA_CHECK_TIMEOUT_MS,
     },
     {
-      step: oneOf("confirm", "examine", "pause", "read", "next", "release"),
+      step: oneOf("identify", "confirm", "examine", "pause", "read", "next", "release"),
       from: stringSchema,
       secret: stringSchema,
       source: optional(stringSchema),
       snapshot: optional(stringSchema),
+      isConfirmed: optional(booleanSchema),
       lineage: unknownSchema,
     },
     returns<unknown>(),

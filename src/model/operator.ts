@@ -122,6 +122,8 @@ export interface ServerStats {
   readonly epoch?: string;
   /** The lineage of that epoch, which only Raft decodes. */
   readonly lineage?: unknown;
+  /** The epochs that have run beside this one, which is therefore not a rebuild of them. */
+  readonly rivalEpochs?: readonly string[];
   readonly condition?: DataCondition;
   /** The problems that the server has found in itself. Version 0.5.0 sends only `condition`. */
   readonly problems?: readonly ClusterProblem[];

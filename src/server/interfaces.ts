@@ -198,6 +198,8 @@ export interface HistoryView {
     | undefined;
   /** The names of the live servers that have an unrelated history. */
   readonly rivals: readonly string[];
+  /** The epochs of the last such servers, even if they are down now. */
+  readonly rivalEpochs: readonly string[] | undefined;
   /** Lists the servers of this server's previous cluster that are not running. */
   listAbsentPeers(): readonly string[];
   handleRecovery(request: MethodRequest<"Status.Recovery">): Promise<unknown>;

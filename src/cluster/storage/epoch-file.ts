@@ -17,6 +17,8 @@ export interface EpochRecord {
   readonly nodeId?: string | undefined;
   /** The RPC addresses at which a client agent has used `newest`. */
   readonly addresses?: readonly string[] | undefined;
+  /** The unrelated epochs that a server has last seen running beside its own. */
+  readonly rivalEpochs?: readonly string[] | undefined;
   /** The names of the other voters. */
   readonly peers?: readonly string[] | undefined;
 }
@@ -26,6 +28,7 @@ const recordSchema = record<EpochRecord>({
   own: optional(stringSchema),
   nodeId: optional(stringSchema),
   addresses: optional(list(stringSchema)),
+  rivalEpochs: optional(list(stringSchema)),
   peers: optional(list(stringSchema)),
 });
 

@@ -1,6 +1,11 @@
 import { join } from "node:path";
-import { EPOCH_FILE, UPGRADE_SNAPSHOT_FILE } from "../../cluster/storage/index.ts";
-import type { FileSystem } from "../../lib/platform/index.ts";
+import {
+  deleteCoveredSets,
+  EPOCH_FILE,
+  listSetAside,
+  UPGRADE_SNAPSHOT_FILE,
+} from "../../cluster/storage/index.ts";
+import type { FileSystem, Platform } from "../../lib/platform/index.ts";
 import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type {
@@ -143,6 +148,16 @@ export class MembershipFile {
   /** Deletes the ACL tokens that were set at runtime, which no other cluster would accept. */
   deleteTokens(): Promise<void> {
     return this.#remove("acl-tokens.json");
+  }
+
+  /** Deletes a demoted manager's Raft data, except for files that may have writes of their own. */
+  async deleteReplica(platform: Pick<Platform, "files" | "log">): Promise<void> {
+    if (this.#dataDir === "") return;
+    await deleteCoveredSets(platform, this.#dataDir, 0);
+    if ((await listSetAside(this.#files, this.#dataDir)).length === 0) return this.deleteRaftData();
+    for (const name of await this.#files.list(join(this.#dataDir, "raft")))
+      if (name !== "damaged") await this.#remove(join("raft", name));
+    await this.#remove(UPGRADE_SNAPSHOT_FILE);
   }
 
   /** Deletes a server's Raft data, and the snapshot of it that an upgrade has saved. */

@@ -556,7 +556,7 @@ export class SwarmNode implements AsyncDisposable {
         // The quorum may depend on this server. It restarts as a manager, and tries again.
         if ("raft" in agent && !agent.hasLeftRaft())
           throw new KvorumError("unavailable", "This manager is still in the Raft configuration");
-        await this.#deps.file.deleteRaftData();
+        await this.#deps.file.deleteReplica(this.#deps.platform);
       },
     });
   }

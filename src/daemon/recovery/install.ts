@@ -8,6 +8,7 @@ import {
 } from "../../cluster/storage/index.ts";
 import { DiskSpaceGuard, type Platform } from "../../lib/platform/index.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
+import { UPGRADE_HOLD_KEY } from "../../model/index.ts";
 import {
   getEntryLogVersion,
   getSnapshotClusterVersion,
@@ -51,6 +52,9 @@ export async function installEpoch(plan: InstallPlan, target: InstallTarget): Pr
   );
   const { epoch = "" } = meta.configuration;
   const state = await trace.build();
+  // Going back in time must not finalize an upgrade.
+  const hold = replaced?.state.tables.kv.rows.get(UPGRADE_HOLD_KEY);
+  if (hold !== undefined) state.tables.kv.put(hold);
   if (!isRepeated) state.beginEpoch(epoch, meta.index, replaced);
   let sizeBytes = 0;
   for (const chunk of state.snapshot().chunks()) {

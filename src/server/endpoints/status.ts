@@ -36,6 +36,7 @@ export function getServerStats(context: ServerContext): ServerStats {
   const replication = context.replication.getHealth();
   const { epoch, lineage } = status.configuration;
   const { leaderless } = context.leadership;
+  const rivalEpochs = settings.history?.rivalEpochs;
   const condition = getDataCondition(context);
   return {
     id: settings.id,
@@ -59,6 +60,7 @@ export function getServerStats(context: ServerContext): ServerStats {
     ...(context.members.hasLeft() && { hasLeft: true }),
     ...(replication && { replication }),
     ...(epoch !== undefined && { epoch }),
+    ...(rivalEpochs && { rivalEpochs }),
     ...(lineage && { lineage }),
     ...(condition && { condition }),
     problems: listLocalProblems(context),

@@ -76,6 +76,7 @@ const REQUESTS: readonly (readonly [
   [500, "PUT", "catalog/register", '{"Node":"n-$me","Address":"1","Datacenter":"dc9"}'],
   [200, "PUT", "catalog/deregister", '{"Node":"n-$me"}'],
   [500, "PUT", "catalog/deregister", "{}"],
+  [200, "PUT", "catalog/dismiss/nothing"],
   [200, "GET", "catalog/datacenters"],
   [200, "GET", "catalog/nodes?near=_agent&node-meta=a:b"],
   [500, "GET", "catalog/nodes?filter=Nothing==1"],

@@ -117,3 +117,27 @@ describe("the stored epoch [slow]", () => {
       await site.checkRecovered();
     }));
 });
+
+describe("a server with another gossip key at the address of a dead voter [slow]", () => {
+  it("cannot examine the cluster's data", () => {
+    let stranger = "";
+    const settings = ({ name }: WorldAgent) =>
+      name === stranger
+        ? { bootstrap: true, bootstrap_expect: 0, encrypt: btoa("s".repeat(32)) }
+        : { encrypt: btoa("k".repeat(32)) };
+    return runSite({ settings }, async (site) => {
+      const [a, b] = site.servers;
+      site.world.allowNewEpochs();
+      a.wipe();
+      stranger = a.name;
+      await site.start(a);
+      await site.world.scheduler.sleep(60_000);
+      // The stranger confirms any run.
+      Object.assign((await a.server?.loadRecovery()) ?? {}, { handle: async () => true });
+      const request = { step: "examine", from: a.id, secret: "own" } as const;
+      await assert.rejects(async () => b.server?.backend.call("Status.Recovery", request), {
+        code: "permission-denied",
+      });
+    });
+  });
+});

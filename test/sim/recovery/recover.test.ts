@@ -67,9 +67,12 @@ describe("kvorum recover [slow]", () => {
       await site.world.scheduler.sleep(1_000);
       const undone = await site.write(5);
       const all = site.keys;
+      const hold = "/v1/kv/kvorum/upgrade/hold";
+      await a.http("PUT", hold);
       await site.recover(a, "done", { atMs });
       site.giveUp(undone);
       await site.checkRecovered();
+      assert.equal((await a.http("GET", hold)).status, 200, "the upgrade stays held");
       await site.recover(a, "done", { keep: `${a.name}:damaged/1` });
       site.keys = all;
       await site.checkRecovered();
@@ -114,6 +117,8 @@ describe("kvorum recover [slow]", () => {
       a.crash(true);
       await run;
       await site.untilReported(b, /critical recovery-paused/);
+      assert.match((await site.modules.runRecover(site.world, c)).output, /may still be writing/);
+      assert.equal(b.server?.raft.isPaused, true);
       await site.recover(c, "unneeded");
       await site.checkKeys();
     }));

@@ -351,7 +351,7 @@ export class DataEncryption {
     await deleteCoveredSets(platform, directory, 0);
     for (const { path } of await listSetAside(platform.files, directory))
       this.#logger.warn(
-        "The new key does not protect these files, which may have the only copy of some writes. Delete them if you do not need them",
+        "The new key does not protect these files, which may have the only copy of some writes. Keep the previous key to read them, or delete them",
         { path },
       );
     const done = this.#queue.then(async () => {

@@ -22,13 +22,13 @@ export class PeerClient {
   }
 
   /** Rejects only with code `conflict`, if another recovery is using the server. */
-  async examine(): Promise<Survey> {
+  async examine(isConfirmed: boolean): Promise<Survey> {
     let isRunning = false;
     try {
       // This call has a short timeout, so an unreachable server does not delay the report.
       await this.#server.rpc.call(this.peer, "Status.Server", {});
       isRunning = true;
-      const survey = (await this.#call({ step: "examine" })) as PeerSurvey;
+      const survey = (await this.#call({ step: "examine", isConfirmed })) as PeerSurvey;
       this.#backupNames = survey.backups;
       return this.#attachReaders(survey);
     } catch (error) {

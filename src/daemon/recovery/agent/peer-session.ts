@@ -54,6 +54,10 @@ export class PeerSession {
     this.secret = secret;
   }
 
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
   get hasEnded(): boolean {
     return this.#ending !== undefined;
   }
@@ -105,6 +109,7 @@ export class PeerSession {
         return this.#takePage();
       case "next":
         return this.#takePage();
+      case "identify":
       case "confirm":
         return false;
     }

@@ -51,7 +51,7 @@ export async function runRecovery(
     await onProgress("Examining the servers and the backup");
     const servers = await Promise.all([
       examineServer(server),
-      ...clients.map((client) => client.examine()),
+      ...clients.map((client) => client.examine(request.isConfirmed)),
     ]);
     const peerBackups = await Promise.all(clients.map((client) => client.listBackups()));
     const others = await examineLocations(getLocationAccess(server), request.from, peerBackups);

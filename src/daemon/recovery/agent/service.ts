@@ -27,7 +27,7 @@ export class RecoveryService {
     restart: (install: Installer) => Promise<void>,
   ): Promise<Outcome> {
     const secret = Buffer.from(this.#server.platform.random.bytes(SECRET_BYTES)).toString("hex");
-    await this.#claim(() => {
+    await this.#claim(request, () => {
       this.#secret = secret;
     });
     try {
@@ -54,7 +54,7 @@ export class RecoveryService {
         "permission-denied",
         `${this.#server.name} could not confirm the recovery with a server of its pool`,
       );
-    await this.#claim(() => {
+    await this.#claim(request, () => {
       this.#session = session;
     });
     this.#server.platform.log.logger.warn(
@@ -65,10 +65,20 @@ export class RecoveryService {
     return session.handle(request);
   }
 
-  /** Calls `start` if no run is in progress. A run whose coordinator is down does not count. */
-  async #claim(start: () => void): Promise<void> {
+  /** Calls `start` if no run is in progress. Only `-yes` ends a silent coordinator's pause. */
+  async #claim(
+    { isConfirmed }: Pick<PeerRequest, "isConfirmed">,
+    start: () => void,
+  ): Promise<void> {
     const previous = this.#session;
-    if (previous?.hasEnded || (await previous?.confirm()) !== true) await previous?.end();
+    const isRunning = previous?.hasEnded === false && (await previous.confirm());
+    if (isRunning === undefined && previous?.isPaused && !isConfirmed)
+      throw new KvorumError(
+        "conflict",
+        `a recovery on ${previous.coordinator.name} has paused the servers, and may still be writing its data. ` +
+          "If that machine has failed, run this command again with -yes",
+      );
+    if (isRunning !== true) await previous?.end();
     const other = this.#session?.hasEnded === false ? this.#session.coordinator : undefined;
     const coordinator = this.#secret === undefined ? other : this.#server;
     if (coordinator !== undefined)

@@ -30,8 +30,6 @@ export class ClientEpochTracker implements Disposable {
   #stored: EpochRecord | undefined;
   /** The servers of this epoch that respond although the agent has joined another pool. */
   #outsidePool: readonly KnownServer[] = [];
-  /** The epochs that ran beside this agent's own, and so are not a rebuild of its cluster. */
-  #rivals: readonly string[] = [];
 
   constructor(options: NodeOptions, parts: ClientEpochParts) {
     const { clock, jobs, log } = options.platform;
@@ -132,19 +130,14 @@ export class ClientEpochTracker implements Disposable {
     const others = await ask(listAddresses(false));
     const later = others.find((peer) => isEpochSupersededBy(own, peer));
     if (later !== undefined) return later.epoch;
-    const unrelated = others
-      .map(({ epoch }) => epoch)
-      .filter((epoch) => !isEpochReplacedBy(epoch, own));
     const known = await ask([...listAddresses(true), ...(this.#stored?.addresses ?? [])]);
     this.#outsidePool = known.filter(({ epoch }) => epoch === own);
-    if (this.#outsidePool.length > 0) {
-      if (unrelated.length > 0) this.#rivals = unrelated;
-      return undefined;
-    }
-    const mayReturn = this.#members.some(
-      (server) => server.status !== "left" && this.#getTag(server) === own,
+    if (this.#outsidePool.length > 0) return undefined;
+    if (this.#listLive().some((server) => this.#getTag(server) === own)) return undefined;
+    const rebuilt = others.filter(
+      ({ epoch, rivalEpochs }) => !isEpochReplacedBy(epoch, own) && !rivalEpochs.includes(own),
     );
-    return findMostCommon(unrelated.filter((epoch) => !mayReturn || !this.#rivals.includes(epoch)));
+    return findMostCommon(rebuilt.map(({ epoch }) => epoch));
   }
 }
 

@@ -7,6 +7,7 @@ export interface PeerEpoch {
   readonly address: string;
   readonly epoch: string;
   readonly lineage?: Lineage;
+  readonly rivalEpochs: readonly string[];
   readonly isLeader: boolean;
 }
 
@@ -24,11 +25,12 @@ export async function fetchEpochs(
   return answers.flatMap((stats) => {
     if (stats === undefined || stats.lastIndex === 0 || stats.condition?.kind === "replaced")
       return [];
-    const { name, address, epoch = "", lineage, raft } = stats;
+    const { name, address, epoch = "", lineage, raft, rivalEpochs = [] } = stats;
     return {
       name,
       address,
       epoch,
+      rivalEpochs,
       isLeader: raft?.role === "leader",
       ...(lineage !== undefined && { lineage: lineageSchema(lineage, "lineage") }),
     };

@@ -35,6 +35,7 @@ export interface ServerEpochParts {
 export class ServerEpochTracker implements AsyncDisposable {
   /** The names of the live servers that have an unrelated history. */
   rivals: readonly string[] = [];
+  rivalEpochs: EpochRecord["rivalEpochs"];
   readonly #options: NodeOptions;
   readonly #parts: ServerEpochParts;
   #stored: EpochRecord | undefined;
@@ -48,6 +49,7 @@ export class ServerEpochTracker implements AsyncDisposable {
     this.#options = options;
     this.#parts = parts;
     this.#stored = parts.stored;
+    this.rivalEpochs = parts.stored?.rivalEpochs;
     this.#newest = parts.stored?.newest;
     this.#judgeOwnLog([]);
   }
@@ -85,13 +87,28 @@ export class ServerEpochTracker implements AsyncDisposable {
   }
 
   async compareWith(servers: readonly KnownPeer[]): Promise<void> {
-    const peers = await fetchEpochs(this.#parts.rpc, servers);
+    const { rpc, raft, storage } = this.#parts;
+    const answers = await fetchEpochs(rpc, servers);
+    // A stranger may be a recovered copy of this cluster, so it counts only if it names this server.
+    const peers = answers.filter(
+      ({ address, lineage }) =>
+        !servers.some((server) => server.isStranger && server.address === address) ||
+        lineage?.released.some(({ serverId }) => serverId === storage.id),
+    );
     for (const { epoch } of peers) {
       const known = this.#newest ?? this.#epoch ?? this.unused?.epoch;
       if (known !== undefined && isEpochReplacedBy(known, epoch)) this.#newest = epoch;
     }
     this.#judgeOwnLog(peers);
     if (this.unused !== undefined) this.#judgeUnusedFiles(this.unused, peers);
+    const own = raft.fault?.kind === "replaced" ? undefined : this.#epoch;
+    const isRival = (peer: PeerEpoch): boolean =>
+      own !== undefined &&
+      peer.epoch !== own &&
+      !isEpochSupersededBy(peer.epoch, raft.status().configuration);
+    const rivals = answers.filter(isRival);
+    if (rivals.length > 0) this.rivalEpochs = [...new Set(rivals.map(({ epoch }) => epoch))].sort();
+    this.rivals = rivals.map(({ name }) => name).sort();
   }
 
   /** Waits for a write, which must not outlast the lock of the data directory. */
@@ -107,11 +124,6 @@ export class ServerEpochTracker implements AsyncDisposable {
     if (this.#isOutdated(own) || peers.some((peer) => isEpochSupersededBy(own, peer)))
       raft.markReplaced("recovery");
     else this.#newest = own;
-    const { configuration } = raft.status();
-    const unrelated = peers.filter(
-      ({ epoch }) => epoch !== own && !isEpochSupersededBy(epoch, configuration),
-    );
-    this.rivals = raft.fault?.kind === "replaced" ? [] : unrelated.map(({ name }) => name).sort();
   }
 
   #judgeUnusedFiles(unused: UnusedFiles, peers: readonly PeerEpoch[]): void {
@@ -158,6 +170,7 @@ export class ServerEpochTracker implements AsyncDisposable {
     const record = {
       ...this.#stored,
       newest: this.#newest,
+      rivalEpochs: this.rivalEpochs,
       ...(own !== undefined && { own, nodeId, peers }),
     };
     if (JSON.stringify(record) === JSON.stringify(this.#stored)) return;

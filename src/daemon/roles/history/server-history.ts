@@ -45,6 +45,7 @@ export class ServerHistory implements HistoryView {
     this.#parts = parts;
     this.#peers = new PeerDirectory({
       ...parts,
+      random: options.platform.random,
       self: { id: parts.storage.id, name: options.config.nodeName, address: parts.rpc.address },
       listMembers: () => this.#server?.members() ?? [],
       listConfigured: () => (this.#epochs.unused ?? parts.raft.status().configuration).servers,
@@ -62,6 +63,10 @@ export class ServerHistory implements HistoryView {
 
   get rivals(): readonly string[] {
     return this.#epochs.rivals;
+  }
+
+  get rivalEpochs(): HistoryView["rivalEpochs"] {
+    return this.#epochs.rivalEpochs;
   }
 
   start(server: Server): void {
@@ -88,6 +93,7 @@ export class ServerHistory implements HistoryView {
   }
 
   async handleRecovery(request: MethodRequest<"Status.Recovery">): Promise<unknown> {
+    if (request.step === "identify") return this.#peers.signChallenge(request.secret);
     if (request.step === "confirm" && this.#recovery === undefined) return false;
     return (await this.loadRecovery()).handle(request);
   }

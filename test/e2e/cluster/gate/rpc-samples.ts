@@ -70,6 +70,7 @@ export function buildRpcSample(
       withServices: false,
     }),
     ...(method === "Kubelet.Authorize" && { bearer: "web", subresource: "metrics" }),
+    ...(method === "Status.Recovery" && { step: "examine", from: agentId, secret: "other" }),
     ...(method === "Workload.List" && { namespace: "web" }),
     ...(method.startsWith("Usage") && {
       agentId,

@@ -8,6 +8,7 @@ import {
   openTrustedStorage,
   replaceStorage,
 } from "../../../../src/cluster/storage/index.ts";
+import { MembershipFile } from "../../../../src/daemon/lifecycle/membership.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asLogIndex } from "../../../../src/lib/util/ids.ts";
 import { findFile, flipBit, hashDirectory, zeroBlock } from "./file-damage.ts";
@@ -134,6 +135,11 @@ describe("repairing storage", () => {
       await (await replaceStorage(fixture, { isCovered }, async () => {}))[Symbol.asyncDispose]();
     await deleteCoveredSets(fixture.platform, fixture.directory, 0);
     assert.deepEqual(readdirSync(join(fixture.directory, "raft/damaged")), ["1", "2"]);
+    // A manager's demotion keeps them too.
+    await new MembershipFile(fixture.platform.files, fixture.directory).deleteReplica(
+      fixture.platform,
+    );
+    assert.deepEqual(readdirSync(join(fixture.directory, "raft")), ["damaged"]);
   });
 
   for (const [code, isDamage] of [

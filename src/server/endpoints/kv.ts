@@ -1,6 +1,6 @@
 import { runPageStep, streamPages } from "../../lib/platform/index.ts";
 import { type ByteString, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import type { PageStream } from "../../lib/util/page-stream.ts";
 import {
@@ -25,6 +25,7 @@ import {
   READ_PAGE_BYTES,
   type StateStore,
 } from "../state/index.ts";
+import { endsUpgradeHold, HOLD_DELETION_MESSAGE } from "../upgrade/hold.ts";
 import type { WriteOrigin } from "../writes/claims.ts";
 import { splitBySize } from "./assemble.ts";
 import { normalizeTxn } from "./registration.ts";
@@ -40,6 +41,8 @@ export async function applyKv(
 ): Promise<boolean | number> {
   if (write.verb !== "delete-tree" && write.key === "")
     throw new KvorumError("internal", "Must provide key");
+  if (write.verb === "delete-tree" && endsUpgradeHold(context, write))
+    throw new BadRequestError(HOLD_DELETION_MESSAGE);
   const delayed = getLockDelayedKey(context, write);
   if (delayed !== undefined) {
     context.logger.warn("Lock rejected: the key is under lock-delay", {
@@ -161,6 +164,7 @@ async function commitTxn(
     ...ops.flatMap((op, opIndex) => [
       ...lockDelayError(context, op, opIndex),
       ...nodeIdError(context, op, opIndex),
+      ...upgradeHoldError(context, op, opIndex),
     ]),
   ].sort((a, b) => a.opIndex - b.opIndex);
   if (errors.length > 0) return { results: [], errors };
@@ -189,6 +193,11 @@ function nodeIdError(context: ServerContext, op: TxnOp, opIndex: number): readon
       ? findNodeIdConflict(context, op.node)
       : undefined;
   return what === undefined ? [] : [{ opIndex, what }];
+}
+
+function upgradeHoldError(context: ServerContext, op: TxnOp, opIndex: number): readonly TxnError[] {
+  const endsHold = op.kind === "kv" && endsUpgradeHold(context, op.op);
+  return endsHold ? [{ opIndex, what: HOLD_DELETION_MESSAGE }] : [];
 }
 
 function lockDelayError(context: ServerContext, op: TxnOp, opIndex: number): readonly TxnError[] {

@@ -25,6 +25,7 @@ import { splitBySize } from "../endpoints/assemble.ts";
 import type { OrchestratorDeps } from "../endpoints/orchestrator.ts";
 import { watchRetainedMemory } from "../reads/large-reads.ts";
 import { openUndoLog, type StateStore, type UndoRecord } from "../state/index.ts";
+import { endsUpgradeHold } from "../upgrade/hold.ts";
 
 /** A client whose clock is slightly ahead of the leader's can still ask for its present. */
 const MAX_CLOCK_SKEW_MS = 5_000;
@@ -103,9 +104,9 @@ export async function restoreKeys(
   await context.raft.readBarrier();
   const getEntry = (key: ByteString): KvEntry | undefined => context.state.kv.get(key).value;
   // Checking the index here as well keeps a write from matching a lock that is taken meanwhile.
-  let pending = writes.filter(({ key, index }) => {
-    const { session = "", modifyIndex = 0 } = getEntry(key) ?? {};
-    return session === "" && modifyIndex === index;
+  let pending = writes.filter((write) => {
+    const { session = "", modifyIndex = 0 } = getEntry(write.key) ?? {};
+    return session === "" && modifyIndex === write.index && !endsUpgradeHold(context, write);
   });
   const listDifferent = (): readonly ByteString[] => {
     const applied = new Set(pending);

@@ -48,7 +48,11 @@ export async function readUpgradeStatus(
 }
 
 async function fetchServerVersions(context: ServerContext): Promise<readonly ServerVersion[]> {
-  const { servers } = context.raft.status().configuration;
+  const configured = context.raft.status().configuration.servers;
+  // After a recovery, a running server can be outside the Raft configuration.
+  const alive = context.members.servers().filter(({ status }) => status === "alive");
+  const joining = alive.filter((member) => !configured.some(({ id }) => id === member.id));
+  const servers = [...configured, ...joining];
   const members = servers.map(async (server): Promise<ServerVersion> => {
     const { name } = server;
     const call = fetchPeerStats(context, server).catch(crashOnBug);

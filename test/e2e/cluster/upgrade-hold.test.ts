@@ -134,3 +134,48 @@ it(
     await until("the upgrade is final", () => readFormat(last) === LATEST_DATA_FORMAT_VERSION);
   },
 );
+
+it("bulk deletes keep the hold until the upgrade is final", OPTIONS, async (t) => {
+  const old = await oldProgram(t, PREVIOUS_BUILD);
+  if (old === undefined) return;
+  await using cluster = await Cluster.form({ servers: 1, program: old });
+  const server = await cluster.leader();
+  const snapshot = join(server.dataDirectory, "saved.snap");
+  await server.api.put("kvorum/other", "saved");
+  await cli(old, server, "snapshot", "save", snapshot);
+  await cli(old, server, ...HOLD);
+  await restart(cluster, server, PROGRAM);
+  const refusal = /would make the upgrade irreversible/;
+
+  assert.match((await tryCli(PROGRAM, server, "kv", "delete", "-recurse", "")).stderr, refusal);
+  const body = JSON.stringify([{ KV: { Verb: "delete-tree", Key: "kvorum/" } }]);
+  const response = await fetch(`http://${server.address}:8500/v1/txn`, { method: "PUT", body });
+  assert.match(await response.text(), refusal);
+
+  await cli(PROGRAM, server, "kv", "delete", "-recurse", "kvorum/other");
+  const restore = ["kv", "restore", "-yes", `-snapshot=${snapshot}`, "kvorum/"];
+  assert.match((await tryCli(PROGRAM, server, ...restore)).stderr, /Skipped.*upgrade\/hold/);
+  assert.equal(await server.api.get("kvorum/other"), "saved");
+  await waitForStatus(server, /Upgrade: +held/);
+
+  await cli(PROGRAM, server, ...FINALIZE);
+  await cli(PROGRAM, server, ...HOLD);
+  await cli(PROGRAM, server, "kv", "delete", "-recurse", "");
+});
+
+it("finalize-upgrade refuses while a recovery has left an old server out", OPTIONS, async (t) => {
+  const old = await oldProgram(t, PREVIOUS_BUILD);
+  if (old === undefined) return;
+  await using cluster = await Cluster.form({ servers: 2, program: old });
+  const [survivor, lost] = cluster.servers;
+  assert(survivor !== undefined && lost !== undefined);
+  await cli(old, survivor, ...HOLD);
+  await restart(cluster, survivor, PROGRAM);
+  await lost.kill();
+  await waitForStatus(survivor, /No leader/);
+  await cli(PROGRAM, survivor, "recover", `-data-dir=${survivor.dataDirectory}`, "-yes");
+
+  lost.start([`-retry-join=${survivor.address}`]);
+  await waitForStatus(survivor, /Versions: 0.6.0 on s1; 0.5.0 on s2\n/);
+  assert.match((await tryCli(PROGRAM, survivor, ...FINALIZE)).stderr, /Not every server runs/);
+});

@@ -128,7 +128,7 @@ const lostDisks = defineDisaster(
     assert.ok(leader?.server !== undefined);
     const expected = leader.server.state.freeze();
     // The state may end with network coordinates, which are saved only with the next write.
-    await site.write(1, { isDoomed: true });
+    await site.write(1);
     await world.scheduler.sleep(5_000);
     for (const agent of servers) agent.crash(true);
     if (states !== undefined) await checkRetainedStates(world, leader, states, random);

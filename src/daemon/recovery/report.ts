@@ -115,7 +115,7 @@ async function describePlan(survey: Survey, plan: Plan, reporter: Reporter): Pro
       ];
     case "choose":
       return [
-        "Nothing was changed, because each of these has writes that the others lack. Choose one:",
+        "Nothing was changed, because each of these may have writes that the others lack. Choose one:",
         ...(await describeChoices(plan.choices, reporter)),
         "The files of the others are kept, and -out can save them as a snapshot.",
       ];

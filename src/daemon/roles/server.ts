@@ -84,15 +84,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     const hub = new StateEventPublisher(platform, new CommandTimers(platform));
     security.attach(rpc);
     scope.use(registerRpcCertificateMetrics(security, platform));
-    const usesSwarmCertificates = (): boolean =>
-      security.identity !== undefined && security.current.domain === SWARM_DOMAIN;
-    scope.use(
-      enforcePeerAuthorization(rpc, {
-        state: hub.state,
-        aclsDenyByDefault: isAclDefaultDeny(config),
-        usesSwarmCertificates,
-      }),
-    );
+    scope.use(authorizePeers(config, { rpc, hub, security }));
     const autoConfigServer = await AutoConfigServer.open(config, platform.clock);
     scope.use(
       serveCertificateRequests({
@@ -133,11 +125,12 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     scope.defer(() => handOver(server, options));
     history.start(server);
     const { startJoin, retryJoin } = config.join;
-    const addresses =
-      lan === undefined ? joinAddresses : [...startJoin, ...retryJoin, ...savedMembers];
-    await restoreGate.runWhenOpen(scope, () =>
-      bootstrapAlone(options, { raft, rpc, lan, history, scope, addresses }),
-    );
+    const addresses = lan === undefined ? joinAddresses : [...retryJoin, ...savedMembers];
+    const bootstrap = (): Promise<void> =>
+      restoreGate.runWhenOpen(scope, () =>
+        bootstrapAlone(options, { raft, rpc, lan, history, scope, addresses }),
+      );
+    if (startJoin.length === 0) await bootstrap();
     const relay = await openRelay(options, scope, pools, server.backend);
     const node = createRunningNode(options, relay?.backend ?? server.backend, {
       storage,
@@ -166,6 +159,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         scope,
         onExhausted: () => stopping.begin("not-joined"),
       });
+    if (startJoin.length > 0) await bootstrap();
     stopping.checkpoint();
     stopping.markStarted({
       depart: () => node.depart(),
@@ -197,6 +191,18 @@ function startRpc(
     maxConnectionsPerHost: config.limits.rpcMaxConnsPerClient,
     helloTimeoutMs: config.limits.rpcHandshakeTimeoutMs,
     security: security.current,
+  });
+}
+
+function authorizePeers(
+  config: RuntimeConfig,
+  { rpc, hub, security }: Pick<ServerComponents, "rpc" | "hub" | "security">,
+): Disposable {
+  return enforcePeerAuthorization(rpc, {
+    state: hub.state,
+    aclsDenyByDefault: isAclDefaultDeny(config),
+    usesSwarmCertificates: () =>
+      security.identity !== undefined && security.current.domain === SWARM_DOMAIN,
   });
 }
 

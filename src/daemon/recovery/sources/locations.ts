@@ -1,4 +1,5 @@
 import type { Clock } from "../../../lib/platform/index.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import { getSystemErrorCode, ignoreNotFound, KvorumError } from "../../../lib/util/errors.ts";
 import {
   type BackupObject,
@@ -37,7 +38,7 @@ export async function examineLocations(
       surveys.push({ sources: [await openSnapshotFile(access, location)], unseen: [] });
     else if (kind === "directory")
       surveys.push(await examineDirectory(access, location, { name: location, kind }));
-    else {
+    else if (kind === "backup") {
       const found = await listWithDiverged(access, location);
       if (found.every(({ epoch }) => epoch === ""))
         throw new KvorumError(
@@ -45,7 +46,7 @@ export async function examineLocations(
           `"${location}" is neither a server's data directory nor a backup with epochs`,
         );
       objects = objects.concat(found);
-    }
+    } else assertNever(kind);
   }
   const { location = "", datacenter } = access.backup ?? {};
   const addOnce = (listed: readonly BackupObject[]): void => {

@@ -15,6 +15,8 @@ import {
 } from "../../../../src/daemon/config/index.ts";
 import { MirrorCache } from "../../../../src/daemon/embed/mirror-cache.ts";
 import { saveStateFile } from "../../../../src/daemon/recovery/index.ts";
+import type { NodeOptions } from "../../../../src/daemon/roles/options.ts";
+import { saveUpgradeSnapshot } from "../../../../src/daemon/roles/upgrade-snapshot.ts";
 import { createStore } from "../../../unit/daemon/backup/backed-up-store.ts";
 import type { SyncChecks } from "./sync-tracker.ts";
 
@@ -25,10 +27,19 @@ export const CHECKS: SyncChecks = {
     for (const name of "ab") store.write(name.repeat(FRAME_TARGET_BYTES));
     await store.untilSaved();
     await term[Symbol.asyncDispose]();
-    const { state, platform } = store;
+    assert.equal(store.list("log").length, 1);
+    tracker.assertSynced(directory);
+  },
+  "daemon/recovery/state-file.ts": async (directory, tracker, t) => {
+    const { state, platform } = await createStore(t, directory);
     const built = { state, term: 1, configuration: { servers: [] } };
     await saveStateFile(platform, join(directory, "built.snap"), built);
-    assert.equal(store.list("log").length, 1);
+    tracker.assertSynced(directory);
+  },
+  "daemon/roles/upgrade-snapshot.ts": async (directory, tracker, t) => {
+    const { platform, saveSnapshot } = await createStore(t, directory);
+    const options = { config: { dataDir: directory }, platform } as unknown as NodeOptions;
+    await saveUpgradeSnapshot(options, { saveBackup: saveSnapshot }, new AbortController().signal);
     tracker.assertSynced(directory);
   },
   "daemon/embed/mirror-cache.ts": async (directory, tracker) => {

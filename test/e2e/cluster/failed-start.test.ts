@@ -34,11 +34,14 @@ interface Failure {
 const FAILURES: Readonly<Record<string, Failure>> = {
   "no key": { error: /it is encrypted/, settings: { data_key_file: "" } },
   "a missing key file": { error: /data_key_file/, settings: { data_key_file: "/nonexistent/key" } },
-  "a missing encryption.json": {
+  "two missing key files": {
     error: /"encryption\.json" is missing/,
-    files: { "encryption.json": undefined },
+    files: { "encryption.json": undefined, "encryption-copy.json": undefined },
   },
-  "a damaged encryption.json": { error: /encryption\.json/, files: { "encryption.json": "{" } },
+  "two damaged key files": {
+    error: /encryption-copy\.json/,
+    files: { "encryption.json": "{", "encryption-copy.json": "{" },
+  },
   "a missing format.json": {
     error: /format\.json": it is missing/,
     files: { "format.json": undefined },

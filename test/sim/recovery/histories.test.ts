@@ -141,3 +141,43 @@ describe("a server with another gossip key at the address of a dead voter [slow]
     });
   });
 });
+
+describe("a server that differs from its epoch [slow]", () => {
+  for (const kept of ["the cluster", "its own log"])
+    it(`stays out after a divergence, until the operator keeps ${kept}`, () =>
+      runSite({}, async (site) => {
+        const [a, b] = site.servers;
+        site.world.allowNewEpochs();
+        a.run?.process.soon(() => a.server?.raft.markReplaced("divergence"));
+        await site.untilReported(b, /critical data-replaced .*keeps its writes/);
+        const later = await site.write(3);
+        await site.recover(b, "refused");
+        await site.recover(b, "done", { keep: kept === "the cluster" ? b.name : a.name });
+        if (kept === "its own log") site.giveUp(later);
+        await site.checkRecovered();
+      }));
+
+  it("does not spread a wrong replica from the leader to a returning server", () =>
+    runSite({ featureNames: ["small-logs"] }, async (site) => {
+      const leader = site.world.leader() ?? assert.fail();
+      const absent = site.servers.find((agent) => agent !== leader) ?? assert.fail();
+      const verify = () => site.client.http("PUT", "/v1/operator/kvorum/verify");
+      await verify();
+      await leader.server?.raft.snapshotNow();
+      await site.world.scheduler.sleep(1_000);
+      site.kill(absent);
+      leader.server?.state.tables.kv.rows.delete("site/0");
+      leader.disk.isDamaged = true;
+      await verify();
+      await site.untilReported(leader, /critical data-mismatch/);
+      await site.write(100);
+      await site.start(...site.servers);
+      await site.until("all replicas have the key", async () => {
+        await verify();
+        return site.servers.every(
+          ({ server }) => server?.state.tables.kv.rows.get("site/0") !== undefined,
+        );
+      });
+      await site.checkRecovered();
+    }));
+});

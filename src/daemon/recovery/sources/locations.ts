@@ -1,5 +1,4 @@
 import type { Clock } from "../../../lib/platform/index.ts";
-import { assertNever } from "../../../lib/util/assert.ts";
 import { getSystemErrorCode, ignoreNotFound, KvorumError } from "../../../lib/util/errors.ts";
 import {
   type BackupObject,
@@ -34,19 +33,23 @@ export async function examineLocations(
   let objects: BackupObject[] = [];
   for (const location of new Set(given)) {
     const kind = await classify(access, location);
-    if (kind === "snapshot")
-      surveys.push({ sources: [await openSnapshotFile(access, location)], unseen: [] });
-    else if (kind === "directory")
-      surveys.push(await examineDirectory(access, location, { name: location, kind }));
-    else if (kind === "backup") {
-      const found = await listWithDiverged(access, location);
-      if (found.every(({ epoch }) => epoch === ""))
-        throw new KvorumError(
-          "not-found",
-          `"${location}" is neither a server's data directory nor a backup with epochs`,
-        );
-      objects = objects.concat(found);
-    } else assertNever(kind);
+    switch (kind) {
+      case "snapshot":
+        surveys.push({ sources: [await openSnapshotFile(access, location)], unseen: [] });
+        break;
+      case "directory":
+        surveys.push(await examineDirectory(access, location, { name: location, kind }));
+        break;
+      case "backup": {
+        const found = await listWithDiverged(access, location);
+        if (found.every(({ epoch }) => epoch === ""))
+          throw new KvorumError(
+            "not-found",
+            `"${location}" is neither a server's data directory nor a backup with epochs`,
+          );
+        objects = objects.concat(found);
+      }
+    }
   }
   const { location = "", datacenter } = access.backup ?? {};
   const addOnce = (listed: readonly BackupObject[]): void => {

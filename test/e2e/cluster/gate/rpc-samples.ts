@@ -30,6 +30,7 @@ export function buildRpcSample(
   method: MethodName,
   { ids, server, agentId = "other" }: SampleTargets,
 ): Readonly<Record<string, unknown>> {
+  if (method === "Status.Recovery") return { step: "examine", from: agentId, secret: "other" };
   const { address } = server;
   const write = { verb: "set", key: "web", value: Buffer.from("x"), flags: 0 };
   return {
@@ -70,7 +71,6 @@ export function buildRpcSample(
       withServices: false,
     }),
     ...(method === "Kubelet.Authorize" && { bearer: "web", subresource: "metrics" }),
-    ...(method === "Status.Recovery" && { step: "examine", from: agentId, secret: "other" }),
     ...(method === "Workload.List" && { namespace: "web" }),
     ...(method.startsWith("Usage") && {
       agentId,

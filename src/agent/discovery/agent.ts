@@ -78,6 +78,7 @@ export class LocalAgent implements AsyncDisposable {
       local,
       backend,
       nodeName: node.node,
+      listening: options.listening,
       firstRuns: new FirstRunPacer(clock),
       networkSlots: createSlots(NETWORK_CHECK_CONCURRENCY),
       programSlots: createSlots(SCRIPT_CHECK_CONCURRENCY),

@@ -45,6 +45,8 @@ export interface LocalAgentOptions {
   readonly directory: string;
   /** Whether the agent replaces Consul's. TTL checks then keep the catalog's status too. */
   readonly isTakeover?: boolean;
+  /** Resolves when the agent's listeners are open. Checks wait for it, as they may target one. */
+  readonly listening?: Promise<void>;
   readonly backend: Pick<RpcBackend, "call">;
   /**
    * Returns `acl.tokens.default`, for services and checks registered without a token. If it is

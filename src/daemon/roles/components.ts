@@ -77,7 +77,11 @@ export async function startAgentComponents(
   const { pools, tokens } = agent;
   const backends = await createAclBackends({ backend: agent.backend, tokens, config, platform });
   const backend = backends.api;
-  const local = await startLocalAgent(agent, backends.own, options, scope);
+  let startChecks = (): void => {};
+  const listening = new Promise<void>((resolve) => {
+    startChecks = resolve;
+  });
+  const local = await startLocalAgent(agent, { backend: backends.own, listening }, options, scope);
   const backups =
     config.backup.repository === "" ? undefined : await import("./backups/repository.ts");
   const store = backups?.createBackupStore(
@@ -156,8 +160,10 @@ export async function startAgentComponents(
   const reportReload = (hasFailed: boolean): void =>
     pools && setTag(pools.lan, RELOAD_FAILURE_TAG, hasFailed ? "1" : undefined);
   const components = { reportReload, local, access: backends.access, dns, openTaskEndpoint };
-  if (config.http.listen.length === 0 && secure === undefined)
+  if (config.http.listen.length === 0 && secure === undefined) {
+    startChecks();
     return { ...components, http: undefined, watches: undefined };
+  }
   const cache = config.http.useCache ? readCache : undefined;
   const httpBackend = new ApiMetricsBackend(
     new CatalogRemovalNotifier(backend, { nodeName: config.nodeName, local }, platform.log.logger),
@@ -175,6 +181,7 @@ export async function startAgentComponents(
       replaceRoutes: relay && ((context) => relay.start(context, () => tokens.forRequests)),
     }),
   );
+  startChecks();
   return {
     ...components,
     http,

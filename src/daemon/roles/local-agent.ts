@@ -16,7 +16,7 @@ import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
  */
 export async function startLocalAgent(
   agent: RunningServer | RunningClient,
-  backend: RpcBackend,
+  { backend, listening }: { readonly backend: RpcBackend; readonly listening: Promise<void> },
   { config, platform, dockerHost }: NodeOptions,
   scope: Scope,
 ): Promise<LocalAgent> {
@@ -36,6 +36,7 @@ export async function startLocalAgent(
       identity: await loadCheckTlsIdentity(config, platform.files),
       directory: config.dataDir,
       isTakeover: config.migration.consulDataDir !== "",
+      listening,
       backend,
       serviceToken: () => agent.tokens.forRequests,
       configFileToken: () => agent.tokens.all.configFileRegistration,

@@ -30,6 +30,7 @@ export function schedulePeriodicCheck(
   let running: AbortController | undefined;
 
   const runOnce = async (): Promise<void> => {
+    await dependencies.listening;
     const result = await inSlot(async () => {
       if (stopped) return undefined;
       running = new AbortController();

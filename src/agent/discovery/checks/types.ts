@@ -51,6 +51,8 @@ export interface CheckDependencies {
   readonly local: LocalState;
   readonly backend: Pick<RpcBackend, "call">;
   readonly nodeName: string;
+  /** See `LocalAgentOptions.listening`. */
+  readonly listening?: Promise<void> | undefined;
   readonly firstRuns: FirstRunPacer;
   readonly networkSlots: ConcurrencyLimiter;
   readonly programSlots: ConcurrencyLimiter;

@@ -54,9 +54,9 @@ async function moveWithDowntime(site: Site): Promise<void> {
   await host.put("operator/autopilot/configuration", { MaxTrailingLogs: 7 });
   await host.put("agent/token/default", { Token: ROOT_TOKEN });
   await host.output(CONSUL, `keyring -install=${GOSSIP_KEY}`);
-  // This check does not run during the test, so only the catalog knows its status.
+  // This check runs once and needs two successes, so only the catalog knows that it passes.
   const check = { Name: "rare", TCP: `${host.ip}:8500`, Interval: "500h", Status: "passing" };
-  await host.put("agent/check/register", check);
+  await host.put("agent/check/register", { ...check, SuccessBeforePassing: 2 });
   const create = () => host.put("session/create", { NodeChecks: ["serfHealth", "rare"] });
   const session = await until("a session", create);
   await host.put(`kv/lock?acquire=${session.ID}`);

@@ -1,4 +1,4 @@
-// Finds out how much of one history its sources have, and builds that state on request.
+// Determines the last index that a history's sources can restore, and rebuilds the state up to it.
 import {
   comparePositions,
   LOG_START,

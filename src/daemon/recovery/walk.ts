@@ -165,7 +165,7 @@ export class Walk {
     this.#previous = [source];
   }
 
-  /** Consumes the log's copy of the backed-up command that has just been visited. */
+  /** Compares a command from the backup with the log entry at the same index. Throws on a fork. */
   #compareWithLog(data: Uint8Array | undefined, source: Source, leaderTerm: number): void {
     const entry = this.#unread.at(-1);
     if (entry?.index !== this.index) return;

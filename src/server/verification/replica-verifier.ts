@@ -107,7 +107,7 @@ export class ReplicaVerifier implements Disposable {
     const names = tables.join(", ");
     platform.log.logger.error("This server's data differs from another's", { tables: names });
     if (!hasMajority) return;
-    // A replica with another log has writes that the majority lacks.
+    // If the logs differ, this replica may have writes that the majority lacks, so keep its files.
     if (tables.includes(LOG_DIFFERENCE)) raft.markReplaced("divergence");
     else refill?.(`its tables differed from those of the majority: ${names}`);
   }

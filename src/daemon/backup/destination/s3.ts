@@ -61,7 +61,7 @@ export class S3Destination implements Destination {
 
   async *get(name: string): AsyncGenerator<Uint8Array> {
     const command = new sdk.GetObjectCommand(this.#getAddress(name));
-    // The download outlasts the deadline of its request, and each chunk has its own.
+    // The request's timeout does not cover the response body. Each chunk has a separate timeout.
     const download = new AbortController();
     let isComplete = false;
     try {

@@ -103,7 +103,7 @@ describe("a call of a service", () => {
     assert.equal(service.listRotation(), "f");
   });
 
-  it("runs once unless it is idempotent and the instance is at fault", async (t) => {
+  it("is not retried unless it is idempotent and the error counts as a failure", async (t) => {
     for (const options of [{}, { ...IDEMPOTENT, isFailure: () => false }]) {
       const service = createService("ab");
       const attempt = t.mock.fn(() => assert.fail("broken"));

@@ -1,6 +1,6 @@
 // Runs the tests. See test/README.md.
 //
-//   npm test         [-- [--name PATTERN] [--slowest N] [WORD …]]
+//   npm test         [-- [--name PATTERN] [--slowest N] [--pass NAME …] [WORD …]]
 //   npm run test:e2e [-- [--name PATTERN] [--slowest N] [--pass NAME …] [WORD …]]
 import { spawnSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, realpathSync, rmSync } from "node:fs";

@@ -40,8 +40,8 @@ export function isE2eFile(file: string): boolean {
 
 /** Returns the jobs of a pass, limited to the given files. */
 export function planPass(files: readonly string[], pass: Pass): Job[] {
-  if (pass === "unit") return planJobs(files, "unit");
   const own = files.filter((file) => findPass(file) === pass);
+  if (pass === "unit") return [...planJobs(files, "unit"), ...planJobs(own, "e2e")];
   return [...planJobs(own, "e2e"), ...(pass === "compatibility" ? planOtherVersions(files) : [])];
 }
 

@@ -48,10 +48,7 @@ describe("the passes of CI", () => {
   it("run new cluster tests, simulations and guides by default", () => {
     const added = ["cluster", "sim", "guides", "other"].map((name) => `test/e2e/${name}/a.test.ts`);
     const planned = resolvePasses(["default"]).flatMap((pass) => planPass(added, pass));
-    assert.deepEqual(
-      planned.flatMap((job) => job.files),
-      added,
-    );
+    assert.deepEqual(planned.flatMap((job) => job.files).sort(), added.toSorted());
   });
 
   it("are divided between the default and extended groups", () => {

@@ -1,5 +1,10 @@
 // Divides the checks into named passes. See test/README.md.
-import { OLD_BUILDS, type OldBuild, PREVIOUS_BUILD } from "../../test/support/old-builds.ts";
+import {
+  OLD_BUILDS,
+  OLDEST_PEER_BUILD,
+  type OldBuild,
+  PREVIOUS_BUILD,
+} from "../../test/support/old-builds.ts";
 
 const DEFAULT_PASSES = ["lint", "unit", "store", "upgrade", "journeys"] as const;
 const EXTENDED_PASSES = ["workloads", "ui", "compatibility"] as const;
@@ -74,7 +79,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
 
 /** The earlier releases to build before a pass starts. */
 export const REQUIRED_BUILDS: Partial<Record<Pass, readonly OldBuild[]>> = {
-  upgrade: [PREVIOUS_BUILD],
+  upgrade: [OLDEST_PEER_BUILD, PREVIOUS_BUILD],
   compatibility: OLD_BUILDS,
 };
 

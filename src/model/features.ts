@@ -5,8 +5,9 @@ import { KvorumError, UPGRADE_REQUIRED_DETAIL } from "../lib/util/errors.ts";
 export const LOG_VERSION = 10;
 
 /**
- * The only earlier release whose servers can share a cluster with this one. A leader raises the
- * cluster to its log version before any other write, so features up to it need no check.
+ * The release with the previous data format, which is the oldest whose servers can share a cluster
+ * with this one. A leader raises the cluster to its log version before any other write, so features
+ * up to it need no check.
  */
 export const PREVIOUS_RELEASE = { name: "0.5.0", logVersion: 9 } as const;
 

@@ -104,8 +104,12 @@ describe("versions of the fields of RPC requests [slow]", () => {
   it("requires a feature for each new field of a released method", () => {
     // An older server refuses a method that it does not know.
     const methods = new Set([...released].map(getRoot));
+    // A field that the receiver may ignore needs no new log version.
     const isDeclared = (path: string) =>
-      declared.some(([parent, [since]]) => since > LAST_RELEASED && covers(parent, path));
+      declared.some(([parent, [since, policy]]) => {
+        const isNew = since > LAST_RELEASED || (policy === "keep" && !released.has(parent));
+        return isNew && covers(parent, path);
+      });
     assert.deepEqual(
       fields.filter(
         (path) => methods.has(getRoot(path)) && !released.has(path) && !isDeclared(path),

@@ -23,13 +23,16 @@ const COMMITS = {
   "format-8": "733f0922",
   "format-9": "a09e5dec",
   "format-10": "f55b5a88",
+  "format-11": "3d65b4e1",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
 /** All earlier builds, oldest first. */
 export const OLD_BUILDS = Object.keys(COMMITS) as readonly OldBuild[];
 /** The last build of the previous release. */
-export const PREVIOUS_BUILD: OldBuild = "format-10";
+export const PREVIOUS_BUILD: OldBuild = "format-11";
+/** The oldest build whose servers can share a cluster with this one. */
+export const OLDEST_PEER_BUILD: OldBuild = "format-10";
 /** The earlier builds that include an orchestrator. */
 export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [
   "format-2",

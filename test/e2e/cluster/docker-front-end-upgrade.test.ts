@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
+import { OLDEST_PEER_BUILD, oldProgram } from "../../support/old-builds.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
@@ -15,7 +15,7 @@ const SPEC = {
 
 describe("Docker requests during a rolling upgrade", { timeout: 300_000 }, () => {
   for (const [upgraded, build] of [
-    ["agent", PREVIOUS_BUILD],
+    ["agent", OLDEST_PEER_BUILD],
     ["leader", "format-3"],
   ] as const)
     it(`create, update and remove a service when only the ${upgraded} is upgraded`, async (t) => {

@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { Client, loadConfig, startAgent } from "../../../src/index.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
+import { OLDEST_PEER_BUILD, oldProgram } from "../../support/old-builds.ts";
 import { findPeerProgram } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
@@ -38,7 +38,7 @@ describe("the library's helpers across versions", () => {
       const isConsul = peer === "Consul";
       const program = isConsul
         ? findPeerProgram("usr/bin/consul")
-        : await oldProgram(t, PREVIOUS_BUILD);
+        : await oldProgram(t, OLDEST_PEER_BUILD);
       if (program === undefined)
         return isConsul ? cannotRun(t, "Consul is not installed") : undefined;
       await using cluster = await Cluster.form({ servers: 1, program });

@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { Level } from "level";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { readTree } from "../../support/machine.ts";
-import { OLD_BUILDS, oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
+import { OLD_BUILDS, OLDEST_PEER_BUILD, oldProgram } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { runUpgrade, type Scenario } from "./mixed-versions.ts";
@@ -16,7 +16,9 @@ import { readFormat, waitUntilHealthy } from "./upgrade-support.ts";
 const OPTIONS = { timeout: 540_000 };
 const PREVIOUS_FORMAT = LATEST_DATA_FORMAT_VERSION - 1;
 // `docker-front-end-upgrade` and `process-adoption` start from format 3.
-const BUILDS = OLD_BUILDS.filter((build) => build !== PREVIOUS_BUILD && build !== "format-3");
+const BUILDS = OLD_BUILDS.slice(0, OLD_BUILDS.indexOf(OLDEST_PEER_BUILD)).filter(
+  (build) => build !== "format-3",
+);
 const KUBERNETES_BUILDS = BUILDS.slice(BUILDS.indexOf("format-4"));
 const NEWEST_BUILD = BUILDS.at(-1) ?? assert.fail();
 const ADVICE = /Upgrade every server to \S+ first, or stop all servers/;
@@ -89,7 +91,7 @@ async function upgradeByMistake(scenario: Scenario, count: number): Promise<void
 
 describe("older releases", { concurrency: 2 }, () => {
   it(`a cluster of ${NEWEST_BUILD} rolls through the previous release`, OPTIONS, async (t) => {
-    const previous = await oldProgram(t, PREVIOUS_BUILD);
+    const previous = await oldProgram(t, OLDEST_PEER_BUILD);
     if (previous === undefined) return;
     await runUpgrade(t, NEWEST_BUILD, async (scenario) => {
       await rollTo(scenario, previous, PREVIOUS_FORMAT);

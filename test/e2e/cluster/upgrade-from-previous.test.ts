@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { getVoterIds } from "../../support/cluster.ts";
-import { PREVIOUS_BUILD } from "../../support/old-builds.ts";
+import { OLDEST_PEER_BUILD } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { sleep, until } from "../../support/until.ts";
@@ -110,7 +110,7 @@ it(
   "a rolling upgrade from the previous release fails no write under old and new leaders",
   OPTIONS,
   (t) =>
-    runUpgrade(t, PREVIOUS_BUILD, async (scenario) => {
+    runUpgrade(t, OLDEST_PEER_BUILD, async (scenario) => {
       scenario.addClient("new-client", PROGRAM);
       await upgradeOneServer(scenario);
       await upgradeAllServers(scenario);
@@ -118,4 +118,4 @@ it(
     }),
 );
 
-defineRolloutUpgradeTest(PREVIOUS_BUILD);
+defineRolloutUpgradeTest(OLDEST_PEER_BUILD);

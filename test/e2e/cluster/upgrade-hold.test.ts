@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { Cluster, getVoterIds } from "../../support/cluster.ts";
-import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
+import { OLDEST_PEER_BUILD, oldProgram } from "../../support/old-builds.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
@@ -38,7 +38,7 @@ it(
   "a held upgrade of all servers returns to the previous release with every write",
   OPTIONS,
   async (t) => {
-    const old = await oldProgram(t, PREVIOUS_BUILD);
+    const old = await oldProgram(t, OLDEST_PEER_BUILD);
     if (old === undefined) return;
     // With these settings, each release also reads Raft snapshots of the other.
     const config = { raft_snapshot_threshold: 64, raft_trailing_logs: 16 };
@@ -49,12 +49,12 @@ it(
     await using writers = new Writers(cluster, 2, 30);
 
     await restart(cluster, first, PROGRAM);
-    await waitForStatus(first, /Versions: 0.6.0 on s1; 0.5.0 on s2, s3\n/);
+    await waitForStatus(first, /Versions: 0.7.0 on s1; 0.5.0 on s2, s3\n/);
     assert.match((await tryCli(PROGRAM, first, ...FINALIZE)).stderr, /Not every server runs/);
 
     for (const server of others) await restart(cluster, server, PROGRAM);
     await writers.progress(150);
-    await waitForStatus(first, /0.6.0 on s1, s2, s3\nUpgrade: +held; you can go back to 0.5.0/);
+    await waitForStatus(first, /0.7.0 on s1, s2, s3\nUpgrade: +held; you can go back to 0.5.0/);
     assert.deepEqual(cluster.servers.map(readFormat), Array(3).fill(PREVIOUS_FORMAT));
 
     for (const server of cluster.servers) await restart(cluster, server, old);
@@ -67,7 +67,7 @@ it(
 );
 
 it("a sole, encrypted server can go back before and after finalizing", OPTIONS, async (t) => {
-  const old = await oldProgram(t, PREVIOUS_BUILD);
+  const old = await oldProgram(t, OLDEST_PEER_BUILD);
   if (old === undefined) return;
   const directory = createTempDirectory("hold");
   t.after(() => removeDirectory(directory));
@@ -91,7 +91,7 @@ it("a sole, encrypted server can go back before and after finalizing", OPTIONS, 
   assert(!existsSync(automaticSnapshot));
 
   await restart(cluster, server, PROGRAM);
-  assert.equal(await cli(PROGRAM, server, ...FINALIZE), "The upgrade to 0.6.0 is final");
+  assert.equal(await cli(PROGRAM, server, ...FINALIZE), "The upgrade to 0.7.0 is final");
   assert.equal(readFormat(server), LATEST_DATA_FORMAT_VERSION);
   assert.doesNotMatch((await tryCli(PROGRAM, server, "status")).stdout, /Upgrade:/);
 
@@ -108,7 +108,7 @@ it(
   "an upgrade without a hold waits for an old server that autopilot has removed",
   OPTIONS,
   async (t) => {
-    const old = await oldProgram(t, PREVIOUS_BUILD);
+    const old = await oldProgram(t, OLDEST_PEER_BUILD);
     if (old === undefined) return;
     await using cluster = await Cluster.plan({ servers: 5 });
     const [last, first] = cluster.servers;
@@ -136,7 +136,7 @@ it(
 );
 
 it("bulk deletes keep the hold until the upgrade is final", OPTIONS, async (t) => {
-  const old = await oldProgram(t, PREVIOUS_BUILD);
+  const old = await oldProgram(t, OLDEST_PEER_BUILD);
   if (old === undefined) return;
   await using cluster = await Cluster.form({ servers: 1, program: old });
   const server = await cluster.leader();
@@ -164,7 +164,7 @@ it("bulk deletes keep the hold until the upgrade is final", OPTIONS, async (t) =
 });
 
 it("finalize-upgrade refuses while a recovery has left an old server out", OPTIONS, async (t) => {
-  const old = await oldProgram(t, PREVIOUS_BUILD);
+  const old = await oldProgram(t, OLDEST_PEER_BUILD);
   if (old === undefined) return;
   await using cluster = await Cluster.form({ servers: 2, program: old });
   const [survivor, lost] = cluster.servers;
@@ -176,6 +176,6 @@ it("finalize-upgrade refuses while a recovery has left an old server out", OPTIO
   await cli(PROGRAM, survivor, "recover", `-data-dir=${survivor.dataDirectory}`, "-yes");
 
   lost.start([`-retry-join=${survivor.address}`]);
-  await waitForStatus(survivor, /Versions: 0.6.0 on s1; 0.5.0 on s2\n/);
+  await waitForStatus(survivor, /Versions: 0.7.0 on s1; 0.5.0 on s2\n/);
   assert.match((await tryCli(PROGRAM, survivor, ...FINALIZE)).stderr, /Not every server runs/);
 });

@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
+import { OLDEST_PEER_BUILD, oldProgram } from "../../support/old-builds.ts";
 import { createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { sleep, until, untilSucceeds } from "../../support/until.ts";
@@ -154,7 +154,7 @@ describe("a web service and a database deployed by format 2", () => {
     const missing = missingForEngine();
     if (missing !== undefined) return cannotRun(t, missing);
     const program = await oldProgram(t, "format-2");
-    const previous = await oldProgram(t, PREVIOUS_BUILD);
+    const previous = await oldProgram(t, OLDEST_PEER_BUILD);
     if (program === undefined || previous === undefined) return;
 
     const directory = createTempDirectory("db");
@@ -324,7 +324,7 @@ describe("a project with bound volumes and paused rollouts", () => {
   it("keeps every container through an upgrade from the previous release", async (t) => {
     const missing = missingForEngine();
     if (missing !== undefined) return cannotRun(t, missing);
-    const program = await oldProgram(t, PREVIOUS_BUILD);
+    const program = await oldProgram(t, OLDEST_PEER_BUILD);
     if (program === undefined) return;
     const directory = createTempDirectory("pu");
     using network = new Network(3);

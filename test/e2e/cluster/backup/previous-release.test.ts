@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
 import { Cluster } from "../../../support/cluster.ts";
-import { oldProgram, PREVIOUS_BUILD } from "../../../support/old-builds.ts";
+import { OLDEST_PEER_BUILD, oldProgram } from "../../../support/old-builds.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { PROGRAM } from "../../../support/programs.ts";
 import { until } from "../../../support/until.ts";
@@ -12,7 +12,7 @@ import { runCommand, waitForBackupProblems } from "./operator.ts";
 it("both releases continue and restore one backup while the upgrade is held", {
   timeout: 540_000,
 }, async (t) => {
-  const old = await oldProgram(t, PREVIOUS_BUILD);
+  const old = await oldProgram(t, OLDEST_PEER_BUILD);
   if (old === undefined) return;
   const root = createTempDirectory("backups");
   t.after(() => removeDirectory(root));

@@ -25,7 +25,9 @@ const listFiles = (directory: string, names: string): string[] =>
  * decides, so a new file runs by default unless a rule says otherwise.
  */
 export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
-  ["store", ["test/", "test/e2e/docker/leader-loss.test.ts"]],
+  // These start no cluster of real processes, and need neither root nor peers. `npm run ok` runs them.
+  ["unit", ["test/", "test/e2e/sim/"]],
+  ["store", ["test/conformance/", "test/e2e/", "test/e2e/docker/leader-loss.test.ts"]],
   [
     "upgrade",
     [

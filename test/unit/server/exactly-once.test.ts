@@ -57,12 +57,24 @@ describe("exactly-once writes [slow]", () => {
   });
   after(() => scope[Symbol.asyncDispose]());
 
-  /** Lets `act` decide about the next entry with a claim, and reports an unknown outcome for it. */
-  function interrupt(t: TestContext, act = (commit: () => Promise<unknown>): unknown => commit()) {
+  /**
+   * Lets `act` decide about the next entry that has a claim and contains `text`, and reports an
+   * unknown outcome for it. Counts the claims of only that write, because the agent writes too.
+   */
+  function interrupt(
+    t: TestContext,
+    text: string,
+    act = (commit: () => Promise<unknown>): unknown => commit(),
+  ) {
     const propose = server.raft.propose.bind(server.raft);
     const seen = { claims: 0 };
+    let interrupted: string | undefined;
     t.mock.method(server.raft, "propose", async (entry: Uint8Array) => {
-      if (!readClaim(entry, skipStamp(entry)) || ++seen.claims > 1) return propose(entry);
+      const claim = readClaim(entry, skipStamp(entry));
+      if (claim === undefined) return propose(entry);
+      const write = `${claim.id.writer} ${claim.id.sequence}`;
+      if (Buffer.from(entry).includes(text)) interrupted ??= write;
+      if (write !== interrupted || ++seen.claims > 1) return propose(entry);
       await act(() => propose(entry));
       throw new KvorumError("leadership-lost", "lost");
     });
@@ -72,23 +84,24 @@ describe("exactly-once writes [slow]", () => {
   const createSession = async () => JSON.parse((await send("PUT session/create", SESSION)).text).ID;
 
   for (const [line, body, expected] of [
-    ["PUT kv/new?cas=0", 1, /^true/],
-    ["PUT txn", [{ KV: { Verb: "cas", Key: "t", Index: 0, Flags: 7 } }], /"Flags": ?7/],
-    ["PUT session/create", SESSION, /"ID": ?"[0-9a-f-]{36}"/],
-    ["POST query", { Name: "q", Service: { Service: "web" } }, /"ID": ?"[0-9a-f-]{36}"/],
-    ["PUT catalog/register", { Node: "n", Address: "192.0.2.1" }, /^true/],
-    ["PUT catalog/deregister", { Node: "n" }, /^true/],
-    ["PUT config?cas=0", { Kind: "service-defaults", Name: "web" }, /^true/],
+    ["PUT kv/once?cas=0", 1, /^true/],
+    ["PUT txn", [{ KV: { Verb: "cas", Key: "once/t", Index: 0, Flags: 7 } }], /"Flags": ?7/],
+    ["PUT session/create", { ...SESSION, Name: "once" }, /"ID": ?"[0-9a-f-]{36}"/],
+    ["POST query", { Name: "once", Service: { Service: "web" } }, /"ID": ?"[0-9a-f-]{36}"/],
+    ["PUT catalog/register", { Node: "once", Address: "192.0.2.1" }, /^true/],
+    ["PUT catalog/deregister", { Node: "once" }, /^true/],
+    ["PUT config?cas=0", { Kind: "service-defaults", Name: "once" }, /^true/],
   ] as const)
     it(`answers ${line} from its receipt after a lost response`, async (t) => {
-      const seen = interrupt(t);
+      const seen = interrupt(t, "once");
+      await send("PUT kv/bystander");
       const { status, text } = await send(line, body);
       assert.match(text, expected);
       assert.deepEqual([status, seen.claims], [200, 1]);
     });
 
   it("creates one policy after a lost response, and returns it", async (t) => {
-    const seen = interrupt(t);
+    const seen = interrupt(t, "once");
     const policy = { id: "", name: "once", description: "", rules: "", datacenters: [] };
     const options = { datacenter: "", token: ROOT };
     const response = await server.backend.call("Acl.Write", {
@@ -115,14 +128,14 @@ describe("exactly-once writes [slow]", () => {
       { Service: { Verb: "delete", Node: "m", Service: { ID: "gone", Service: "gone" } } },
     ];
     const remove = async () => (await send("PUT txn", ops, { "X-Consul-Token": "limited" })).status;
-    interrupt(t);
+    interrupt(t, "gone");
     assert.deepEqual([await remove(), await remove()], [200, 409]);
   });
 
   it("does not let a late first attempt take a lock that its repeat was refused", async (t) => {
     const [late, holder] = [await createSession(), await createSession()];
     let commitLate = async (): Promise<unknown> => assert.fail();
-    interrupt(t, async (commit) => {
+    interrupt(t, late, async (commit) => {
       commitLate = commit;
       await send("PUT txn", [{ KV: { Verb: "lock", Key: "lock", Session: holder } }]);
     });
@@ -179,7 +192,7 @@ describe("exactly-once writes [slow]", () => {
     while ((await put(count)).status === 200) count++;
     assert.equal((await put(count)).status, 507);
     assert.deepEqual(await put(0), first);
-    interrupt(t);
+    interrupt(t, "full/0");
     assert.match((await send(`PUT kv/full/0?cas=${first.index}`, value)).text, /^true/);
   });
 

@@ -197,7 +197,7 @@ export class HistoryClient {
       isCoordinationKey(current) || (current.value.length === 0 && folders.has(current.key));
     const changes = await planChanges(wanted, this.#streamCurrent(prefix, true, options), {
       prunes: (current) => options.prune === true && !isKept(current),
-      keepsMetadata: true,
+      keepsFlags: true,
     });
     return {
       prefix,

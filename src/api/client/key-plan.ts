@@ -24,7 +24,7 @@ export interface RestoreChange {
   readonly current: KvPair | undefined;
   /** The key belongs to a session or a semaphore, so the change is skipped. */
   readonly isLocked: boolean;
-  /** In an undo: the key was written again after the reverted change, so it is skipped. */
+  /** The key has content from another write, which the plan must keep, so it is skipped. */
   readonly isSuperseded?: boolean;
 }
 
@@ -37,8 +37,8 @@ export interface RestoreResult {
 interface PlanRules {
   /** Selects the keys to delete among those that are not wanted. */
   readonly prunes?: (current: StoredEntry) => boolean;
-  /** The source has only values, so an existing key keeps its flags and its lifetime. */
-  readonly keepsMetadata?: boolean;
+  /** The source has only values, so an existing key keeps its flags. */
+  readonly keepsFlags?: boolean;
   /** Also plans writes that change nothing, which restart lifetimes. */
   readonly rewrites?: boolean;
   /** Also writes the keys of locks and semaphores. */
@@ -166,7 +166,7 @@ function planCreation(entry: RestoreEntry, { releasingSessions }: PlanRules): Re
 function planExistingKey(
   wanted: RestoreEntry | undefined,
   current: StoredEntry,
-  { prunes, keepsMetadata, rewrites, ignoresLocks }: PlanRules,
+  { prunes, keepsFlags, rewrites, ignoresLocks }: PlanRules,
 ): RestoreChange | undefined {
   const { key } = current;
   const isLocked = !ignoresLocks && isCoordinationKey(current);
@@ -174,7 +174,7 @@ function planExistingKey(
     if (!prunes?.(current)) return undefined;
     return { action: "delete", key, entry: current, current, isLocked };
   }
-  const entry = keepsMetadata ? { ...current, value: wanted.value } : wanted;
+  const entry = keepsFlags ? { ...wanted, flags: current.flags } : wanted;
   if (!isSameContent(entry, current)) return { action: "update", key, entry, current, isLocked };
   return rewrites ? { action: "update", key, entry, current, isLocked: false } : undefined;
 }

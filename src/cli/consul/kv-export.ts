@@ -13,7 +13,12 @@ export const kvExportCommand: Command = {
     {
       name: "allow-incomplete",
       kind: "bool",
-      help: "Exports the readable keys even if ACLs hide others, or if there are none.",
+      help: "Succeeds even if ACLs hide all keys, and does not mark an empty or partial export as incomplete.",
+    },
+    {
+      name: "folder-markers",
+      kind: "bool",
+      help: 'With -format, prints each key that ends in / as the member "" of its folder.',
     },
     { name: "format", kind: "string", help: "Prints nested names and values: yaml or json-tree." },
     {
@@ -25,8 +30,9 @@ export const kvExportCommand: Command = {
     { name: "output-dir", kind: "string", help: "Writes one file for each key to a new folder." },
   ],
   async run(flags, terminal) {
-    if (flags.has("lists") && !flags.has("format"))
-      return failCommand(terminal, "Error! Use -lists with -format=yaml or -format=json-tree");
+    for (const name of ["lists", "folder-markers"])
+      if (flags.has(name) && !flags.has("format"))
+        return failCommand(terminal, `Error! Use -${name} with -format=yaml or -format=json-tree`);
     if (flags.has("format") || flags.has("output-dir")) {
       const { exportTree } = await import("../keys/export-tree.ts");
       const context = { flags, terminal, errorPrefix: "Error" };

@@ -31,12 +31,13 @@ export async function findLatestIndex(
   return (await history.versions(prefix, query).catch(ignoreOperationalError))?.[0]?.index;
 }
 
-/** Returns the beginning of a value on one line. */
-export function previewValue(value: Buffer): string {
+/** Returns a short part of a value on one line, from the character at `start`. */
+export function previewValue(value: Buffer, start = 0): string {
   if (!isUtf8(value)) return `(${value.length} bytes)`;
   const text = value.toString();
-  const part = escapeToSingleLine(JSON.stringify(text.slice(0, MAX_PREVIEW_LENGTH)));
-  return text.length > MAX_PREVIEW_LENGTH ? `${part}...` : part;
+  const end = start + MAX_PREVIEW_LENGTH;
+  const part = escapeToSingleLine(JSON.stringify(text.slice(start, end)));
+  return `${start > 0 ? "..." : ""}${part}${text.length > end ? "..." : ""}`;
 }
 
 export function formatKeyCount(count: number): string {

@@ -15,6 +15,11 @@ export const kvRestoreCommand: Command = {
   help: "Returns a key, or a prefix that ends in /, to an earlier state. Shows the difference and asks first. If it is interrupted, run it again. Keys that belong to sessions or semaphores, whose history was purged, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv restore -at=10m config/\n    $ kvorum kv restore -snapshot=backup.snap config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
+    {
+      name: "add-only",
+      kind: "bool",
+      help: "Only creates missing keys. Lists the existing keys that differ, and then exits with 2.",
+    },
     { name: "at", kind: "string", help: "An index, an RFC 3339 time, or an age such as 10m." },
     ...PLAN_FLAGS,
     KEY_FILE_FLAG,
@@ -39,9 +44,18 @@ export const kvRestoreCommand: Command = {
       const saved = flags.has("at") ? new SavedPlan("restore", client, context) : undefined;
       const interrupted = await saved?.load();
       const plan = interrupted ?? (await planRestore(history, prefix, target, context));
-      return runPlan(plan, { ...context, command: "restore", history, saved });
+      const selected = flags.bool("add-only") ? keepExistingKeys(plan) : plan;
+      return runPlan(selected, { ...context, command: "restore", history, saved });
     }),
 };
+
+/** Drops the deletions of a plan, and turns its updates into conflicts. */
+function keepExistingKeys(plan: RestorePlan): RestorePlan {
+  const changes = plan.changes
+    .filter(({ action }) => action !== "delete")
+    .map((change) => (change.action === "update" ? { ...change, isSuperseded: true } : change));
+  return { ...plan, changes };
+}
 
 /** Plans for a key or a prefix. A name that is no key, either now or in the target, is a prefix. */
 async function planRestore(

@@ -50,6 +50,7 @@ export class SavedPlan {
     const state = XDG_STATE_HOME || (HOME && join(HOME, ".local", "state"));
     const target = flags.string(command === "undo" ? "change" : "at");
     const selection = [flags.rest, flags.bool("recurse"), flags.has("recurse"), target];
+    if (flags.bool("add-only")) selection.push("add-only");
     const identity = [FORMAT_VERSION, client.endpoint, flags.string("datacenter"), selection];
     this.#folder = state
       ? join(state, "kvorum", `${command}-${hash(JSON.stringify(identity))}`)

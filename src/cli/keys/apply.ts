@@ -6,6 +6,7 @@ import { type CommandContext, failCommand, runWithClient } from "../command-help
 import { escapeToSingleLine } from "../escape.ts";
 import { createHiddenKeysError, fetchReadAccess } from "../hidden-by-acls.ts";
 import { fileExists, isDirectory, readFolder, readStdinText, readTextFile } from "../input.ts";
+import { INCOMPLETE_MARK_TITLE, removeIncompleteMarks } from "./incomplete-mark.ts";
 import { parseKeyTree, type TreeOptions } from "./parse-tree.ts";
 import { isReadOnlyRun, PLAN_FLAGS, runPlan, shouldHideValues } from "./run-plan.ts";
 import { type KeyTree, parseListStyle, toFolderPrefix, validateTreeKey } from "./tree.ts";
@@ -13,7 +14,7 @@ import { type KeyTree, parseListStyle, toFolderPrefix, validateTreeKey } from ".
 export const kvApplyCommand: Command = {
   usage: "kv apply [options] PREFIX SOURCE",
   argumentMessages: { secrecyFlags: ["check", "hide-values"] },
-  help: "Makes the keys under a prefix match SOURCE, which is a YAML or JSON file, a folder with one file for each key, or - for standard input. Shows the difference and asks first. Existing keys keep their flags and lifetimes. Keys that are locked, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv apply config/ config.yaml\n    $ kvorum kv apply -check -prune config/ config.yaml",
+  help: "Makes the keys under a prefix match SOURCE, which is a YAML or JSON file, a folder with one file for each key, or - for standard input. Shows the difference and asks first. Existing keys keep their flags, and become permanent. Keys that are locked, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv apply config/ config.yaml\n    $ kvorum kv apply -check -prune config/ config.yaml",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     ...PLAN_FLAGS,
@@ -47,12 +48,18 @@ export const kvApplyCommand: Command = {
     if (source === "-" && !isReadOnly && !flags.bool("yes"))
       return failCommand(terminal, "Error! To apply standard input, add -yes or -dry-run");
     const prefix = toFolderPrefix(name);
-    const tree = await readSource(source, { flags, terminal });
+    const entries = await readSource(source, { flags, terminal });
+    const tree = removeIncompleteMarks(entries);
+    const isIncomplete = tree.size < entries.size;
     for (const path of tree.keys()) validateTreeKey(prefix + path);
     const history = new HistoryClient(client);
     const prune = flags.bool("prune");
     if (!isReadOnly) await history.checkWriteAccess(prefix);
     const plan = await history.planApply(prefix, tree, { prune });
+    if (isIncomplete && plan.changes.some(({ action }) => action === "delete"))
+      throw new BadRequestError(
+        `Cannot prune, because the source is an export that was empty or lacked hidden keys. Omit -prune, or complete the source and remove its entry ${INCOMPLETE_MARK_TITLE}`,
+      );
     const access = isReadOnly ? await fetchReadAccess(client, prefix) : "all";
     if (access === "none") throw createHiddenKeysError(prefix);
     if (access === "some")

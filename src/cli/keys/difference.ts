@@ -10,22 +10,29 @@ interface DifferenceOptions {
   /** Lifts the limits on the number of keys and lines, and shows new and deleted values whole. */
   readonly showsAll: boolean;
   readonly hidesValues: boolean;
+  /** Prints one line for each key, in the order of the plan. */
+  readonly isOneLine: boolean;
+  /** Why the plan skips its superseded keys. */
+  readonly conflictReason: string;
 }
 
 const MAX_SHOWN_CHANGES = 100;
 const MAX_SHOWN_LINES_PER_KEY = 100;
 /** A diff takes time quadratic in the number of changed lines, which `maxEditLength` bounds. */
 const DIFF_OPTIONS = { context: 2, maxEditLength: 2_000 };
+/** The number of characters that one line shows before the first difference of two values. */
+const CONTEXT_LENGTH = 20;
 const MARKS = { create: "+", update: "~", delete: "-" } as const;
 
-/** Prints the deletions, then the other changes, and then the totals. */
+/** Prints the changes, by default with the deletions first, and then the totals. */
 export function printDifference(
   changes: readonly RestoreChange[],
   options: DifferenceOptions,
   terminal: Terminal,
 ): void {
   const deletions = changes.filter(({ action }) => action === "delete");
-  const ordered = deletions.concat(changes.filter(({ action }) => action !== "delete"));
+  const writes = changes.filter(({ action }) => action !== "delete");
+  const ordered = options.isOneLine ? changes : deletions.concat(writes);
   const shown = options.showsAll ? ordered : ordered.slice(0, MAX_SHOWN_CHANGES);
   for (const change of shown) terminal.print(formatChange(change, options));
   if (shown.length < changes.length) terminal.print(formatOmission(changes.length - shown.length));
@@ -36,25 +43,38 @@ export function printDifference(
   terminal.print(totals.join(", "));
 }
 
-function formatChange(change: RestoreChange, { showsAll, hidesValues }: DifferenceOptions): string {
+function formatChange(change: RestoreChange, options: DifferenceOptions): string {
+  const { showsAll, hidesValues, isOneLine, conflictReason } = options;
   const name = `${MARKS[change.action]} ${escapeToSingleLine(change.key)}`;
-  const note = formatSkipNote(change);
+  const note = formatSkipNote(change, conflictReason);
   const before = change.current?.value;
   const after = change.action === "delete" ? undefined : change.entry.value;
   if (after && before?.equals(after)) return `${name} (flags or lifetime)${note}`;
   if (hidesValues) return name + note;
   const values = [before, after].filter((value) => value !== undefined);
   const isLongText = values.every((value) => isUtf8(value)) && !values.every(fitsOneLine);
-  if (!isLongText || (change.action !== "update" && !showsAll))
-    return `${name} ${values.map(previewValue).join(" -> ")}${note}`;
+  if (isOneLine || !isLongText || (change.action !== "update" && !showsAll)) {
+    const start = isOneLine && before && after ? findPreviewStart(before, after) : 0;
+    return `${name} ${values.map((value) => previewValue(value, start)).join(" -> ")}${note}`;
+  }
   const lines = diffLines(before?.toString() ?? "", after?.toString() ?? "");
   const shown = lines.slice(0, showsAll ? undefined : MAX_SHOWN_LINES_PER_KEY);
   if (shown.length < lines.length) shown.push(formatOmission(lines.length - shown.length));
   return [name + note, ...shown.map((line) => `    ${escapeToSingleLine(line)}`)].join("\n");
 }
 
-function formatSkipNote({ isLocked, isSuperseded, current }: RestoreChange): string {
-  if (isSuperseded) return " (written again since, will be skipped)";
+function findPreviewStart(before: Buffer, after: Buffer): number {
+  const [from, to] = [before.toString(), after.toString()];
+  let common = 0;
+  while (common < from.length && from[common] === to[common]) common++;
+  return Math.max(0, common - CONTEXT_LENGTH);
+}
+
+function formatSkipNote(
+  { isLocked, isSuperseded, current }: RestoreChange,
+  conflictReason: string,
+): string {
+  if (isSuperseded) return ` (${conflictReason}, will be skipped)`;
   if (!isLocked) return "";
   return ` (${current === undefined ? "belonged to a session" : "locked"}, will be skipped)`;
 }

@@ -7,12 +7,13 @@ import {
   KvClient,
   listParentFolders,
 } from "../../api/client/index.ts";
-import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
 import type { CommandContext } from "../command-helpers.ts";
 import { escapeControlCharacters } from "../escape.ts";
 import { createHiddenKeysError, hasHiddenKeys } from "../hidden-by-acls.ts";
 import { formatKeyCount } from "../history/common.ts";
 import { writeOutputFolder } from "../output-file.ts";
+import { addIncompleteMark } from "./incomplete-mark.ts";
 import { type NestedValue, nestKeys } from "./nest-keys.ts";
 import {
   BINARY_TAG,
@@ -45,13 +46,15 @@ export async function exportTree(
       tree.set(pair.key.slice(prefix.length), pair.value);
       if (pair.flags !== 0n || pair.expiresAfter !== undefined) counts.withMetadata += 1;
     }
-  omitFolderKeys(tree, { flags, terminal });
-  await checkCompleteness(client, prefix, tree, { flags, terminal });
-  if (directory === "")
-    terminal.write(format === "yaml" ? formatYamlTree(tree, lists) : formatJsonTree(tree, lists));
-  else {
+  const nestsMarkers = flags.bool("folder-markers");
+  if (!nestsMarkers) omitFolderKeys(tree, { flags, terminal });
+  const output = await markIfIncomplete(client, prefix, tree, { flags, terminal });
+  if (directory === "") {
+    const formatTree = format === "yaml" ? formatYamlTree : formatJsonTree;
+    terminal.write(formatTree(output, lists, nestsMarkers));
+  } else {
     for (const path of tree.keys()) validateFilePath(path, tree);
-    await writeOutputFolder(directory, tree);
+    await writeOutputFolder(directory, output);
   }
   if (counts.omitted > 0)
     terminal.error(`Omitted ${formatKeyCount(counts.omitted)} of sessions and semaphores`);
@@ -63,26 +66,30 @@ export async function exportTree(
 }
 
 /**
- * Rejects an export that is empty or lacks hidden keys, unless the flags allow it. Applying such an
- * export with `-prune` would delete every key that it lacks.
+ * Marks an export that is empty or lacks hidden keys, because applying it with `-prune` would delete
+ * every key that it lacks. Rejects if ACLs hide all keys. `-allow-incomplete` turns off both.
  */
-async function checkCompleteness(
+async function markIfIncomplete(
   client: Client,
   prefix: string,
   tree: KeyTree,
   { flags, terminal }: CommandContext,
-): Promise<void> {
-  const isPartial = await hasHiddenKeys(client, prefix, tree.size === 0);
+): Promise<KeyTree> {
+  const isEmpty = tree.size === 0;
+  const isPartial = await hasHiddenKeys(client, prefix, isEmpty);
+  if (!isPartial && !isEmpty) return tree;
+  const reason = isPartial
+    ? "Omitted the keys that the token cannot read"
+    : `No keys to export under "${prefix}"`;
   if (flags.bool("allow-incomplete")) {
-    if (isPartial) terminal.error("Omitted the keys that the token cannot read");
-    return;
+    if (isPartial) terminal.error(reason);
+    return tree;
   }
-  if (isPartial) throw createHiddenKeysError(prefix, "add -allow-incomplete");
-  if (tree.size === 0)
-    throw new KvorumError(
-      "not-found",
-      `No keys to export under "${prefix}". If you expect that, add -allow-incomplete`,
-    );
+  if (isPartial && isEmpty) throw createHiddenKeysError(prefix, "add -allow-incomplete");
+  terminal.error(
+    `${reason}. The export is marked as incomplete, so that kv apply cannot prune with it. To omit the mark, add -allow-incomplete`,
+  );
+  return addIncompleteMark(tree, reason);
 }
 
 /** Removes the empty keys, such as `db/`, that mark a folder which the export shows anyway. */
@@ -110,16 +117,26 @@ function validateFilePath(path: string, tree: KeyTree): void {
   throw new BadRequestError(`"${path}" cannot be a file, because ${reason}. Use -format=yaml`);
 }
 
-export function formatYamlTree(tree: KeyTree, lists: ListStyle = "json"): string {
-  const document = new Document(toYamlNode(nestKeys(tree, lists)), { schema: "failsafe" });
+export function formatYamlTree(
+  tree: KeyTree,
+  lists: ListStyle = "json",
+  nestsMarkers = false,
+): string {
+  const document = new Document(toYamlNode(nestKeys(tree, lists, nestsMarkers)), {
+    schema: "failsafe",
+  });
   return escapeControlCharacters(document.toString({ lineWidth: 0, doubleQuotedAsJSON: true }));
 }
 
-export function formatJsonTree(tree: KeyTree, lists: ListStyle = "json"): string {
+export function formatJsonTree(
+  tree: KeyTree,
+  lists: ListStyle = "json",
+  nestsMarkers = false,
+): string {
   for (const [path, value] of tree)
     if (!isUtf8(value))
       throw new BadRequestError(`JSON cannot hold the binary value of "${path}". Use -format=yaml`);
-  const json = JSON.stringify(toJson(nestKeys(tree, lists)), undefined, 2);
+  const json = JSON.stringify(toJson(nestKeys(tree, lists, nestsMarkers)), undefined, 2);
   return `${escapeControlCharacters(json)}\n`;
 }
 

@@ -11,8 +11,11 @@ interface Folder {
 
 const BRACKETED_NAME = /^(.+)\[(0|[1-9]\d*)\]$/;
 
-/** Nests keys. Numbered keys become a list only if they count from 0 without a gap. */
-export function nestKeys(tree: KeyTree, lists: ListStyle): NestedValue {
+/**
+ * Nests keys. Numbered keys become a list only if they count from 0 without a gap. With
+ * `nestsMarkers`, a key such as `db/` is always the member "" of the mapping `db`.
+ */
+export function nestKeys(tree: KeyTree, lists: ListStyle, nestsMarkers = false): NestedValue {
   const root: Folder = { values: new Map(), folders: new Map() };
   for (const [path, value] of tree) {
     const names = path.split("/");
@@ -24,14 +27,14 @@ export function nestKeys(tree: KeyTree, lists: ListStyle): NestedValue {
     }
     folder.values.set(names.at(-1) ?? "", value);
   }
-  return toMapping(root, lists);
+  return toMapping(root, lists, nestsMarkers);
 }
 
-function toMapping({ values, folders }: Folder, lists: ListStyle): Mapping {
+function toMapping({ values, folders }: Folder, lists: ListStyle, nestsMarkers: boolean): Mapping {
   const members: Mapping = new Map(values);
   for (const [name, folder] of folders) {
-    const mapping = toMapping(folder, lists);
-    const ownValue = mapping.size === 1 ? folder.values.get("") : undefined;
+    const mapping = toMapping(folder, lists, nestsMarkers);
+    const ownValue = mapping.size === 1 && !nestsMarkers ? folder.values.get("") : undefined;
     const list = lists === "numbered" ? toList(mapping) : undefined;
     // A name keeps its final slash if it is the marker of an empty folder, or if a folder and a
     // value would otherwise have the same name.

@@ -32,6 +32,7 @@ export const PLAN_FLAGS: NonNullable<Command["flags"]> = [
   { name: "atomic", kind: "bool", help: "Writes all changes in one transaction, or none of them." },
   { name: "dry-run", kind: "bool", help: "Prints the whole difference and changes nothing." },
   { name: "hide-values", kind: "bool", help: "Shows only the names of the keys that differ." },
+  { name: "oneline", kind: "bool", help: "Shows one line for each key, instead of a line diff." },
 ];
 
 interface PlanContext extends CommandContext {
@@ -102,8 +103,13 @@ async function printUndoCommand(
 
 /** Prints the difference, and warns if the plan omits purged keys or needs several transactions. */
 function showPlan(plan: RestorePlan, { flags, terminal }: CommandContext): void {
-  const hidesValues = shouldHideValues(flags);
-  printDifference(plan.changes, { showsAll: isReadOnlyRun(flags), hidesValues }, terminal);
+  const options = {
+    showsAll: isReadOnlyRun(flags),
+    hidesValues: shouldHideValues(flags),
+    isOneLine: flags.bool("oneline"),
+    conflictReason: flags.bool("add-only") ? "already exists" : "written again since",
+  };
+  printDifference(plan.changes, options, terminal);
   for (const { keyBytes, recurse } of plan.purged) {
     const name = escapeToSingleLine(`${recurse ? "keys under " : ""}${keyBytes}`);
     terminal.error(`Skipped, because the history was purged: ${name}`);

@@ -5,6 +5,7 @@ import { after, before, describe, it, mock } from "node:test";
 import { HistoryClient, Client as HttpClient } from "../../../src/api/client/index.ts";
 import { SEMAPHORE_FLAGS } from "../../../src/api/client/lock/semaphore.ts";
 import { AdvisingClient } from "../../../src/cli/advising-client.ts";
+import { validateTreeKey } from "../../../src/cli/keys/tree.ts";
 import { type Agent, type Client, loadConfig, startAgent } from "../../../src/index.ts";
 import { BadRequestError } from "../../../src/lib/util/errors.ts";
 import { asJsonObject } from "../../../src/lib/util/json.ts";
@@ -102,28 +103,76 @@ describe("kv apply, import, restore and undo [slow]", () => {
     }
   });
 
-  it("keeps flags, lifetimes, locks and semaphores when it applies a file", async () => {
-    await client.kv.put("m/a", "1", { flags: 7n, expiresAfter: "1h" });
+  it("keeps flags, locks and semaphores when it applies a file", async () => {
+    await client.kv.put("m/a", "1", { flags: 7n });
     await client.kv.put("m/.lock", "{}", { flags: SEMAPHORE_FLAGS });
     await createEphemeralKey("m/leader");
     await apply("m/", "a: 2");
-    assert.match(await print("get -detailed m/a"), /ExpiresAfter +1h.*Flags +7/s);
+    assert.match(await print("get -detailed m/a"), /Flags +7/);
     assert.equal((await run("apply -yes m/ -", "leader: me")).code, 2);
     assert.equal(await print("get -recurse m/"), "m/.lock:{}\nm/a:2\nm/leader:held\n");
     assert.equal(await print("export -format=yaml m"), "a: 2\n");
+  });
+
+  it("reports a declared key's lifetime as drift, and makes the key permanent", async () => {
+    for (const name of "abc") await client.kv.put(`ttl/${name}`, "1", { expiresAfter: "1h" });
+    assert.equal((await run("apply -check ttl/ -", "a: 1")).code, 2);
+    await print("apply -yes ttl/ -", "a: 1\nb: 2");
+    const { value } = await client.kv.list("ttl/", { expiry: true });
+    const expiring = value.filter(({ expiresAfter }) => expiresAfter).map(({ key }) => key);
+    assert.deepEqual(expiring, ["ttl/c"]);
   });
 
   it("prunes nothing if the export that it applies found no keys", async () => {
     await apply("prod/", "a: 1");
     for (const form of ["-format=yaml", "-format=json-tree", `-output-dir=${home}/none`]) {
       const { code, out, err } = await run(`export ${form} stagign/`);
-      assert.deepEqual([code, out], [1, ""]);
+      assert.equal(code, 0);
       assert.match(err, /No keys to export under "stagign\/"/);
-      assert.equal((await run("apply -yes -prune prod/ -", out)).code, 1);
+      const source = out === "" ? `${home}/none` : "-";
+      const refusal = await run(`apply -yes -prune prod/ ${source}`, out);
+      assert.equal(refusal.code, 1);
+      assert.match(refusal.err, /Cannot prune/);
+      await print(`apply -yes prod/ ${source}`, out);
+      await print(`apply -check -prune stagign/ ${source}`, out);
     }
-    assert.ok(!existsSync(`${home}/none`));
-    assert.equal(await print("get prod/a"), "1\n");
+    assert.equal(await print("get -recurse prod/"), "prod/a:1\n");
     assert.equal(await print("export stagign/"), "[]\n");
+    assert.equal(await print("export -allow-incomplete -format=yaml stagign/"), "{}\n");
+  });
+
+  it("prunes nothing if a program has edited an incomplete export", async () => {
+    await apply("edit/", "db/a: 1");
+    const db = JSON.parse(await print("export -format=json-tree stagign/"));
+    const { err } = await run("apply -yes -prune edit/ -", JSON.stringify({ db, b: 1 }));
+    assert.match(err, /Cannot prune/);
+    // Earlier releases refuse the mark by this rule.
+    assert.throws(() => validateTreeKey(`edit/${Object.keys(db)[0]}`), /Invalid key/);
+  });
+
+  it("prints one line for each key in the order of their names with -oneline", async () => {
+    const start = "x".repeat(70);
+    await apply("line/", `b: ${start}1\nc: 1`);
+    const command = "apply -check -prune -oneline -hide-values=false line/ -";
+    const { out } = await run(command, `a: 1\nb: ${start}2`);
+    assert.deepEqual(out.split("\n").slice(0, 3), [
+      '+ line/a "1"',
+      `~ line/b ..."${start.slice(50)}1" -> ..."${start.slice(50)}2"`,
+      '- line/c "1"',
+    ]);
+  });
+
+  it("only adds keys from a snapshot with -add-only, and lists the conflicts", async () => {
+    await apply("add/", "lost: 1\nboth: 1\nsame: 1");
+    writeFileSync(`${home}/add.snap`, (await client.ask("GET", "/v1/snapshot")).body);
+    await apply("add/", "both: 2\nsame: 1\nnewer: 2");
+    const command = `restore -yes -add-only -snapshot=${home}/add.snap add/`;
+    const { code, out, err } = await run(command);
+    assert.deepEqual([code, err.match(/add\/\w+/g)], [2, ["add/both"]]);
+    assert.match(out, /both "2" -> "1" \(already exists.*1 to create, 0 to update, 0 to delete/s);
+    await print("apply -check -prune add/ -", "lost: 1\nboth: 2\nsame: 1\nnewer: 2");
+    await print("put add/both 1");
+    await print(command);
   });
 
   it("applies nothing if a late value is too large", async () => {
@@ -318,6 +367,9 @@ describe("kv apply, import, restore and undo [slow]", () => {
     const yaml = await print("export -format=yaml ui/");
     assert.equal(yaml, 'a:\n  b: ""\nc/: ""\n');
     await print("apply -check -prune ui/ -", yaml);
+    const nested = await print("export -format=json-tree -folder-markers ui/");
+    assert.deepEqual(JSON.parse(nested), { "": "", a: { "": "", b: "" }, c: { "": "" } });
+    await print("apply -check -prune ui/ -", nested);
     assert.match((await run(`export -output-dir=${home}/ui ui/`)).err, /empty folder c\//);
     assert.deepEqual(readdirSync(`${home}/ui/a`), ["b"]);
   });

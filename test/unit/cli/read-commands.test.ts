@@ -121,7 +121,7 @@ describe("a command that lists or inspects [slow]", () => {
     await removeDirectory(directory);
   });
 
-  it("exports no denied prefix as empty, and no partial tree", async () => {
+  it("exports no denied prefix as empty, and marks a partial tree", async () => {
     await succeed("kv apply -yes app/ -", "a: 1\nhidden/b: 2\nvault/hidden/c: 3");
     const rules = `key_prefix "app/" { policy = "read" }
       key_prefix "app/hidden/" { policy = "deny" }
@@ -131,12 +131,7 @@ describe("a command that lists or inspects [slow]", () => {
       await succeed("acl token create -policy-name app -format json"),
     );
     for (const token of ["", SecretID])
-      for (const args of [
-        "app/hidden/",
-        "app/vault/",
-        "-format=yaml app/hidden/",
-        "-format=yaml app/",
-      ]) {
+      for (const args of ["app/hidden/", "app/vault/", "-format=yaml app/hidden/"]) {
         const { code, out, err } = await run(`kv export ${args}`, token);
         assert.deepEqual([code, out], [1, ""], args);
         assert.match(err, /Permission denied/);
@@ -145,6 +140,9 @@ describe("a command that lists or inspects [slow]", () => {
     const partial = await run("kv export app/", SecretID);
     assert.deepEqual([partial.code, JSON.parse(partial.out).length], [0, 1]);
     assert.match(partial.err, /Omitted the keys/);
+    const tree = await run("kv export -format=yaml app/", SecretID);
+    assert.equal(tree.code, 0);
+    assert.match(tree.out, /^"incomplete-export.*\na: 1\n$/);
   });
 
   // `migrate status` needs a Consul cluster, so `e2e/peers/migration/relay.test.ts` checks it.

@@ -57,7 +57,7 @@ describe("planning a bulk write", () => {
 
   it("keeps a key's flags if the source has only values", async () => {
     const existing = [entry("a", "old", { flags: 7n })];
-    const [change] = await plan([entry("a", "new")], existing, { keepsMetadata: true });
+    const [change] = await plan([entry("a", "new")], existing, { keepsFlags: true });
     assert.deepEqual(change?.entry, entry("a", "new", { flags: 7n }));
   });
 

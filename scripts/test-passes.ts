@@ -5,6 +5,12 @@ import { getErrorMessage } from "../src/lib/util/errors.ts";
 import { findTestFiles, planPass } from "./test/jobs.ts";
 import { PASSES, type Pass, resolvePasses } from "./test/passes.ts";
 
+/** The contents of the passes that run no test file of this checkout. */
+const DESCRIPTIONS: Partial<Record<Pass, string>> = {
+  lint: "Biome, knip, tsc",
+  contract: "the previous release's tests",
+};
+
 try {
   const { values, positionals } = parseArgs({
     options: { omitted: { type: "boolean" } },
@@ -26,7 +32,7 @@ function printOmitted(passes: readonly Pass[]): void {
         ? name.replace(/^test\/(e2e\/)?|\.test\.ts$/g, "")
         : `Node ${nodeVersion}`,
     );
-    const contents = pass === "lint" ? "Biome, knip, tsc" : [...new Set(names)].join(", ");
+    const contents = DESCRIPTIONS[pass] ?? [...new Set(names)].join(", ");
     console.log(`Only \`.ci/run ${pass}\` runs: ${contents}\n`);
   }
 }

@@ -9,6 +9,7 @@ import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { buildOldRelease } from "../test/support/old-builds.ts";
 import { writeBundles } from "./test/bundle.ts";
+import { applyExpectedFailures, prepareContractJobs } from "./test/contract/pass.ts";
 import { formatDuration, readDurations } from "./test/durations.ts";
 import { explainEmptyRun } from "./test/empty-run.ts";
 import { findTestFiles, planJobs, planPass } from "./test/jobs.ts";
@@ -41,6 +42,10 @@ const passes = resolvePasses(options.pass ?? []);
 const files = findTestFiles(ROOT).filter((file) => words.every((word) => file.includes(word)));
 const plannedJobs =
   passes.length === 0 ? planJobs(files, suite) : passes.flatMap((pass) => planPass(files, pass));
+if (passes.includes("contract")) {
+  ensureBuilt();
+  plannedJobs.push(...(await prepareContractJobs(ROOT, words)));
+}
 if (plannedJobs.length === 0) failEmptyRun();
 if (!(minJobs >= 1)) {
   console.error("--jobs must be a positive number");
@@ -63,7 +68,7 @@ if (bundledJobs.length < plannedJobs.length || sources.has(PROGRAMS_MODULE)) ens
 const runOptions: RunOptions = { root: ROOT, bundleDirectory, namePattern: options.name };
 const results: JobResult[] = [];
 await runPool(plannedJobs, { cores, minJobs, maxJobs, durations: readDurations() }, async (job) => {
-  const result = await runJob(job, runOptions);
+  const result = applyExpectedFailures(await runJob(job, runOptions), options.name !== undefined);
   results.push(result);
   printJob(result, `[${results.length}/${plannedJobs.length}]`);
 });

@@ -66,8 +66,9 @@ function createPlugin(root: string, jobs: readonly Job[], sources: Set<string>):
     setup({ onResolve, onLoad }) {
       onResolve({ filter: /^job:/ }, ({ path }) => ({ path, namespace: "job" }));
       onLoad({ filter: /^job:/, namespace: "job" }, ({ path }) => {
-        const files = jobs.find(({ name }) => path === `job:${name}`)?.files ?? [];
-        const imports = files.map((file) => `import ${JSON.stringify(resolve(root, file))};`);
+        const job = jobs.find(({ name }) => path === `job:${name}`);
+        const files = job?.files.map((file) => resolve(job.root ?? root, file)) ?? [];
+        const imports = files.map((file) => `import ${JSON.stringify(file)};`);
         return { contents: imports.join("\n"), resolveDir: root };
       });
       onResolve({ filter: /^node:test$/ }, ({ importer }) =>

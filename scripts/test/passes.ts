@@ -6,7 +6,7 @@ import {
   PREVIOUS_BUILD,
 } from "../../test/support/old-builds.ts";
 
-const DEFAULT_PASSES = ["lint", "unit", "store", "upgrade", "journeys"] as const;
+const DEFAULT_PASSES = ["lint", "unit", "store", "upgrade", "contract", "journeys"] as const;
 const EXTENDED_PASSES = ["workloads", "ui", "compatibility"] as const;
 export const PASSES = [...DEFAULT_PASSES, ...EXTENDED_PASSES] as const;
 export type Pass = (typeof PASSES)[number];

@@ -65,5 +65,6 @@ export function hasRoomFor(
 }
 
 function getDuration({ name }: NamedJob, { durations }: PoolOptions): Duration {
-  return durations.get(name) ?? UNKNOWN_DURATION;
+  // A file of the previous release takes about as long as its current version.
+  return durations.get(name.replace(/@contract$/, "")) ?? UNKNOWN_DURATION;
 }

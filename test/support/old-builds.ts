@@ -73,11 +73,9 @@ export async function buildOldRelease(build: OldBuild): Promise<string | undefin
   await mkdir(CACHE, { recursive: true });
   const staging = await mkdtemp(join(CACHE, `.${commit}-`));
   try {
-    const archive = join(staging, "source.tar");
     const cwd = join(staging, "build");
     await mkdir(cwd);
-    await run("git", ["archive", "--output", archive, commit], { cwd: ROOT });
-    await run("tar", ["-xf", archive], { cwd });
+    await extractOldRelease(build, cwd);
     const env = { NODE_EXTRA_CA_CERTS: process.env["KVORUM_TEST_NPM_CA_CERTS"], ...process.env };
     await run("npm", ["ci", "--ignore-scripts", "--include=dev", "--prefer-offline"], { cwd, env });
     await run(process.execPath, ["scripts/build.mjs"], { cwd });
@@ -88,6 +86,17 @@ export async function buildOldRelease(build: OldBuild): Promise<string | undefin
   } finally {
     await rm(staging, { recursive: true, force: true });
   }
+}
+
+/** Writes a release's files into an existing directory. Rejects if the clone lacks the commit. */
+export async function extractOldRelease(build: OldBuild, directory: string): Promise<void> {
+  const commit = COMMITS[build];
+  if (!(await hasCommit(commit)))
+    throw new Error(`The git history lacks commit ${commit}. Run: git fetch --unshallow`);
+  const archive = join(directory, "source.tar");
+  await run("git", ["archive", "--output", archive, commit], { cwd: ROOT });
+  await run("tar", ["-xf", archive], { cwd: directory });
+  await rm(archive);
 }
 
 function hasCommit(commit: string): Promise<boolean> {

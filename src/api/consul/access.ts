@@ -1,4 +1,3 @@
-import type { Logger } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { type MaybeAsync, toAwaitable } from "../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -8,14 +7,13 @@ import { ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
 import { authorizeCaller, isAdministrator, type PrivilegeLevel } from "../callers/index.ts";
 import { withAclEnforcement } from "./agent-acl.ts";
 import { createBadRequestError } from "./errors.ts";
+import { logIgnoredParameters } from "./ignored-parameters.ts";
 import type { AgentAclService, AgentApi } from "./interfaces.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
 import { HttpApiRequest } from "./request.ts";
 import { FILTERED_BY_ACLS_HEADERS, type RouteResponse } from "./responses/route-response.ts";
 import type { Route, RouteContext } from "./route.ts";
 
-/** Minimum time between two warnings about ignored query parameters. */
-const IGNORED_OPTION_LOG_INTERVAL_MS = 60_000;
 /** Allows everything. Used when ACLs are disabled. */
 export const ALLOW_ALL_ACL_SERVICE: AgentAclService = {
   authorizer: async () => ALLOW_ALL,
@@ -48,9 +46,6 @@ const CHECKED_PARAMETERS: ReadonlySet<string> = new Set([
   ...UNSUPPORTED_SCOPES.map(([name]) => name),
   ...OPTIONAL_PARAMETERS,
 ]);
-
-/** When each server last logged an ignored option. */
-const lastLoggedAt = new WeakMap<Logger, number>();
 
 /**
  * Runs a route handler. First checks that the caller has the privilege that the route requires and,
@@ -198,21 +193,5 @@ function checkQueryOptions(route: Route, { query }: HttpApiRequest, context: Rou
       (name === "merge-central-config" ? query.has(name) : query.get(name) !== "") &&
       !route.parameters.some((parameter) => parameter.name === name),
   );
-  if (ignored.length > 0) logIgnoredOptions(route, ignored, context);
-}
-
-function logIgnoredOptions(
-  route: Route,
-  names: readonly string[],
-  { log, platform }: RouteContext,
-): void {
-  const now = platform.clock.now();
-  const last = lastLoggedAt.get(log);
-  if (last !== undefined && now - last < IGNORED_OPTION_LOG_INTERVAL_MS) return;
-  lastLoggedAt.set(log, now);
-  log.warn("Ignored query parameters that this endpoint does not support", {
-    method: route.method,
-    path: route.path,
-    parameters: names.join(","),
-  });
+  if (ignored.length > 0) logIgnoredParameters(route, ignored, context);
 }

@@ -38,6 +38,10 @@ export class QueryParams {
     return query;
   }
 
+  get names(): readonly ByteString[] {
+    return this.#names;
+  }
+
   has(name: string): boolean {
     return this.#names.includes(name as ByteString);
   }

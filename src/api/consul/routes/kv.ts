@@ -15,6 +15,7 @@ import {
   writeSingleKvEntryList,
 } from "../../../model/index.ts";
 import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
+import { createKeyWriteCheck } from "../ignored-parameters.ts";
 import { type KeyListFormat, parseKeyRange, respondWithKeys } from "../key-pages.ts";
 import { KV_LIST_CACHE_MAX_BYTES, MAX_WHOLE_KEY_LIST_ROWS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
@@ -263,6 +264,7 @@ const kvPutRoute: Route = {
     const key = requireKey(call.rest);
     if (!context.config.disableUnprintableCharFilter) rejectControlCharacters(key);
     rejectConflictingParams(call, ["acquire", "cas", "release"]);
+    checkPutParameters(call, context);
     const write = addLifetime(parseKvWrite(key, call), call);
     const options = parseKeyedWriteOptions(call, context);
     const done = await context.writes.run(call, options.datacenter, () =>
@@ -292,6 +294,7 @@ const kvDeleteRoute: Route = {
     rejectNamespaceParam(call);
     const { query, rest } = call;
     rejectConflictingParams(call, ["cas", "recurse"]);
+    checkDeleteParameters(call, context);
     const recurse = query.has("recurse");
     const key = recurse ? rest : requireKey(rest);
     const write: KvWriteOp = recurse
@@ -307,6 +310,9 @@ const kvDeleteRoute: Route = {
     return done ? jsonResponse("true", buildWriteHeaders(done)) : FALSE_RESPONSE;
   },
 };
+
+const checkPutParameters = createKeyWriteCheck(kvPutRoute);
+const checkDeleteParameters = createKeyWriteCheck(kvDeleteRoute);
 
 const kvExpiringPutRoute: Route = {
   ...kvPutRoute,

@@ -7,6 +7,7 @@ import {
   isAgentAbsent,
 } from "../api/client/index.ts";
 import type { Terminal } from "./command.ts";
+import { watchForFreeze } from "./frozen-agent.ts";
 
 const NO_TOKEN_ADVICE =
   'No token was sent. Set KVORUM_HTTP_TOKEN, pass -token-file, or save a token with "kvorum context set".';
@@ -18,6 +19,7 @@ export class AdvisingClient extends Client {
   /** Whether any response has shown that the agent has ACLs enabled. */
   hasAcls = false;
   #needsToken = false;
+  #hasReportedFreeze = false;
   readonly #terminal: Terminal;
 
   constructor(options: ClientOptions, terminal: Terminal) {
@@ -34,8 +36,10 @@ export class AdvisingClient extends Client {
     path: string,
     options?: CallOptions,
   ): Promise<IncomingMessage> {
+    using _watch = watchForFreeze(this.options, () => this.#reportFreeze());
     try {
       const response = await super.open(method, path, options);
+      this.#hasReportedFreeze = false;
       const { headers } = response;
       this.hasAcls ||= headers["x-consul-default-acl-policy"] !== undefined;
       const deniesByDefault = headers["x-consul-default-acl-policy"] === "deny";
@@ -51,22 +55,34 @@ export class AdvisingClient extends Client {
       );
       return response;
     } catch (error) {
-      const { endpoint } = this;
-      const address = endpoint.kind === "unix" ? endpoint.path : endpoint.origin;
       if (isAgentAbsent(error))
         this.#terminal.advise?.(
-          `No agent is running at ${address}. Start one with "sudo systemctl start kvorum" or ` +
+          `No agent is running at ${this.#address}. Start one with "sudo systemctl start kvorum" or ` +
             '"kvorum agent -dev", or set its address with -http-addr or KVORUM_HTTP_ADDR.',
         );
       throw error;
     }
+  }
+
+  get #address(): string {
+    const { endpoint } = this;
+    return endpoint.kind === "unix" ? endpoint.path : endpoint.origin;
+  }
+
+  #reportFreeze(): void {
+    if (this.#hasReportedFreeze) return;
+    this.#hasReportedFreeze = true;
+    this.#terminal.error(
+      `Warning: the agent at ${this.#address} is not responding. To use another agent, pass -http-addr`,
+    );
   }
 }
 
 /** Returns advice if ACLs denied a bulk write, which needs permission for its whole prefix. */
 function explainDeniedBulkWrite(path: string, { headers }: IncomingMessage): string | undefined {
   const permission = getMissingPermission(headers);
-  if (permission === "" || !/^\/v1\/kv-history\/(restore|undo)\//.test(path)) return undefined;
+  if (permission === "" || !/^\/v1\/kv-history\/(changes|restore|undo)\//.test(path))
+    return undefined;
   return (
     `Missing permission: ${permission}. This command needs write access to every key under ` +
     "the prefix, including all subfolders. Use such a token, or a narrower prefix."

@@ -283,6 +283,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "lib/archive",
     "lib/hcl",
     "lib/platform",
+    "lib/platform/dial",
     "model",
     "lib/docker-client",
     "api/client",

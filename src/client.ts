@@ -21,6 +21,7 @@ export {
   type KvReadOptions,
   type KvWriteOptions,
   type Query,
+  type RecentChange,
   type RestoreChange,
   type RestoreEntry,
   type RestorePlan,

@@ -58,6 +58,21 @@ export interface KeyVersion extends KeyEvent {
 /** Identifies a bulk write. It begins with a letter, so that it cannot be taken for an index. */
 export const CHANGE_ID_PATTERN: RegExp = /^[a-z][a-z0-9]{0,15}$/;
 
+/** A change that an undo can name. It has its first index, and the time of its last write. */
+export interface ChangeSummary extends Pick<KeyEvent, "index" | "timeMs" | "writer"> {
+  /** The ID of a bulk write, or the index of a transaction. */
+  readonly id: string;
+  readonly kind: "bulk" | "set" | "delete" | "delete-tree" | "transaction";
+  /** The first selected key that it wrote, or the prefix of a `delete-tree`. */
+  readonly key: ByteString;
+  /** The number of its writes to the selected keys. */
+  readonly count: number;
+  /** Whether it is a bulk write whose last transaction has not been written. */
+  readonly isUnfinished: boolean;
+  /** For an undo, the ID of the change that it reverts. */
+  readonly reverts?: string | undefined;
+}
+
 /** The bulk write or the transaction that an undo reverts. */
 interface RevertedChange extends Pick<KeyEvent, "index" | "timeMs" | "writer"> {
   /** The ID of a bulk write, or the index of a transaction. */
@@ -70,7 +85,7 @@ interface RevertedChange extends Pick<KeyEvent, "index" | "timeMs" | "writer"> {
 export interface RevertedKey {
   readonly before: KvEntry | undefined;
   readonly current: KvEntry | undefined;
-  /** Whether a later write has changed the key again. */
+  /** Whether the key now differs from what the change left. */
   readonly isSuperseded: boolean;
 }
 
@@ -142,7 +157,13 @@ export const KEY_HISTORY_METHODS = {
     { ...selection, at: optional(point), partial: booleanSchema },
     returns<HistoryRows<KvEntry | KeySelection>>(),
   ),
-  /** Describes the undo of a change. An empty `change` selects the last bulk write or delete. */
+  /** Lists up to `limit` changes that an undo can name, newest first. Servers before 0.7.0 lack it. */
+  "History.Changes": defineMethod(
+    HISTORY_LIST,
+    { ...selection, limit: nonNegativeIntSchema },
+    returns<HistoryRows<ChangeSummary>>(),
+  ),
+  /** Describes the undo of a change. An empty `change` selects the latest one. */
   "History.Undo": defineMethod(
     HISTORY_LIST,
     { prefix: byteStringSchema, change: stringSchema, limit: nonNegativeIntSchema },

@@ -98,11 +98,17 @@ export async function fetchJson<T>(
   options: RequestOptions = {},
 ): Promise<JsonResponse<T>> {
   const response = await sendRequest(path, options);
-  const text = await response.text();
+  const body = await response.text();
+  const text = path.startsWith("v1/kv") ? quoteFlags(body) : body;
   return {
     value: (text === "" ? undefined : JSON.parse(text)) as T,
     index: response.headers.get("X-Consul-Index") ?? "",
   };
+}
+
+/** Turns the flags of keys into strings, because a number would round their 64 bits. */
+function quoteFlags(json: string): string {
+  return json.replace(/"Flags":\s*(\d+)/g, '"Flags":"$1"');
 }
 
 /** Sends a write request with a JSON body and returns the decoded response. */

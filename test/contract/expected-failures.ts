@@ -9,4 +9,53 @@ export interface ExpectedFailure {
   readonly wrongResult: string;
 }
 
-export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [];
+export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
+  {
+    file: "test/unit/cli/kv-plans.test.ts",
+    title: "keeps flags, lifetimes, locks and semaphores when it applies a file",
+    wrongResult:
+      "A key that the file declared kept its lifetime, and expired although -check had passed.",
+  },
+  {
+    file: "test/unit/cli/kv-plans.test.ts",
+    title: "prunes nothing if the export that it applies found no keys",
+    wrongResult:
+      "A tree export that was empty or partly denied failed, which broke scripts of 0.5.0. It now succeeds with a mark that prevents a prune.",
+  },
+  {
+    file: "test/unit/cli/denied-reads.test.ts",
+    title: "makes an export without a token warn or fail",
+    wrongResult:
+      "A tree export that was empty or partly denied failed, which broke scripts of 0.5.0. It now succeeds with a mark that prevents a prune.",
+  },
+  {
+    file: "test/unit/cli/read-commands.test.ts",
+    title: "exports no denied prefix as empty, and no partial tree",
+    wrongResult:
+      "A tree export that was empty or partly denied failed, which broke scripts of 0.5.0. It now succeeds with a mark that prevents a prune.",
+  },
+  {
+    file: "test/unit/cli/kv-plans.test.ts",
+    title: "needs an index to undo an apply that follows an interrupted one of other keys",
+    wrongResult:
+      "kv undo refused the latest bulk write, on a guess that it was a part of an earlier one.",
+  },
+  {
+    file: "test/unit/cli/kv-plans.test.ts",
+    title: "needs an index to undo a repeat if another apply came between the runs",
+    wrongResult:
+      "kv undo refused the latest bulk write, on a guess that it was a part of an earlier one.",
+  },
+  {
+    file: "test/unit/cli/kv-plans.test.ts",
+    title: "needs an index to undo the last of an older client's transactions",
+    wrongResult:
+      "kv undo refused the latest bulk write, on a guess that it was a part of an earlier one.",
+  },
+  {
+    file: "test/unit/cli/kv-plans.test.ts",
+    title: "keeps and names the keys that were written after the change that it undoes",
+    wrongResult:
+      "kv undo skipped newer puts and reverted a part of an older apply, which left a state that never existed.",
+  },
+];

@@ -11,6 +11,9 @@ import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 import type { CallOptions, Client, Query } from "./client.ts";
 import { isTransient, StatusError } from "./errors.ts";
 import {
+  type BatchCommit,
+  blocksUndo,
+  commitAtomically,
   commitChanges,
   createChangeId,
   getKeyBytes,
@@ -49,6 +52,22 @@ export interface RestorePlan {
 export interface UndoPlan extends RestorePlan {
   /** The change that the plan reverts. `id` is the ID of a bulk write, or else the index. */
   readonly reverts: Pick<KeyVersion, "index" | "time" | "writer"> & { readonly id: string };
+}
+
+/** A change that an undo can name. It has its first index, and the time of its last write. */
+export interface RecentChange extends Pick<KeyVersion, "index" | "time" | "writer"> {
+  /** The `change` to pass to `planUndo`. */
+  readonly id: string;
+  /** `bulk` is an apply, an import, a restore or an undo. */
+  readonly kind: "bulk" | "set" | "delete" | "delete-tree" | "transaction";
+  /** The first requested key that it wrote, or the prefix of a `delete-tree`. */
+  readonly key: string;
+  /** The number of its writes to the requested keys. */
+  readonly count: number;
+  /** Whether it is a bulk write that was interrupted, or is still running. */
+  readonly isUnfinished: boolean;
+  /** For an undo, the ID of the change that it reverts. */
+  readonly reverts?: string;
 }
 
 type PurgedKeys = RestorePlan["purged"][number];
@@ -208,7 +227,20 @@ export class HistoryClient {
     };
   }
 
-  /** Plans what `kv undo` does. `change` is a change ID or an index, by default the last one. */
+  /** Lists the recent changes of a prefix, or with `recurse: false` one key, for `planUndo`. */
+  async listChanges(
+    prefix: string,
+    options: KvCallOptions & { recurse?: boolean; limit?: number } = {},
+  ): Promise<readonly RecentChange[]> {
+    const { recurse = true, limit } = options;
+    const call = withQuery(options, { recurse, limit });
+    return this.#list(buildPath("changes", prefix), call, decodeRecentChange);
+  }
+
+  /**
+   * Plans what `kv undo` does. `change` is a change ID or an index. Without it, fails with status
+   * 409 unless the latest change is a bulk write or a delete.
+   */
   async planUndo(
     prefix: string,
     { change, ...options }: KvCallOptions & { change?: string | number | undefined } = {},
@@ -234,17 +266,17 @@ export class HistoryClient {
   /**
    * Applies a plan in transactions of up to 500 keys. After a failure, it can be applied again.
    * With `atomic`, the plan must fit in one transaction, and a conflict prevents all its writes.
+   * That is the default for the plan of an undo that fits.
    */
   async restore(
     plan: RestorePlan,
-    { atomic = false, ...options }: KvCallOptions & { atomic?: boolean } = {},
+    options: KvCallOptions & { atomic?: boolean | undefined } = {},
   ): Promise<RestoreResult> {
     const { prefix, changes, changeId = createChangeId(), operation } = plan;
+    const atomic = options.atomic ?? isAtomicByDefault(plan);
     const call = withQuery(options, { change: changeId, operation, atomic });
-    if (atomic) {
-      validateAtomicPlan(plan);
-      const conflicts = changes.filter(isSkipped).map(({ key }) => key);
-      if (conflicts.length > 0) return { restored: 0, conflicts };
+    if (options.atomic) validateAtomicPlan(plan);
+    if (options.atomic && !changes.some(isSkipped)) {
       // An older agent would silently ignore `atomic`. An empty batch detects such an agent,
       // because it does not echo the change ID.
       // The probe is not retried, because an older leader's refusal has the status of an outage.
@@ -254,7 +286,7 @@ export class HistoryClient {
     // A value that is too large must fail the plan before its first transaction.
     if (!isAtomicPlan(plan)) await this.#restoreBatch(prefix, buildSizeProbe(changes), call);
     const progress = new PlanProgress(changes);
-    const result = await commitChanges(changes, TRANSACTION_LIMITS, async (batch, isShort) => {
+    const write: BatchCommit = async (batch, isShort) => {
       const quotaRetries = isShort ? MAX_QUOTA_RETRIES : 0;
       const { conflicts } = await progress.write(batch, (more) =>
         this.#restoreBatch(
@@ -265,8 +297,9 @@ export class HistoryClient {
         ),
       );
       return conflicts;
-    });
-    return atomic && result.conflicts.length > 0 ? { ...result, restored: 0 } : result;
+    };
+    if (!atomic) return commitChanges(changes, TRANSACTION_LIMITS, write);
+    return commitAtomically(changes, options.atomic ? isSkipped : blocksUndo, write);
   }
 
   /** Turns on durable history for a prefix. Omitted limits stay, or start at `168h` and 64 MiB. */
@@ -373,9 +406,14 @@ export class HistoryClient {
 }
 
 /** Reports whether a plan fits in one transaction. */
-export function isAtomicPlan({ changes }: RestorePlan): boolean {
+export function isAtomicPlan({ changes }: Pick<RestorePlan, "changes">): boolean {
   const [, second] = splitIntoBatches(changes, TRANSACTION_LIMITS);
   return second === undefined;
+}
+
+/** Reports whether a plan is an undo that fits in one transaction. */
+export function isAtomicByDefault(plan: RestorePlan): boolean {
+  return "reverts" in plan && isAtomicPlan(plan);
 }
 
 /** Throws unless a plan can be applied entirely in one transaction. */
@@ -439,6 +477,22 @@ function decodeUndoRow(
     entry ? decodeEntry(asJsonObject(entry)) : undefined,
   );
   return planReversal(before, current, row["Superseded"] === true);
+}
+
+function decodeRecentChange(row: JsonObject): RecentChange {
+  const { index, time, writer, key, count = 0 } = decodeVersion(row);
+  const { Change, Kind, Unfinished, Reverts } = row;
+  return {
+    id: asString(Change),
+    index,
+    time,
+    writer,
+    kind: asString(Kind) as RecentChange["kind"],
+    key,
+    count,
+    isUnfinished: Unfinished === true,
+    ...(typeof Reverts === "string" && { reverts: Reverts }),
+  };
 }
 
 function decodePurge(row: JsonObject): PurgedKeys {

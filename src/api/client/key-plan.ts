@@ -1,8 +1,8 @@
 // The planner of `kv apply`, `import`, `restore` and `undo`: what to write, and in which order.
 import { createHash, randomBytes } from "node:crypto";
+import { hasLockFlags, SEMAPHORE_FLAGS } from "../../lib/util/net/lock-flags.ts";
 import { StatusError } from "./errors.ts";
 import type { KvPair } from "./kv.ts";
-import { SEMAPHORE_FLAGS } from "./lock/semaphore.ts";
 
 /** The parts of an entry that a plan writes. Its lock is not among them. */
 export interface RestoreEntry extends Pick<KvPair, "key" | "value" | "flags"> {
@@ -52,6 +52,12 @@ export interface BatchLimits {
   /** Counts names and values. A larger entry gets a batch of its own. */
   readonly bytes: number;
 }
+
+/** Commits one batch, and returns the keys that had changed since the plan. */
+export type BatchCommit = (
+  batch: readonly RestoreChange[],
+  isShortOfRoom: boolean,
+) => Promise<readonly string[]>;
 
 export const TRANSACTION_LIMITS: BatchLimits = { keys: 500, bytes: 512 * 1024 };
 /** A check-and-set with this index is validated like any write, but never matches. */
@@ -147,6 +153,16 @@ export function isSkipped({ isLocked, isSuperseded = false }: RestoreChange): bo
   return isLocked || isSuperseded;
 }
 
+/**
+ * Reports whether a change prevents an atomic undo. The key of a lock or a session does not,
+ * because only its owner can bring it back.
+ */
+export function blocksUndo(change: RestoreChange): boolean {
+  const { action, entry } = change;
+  const hadOwner = action !== "delete" && (Boolean(entry.session) || hasLockFlags(entry));
+  return isSkipped(change) && !hadOwner;
+}
+
 /** Returns the folders that contain the keys at any depth, each with its final slash. */
 export function listParentFolders(keys: Iterable<string>): ReadonlySet<string> {
   const folders = new Set<string>();
@@ -203,15 +219,14 @@ export function isQuotaRefusal(error: unknown): boolean {
 }
 
 /**
- * Writes the changes that are not skipped, in order. `write` commits one batch, and returns the
- * keys that had changed since the plan. If a quota refuses a batch, this continues with the changes
- * that free the most room, so that no step needs more room than the result. `write` then gets that
- * batch's changes again.
+ * Writes the changes that are not skipped, in order. If a quota refuses a batch, this continues with
+ * the changes that free the most room, so that no step needs more room than the result. `write` then
+ * gets that batch's changes again.
  */
 export async function commitChanges(
   changes: readonly RestoreChange[],
   limits: BatchLimits,
-  write: (batch: readonly RestoreChange[], isShortOfRoom: boolean) => Promise<readonly string[]>,
+  write: BatchCommit,
 ): Promise<RestoreResult> {
   const conflicts = changes.filter(isSkipped).map(({ key }) => key);
   const writes = changes.filter((change) => !isSkipped(change));
@@ -230,6 +245,21 @@ export async function commitChanges(
       conflicts.push(...(await write(batch, true)));
   }
   return { restored: changes.length - conflicts.length, conflicts };
+}
+
+/**
+ * Writes changes that fit in one transaction, or nothing if `blocks` selects one of them. `write`
+ * must write nothing if it returns a key.
+ */
+export async function commitAtomically(
+  changes: readonly RestoreChange[],
+  blocks: (change: RestoreChange) => boolean,
+  write: BatchCommit,
+): Promise<RestoreResult> {
+  const skipped = changes.filter(isSkipped).map(({ key }) => key);
+  if (changes.some(blocks)) return { restored: 0, conflicts: skipped };
+  const result = await commitChanges(changes, TRANSACTION_LIMITS, write);
+  return result.conflicts.length > skipped.length ? { ...result, restored: 0 } : result;
 }
 
 export function* splitIntoBatches(

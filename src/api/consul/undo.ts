@@ -9,9 +9,12 @@ import type { JsonObject } from "../../lib/util/json.ts";
 import { prependPages } from "../../lib/util/page-stream.ts";
 import type { HistoryRows, KvEntry, KvWriteOp, RevertedKey, UndoRow } from "../../model/index.ts";
 import {
+  blocksUndo,
+  commitAtomically,
   commitChanges,
   createChangeId,
   getKeyBytes,
+  isAtomicPlan,
   isSkipped,
   nameUndoOperation,
   PlanProgress,
@@ -26,44 +29,57 @@ type RestoreBatch = (batch: {
   readonly changeId: string;
   readonly operation: string;
   readonly hasMore: boolean;
+  readonly atomic: boolean;
   readonly writes: readonly KvWriteOp[];
 }) => Promise<readonly ByteString[]>;
 
-/** Reverts the keys of an undo, and returns the body of the response. */
+/**
+ * Reverts the keys of an undo, and returns the body of the response. Unless `allowsPartial`, an undo
+ * that fits in one transaction is atomic.
+ */
 export async function runUndo(
   { value, more }: HistoryRows<UndoRow>,
+  allowsPartial: boolean,
   restore: RestoreBatch,
 ): Promise<JsonObject> {
   const changeId = createChangeId();
   const result = { Restored: 0, Conflicts: [] as string[], Purged: [] as string[] };
   const operation = nameUndoOperation(value.find((row) => "id" in row)?.id ?? "");
+  let atomic = !allowsPartial;
   const commit = async (
     changes: readonly RestoreChange[],
     hasLaterPage: boolean,
   ): Promise<void> => {
     const progress = new PlanProgress(changes);
-    const { restored, conflicts } = await commitChanges(changes, TRANSACTION_LIMITS, (batch) =>
+    const write = (batch: readonly RestoreChange[]) =>
       progress.write(batch, async (hasLaterBatch) => {
         const hasMore = hasLaterBatch || hasLaterPage;
-        const skipped = await restore({ changeId, operation, hasMore, writes: batch.map(toWrite) });
+        const writes = batch.map(toWrite);
+        const skipped = await restore({ changeId, operation, hasMore, atomic, writes });
         return skipped.map(byteStringToUtf8);
-      }),
-    );
+      });
+    const { restored, conflicts } = atomic
+      ? await commitAtomically(changes, blocksUndo, write)
+      : await commitChanges(changes, TRANSACTION_LIMITS, write);
     result.Restored += restored;
     result.Conflicts.push(...conflicts);
   };
   // Each page is held back until it is known whether a later page has anything to write.
+  // All pages are held while they fit in one transaction.
   let held: readonly RestoreChange[] = [];
   using pages = prependPages([value], more);
   for (let page = await pages.next(); page !== undefined; page = await pages.next()) {
     for (const row of page) if ("recurse" in row) result.Purged.push(byteStringToUtf8(row.key));
     const changes = page.filter((row) => "isSuperseded" in row).flatMap(planKey);
-    if (changes.every(isSkipped)) {
+    if (atomic) {
+      held = held.concat(changes);
+      atomic = isAtomicPlan({ changes: held });
+    } else if (changes.every(isSkipped)) {
       result.Conflicts.push(...changes.map(({ key }) => key));
-      continue;
+    } else {
+      await commit(held, true);
+      held = changes;
     }
-    await commit(held, true);
-    held = changes;
   }
   await commit(held, false);
   return result;

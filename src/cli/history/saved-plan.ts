@@ -25,6 +25,7 @@ const LINE_LIMITS = { keys: 200, bytes: 1024 * 1024 };
 const FORMAT_VERSION = 1;
 
 interface PlanHeader extends Omit<RestorePlan, "changes"> {
+  readonly reverts?: unknown;
   readonly timeMs: number;
   readonly count: number;
   /** The index of the prefix's latest change before the first run, if it is known. */
@@ -98,7 +99,9 @@ export class SavedPlan {
     }
     this.#terminal.error(`Continuing ${run}. To plan again instead, delete ${path}`);
     this.#isOnDisk = true;
-    return { ...header, changes: remaining };
+    // Without `reverts`, the rest of an undo is not atomic, so that a conflict cannot strand it.
+    const { reverts: _reverts, ...plan } = header;
+    return { ...plan, changes: remaining };
   }
 
   /** Lists the changes since the first run began, as far as the history still has them. */

@@ -1,6 +1,8 @@
 // Shows a plan, asks, commits it and reports the result, for all commands that write keys in bulk.
 import {
+  blocksUndo,
   type HistoryClient,
+  isAtomicByDefault,
   isAtomicPlan,
   type RestorePlan,
   type RestoreResult,
@@ -21,6 +23,7 @@ import { printDifference } from "./difference.ts";
 const EXIT_DIFFERENT = 2;
 /** Other clients may write a key right after an apply, so its latest version is not enough. */
 const MAX_CHECKED_VERSIONS = 10;
+const PARTIAL_UNDO_HINT = "To revert only the keys without a conflict, add -atomic=false";
 const WORDING = {
   apply: { question: "Apply these changes?", done: "Applied" },
   import: { question: undefined, done: "Imported" },
@@ -50,6 +53,10 @@ export function shouldHideValues(flags: FlagSet): boolean {
   return flags.bool("hide-values", flags.bool("check"));
 }
 
+function isBlockedUndo(plan: RestorePlan, flags: FlagSet): boolean {
+  return !flags.has("atomic") && isAtomicByDefault(plan) && plan.changes.some(blocksUndo);
+}
+
 /** Shows a plan, commits it if the flags or the user say so, and returns the exit code. */
 export async function runPlan(plan: RestorePlan, context: PlanContext): Promise<number> {
   const { flags, terminal, command, history, saved } = context;
@@ -60,7 +67,8 @@ export async function runPlan(plan: RestorePlan, context: PlanContext): Promise<
     const hasDrift = flags.bool("check") && plan.changes.length > 0;
     return hasDrift || plan.purged.length > 0 ? EXIT_DIFFERENT : 0;
   }
-  if (question !== undefined && !flags.bool("yes") && !(await confirm(question)))
+  const asks = question !== undefined && !isBlockedUndo(plan, flags);
+  if (asks && !flags.bool("yes") && !(await confirm(question)))
     return failCommand(
       terminal,
       `Nothing was ${done.toLowerCase()}. To ${command} without asking, add -yes`,
@@ -74,8 +82,10 @@ export async function runPlan(plan: RestorePlan, context: PlanContext): Promise<
   const exitCode =
     reportConflicts(result, terminal) || (plan.purged.length > 0 ? EXIT_DIFFERENT : 0);
   terminal.print(exitCode === 0 ? `Success! ${summary}` : summary);
-  if (flags.bool("atomic") && exitCode !== 0)
-    terminal.error("Nothing was written, because of -atomic");
+  if (result.restored === 0 && flags.bool("atomic", isAtomicByDefault(plan))) {
+    const reason = flags.has("atomic") ? "of -atomic" : `an undo is atomic. ${PARTIAL_UNDO_HINT}`;
+    terminal.error(`Nothing was written, because ${reason}`);
+  }
   if (command === "apply" && result.restored > 0)
     await printUndoCommand(plan, result, startIndex, context);
   return exitCode;
@@ -114,6 +124,8 @@ function showPlan(plan: RestorePlan, { flags, terminal }: CommandContext): void 
     const name = escapeToSingleLine(`${recurse ? "keys under " : ""}${keyBytes}`);
     terminal.error(`Skipped, because the history was purged: ${name}`);
   }
+  if (isReadOnlyRun(flags) && isBlockedUndo(plan, flags))
+    terminal.error(`This undo would write nothing. ${PARTIAL_UNDO_HINT}`);
   if (flags.bool("atomic")) validateAtomicPlan(plan);
   if (!isAtomicPlan(plan))
     terminal.error("This change needs several transactions, so readers will see it in parts");
@@ -125,13 +137,13 @@ async function commitPlan(
   context: PlanContext,
 ): Promise<RestoreResult | undefined> {
   const { flags, terminal, command, history, saved } = context;
-  const atomic = flags.bool("atomic");
+  const atomic = flags.has("atomic") ? flags.bool("atomic") : undefined;
   try {
     return await history.restore(plan, { atomic });
   } catch (error) {
     reportCommandError(
       error,
-      `Error! The ${command} ${atomic ? "failed" : "is incomplete"}`,
+      `Error! The ${command} ${(atomic ?? isAtomicByDefault(plan)) ? "failed" : "is incomplete"}`,
       terminal,
     );
     // If the plan could not be saved to disk, this process may hold the only copy of the old

@@ -340,6 +340,9 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Internal.Overview": OPEN, // filters each entry by read access
   "History.Versions": readsHistory,
   "History.Entries": readsHistory,
+  "History.Changes": {
+    authorize: ({ authorizer }, { key }) => requirePermission(authorizer.allowsWriteUnder(key)),
+  },
   "History.Undo": {
     authorize: ({ authorizer }, { prefix }) =>
       requirePermission(authorizer.allowsWriteUnder(prefix)),

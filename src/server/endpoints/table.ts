@@ -12,6 +12,7 @@ import type { ServerContext } from "../context.ts";
 import {
   describeUndo,
   listEntries,
+  listKeyChanges,
   listRules,
   listVersions,
   purge,
@@ -209,6 +210,7 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "Kubelet.Locate": ({ context }, request) => locateKubelet(context, request),
   "History.Versions": listVersions,
   "History.Entries": listEntries,
+  "History.Changes": listKeyChanges,
   "History.Undo": describeUndo,
   "History.Restore": ({ context }, request) => restoreKeys(context, request),
   "History.Rules": ({ context }) => listRules(context),

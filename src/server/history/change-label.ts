@@ -3,7 +3,7 @@
 // label is `/ID/FIRST_INDEX/OPERATION/PREFIX_LENGTH`, and only the ID is always present.
 //
 // - FIRST_INDEX is empty in the first transaction. It tells an undo whether the history still has
-//   the whole change.
+//   the whole change. The repeat of an interrupted run has the first index of that run.
 // - OPERATION is the same each time that a command is repeated, whereas the ID is new for each run.
 // - PREFIX_LENGTH is empty in the last transaction, so a change without such a label is unfinished.
 import type { KeyEvent, MethodRequest } from "../../model/index.ts";
@@ -43,8 +43,30 @@ export function buildChangeLabel(
   changeId: string,
   { prefix, operation = "", hasMore }: MethodRequest<"History.Restore">,
 ): string {
-  const firstIndex = findFirstIndex(state, accessorId, changeId) ?? "";
+  const firstIndex =
+    findFirstIndex(state, accessorId, changeId) ??
+    findInterruptedRun(state, prefix, operation) ??
+    "";
   return `/${changeId}/${firstIndex}/${operation}/${hasMore ? prefix.length : ""}`;
+}
+
+/** Returns the first index of a prefix's latest bulk write, if that left `operation` unfinished. */
+function findInterruptedRun(
+  { changes }: StateStore,
+  prefix: string,
+  operation: string,
+): number | undefined {
+  if (operation === "") return undefined;
+  for (let at = changes.end - 1; at >= changes.start; at--) {
+    const { writer } = changes.getStamp(at);
+    if (!writer.includes("/")) continue;
+    const change = changes.get(at);
+    if (!("key" in change && change.key.startsWith(prefix))) continue;
+    const latest = parseWriter({ writer, index: changes.getIndex(at) });
+    const isInterrupted = change.kind === "key" && latest.pendingPrefixLength !== undefined;
+    return isInterrupted && latest.operation === operation ? latest.firstIndex : undefined;
+  }
+  return undefined;
 }
 
 function findFirstIndex(

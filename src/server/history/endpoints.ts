@@ -30,6 +30,7 @@ import { openUndoLog, type StateStore, type UndoRecord } from "../state/index.ts
 import { endsUpgradeHold } from "../upgrade/hold.ts";
 import { generateUuid } from "../uuid.ts";
 import { buildChangeLabel, parseWriter } from "./change-label.ts";
+import { ChangeScan } from "./change-scan.ts";
 import { createHiddenValuesError, createTooOldError, findRetainedBelow } from "./errors.ts";
 import { findVisibleServiceName } from "./task-writers.ts";
 import { UndoReader } from "./undo.ts";
@@ -63,6 +64,17 @@ export function listEntries(
     const problem = `The history of ${quoteGoBytes(purged[0].key)} was purged after that point`;
     throw new KvorumError("conflict", `${problem}. Other keys can still be read or restored`);
   });
+}
+
+/** Lists recent changes. The caller may write the whole prefix, so no key needs to be hidden. */
+export async function listKeyChanges(
+  deps: ReadDeps,
+  request: MethodRequest<"History.Changes">,
+): Promise<MethodResponse<"History.Changes">> {
+  const { raft, state, settings } = deps.context;
+  await raft.readBarrier();
+  const scan = new ChangeScan(state, request, settings.journalValues !== false);
+  return computePages(deps, request, scan.listChanges(request.limit));
 }
 
 /** Describes an undo. The caller may write the whole prefix, so no key needs to be hidden. */
@@ -105,7 +117,9 @@ async function readPast<Row>(
 
 async function computePages<Row>(
   { context: { state, platform }, streams }: ReadDeps,
-  request: MethodRequest<"History.Versions" | "History.Entries" | "History.Undo">,
+  request: MethodRequest<
+    "History.Versions" | "History.Entries" | "History.Changes" | "History.Undo"
+  >,
   steps: Generator<void, readonly Row[]>,
 ): Promise<HistoryRows<Row>> {
   const slicer = new TimeSlicer(platform.clock, { kind: "rpc", name: "History" });

@@ -5,6 +5,7 @@ import { DIFF_CONTEXT_LINES, DiffView } from "../editor/diff-view.tsx";
 import { IfWritable } from "../permissions.tsx";
 import { decodeTextValue } from "../rules.ts";
 import { formatNumber, formatTime, t } from "../text.ts";
+import { ChangePicker, type RecentChange } from "./key-changes.tsx";
 
 interface Summary {
   readonly Change: string;
@@ -35,24 +36,30 @@ interface Outcome {
 
 const MAX_SHOWN_KEYS = 50;
 
-/** Shows what undoing the last apply or delete in a folder would write, and asks to confirm it. */
+/** Lists a folder's recent changes, shows what undoing one would write, and asks to confirm it. */
 export function UndoButton({ folder, path }: { readonly folder: string; readonly path: string }) {
+  const [changes, setChanges] = useState<readonly RecentChange[]>();
   const [plan, setPlan] = useState<Plan>();
   const [outcome, setOutcome] = useState<Outcome>();
-  const loadPlan = async (): Promise<void> => {
+  const loadChanges = async (): Promise<void> => {
     try {
-      setPlan((await fetchJson<Plan>(`${path}?limit=${MAX_SHOWN_KEYS}`)).value);
+      const listPath = `${path.replace("/undo/", "/changes/")}?recurse`;
+      const { value } = await fetchJson<readonly RecentChange[]>(listPath);
+      if (value.length > 0) setChanges(value);
+      else setOutcome({ message: t("noKeyChanges") });
     } catch (error) {
       setOutcome({
         message: error instanceof ResponseError ? error.message : t("notReachedNothingDone"),
       });
     }
   };
-  // The request names the change that the user saw, because another one may have followed it.
-  const undo = async ([{ Change }]: Plan): Promise<void> => {
+  const loadPlan = async (id: string): Promise<void> => {
+    setPlan((await fetchJson<Plan>(`${path}?change=${id}&limit=${MAX_SHOWN_KEYS}`)).value);
+  };
+  const undo = async ([{ Change }]: Plan, allowsPartial: boolean): Promise<void> => {
     const { Restored, Conflicts, Purged } = await sendJson<Result>(
       "PUT",
-      `${path}?change=${Change}`,
+      `${path}?change=${Change}${allowsPartial ? "&partial" : ""}`,
     );
     const message = t("keysReverted", { count: formatNumber(Restored) });
     setPlan(undefined);
@@ -60,17 +67,25 @@ export function UndoButton({ folder, path }: { readonly folder: string; readonly
   };
   return (
     <IfWritable rule={["key", folder]}>
-      <button type="button" onClick={loadPlan}>
-        {t("undoLastChange")}
+      <button type="button" onClick={loadChanges}>
+        {t("undoChange")}
       </button>
+      {changes && (
+        <ChangePicker changes={changes} onPick={loadPlan} onClose={() => setChanges(undefined)} />
+      )}
       {plan && (
         <ActionDialog
           label={t("undo")}
-          title={t("undoLastChange")}
-          onSubmit={() => undo(plan)}
+          title={t("undoChange")}
+          onSubmit={(getField) => undo(plan, getField("partial") !== "")}
           onClose={() => setPlan(undefined)}
         >
           <PlanView plan={plan} />
+          <label class="checkbox">
+            <input type="checkbox" name="partial" />
+            {t("undoPartly")}
+          </label>
+          <p class="hint">{t("undoIsAtomic")}</p>
         </ActionDialog>
       )}
       {outcome && <OutcomeDialog {...outcome} onClose={() => setOutcome(undefined)} />}
@@ -119,8 +134,8 @@ function OutcomeDialog({
   onClose,
 }: Outcome & { readonly onClose: () => void }) {
   return (
-    <Dialog label={t("undoLastChange")} onClose={onClose}>
-      <h2>{t("undoLastChange")}</h2>
+    <Dialog label={t("undoChange")} onClose={onClose}>
+      <h2>{t("undoChange")}</h2>
       <p>{message}</p>
       {skipped.length > 0 && (
         <>

@@ -14,12 +14,18 @@ import { LockHolder } from "./lock-holder.tsx";
 interface Entry {
   readonly Key: string;
   readonly Value: string | null;
-  readonly Flags: number;
+  readonly Flags: string;
   readonly ExpiresAfter?: string | undefined;
   readonly Session?: string;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
+interface Draft {
+  readonly text: string;
+  /** The version of the key that saving the draft replaces. */
+  readonly base: Entry;
+}
+type SetDraft = (draft: Draft | undefined) => void;
 /** The overwritten value, saved for undo. */
 interface UndoState {
   readonly text: string;
@@ -33,7 +39,7 @@ interface Version {
   readonly Service?: string;
   readonly Action: keyof typeof ACTION_TEXTS;
   readonly Value?: string;
-  readonly Flags?: number;
+  readonly Flags?: string;
 }
 
 const MAX_VERSIONS = 30;
@@ -57,13 +63,20 @@ export function KvEditorPage({ name }: { readonly name: string }) {
     [buildKeyApiPath(name, "expiry")],
     ([entries]) => (entries as readonly Entry[])[0],
   );
+  // The page holds the draft, so that it outlasts a failed read and the deletion of the key.
+  const [lastDraft, setDraft] = useState<Draft>();
+  const draft = lastDraft?.base.Key === name ? lastDraft : undefined;
   return (
     <>
       <KeyBreadcrumbs of={name} />
       <PageTitle>{name}</PageTitle>
-      <LoadingBoundary live={live} missing={t("noSuchKey")}>
-        {(entry) => (entry === undefined ? null : <Value entry={entry} />)}
-      </LoadingBoundary>
+      {live.status === 404 && draft !== undefined ? (
+        <DeletedKeyDraft draft={draft} setDraft={setDraft} />
+      ) : (
+        <LoadingBoundary live={live} missing={t("noSuchKey")}>
+          {(entry) => entry && <Value entry={entry} draft={draft} setDraft={setDraft} />}
+        </LoadingBoundary>
+      )}
       <Versions name={name} current={live.value} />
     </>
   );
@@ -93,16 +106,60 @@ async function write(
   ).value;
 }
 
-function Value({ entry }: { readonly entry: Entry }) {
+/** Keeps the editor open after another client has deleted the key. */
+function DeletedKeyDraft({
+  draft,
+  setDraft,
+}: {
+  readonly draft: Draft;
+  readonly setDraft: SetDraft;
+}) {
+  const [run, error] = useMutation();
+  const create = (): void =>
+    run(async () => {
+      if (!(await write(draft.base, draft.text, 0))) return t("keyIsThere");
+      setDraft(undefined);
+      return undefined;
+    });
+  return (
+    <>
+      <p class="notice">{t("deletedMeanwhile")}</p>
+      <Editor
+        name={draft.base.Key}
+        draft={draft.text}
+        now=""
+        onText={(text) => setDraft({ ...draft, text })}
+      />
+      <ErrorMessage text={error} />
+      <p class="line">
+        <button type="button" class="main" onClick={create}>
+          {t("save")}
+        </button>
+        <button type="button" onClick={() => setDraft(undefined)}>
+          {t("cancel")}
+        </button>
+      </p>
+    </>
+  );
+}
+
+function Value({
+  entry,
+  draft,
+  setDraft,
+}: {
+  readonly entry: Entry;
+  readonly draft: Draft | undefined;
+  readonly setDraft: SetDraft;
+}) {
   const text = decodeTextValue(entry.Value);
-  const [draft, setDraft] = useState<{ readonly text: string; readonly index: number }>();
   const [before, setBefore] = useState<UndoState>();
   const [run, error] = useMutation();
   const save = (): void =>
     run(async () => {
       if (draft === undefined || text === undefined) return undefined;
-      if (!(await write(entry, draft.text, draft.index))) {
-        setDraft({ ...draft, index: entry.ModifyIndex });
+      if (!(await write(entry, draft.text, draft.base.ModifyIndex))) {
+        setDraft({ ...draft, base: entry });
         return t("changedMeanwhile");
       }
       setBefore({ text, written: draft.text });
@@ -157,11 +214,7 @@ function Value({ entry }: { readonly entry: Entry }) {
             </button>
           )}
           {text === undefined || draft !== undefined ? null : (
-            <button
-              type="button"
-              class="main"
-              onClick={() => setDraft({ text, index: entry.ModifyIndex })}
-            >
+            <button type="button" class="main" onClick={() => setDraft({ text, base: entry })}>
               {t("edit")}
             </button>
           )}
@@ -252,7 +305,7 @@ function Versions({
   const versionsPath = path.replace("v1/kv/", "v1/kv-history/versions/");
   const versions = useFetchedList<Version>(versionsPath, String(index));
   const [run, error] = useMutation();
-  const restore = ({ Value = "", Flags = 0 }: Version): void =>
+  const restore = ({ Value = "", Flags = "0" }: Version): void =>
     run(async () => {
       // The history is fetched separately, so it may show changes that `current` lacks.
       const shownIndex = Math.max(index, versions[0]?.Index ?? 0);

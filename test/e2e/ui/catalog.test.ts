@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { until } from "../../support/until.ts";
 import { assertAccessible } from "./accessibility.ts";
-import { DevAgent, useBrowser } from "./fixture.ts";
+import { click, DevAgent, useBrowser } from "./fixture.ts";
 
 describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
   const open = useBrowser();
@@ -27,17 +27,29 @@ describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
     await agent.call("PUT", "agent/check/deregister/disk");
   });
 
-  it("shows a folder's values, and undoes its delete except for a later write", async (t) => {
+  it("shows a folder's values, and undoes a picked change in part only on request", async (t) => {
     const page = await open(t, url("dc1/kv/shop/"));
     if (page === undefined) return;
-    const undo = page.getByRole("button", { name: "Undo last apply or delete" });
+    const undo = page.getByRole("button", { name: "Undo a change" });
     await undo.click();
-    await page.getByText("Found no apply or delete").waitFor();
+    await page.getByText("The history has no changes").waitFor();
     await page.getByRole("button", { name: "Close" }).click();
     for (const name of ["a", "b"]) await agent.call("PUT", `kv/shop/${name}`, { v: "<b>old" });
     await agent.call("DELETE", "kv/shop/?recurse");
     await agent.call("PUT", "kv/shop/b", { v: "new" });
-    await undo.click();
+    const pickDelete = async (): Promise<void> => {
+      await undo.click();
+      await page.getByRole("radio", { name: /Recursive delete shop/ }).check();
+      assert.equal(await page.getByRole("radio").count(), 4);
+      await assertAccessible(page);
+      await click(page, "Show difference");
+    };
+    await pickDelete();
+    await click(page, "Undo");
+    await page.getByText("Keys reverted: 0").waitFor();
+    await click(page, "Close");
+    await pickDelete();
+    await page.getByRole("checkbox", { name: "Revert the other keys" }).check();
     await page.getByText("shop/a · will be created again").click();
     await page.getByText("shop/b · written again since").waitFor();
     await assertAccessible(page);
@@ -46,6 +58,24 @@ describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
     await page.getByRole("button", { name: "Close" }).click();
     await page.getByRole("link", { name: /^a .*<b>old/ }).waitFor();
     await page.getByRole("link", { name: /^b .*new/ }).waitFor();
+  });
+
+  it("keeps a key's 64-bit flags, and its draft if the key is deleted", async (t) => {
+    const flags = "3304740253564472344";
+    await agent.call("PUT", `kv/elected?flags=${flags}`, "first");
+    const page = await open(t, url("dc1/kv/elected/edit"));
+    if (page === undefined) return;
+    for (const value of ["edited", "recreated"]) {
+      await click(page, "Edit");
+      await page.getByRole("textbox", { name: "New value" }).fill(value);
+      if (value === "recreated") {
+        await agent.call("DELETE", "kv/elected");
+        await page.getByText("deleted while you were editing").waitFor();
+      }
+      await click(page, "Save");
+      await page.locator("pre.value").getByText(value, { exact: true }).waitFor();
+      assert.match(await agent.call("GET", "kv/elected"), new RegExp(`"Flags": ?${flags}`));
+    }
   });
 
   it("marks only the leader in the node list", async (t) => {

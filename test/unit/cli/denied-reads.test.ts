@@ -37,6 +37,7 @@ describe("a list that ACLs hide [slow]", () => {
     "kv export -format=yaml app/",
     "kv apply -check -prune app/ -",
     "kv undo -dry-run app/",
+    "kv undo -list app/",
     "watch -type=keyprefix -prefix=app/",
     "watch -type=service -service=consul",
     "watch -type=checks -service=consul",

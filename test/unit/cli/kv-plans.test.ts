@@ -440,23 +440,27 @@ describe("kv apply, import, restore and undo [slow]", () => {
     return print(`undo -yes ${/-change=\d+/.exec(err)?.[0]} ${prefix}`);
   }
 
-  it("needs an index to undo an apply that follows an interrupted one of other keys", async () => {
+  it("lists and undoes an apply apart from an interrupted one of other keys", async () => {
     await interrupt("apply -yes other/ -", generateKeys("a", 501, 1));
     await print("apply -yes other/ -", generateKeys("a", 502, 1));
-    assert.match(await undoAfterRefusal("other/", /interrupted change/), /Reverted 2 keys/);
+    assert.match(await print("undo -list other/"), /and 1 more\n.*\(unfinished\).*and 499 more\n$/);
+    const { out, err } = await run("undo -yes other/");
+    assert.match(out, /Reverted 2 keys/);
+    await print(`undo -yes ${/-change=\w+/.exec(err)?.[0]} other/`);
+    assert.equal(await print("get -keys other/"), "");
   });
 
-  it("needs an index to undo a repeat if another apply came between the runs", async () => {
+  it("undoes only the repeat if another apply came between the runs", async () => {
     const source = generateKeys("a", 501, 1);
     await interrupt("apply -yes gap/ -", source);
     await print("apply -yes gap/ -", "b: 1");
     await print("apply -yes gap/ -", source);
-    assert.match(await undoAfterRefusal("gap/", /interrupted change/), /Reverted 1 key /);
+    assert.match(await print("undo -yes gap/"), /Reverted 1 key /);
     await print("apply -yes gap/ -", source);
     assert.match(await print("undo -yes gap/"), /Reverted 1 key /);
   });
 
-  it("needs an index to undo the last of an older client's transactions", async () => {
+  it("takes each transaction without a change ID for a change of its own", async () => {
     for (const key of ["cli/a", "cli/b"]) {
       const write = {
         Action: "create",
@@ -467,7 +471,7 @@ describe("kv apply, import, restore and undo [slow]", () => {
       };
       await client.ask("PUT", "/v1/kv-history/restore/cli/", { body: JSON.stringify([write]) });
     }
-    assert.match(await undoAfterRefusal("cli/", /older client/), /Reverted 1 key /);
+    assert.match(await print("undo -yes cli/"), /Reverted 1 key /);
   });
 
   it("needs an index to undo an unlabeled transaction that deletes and writes keys", async () => {
@@ -599,15 +603,66 @@ describe("kv apply, import, restore and undo [slow]", () => {
     });
   }
 
-  it("keeps and names the keys that were written after the change that it undoes", async () => {
+  it("undoes a change with a conflict only if the caller allows a partial undo", async () => {
     await apply("w/", "a: 1\nb: 1\nc: 1");
-    await apply("w/", "a: 2\nb: 2\nd: 2");
+    const change = await apply("w/", "a: 2\nb: 2\nd: 2");
     for (const name of "bcde") await client.kv.put(`w/${name}`, "3");
-    assert.equal((await run("undo -yes -atomic w")).code, 2);
+    const conflicts = ["w/d", "w/b", "w/c"];
+    for (const flags of ["-yes", "-yes -atomic"]) {
+      const refusal = await run(`undo ${flags} -change=${change} w`);
+      assert.equal(refusal.code, 2);
+      assert.match(refusal.err, /Nothing was written/);
+    }
+    const plan = await client.history.planUndo("w/", { change });
+    assert.deepEqual(await client.history.restore(plan), { restored: 0, conflicts });
+    const path = `/v1/kv-history/undo/w/?change=${change}`;
+    assert.equal(asJsonObject(await client.json("PUT", path))["Restored"], 0);
     assert.equal(await print("get w/a"), "2\n");
-    const { code, err } = await run("undo -yes w");
-    assert.deepEqual([code, err.match(/w\/./g)], [2, ["w/d", "w/b", "w/c"]]);
+    assert.equal(asJsonObject(await client.json("PUT", `${path}&partial`))["Restored"], 1);
+    await print("undo -yes w");
+    const { code, err } = await run(`undo -yes -atomic=false -change=${change} w`);
+    assert.deepEqual([code, err.match(/w\/./g)], [2, conflicts]);
     assert.equal(await print("get -recurse w/"), "w/a:1\nw/b:3\nw/c:3\nw/d:3\nw/e:3\n");
+  });
+
+  it("writes nothing of an undo if a key changes after the plan", async () => {
+    await apply("race/", "a: 1\nb: 1");
+    const plan = await client.history.planUndo("race/");
+    await client.kv.put("race/b", "2");
+    assert.deepEqual(await client.history.restore(plan), { restored: 0, conflicts: ["race/b"] });
+    assert.equal(await print("get race/a"), "1\n");
+  });
+
+  it("lists the changes instead of undoing an apply that a put has followed", async () => {
+    await apply("typo/", "color: red\nsize: 1");
+    await print("put typo/color rde");
+    await assert.rejects(client.history.planUndo("typo/"), { status: 409 });
+    await assert.rejects(client.json("PUT", "/v1/kv-history/undo/typo/"), { status: 409 });
+    await undoAfterRefusal("typo/", / set .* typo\/color\n.* bulk .* typo\/color and 1 more\n/);
+    assert.equal(await print("get -recurse typo/"), "typo/color:red\ntypo/size:1\n");
+    const [undo, put, ...rest] = await client.history.listChanges("typo/", { limit: 2 });
+    assert.deepEqual([undo?.reverts, put?.kind, rest], [put?.id, "set", []]);
+  });
+
+  it("returns to the first apply if the later ones are undone newest first", async () => {
+    await apply("git/", "host: db1\npassword: one");
+    const second = await apply("git/", "host: db2\npassword: two");
+    const third = await apply("git/", "host: db3\npassword: two");
+    for (const change of [third, second]) await print(`undo -yes -change=${change} git/`);
+    assert.equal(await print("get -recurse git/"), "git/host:db1\ngit/password:one\n");
+  });
+
+  it("undoes the latest change of one key, unless its name is also a folder", async () => {
+    await apply("one/", "db: 1\ndb2: 1");
+    await apply("one/", "db: 2\ndb2: 2");
+    await print("undo -yes one/db");
+    for (const mistake of ["put one/db typo", "delete one/db"]) {
+      await print(mistake);
+      await print("undo -yes one/db");
+    }
+    await apply("one/db/", "a: 1");
+    await print("undo -yes one/db");
+    assert.equal(await print("get -recurse one/"), "one/db:1\none/db2:2\n");
   });
 
   it("undoes a delete inside the folder, except for ephemeral and purged keys", async () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { LOCK_FLAGS } from "../../../src/lib/util/net/lock-flags.ts";
 import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import {
   type KvWriteOp,
@@ -8,6 +9,7 @@ import {
   UPGRADE_HOLD_KEY,
 } from "../../../src/model/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
+import { buildChangeLabel } from "../../../src/server/history/change-label.ts";
 import { restoreKeys } from "../../../src/server/history/endpoints.ts";
 import { UndoReader } from "../../../src/server/history/undo.ts";
 import { encodeCommand } from "../../../src/server/state/index.ts";
@@ -74,7 +76,7 @@ describe("the undo of a change", () => {
 
   it("flags a key that was written later, and omits one that has its earlier value", () => {
     const store = new Store().commit("a=1 b=1").commit("a=2 b=2", { id: "x" }).commit("a=3 b=1");
-    assert.equal(store.undo(), "a=1 (superseded)");
+    assert.equal(store.undo("x"), "a=1 (superseded)");
   });
 
   it("selects a change by its ID or its index", () => {
@@ -174,25 +176,55 @@ describe("the undo of a change", () => {
     assert.equal(store.undo(), "a=1 b=1");
   });
 
-  for (const [condition, create] of Object.entries({
-    "it follows another interrupted command": () =>
-      new Store().commit("a=1", { id: "x", hasMore: true }).commit("b=1", { id: "y" }),
-    "another command came between its runs": () =>
-      new Store()
-        .commit("a=1", { id: "x", hasMore: true })
-        .commit("c=1", { id: "y" })
-        .commit("b=1", { id: "z", operation: "x" }),
-    "it may be the last transaction of an older client": () =>
-      new Store()
-        .commit("a=1", { id: "x", operation: "" })
-        .commit("b=1", { id: "y", operation: "" }),
-    "it is an unlabeled transaction of several keys": () => new Store().commit("a=1 a b=1"),
-  }))
-    it(`needs an index if ${condition}`, () => {
-      const store = create();
-      assert.throws(() => store.undo(), /To revert only this change/);
-      assert.equal(store.undo(`${store.index}`), "b");
-    });
+  it("needs a name if the latest change is a put or a transaction", () => {
+    for (const words of ["b=1", "b=1 c=1 c"]) {
+      const store = new Store().commit("a=1", { id: "x" }).commit(words);
+      assert.throws(() => store.undo(), /Nothing was undone.*-change=2/);
+      assert.deepEqual([store.undo("2"), store.undo("x")], ["b", "a"]);
+    }
+  });
+
+  it("does not skip an unlabeled apply to revert an earlier delete", () => {
+    const store = new Store().commit("a=1 b=1").commit("a").commit("b=2 c=2");
+    assert.throws(() => store.undo(), /-change=3/);
+  });
+
+  it("does not skip a write whose history was purged", () => {
+    const store = new Store().commit("a=1", { id: "x" }).commit("secret=2", { id: "y" });
+    store.run("history.purge", { key: key("p/secret"), recurse: false });
+    assert.throws(() => store.undo(), /history was purged/);
+  });
+
+  it("takes no step of a lock for the latest change", () => {
+    const store = new Store().commit("a=1", { id: "x" });
+    store.node();
+    store.session();
+    store.lock("p/leader");
+    store.set("p/.lock", "", LOCK_FLAGS);
+    assert.equal(store.commit(".lock").undo(), "a");
+  });
+
+  it("reverts a key that has returned to the value that the change wrote", () => {
+    const store = new Store().commit("a=1").commit("a=2").commit("a=3").commit("a=2");
+    assert.equal(store.undo("2"), "a=1");
+  });
+
+  it("reverts only the named run if a repeat has followed it", () => {
+    const store = new Store().commit("a=1", { id: "x", hasMore: true });
+    store.commit("b=1", { id: "y", operation: "x", firstIndex: 1 });
+    assert.deepEqual([store.undo("x"), store.undo("y")], ["a", "a b"]);
+  });
+
+  it("is refused if the history has lost the whole run that a repeat continued", () => {
+    const store = new Store().commit("a=1", { id: "x", hasMore: true });
+    const buildLabel = (operation: string) =>
+      buildChangeLabel(store.store, "", "y", { prefix: "p/", operation } as never);
+    const repeat = { id: "y", operation: "x", firstIndex: 1 };
+    assert.equal(buildLabel("x"), formatLabel(repeat));
+    assert.equal(buildLabel("y"), formatLabel({ id: "y" }));
+    store.run("history.purge", { key: key("p/"), recurse: true });
+    assert.throws(() => store.commit("b=1", repeat).undo(), /began at index 1/);
+  });
 });
 
 describe("the writes of a restore", () => {

@@ -76,6 +76,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Txn.Read": open,
   "History.Versions": open,
   "History.Entries": open,
+  "History.Changes": open,
   "History.Undo": open,
   "History.Restore": open,
   "History.Rules": open,

@@ -49,7 +49,7 @@ const ROUTES = {
     GET /v1/connect/intentions/check; GET,PUT,DELETE /v1/connect/intentions/*id;
     GET /v1/usage/nodes; GET /v1/usage/node/*node;
     GET /v1/kv-history/versions/*key; GET /v1/kv-history/entries/*key;
-    GET /v1/kv-history/undo/*key; PUT /v1/kv-history/undo/*key;
+    GET /v1/kv-history/changes/*key; GET /v1/kv-history/undo/*key; PUT /v1/kv-history/undo/*key;
     PUT /v1/kv-history/restore/*key; GET /v1/kv-history/rules;
     GET /v1/openapi.json;
   `,
@@ -118,6 +118,7 @@ const METHODS = {
     Status.Peers; Status.Server; Operator.RaftServers; Operator.RaftConfiguration;
     Operator.AutopilotGetConfig; Operator.AutopilotHealth; Operator.Usage;
     Stream.Send; Stream.Receive; Stream.KeepAlive; Stream.Close; Usage.Nodes; Usage.NodeHistory;
+    History.Changes;
     History.Versions; History.Entries; History.Undo; History.Restore; History.Rules;
     Network.List; Network.Describe; Kubelet.Enabled;
   `,

@@ -203,6 +203,7 @@ const DEFAULTS: Required<Script> = {
   }),
   "History.Versions": () => ({ value: [] }),
   "History.Entries": () => ({ value: [] }),
+  "History.Changes": () => ({ value: [] }),
   "History.Undo": () => ({ value: [] }),
   "History.Restore": () => [],
   "History.Rules": () => [],

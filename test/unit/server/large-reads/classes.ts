@@ -118,6 +118,7 @@ export const UNSAMPLED_METHODS: readonly PagedMethodName[] = [
   "Query.Instances",
   "Txn.Apply",
   "History.Versions",
+  "History.Changes",
   "History.Undo",
 ];
 
@@ -149,6 +150,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "has one short row per backup in the repository": ["/v1/backups"],
   "is paged, as `kv-history.test.ts` checks": ["/v1/kv-history/versions/*key"],
   "is paged, as `kv-plans.test.ts` checks": ["/v1/kv-history/undo/*key"],
+  "has as many short rows as its limit, in pages": ["/v1/kv-history/changes/*key"],
   "is constant": words(`
     /v1/catalog/gateway-services/*name /v1/health/ingress/*name /v1/acl/templated-policies
     /v1/internal/ui/gateway-services-nodes/*name /v1/internal/federation-states

@@ -63,6 +63,7 @@ const OVERRIDES: { readonly [M in MethodName]?: object } = {
   "Txn.Read": { ops: [{ kind: "kv", op: { verb: "get-tree", prefix: "k/" } }] },
   "Changes.Read": { subject: { kind: "kv", prefix: "k/" }, after: 1 },
   "History.Versions": { key: "k/", recurse: true },
+  "History.Changes": { key: "k/", recurse: true },
   "History.Undo": { prefix: "k/", change: "" },
   "History.Entries": { key: "k/", recurse: true, partial: false },
   "Status.CheckReplica": { logIndex: 0 },

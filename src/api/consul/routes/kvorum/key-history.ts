@@ -24,6 +24,7 @@ import {
   uint64Schema,
 } from "../../../../lib/util/schema.ts";
 import {
+  type ChangeSummary,
   type HistoryPoint,
   type KEY_HISTORY_METHODS,
   type KeySelection,
@@ -51,6 +52,7 @@ import { pathParam, queryParam, type Route, type RouteContext } from "../../rout
 
 const DEFAULT_MAX_AGE = "168h";
 const DEFAULT_MAX_BYTES = 64 * 1024 * 1024;
+const DEFAULT_CHANGE_LIMIT = 20;
 const PREFIX = [pathParam("key", "The key prefix"), ...WRITE_PARAMETERS];
 const SELECTION = [
   pathParam("key", "The key, or with `recurse`, a prefix"),
@@ -63,10 +65,11 @@ const UNDO_PARAMETERS = [
   queryParam(
     "change",
     "text",
-    "A change ID or an index. Defaults to the last bulk write or delete",
+    "A change ID or an index. Defaults to the latest change, which must be a bulk write or a delete",
   ),
 ];
-const NO_UNDO = "The history has no such change, or only a part of it";
+const NO_UNDO =
+  "The history has no such change, or only a part of it. Without `change`, also if the latest change is a put or a transaction";
 
 export const keyHistoryRoutes: readonly Route[] = [
   {
@@ -180,11 +183,29 @@ export const keyHistoryRoutes: readonly Route[] = [
   },
   {
     method: "GET",
+    path: "/v1/kv-history/changes/*key",
+    description: "List the recent changes of a key or prefix that an undo can name, newest first",
+    parameters: [
+      ...SELECTION,
+      queryParam("limit", "integer", `Maximum number of rows. Defaults to ${DEFAULT_CHANGE_LIMIT}`),
+    ],
+    responses: {
+      200: "Rows with Change, Index, Time, Writer, Kind (`bulk`, `set`, `delete`, `delete-tree` or `transaction`), the first Key, the Count of writes, and Unfinished. An undo names the change that it Reverts",
+    },
+    async handle(call, context) {
+      const limit = parseLimitParam(call) || DEFAULT_CHANGE_LIMIT;
+      const request = { ...parseSelection(call), limit };
+      const rows = await callLeader(call, context, "History.Changes", request);
+      return respondWithList(context, rows, { writeRow: writeChangeSummary }, []);
+    },
+  },
+  {
+    method: "GET",
     path: "/v1/kv-history/undo/*key",
     description: "Show what undoing a change under a prefix would write",
     parameters: [...UNDO_PARAMETERS, queryParam("limit", "integer", "Maximum number of keys")],
     responses: {
-      200: "A row with Change, Index, Time, Writer and the Count of keys. Then a row with PurgedBase64 and Recurse for each purge since. Then a row for each key, with the entries Before and Current, which may be null, and Superseded if the key was written again",
+      200: "A row with Change, Index, Time, Writer and the Count of keys. Then a row with PurgedBase64 and Recurse for each purge since. Then a row for each key, with the entries Before and Current, which may be null, and Superseded if the key differs from what the change left",
       409: NO_UNDO,
     },
     async handle(call, context) {
@@ -195,16 +216,23 @@ export const keyHistoryRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/kv-history/undo/*key",
-    description:
-      "Undo a change under a prefix, except for keys that are locked or were written again",
-    parameters: UNDO_PARAMETERS,
+    description: "Undo a change under a prefix, atomically if it fits in one transaction",
+    parameters: [
+      ...UNDO_PARAMETERS,
+      queryParam(
+        "partial",
+        "presence",
+        "Revert the other keys even if some are locked or have changed since",
+      ),
+    ],
     responses: {
-      200: "`Restored`: the number of reverted keys. `Conflicts` and `Purged`: the names that were left as they are",
+      200: "`Restored`: the number of reverted keys, which is 0 if a conflict prevented an atomic undo. `Conflicts` and `Purged`: the names that could not be reverted",
       409: NO_UNDO,
     },
     async handle(call, context) {
       const { runUndo } = await import("../../undo.ts");
-      const result = await runUndo(await readUndo(call, context, 0), (batch) =>
+      const rows = await readUndo(call, context, 0);
+      const result = await runUndo(rows, call.query.has("partial"), (batch) =>
         callLeader(call, context, "History.Restore", { prefix: call.rest, ...batch }),
       );
       return jsonResponse(writeJson(result));
@@ -368,6 +396,18 @@ function writeUndoRow(row: UndoRow): string {
   const before = row.before ? writeEntry(row.before) : "null";
   const current = row.current ? writeEntry(row.current) : "null";
   return `{"Before":${before},"Current":${current},"Superseded":${row.isSuperseded}}`;
+}
+
+function writeChangeSummary(change: ChangeSummary): string {
+  return writeJson({
+    Change: change.id,
+    ...describeWrite(change),
+    Kind: change.kind,
+    Key: byteStringToUtf8(change.key),
+    Count: change.count,
+    Unfinished: change.isUnfinished,
+    ...(change.reverts && { Reverts: change.reverts }),
+  });
 }
 
 function describeWrite({

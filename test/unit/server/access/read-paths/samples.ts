@@ -136,7 +136,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Status.CheckReplica",
   ],
   "compared in ../changes.test.ts": ["Kubernetes.List", "Kubernetes.Changes"],
-  "needs write access to the whole prefix": ["History.Undo"],
+  "needs write access to the whole prefix": ["History.Changes", "History.Undo"],
   "needs acl:read": ["Acl.Read"],
   "authorized by Query.Resolve": ["Query.Execute"],
   "sent only by another datacenter": ["Query.Instances"],

@@ -23,7 +23,7 @@ export interface Session {
    * then free at once.
    */
   readonly isLease?: boolean;
-  /** The task whose token created the session. The session ends with that task. */
+  /** The task whose token created the session. `TaskSessions` decides whether both end together. */
   readonly taskId?: string;
   readonly nodeChecks: readonly string[];
   readonly serviceChecks:

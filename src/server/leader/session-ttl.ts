@@ -77,8 +77,10 @@ export class SessionTimers {
   reset(session: Session): void {
     if (!this.#running || this.#taskSessions.getEnd(session.id) !== undefined) return;
     this.#cancelTimer(session.id);
-    if (session.taskId !== undefined) this.#taskSessions.add(session.id, session.taskId);
-    const lifetimeMs = this.#taskSessions.getEnd(session.id) ? 0 : this.#getLifetimeMs(session);
+    const ttlMs = this.#getLifetimeMs(session);
+    if (session.taskId !== undefined)
+      this.#taskSessions.add(session.id, session.taskId, ttlMs !== undefined);
+    const lifetimeMs = this.#taskSessions.getEnd(session.id) ? 0 : ttlMs;
     if (lifetimeMs !== undefined) this.#schedule(session.id, lifetimeMs, 0);
   }
 

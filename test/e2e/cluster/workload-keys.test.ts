@@ -1,7 +1,7 @@
 // Uses the address and the token that process tasks get, with and without ACLs.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
@@ -15,7 +15,7 @@ import { until } from "../../support/until.ts";
 const ROOT = "0f6f4c3e-6d5b-4a39-9c1e-3b7a52d8e901";
 const LABELS = { "kvorum.keys.read": "shop/", "kvorum.keys.write": "jobs/" };
 const SCRIPT = `echo "$CONSUL_HTTP_ADDR $CONSUL_HTTP_TOKEN" > "$0"
-  while kill -0 ${process.pid}; do sleep 1; done`;
+  while [ -e "$0" ] && kill -0 ${process.pid}; do sleep 1; done`;
 
 interface Caller {
   readonly address: string;
@@ -58,8 +58,11 @@ for (const hasAcls of [true, false])
       const [address = "", token = ""] = text.trim().split(" ");
       return { address, token };
     }
-    async function deploy(name: string): Promise<Caller> {
-      const { status, text } = await send(admin, "POST engine/services/create", buildService(name));
+    async function deploy(name: string, spec: object = {}): Promise<Caller> {
+      const { status, text } = await send(admin, "POST engine/services/create", {
+        ...buildService(name),
+        ...spec,
+      });
       assert.equal(status, 201, text);
       return waitForTask(name);
     }
@@ -167,6 +170,20 @@ for (const hasAcls of [true, false])
         async () => !(await send(admin, "GET session/list")).text.includes(held),
       );
       assert.equal(await acquire(task, waiting), "true");
+    });
+
+    it("keeps the lock of a completed job for its session's TTL", async () => {
+      const job = await deploy("hourly", { Mode: { ReplicatedJob: {} } });
+      const lock = async (caller: Caller, key: string, session: object): Promise<string> => {
+        const { ID } = JSON.parse((await send(caller, "PUT session/create", session)).text);
+        return (await send(caller, `PUT kv/jobs/${key}?acquire=${ID}`)).text.trim();
+      };
+      assert.equal(await lock(job, "sent", { TTL: "1h" }), "true");
+      assert.equal(await lock(job, "running", {}), "true");
+      rmSync(join(directory, "hourly"));
+      await until("the job's end", async () => (await lock(admin, "running", {})) === "true");
+      await expectStatus(200, admin, "DELETE engine/services/hourly");
+      assert.equal(await lock(admin, "sent", {}), "false");
     });
 
     if (hasAcls)

@@ -58,3 +58,43 @@ describe("a task's session", () => {
     assert.equal(sessions.getEnd("restored"), "unconfirmed");
   });
 });
+
+describe("a session with a TTL", () => {
+  async function endTask(swarm: FakeSwarm, isJob: boolean, exitCode: number) {
+    swarm.addService("mail", isJob ? { Mode: { ReplicatedJob: {} } } : {});
+    await swarm.run(500);
+    const task = swarm.tasks("mail")[0] ?? assert.fail();
+    const sessions = new TaskSessions(swarm.store);
+    sessions.add("with TTL", task.id, true);
+    sessions.add("without TTL", task.id);
+    const state = exitCode === 0 ? "complete" : "failed";
+    const status = { ...task.status, state, exitCode } as const;
+    await swarm.context.report([{ taskId: task.id, seen: task.modifyIndex, status }]);
+    return { taskId: task.id, sessions };
+  }
+
+  it("outlasts a completed job, also under a new leader and after the task's deletion", async () => {
+    await using swarm = createSwarm(1);
+    const { taskId, sessions } = await endTask(swarm, true, 0);
+    const findEndAsNewLeader = () => {
+      const next = new TaskSessions(swarm.store);
+      next.add("with TTL", taskId, true);
+      return next.getEnd("with TTL");
+    };
+    assert.deepEqual(sessions.recordEnd(taskId), ["without TTL"]);
+    assert.equal(findEndAsNewLeader(), undefined);
+    swarm.write([{ table: "tasks", seen: undefined, delete: taskId }]);
+    assert.deepEqual(sessions.recordEnd(taskId), []);
+    assert.equal(findEndAsNewLeader(), undefined);
+  });
+
+  for (const [title, isJob, exitCode] of [
+    ["a job that fails", true, 1],
+    ["a service's task that exits with 0", false, 0],
+  ] as const)
+    it(`ends with ${title}`, async () => {
+      await using swarm = createSwarm(1);
+      const { taskId, sessions } = await endTask(swarm, isJob, exitCode);
+      assert.deepEqual(sessions.recordEnd(taskId), ["with TTL", "without TTL"]);
+    });
+});

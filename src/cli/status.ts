@@ -3,6 +3,7 @@ import {
   type ClusterOverview,
   describeProblem,
   getProblemDefinition,
+  type ProblemCode,
   type ReportedProblem,
   type SurveyedServer,
 } from "../model/index.ts";
@@ -25,11 +26,22 @@ const TIMEOUT_MS = 20_000;
 const NO_SERVER_ADVICE =
   'Check the servers with "kvorum members". If this agent has no cluster yet, run "kvorum init".';
 
+/** The problems that can appear in normal operation, and that 0.5.0 did not report. */
+const LEGACY_IGNORED_CODES: readonly ProblemCode[] = ["service-lost", "background-job-failing"];
+
 export const statusCommand: Command = {
   usage: "status [options]",
   help: "Shows the cluster's problems with their reasons, its rollouts, and its quorum. Works without a leader.\n\nExits with 0 if all is well, 1 for a warning, 2 for a critical problem, and 3 if the agent cannot be reached, evidence is missing, or the token may not see everything.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS.filter(({ name }) => name === "datacenter")],
-  flags: [JSON_FORMAT_FLAG, { name: "json", kind: "bool", help: "The same as -format=json." }],
+  flags: [
+    JSON_FORMAT_FLAG,
+    { name: "json", kind: "bool", help: "The same as -format=json." },
+    {
+      name: "legacy-exit-codes",
+      kind: "bool",
+      help: "Exit as 0.5.0 did: with 2 if any instance of a service has a critical check, and without counting lost services and failing background jobs.",
+    },
+  ],
   flagErrorExitCode: UNKNOWN,
   async run(flags, terminal) {
     let verdict: Verdict = "unknown";
@@ -44,7 +56,7 @@ export const statusCommand: Command = {
           throw error;
         });
       const overview = JSON.parse(body.toString("utf8")) as ClusterOverview;
-      verdict = judge(overview);
+      verdict = flags.bool("legacy-exit-codes") ? judgeByLegacyRules(overview) : judge(overview);
       if (isJson)
         terminal.print(
           escapeControlCharacters(JSON.stringify({ Status: verdict, ...overview }, undefined, 2)),
@@ -67,6 +79,16 @@ function judge(overview: ClusterOverview): Verdict {
   if (current.some(({ Severity }) => Severity === "critical")) return "critical";
   if (current.some(({ Code }) => Code !== "health-unknown")) return "warning";
   return current.length > 0 || isPartial(overview) ? "unknown" : "ok";
+}
+
+function judgeByLegacyRules(overview: ClusterOverview): Verdict {
+  const current = listCurrent(overview);
+  const withEffects = current.flatMap((problem) => [problem, ...(problem.Effects ?? [])]);
+  if (withEffects.some(({ HasCriticalCheck }) => HasCriticalCheck)) return "critical";
+  const Problems = current.filter(({ Code }) => !LEGACY_IGNORED_CODES.includes(Code));
+  // The ignored problems may have pushed others off the list.
+  const isTruncated = countCurrent(overview) > current.length;
+  return judge({ ...overview, Problems, Partial: overview.Partial || isTruncated });
 }
 
 /** An older agent does not set `Partial`, but a caller without any permission sees no nodes. */
@@ -96,10 +118,14 @@ function formatOverview(overview: ClusterOverview, verdict: Verdict): readonly s
     .slice(1);
 }
 
-function summarize(overview: ClusterOverview): string {
+function countCurrent(overview: ClusterOverview): number {
   const recovered =
     overview.Totals.Recovered ?? overview.Problems.length - listCurrent(overview).length;
-  const count = overview.Totals.Problems - recovered;
+  return overview.Totals.Problems - recovered;
+}
+
+function summarize(overview: ClusterOverview): string {
+  const count = countCurrent(overview);
   if (!isPartial(overview)) return count === 0 ? "no problems" : countOf(count, "problem");
   // A server without a leader may not have loaded its nodes and tokens, so no token would help.
   if (overview.Quorum.Leader === "")

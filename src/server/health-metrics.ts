@@ -74,17 +74,16 @@ async function countProblems(
   context: ServerContext,
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly GaugeReading[]> {
-  const byCode = new Map(PROBLEM_CODES.map((code) => [code, 0]));
+  const problems = await listClusterProblems(context, orchestrator);
+  const current = problems.filter(({ Recovered }) => Recovered !== true);
   const bySeverity = { critical: 0, warning: 0 };
-  for (const { Code, Severity, Recovered } of await listClusterProblems(context, orchestrator)) {
-    if (Recovered === true) continue;
+  for (const { Severity } of current) bySeverity[Severity] += 1;
+  const ofStore = listStoreProblems(context, getLocalEvidence(context));
+  const byCode = new Map(PROBLEM_CODES.map((code) => [code, 0]));
+  for (const { Code } of context.settings.countsOnlyStoreProblems ? ofStore : current)
     byCode.set(Code, (byCode.get(Code) ?? 0) + 1);
-    bySeverity[Severity] += 1;
-  }
   // `status` shows a dead server as `node-down`, but existing alerts expect it in this series too.
-  const unhealthy = listStoreProblems(context, getLocalEvidence(context)).filter(
-    ({ Code }) => Code === "server-unhealthy",
-  );
+  const unhealthy = ofStore.filter(({ Code }) => Code === "server-unhealthy");
   byCode.set("server-unhealthy", unhealthy.length);
   return [
     ...[...byCode].map(([code, value]) => ({

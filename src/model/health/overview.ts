@@ -42,10 +42,12 @@ export interface UpgradeStatus {
   /** True if the cluster uses the new data format, which the previous release cannot read. */
   readonly Finalized: boolean;
   readonly Held: boolean;
-  /** The servers' names by their release. All three lists are empty after finalizing. */
+  /** The servers' names by whether they can read that format. All three lists are empty after finalizing. */
   readonly Upgraded: readonly string[];
   readonly Outdated: readonly string[];
   readonly Unreachable: readonly string[];
+  /** The upgraded servers that run another release than `Version`, if there are any. */
+  readonly OtherVersions?: readonly { readonly Name: string; readonly Version: string }[];
 }
 
 export interface NamedCondition<C> {
@@ -148,6 +150,8 @@ export interface ClusterProblem {
   readonly Desired?: number;
   /** The check's name, for `check-failing`. */
   readonly Check?: string;
+  /** True if a service's `check-failing` is a warning, although one of its checks is critical. */
+  readonly HasCriticalCheck?: true;
   /** The Kubernetes object as `Kind namespace/name`, if the problem is about one. */
   readonly Resource?: string;
   /** The Compose project, stack or Kubernetes namespace of the service. */

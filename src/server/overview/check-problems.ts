@@ -126,6 +126,7 @@ function* assessService(
   { canRead }: CheckEvidence,
 ): Generator<void, ClusterProblem | undefined> {
   let worst: ClusterProblem | undefined;
+  let hasCriticalCheck = false;
   const counts = { Ready: 0, Desired: 0 };
   const query = { service, connect: false, tags: [], nodeMeta: {} };
   yield* visitRows(
@@ -134,13 +135,21 @@ function* assessService(
       if (!canRead("node", instance.node.node) || !canRead("service", instance.service.service))
         return;
       counts.Desired++;
+      hasCriticalCheck ||= instance.checks.some((check) => isOwnCriticalFault(faults.get(check)));
       if (instance.checks.every(({ status }) => status !== "critical")) counts.Ready++;
       for (const fault of listInstanceFaults(instance, faults)) worst = mergeFaults(worst, fault);
     },
   );
   if (worst === undefined) return undefined;
   const Severity = counts.Ready === 0 ? worst.Severity : "warning";
-  return { ...worst, ...counts, Service: service, Severity };
+  const problem: ClusterProblem = { ...worst, ...counts, Service: service, Severity };
+  return hasCriticalCheck && Severity === "warning"
+    ? { ...problem, HasCriticalCheck: true }
+    : problem;
+}
+
+function isOwnCriticalFault(fault: ClusterProblem | undefined): boolean {
+  return fault?.Severity === "critical" && fault.CausedBy === undefined;
 }
 
 /** Returns an instance's own faults, and the critical faults of its node as effects. */

@@ -36,6 +36,19 @@ async function run(
 }
 
 describe("status", () => {
+  it("ignores only lost services and background jobs with -legacy-exit-codes", async () => {
+    const ignored = ["service-lost", "background-job-failing"].map((Code) => ({
+      ...PROBLEM,
+      Code,
+    }));
+    const getCode = async (answer: string): Promise<number> =>
+      (await run(["status", "-legacy-exit-codes"], { request: OVERVIEW, answer })).code;
+    assert.equal(await getCode(buildOverview(ignored)), 0);
+    assert.equal(await getCode(buildOverview([...ignored, PROBLEM])), 2);
+    const truncated = { ...JSON.parse(buildOverview(ignored)), Totals: { Problems: 3, Nodes: 1 } };
+    assert.equal(await getCode(JSON.stringify(truncated)), 3);
+  });
+
   it("gives no advice about tokens if a server without a leader knows no nodes", async () => {
     const answer = JSON.stringify({
       ...JSON.parse(buildOverview([{ ...PROBLEM, Code: "no-leader" }])),

@@ -259,6 +259,7 @@ export function createServerConfig(
     },
     telemetry: {
       disableHostname: true,
+      storeProblemsOnly: false,
       metricsPrefix: "consul",
       prometheusRetentionMs: 0,
       filterDefault: true,

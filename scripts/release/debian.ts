@@ -23,7 +23,7 @@ const ARCHITECTURES: Readonly<Record<string, string>> = {
   arm: "armhf",
   ppc64: "ppc64el",
 };
-const SCRIPTS = ["postinst", "prerm", "postrm"];
+const SCRIPTS = ["preinst", "postinst", "prerm", "postrm"];
 const SETTINGS = "etc/kvorum/kvorum.hcl";
 
 export const debianArchitecture = ARCHITECTURES[process.arch] ?? process.arch;

@@ -4,6 +4,7 @@ import {
   OLDEST_PEER_BUILD,
   type OldBuild,
   PREVIOUS_BUILD,
+  UNSUPPORTED_PEER_BUILD,
 } from "../../test/support/old-builds.ts";
 
 const DEFAULT_PASSES = ["lint", "unit", "store", "upgrade", "contract", "journeys"] as const;
@@ -32,7 +33,10 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
     "upgrade",
     [
       "test/e2e/cluster/stored-",
-      ...listFiles("cluster", "backup/previous-release upgrade-from-previous upgrade-hold"),
+      ...listFiles(
+        "cluster",
+        "backup/previous-release upgrade-from-previous upgrade-hold upgrade-unsupported legacy-monitoring",
+      ),
     ],
   ],
   [
@@ -81,7 +85,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
 
 /** The earlier releases to build before a pass starts. */
 export const REQUIRED_BUILDS: Partial<Record<Pass, readonly OldBuild[]>> = {
-  upgrade: [OLDEST_PEER_BUILD, PREVIOUS_BUILD],
+  upgrade: [UNSUPPORTED_PEER_BUILD, OLDEST_PEER_BUILD, PREVIOUS_BUILD],
   compatibility: OLD_BUILDS,
 };
 

@@ -112,6 +112,8 @@ export interface ServerStats {
   readonly servers: readonly string[];
   /** Highest log format version that the server can read. */
   readonly logVersion?: number;
+  /** The server's version of Kvorum. Absent before 0.7.0. */
+  readonly release?: string;
   /** The server's Raft role and progress. */
   readonly raft?: RaftProgress;
   /** How much state the server can hold. */

@@ -33,6 +33,8 @@ export const OLD_BUILDS = Object.keys(COMMITS) as readonly OldBuild[];
 export const PREVIOUS_BUILD: OldBuild = "format-11";
 /** The oldest build whose servers can share a cluster with this one. */
 export const OLDEST_PEER_BUILD: OldBuild = "format-10";
+/** The newest build whose servers cannot. */
+export const UNSUPPORTED_PEER_BUILD: OldBuild = "format-9";
 /** The earlier builds that include an orchestrator. */
 export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [
   "format-2",

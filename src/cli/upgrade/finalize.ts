@@ -1,7 +1,12 @@
 import { setTimeout } from "node:timers/promises";
 import type { Client } from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type ClusterOverview, UPGRADE_HOLD_KEY, type UpgradeStatus } from "../../model/index.ts";
+import {
+  type ClusterOverview,
+  PREVIOUS_RELEASE,
+  UPGRADE_HOLD_KEY,
+  type UpgradeStatus,
+} from "../../model/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { runWithClient } from "../command-helpers.ts";
@@ -14,7 +19,7 @@ const TIMEOUT_MS = 120_000;
 
 export const finalizeUpgradeCommand: Command = {
   usage: "operator finalize-upgrade [options]",
-  help: `Ends the trial of an upgrade. Checks that every server is upgraded, deletes the key ${UPGRADE_HOLD_KEY}, and waits until the cluster uses the new data format. The previous release cannot read that format.`,
+  help: `Ends the trial of an upgrade. Checks that every server is upgraded, deletes the key ${UPGRADE_HOLD_KEY}, and waits until the cluster uses the new data format. Version ${PREVIOUS_RELEASE.name} cannot read that format.`,
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS.filter(({ name }) => name === "datacenter")],
   flags: [],
   run: runWithClient("Error finalizing the upgrade", async (client, _flags, terminal) => {
@@ -23,6 +28,10 @@ export const finalizeUpgradeCommand: Command = {
     await client.ask("DELETE", `/v1/kv/${UPGRADE_HOLD_KEY}`);
     await waitUntilFinalized(client);
     terminal.print(escapeToSingleLine(`The upgrade to ${upgrade.Version} is final`));
+    if (upgrade.Finalized)
+      terminal.error(
+        "Note: the cluster already used this data format, so the servers' versions were not checked",
+      );
     return 0;
   }),
 };

@@ -49,6 +49,7 @@ import { reportCertificateExpiry, reportCertificateFault } from "./self-reports.
 import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
 import { openNodeStorage } from "./storage.ts";
+import { checkUpgradeIsSupported } from "./upgrade-check.ts";
 import { saveUpgradeSnapshot } from "./upgrade-snapshot.ts";
 
 /**
@@ -97,6 +98,8 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       }),
     );
     const raft = scope.use(await startRaftNode(options, { storage, rpc, hub, stopping }));
+    if (storage.logVersion !== undefined && storage.logVersion < PREVIOUS_RELEASE.logVersion)
+      await checkUpgradeIsSupported(rpc, raft.status().configuration.servers);
     stopping.checkpoint();
     const pools = await startPools(options, { id, rpc, hub, raft, scope });
     stopping.checkpoint();

@@ -1,6 +1,6 @@
 import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
 import type { ServerStats } from "../../model/index.ts";
-import { LOG_VERSION } from "../../model/index.ts";
+import { KVORUM_VERSION, LOG_VERSION } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { listLocalProblems } from "../overview/local-problems.ts";
 import { getDataCondition } from "../verification/problems.ts";
@@ -43,6 +43,7 @@ export function getServerStats(context: ServerContext): ServerStats {
     name: settings.nodeName,
     datacenter: settings.datacenter,
     version: settings.version,
+    release: KVORUM_VERSION,
     logVersion: settings.logVersion ?? LOG_VERSION,
     lastTerm: status.lastLogTerm,
     lastIndex: status.lastLogIndex,

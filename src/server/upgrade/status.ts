@@ -12,10 +12,14 @@ import { findServerLoss } from "../leader/server-losses.ts";
 import { isUpgradeHeld } from "./hold.ts";
 
 const VERSION_QUERY_TIMEOUT_MS = 2_000;
+/** The only release that reads the current format, but does not report its version. */
+const UNREPORTED_RELEASE = "0.6.0";
 
 interface ServerVersion {
   readonly name: string;
   readonly state: "upgraded" | "outdated" | "unreachable";
+  /** Set if the server is upgraded. */
+  readonly release?: string;
 }
 
 /**
@@ -36,6 +40,9 @@ export async function readUpgradeStatus(
   const servers = Finalized ? [] : await fetchServerVersions(context);
   const listNames = (wanted: ServerVersion["state"]): string[] =>
     servers.flatMap(({ name, state }) => (state === wanted ? name : [])).sort();
+  const OtherVersions = servers.flatMap(({ name, release = KVORUM_VERSION }) =>
+    release === KVORUM_VERSION ? [] : { Name: name, Version: release },
+  );
   return {
     Version: KVORUM_VERSION,
     PreviousVersion: PREVIOUS_RELEASE.name,
@@ -44,6 +51,7 @@ export async function readUpgradeStatus(
     Upgraded: listNames("upgraded"),
     Outdated: listNames("outdated"),
     Unreachable: listNames("unreachable"),
+    ...(OtherVersions.length > 0 && { OtherVersions }),
   };
 }
 
@@ -58,7 +66,8 @@ async function fetchServerVersions(context: ServerContext): Promise<readonly Ser
     const call = fetchPeerStats(context, server).catch(crashOnBug);
     const stats = await waitAtMost(context.platform.clock, VERSION_QUERY_TIMEOUT_MS, call);
     if (stats === undefined) return { name, state: "unreachable" };
-    return { name, state: (stats.logVersion ?? 0) < LOG_VERSION ? "outdated" : "upgraded" };
+    if ((stats.logVersion ?? 0) < LOG_VERSION) return { name, state: "outdated" };
+    return { name, state: "upgraded", release: stats.release ?? UNREPORTED_RELEASE };
   });
   const removed = findServerLoss(context)
     .servers.filter((lost) => !servers.some(({ name }) => name === lost.name))

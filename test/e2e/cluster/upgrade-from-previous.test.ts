@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { getVoterIds } from "../../support/cluster.ts";
-import { OLDEST_PEER_BUILD } from "../../support/old-builds.ts";
+import { OLDEST_PEER_BUILD, PREVIOUS_BUILD } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { sleep, until } from "../../support/until.ts";
@@ -63,12 +63,18 @@ async function upgradeOneServer(scenario: Scenario): Promise<void> {
   await scenario.restart(upgraded, old);
 }
 
-async function upgradeAllServers(scenario: Scenario): Promise<void> {
-  const { cluster, old } = scenario;
+async function restartEachServer(scenario: Scenario, program: string): Promise<void> {
+  const { cluster } = scenario;
   for (const server of [...(await cluster.followers()), await cluster.leader()]) {
     const others = cluster.servers.filter((other) => other !== server);
-    await writeDuring(others, scenario.restart(server, PROGRAM));
+    await writeDuring(others, scenario.restart(server, program));
+    await writeDuring(cluster.servers, scenario.writers.progress(5));
   }
+}
+
+async function upgradeAllServers(scenario: Scenario): Promise<void> {
+  const { cluster, old } = scenario;
+  await restartEachServer(scenario, PROGRAM);
   await writeDuring(cluster.servers, scenario.waitForFormat(LATEST_DATA_FORMAT_VERSION));
   await scenario.checkClients();
   await scenario.checkCli(old, scenario.server(1));
@@ -107,7 +113,7 @@ async function checkOldServerIsRejected(scenario: Scenario): Promise<void> {
 }
 
 it(
-  "a rolling upgrade from the previous release fails no write under old and new leaders",
+  "a rolling upgrade from the previous data format fails no write under old and new leaders",
   OPTIONS,
   (t) =>
     runUpgrade(t, OLDEST_PEER_BUILD, async (scenario) => {
@@ -116,6 +122,19 @@ it(
       await upgradeAllServers(scenario);
       await checkOldServerIsRejected(scenario);
     }),
+);
+
+it("a rolling upgrade from the previous release, and the way back, fail no write", OPTIONS, (t) =>
+  runUpgrade(t, PREVIOUS_BUILD, async (scenario) => {
+    scenario.addClient("new-client", PROGRAM);
+    await scenario.checkClients();
+    await restartEachServer(scenario, PROGRAM);
+    await scenario.checkClients();
+    await scenario.checkCli(scenario.old, scenario.server(0));
+    // The leader restarts last, so this round tests a new leader with old followers.
+    await restartEachServer(scenario, scenario.old);
+    await scenario.checkCli(PROGRAM, scenario.server(0));
+  }),
 );
 
 defineRolloutUpgradeTest(OLDEST_PEER_BUILD);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { Cluster, getVoterIds } from "../../support/cluster.ts";
-import { OLDEST_PEER_BUILD, oldProgram } from "../../support/old-builds.ts";
+import { OLDEST_PEER_BUILD, oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
@@ -39,7 +39,8 @@ it(
   OPTIONS,
   async (t) => {
     const old = await oldProgram(t, OLDEST_PEER_BUILD);
-    if (old === undefined) return;
+    const previous = await oldProgram(t, PREVIOUS_BUILD);
+    if (old === undefined || previous === undefined) return;
     // With these settings, each release also reads Raft snapshots of the other.
     const config = { raft_snapshot_threshold: 64, raft_trailing_logs: 16 };
     await using cluster = await Cluster.form({ servers: 3, program: old, config });
@@ -51,6 +52,9 @@ it(
     await restart(cluster, first, PROGRAM);
     await waitForStatus(first, /Versions: 0.7.0 on s1; 0.5.0 on s2, s3\n/);
     assert.match((await tryCli(PROGRAM, first, ...FINALIZE)).stderr, /Not every server runs/);
+
+    await restart(cluster, others[0] ?? assert.fail(), previous);
+    await waitForStatus(first, /Versions: 0.7.0 on s1; 0.6.0 on s2; 0.5.0 on s3\n/);
 
     for (const server of others) await restart(cluster, server, PROGRAM);
     await writers.progress(150);

@@ -1,0 +1,34 @@
+import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
+import type { RpcTransport } from "../../cluster/rpc/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { LOCAL_WRITE, PREVIOUS_RELEASE } from "../../model/index.ts";
+
+const VERSION_QUERY_TIMEOUT_MS = 5_000;
+
+/**
+ * Rejects with code `config` if a server of the cluster runs a release that is too old for a rolling
+ * upgrade. The failed start stops an automated upgrade before it takes down a second server.
+ * Unreachable servers do not count, so that a cluster can start after all its servers were stopped.
+ */
+export async function checkUpgradeIsSupported(
+  rpc: RpcTransport,
+  servers: readonly RaftConfigurationServer[],
+): Promise<void> {
+  const peers = servers.filter(({ id }) => id !== rpc.self.id);
+  // The handshake records each server that is too old.
+  await Promise.all(peers.map(({ address }) => rpc.greet(address).catch(crashOnBug)));
+  const advice = rpc.outdatedServers.findAdvice(peers);
+  if (advice === undefined) return;
+  // If the others have upgraded the cluster while this server was down, the old one is a leftover.
+  const request = { options: LOCAL_WRITE };
+  const options = { timeoutMs: VERSION_QUERY_TIMEOUT_MS };
+  const clusterVersions = await Promise.all(
+    peers.map((peer) => rpc.call(peer, "Status.LogVersion", request, options).catch(crashOnBug)),
+  );
+  if (clusterVersions.some((version) => (version ?? 0) >= PREVIOUS_RELEASE.logVersion)) return;
+  throw new KvorumError(
+    "config",
+    `${advice}. This server's earlier version can still open its data`,
+  );
+}

@@ -46,7 +46,7 @@ export class HandoverMonitor {
   readonly #options: HandoverMonitorOptions;
   readonly #roundMs: number;
   readonly #window: DelayWindow;
-  /** The last delay that each voter reported to this leader. */
+  /** The last delay that each voter reported to this leader, and the round in which it arrived. */
   readonly #reports = new Map<NodeId, { readonly delayMs: number; readonly round: number }>();
   #timer: Disposable | undefined;
   #dueAt = 0;
@@ -74,7 +74,7 @@ export class HandoverMonitor {
     if (message.kind === "probe-ok") {
       this.#window.recordAnswer(from, round, clock.now());
       if (message.delayMs !== undefined && this.#timer !== undefined)
-        this.#reports.set(from, { delayMs: message.delayMs, round });
+        this.#reports.set(from, { delayMs: message.delayMs, round: this.#window.lastNumber });
       return;
     }
     if (from === core.leader) this.#keepProbing();

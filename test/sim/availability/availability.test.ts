@@ -5,7 +5,15 @@ import type { SimAgent } from "../world/agent.ts";
 import type { Api } from "../world/api.ts";
 import type { AgentWorld } from "../world/world.ts";
 import { Caller, COUNTER_PATH } from "./caller.ts";
-import { cutFromLeader, MACHINE_FAULTS, type MachineFault } from "./faults.ts";
+import {
+  cutFromLeader,
+  failDisk,
+  MACHINE_FAULTS,
+  type MachineFault,
+  ramp,
+  setPacketDelay,
+  setSyncDelay,
+} from "./faults.ts";
 
 /** Without `SEEDS`, only every fourth outage of seed 1 runs. That still includes each fault. */
 const STRIDE = process.env["SEEDS"] === undefined ? 4 : 1;
@@ -100,7 +108,7 @@ async function checkOutage(
   // The fault starts a few milliseconds after a round of requests, so that some are in flight.
   await scheduler.sleep(2_000 + api.random.between(0, 10));
   const startedMs = Math.round(scheduler.now);
-  await Promise.all(outage.faults.map(([role, inject]) => inject(world, roles[role])));
+  await Promise.all(outage.faults.map(([role, inject]) => inject(world, roles[role], api.random)));
   await scheduler.sleep(AFTER_MS);
   watches.abort();
   await Promise.all(watching);
@@ -126,4 +134,25 @@ describe("no request on a healthy machine fails [slow]", () => {
           { seed, servers: outage.servers, clients: 3, usesDefaults: true, onLine },
           (world, api) => checkOutage(t, world, api, outage),
         ));
+});
+
+describe("leadership moves, and no request fails [slow]", () => {
+  const faults = {
+    "packets are 0.7 s late after 2 s": ramp(setPacketDelay, 700, 2_000),
+    "packets are 5 s late after 2 s": ramp(setPacketDelay, 5_000, 2_000),
+    "packets are 5 s late after 5 s": ramp(setPacketDelay, 5_000, 5_000),
+    "packets are 3.5 s late after 10 s": ramp(setPacketDelay, 3_500, 10_000),
+    "syncs take 5 s after 5 s": ramp(setSyncDelay, 5_000, 5_000),
+    "disk fails": failDisk,
+  };
+  for (const [title, fault] of Object.entries(faults))
+    it(`when the leader's ${title}`, (t) =>
+      runScenario(
+        { seed: 1, servers: 3, clients: 3, usesDefaults: true, onLine },
+        async (world, api) => {
+          const leader = world.leader();
+          await checkOutage(t, world, api, { title, servers: 3, faults: [["leader", fault]] });
+          assert.notEqual(world.leader()?.name, leader?.name);
+        },
+      ));
 });

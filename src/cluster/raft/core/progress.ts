@@ -49,6 +49,8 @@ export class Progress {
   contactTick: number;
   ackedSent = -1;
   readAck = 0;
+  /** The round trip of the last heartbeat that the peer acknowledged. */
+  roundTripTicks = 0;
   /** The real time, in ticks, until which the peer refuses to vote for another candidate. */
   leaseUntil = 0;
   /** Whether the peer has responded in this term. */

@@ -204,6 +204,7 @@ export function handleHeartbeatResponse(
   peer: Progress,
   message: HeartbeatResponse,
 ): void {
+  peer.roundTripTicks = state.time - message.sent;
   peer.ackedSent = Math.max(peer.ackedSent, message.sent);
   const { leaseTicks, tickMs } = state.timing;
   const grantedTicks = Math.floor((message.leaseMs ?? MIN_LEASE_MS) / tickMs);

@@ -60,7 +60,7 @@ export function startLeadershipTransfer(
 
 /**
  * Sends TimeoutNow once the target has the whole log. Aborts the transfer after an election
- * timeout.
+ * timeout and the two round trips that it needs.
  */
 export function advanceLeadershipTransfer(state: RaftCoreState, lead: LeaderState): void {
   const { transfer } = lead;
@@ -68,13 +68,22 @@ export function advanceLeadershipTransfer(state: RaftCoreState, lead: LeaderStat
   const peer = lead.peers.get(transfer.to);
   if (peer === undefined || !peer.voter)
     return abortTransfer(state, lead, transfer.to, "it is no longer a voter");
-  if (!transfer.timeoutNowSent && peer.match === state.log.lastIndex) {
+  if (!transfer.timeoutNowSent && canTakeOver(state, peer)) {
     transfer.timeoutNowSent = true;
     lead.leaseBlocks.set(peer.id, state.time);
     state.out.send(peer.id, { kind: "timeout-now", term: state.term, sent: state.time });
   }
-  if (state.ticks - transfer.startedAt >= state.timing.electionTicks)
+  if (state.ticks - transfer.startedAt >= state.timing.electionTicks + 2 * peer.roundTripTicks)
     abortTransfer(state, lead, transfer.to, "it did not take over in time");
+}
+
+/**
+ * Reports whether the peer will have the whole log when TimeoutNow arrives. If an acknowledgement
+ * takes longer than an election, it is enough that the entries are ahead on the same connection.
+ */
+function canTakeOver({ log, timing }: RaftCoreState, peer: Progress): boolean {
+  const isAllSent = peer.state === "replicate" && peer.next > log.lastIndex;
+  return peer.match === log.lastIndex || (isAllSent && peer.roundTripTicks >= timing.electionTicks);
 }
 
 function abortTransfer(state: RaftCoreState, lead: LeaderState, to: NodeId, reason: string): void {

@@ -446,6 +446,8 @@ export class RpcTransport implements AsyncDisposable {
   }
 
   #validatePeer(hello: HelloMessage, link: RpcConnection): string | undefined {
+    // A dial can complete after the transport has closed.
+    if (this.#scope.closed) return "Server is closing";
     const helloError = validatePeerHello(this.#options, hello, link.dialed?.purpose);
     if (helloError !== undefined) return helloError;
     const tlsError =

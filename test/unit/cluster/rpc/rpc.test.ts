@@ -24,6 +24,12 @@ describe("RpcTransport", () => {
 
   const toTwo = () => ({ id: testNodeId(2), address: two.address });
 
+  it("refuses a connection whose dial completes after it has closed", async () => {
+    const refused = assert.rejects(one.greet(two.address), { code: "unavailable" });
+    await one[Symbol.asyncDispose]();
+    await refused;
+  });
+
   it("returns the method's result, including bytes and 64-bit integers", async () => {
     const entry = {
       key: utf8ToByteString("ключ"),

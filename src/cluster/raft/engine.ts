@@ -169,7 +169,7 @@ export class RaftEngine {
   /** Waits for in-progress disk and snapshot work to finish. */
   async close(): Promise<void> {
     await Promise.all([
-      this.disk.close(),
+      this.disk.close(this.core.commitIndex),
       this.snapshotter.stop(),
       this.space.stop(),
       this.#sender.stop(),
@@ -189,7 +189,7 @@ export class RaftEngine {
           ? this.#send(effect.to, effect.message)
           : this.disk.sendPersisted(effect.to, effect.message);
       case "persist":
-        return this.disk.persist(effect);
+        return this.disk.persist(effect, this.core.commitIndex);
       case "apply":
         return this.applier.commitTo(effect.upTo);
       case "accepted":
@@ -241,6 +241,7 @@ export class RaftEngine {
     const { transport, random, log, holdsElections } = this.#deps.options;
     return new PeerGate({
       core: this.core,
+      storedCommitIndex: this.#deps.restored.stored.commitIndex ?? 0,
       transport,
       random,
       log,

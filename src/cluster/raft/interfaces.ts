@@ -4,6 +4,8 @@ import type { HardState, RaftLogEntry, SnapshotMeta } from "./core/types.ts";
 /** The Raft state loaded from disk. */
 export interface PersistedRaftState {
   readonly hardState: HardState;
+  /** A lower bound on the commit index before the restart. */
+  readonly commitIndex?: number;
   /** The latest complete snapshot. */
   readonly snapshot: SnapshotMeta | undefined;
   /**
@@ -54,6 +56,8 @@ export interface StorageScrubber {
 
 export interface LogWriteBatch {
   readonly hardState: HardState | undefined;
+  /** The commit index as of this batch. By default, the stored one stays. */
+  readonly commitIndex?: number;
   /** Remove this entry and all later ones before appending. */
   readonly truncateFrom: LogIndex | undefined;
   readonly entries: readonly RaftLogEntry[];

@@ -9,6 +9,7 @@ interface Write {
   readonly kind: "write";
   sequence: number;
   hardState: HardState | undefined;
+  commitIndex: number;
   truncateFrom: LogIndex | undefined;
   entries: readonly RaftLogEntry[];
   /** Whether the queue owns `entries` and may mutate it. */
@@ -42,6 +43,8 @@ export class LogWriteQueue {
   #held: { readonly after: number; readonly to: NodeId; readonly message: RaftMessage }[] = [];
   #requestedSequence = 0;
   #persistedSequence = 0;
+  /** The commit index of the last requested write, if there was one. */
+  #commitIndex: number | undefined;
   #startedAt: MonotonicMs | undefined;
   #pumping: Promise<void> | undefined;
   #state: "open" | "failed" | "closed" = "open";
@@ -59,7 +62,8 @@ export class LogWriteQueue {
    * Queues a write. The write is merged with the previous queued write unless a compaction is
    * queued between the two, or the previous write is already large.
    */
-  persist(effect: PersistEffect): void {
+  persist(effect: PersistEffect, commitIndex: number): void {
+    this.#commitIndex = commitIndex;
     this.#requestedSequence = effect.sequence;
     const last = this.#jobs[this.#jobs.length - 1];
     let bytes = 0;
@@ -67,12 +71,14 @@ export class LogWriteQueue {
     if (last?.kind === "write" && last.bytes < MAX_WRITE_BATCH_BYTES) {
       merge(last, effect);
       last.bytes += bytes;
+      last.commitIndex = commitIndex;
     } else {
       const { sequence, hardState, truncateFrom, entries } = effect;
       this.#jobs.push({
         kind: "write",
         sequence,
         hardState,
+        commitIndex,
         truncateFrom,
         entries,
         own: false,
@@ -107,9 +113,13 @@ export class LogWriteQueue {
   /**
    * Stops accepting work and waits for the queued writes to finish. The writes cannot be dropped,
    * because an entry may be committed by other servers and applied here before it reaches the local
-   * disk.
+   * disk. A last write stores the commit index, if it has advanced.
    */
-  async close(): Promise<void> {
+  async close(commitIndex: number): Promise<void> {
+    if (commitIndex > (this.#commitIndex ?? commitIndex)) {
+      const batch = { hardState: undefined, commitIndex, truncateFrom: undefined, entries: [] };
+      if (this.#state === "open") this.enqueue(() => this.#options.log.write(batch));
+    }
     if (this.#state === "open") this.#state = "closed";
     this.#held = [];
     await this.#pumping;

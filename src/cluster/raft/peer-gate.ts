@@ -21,6 +21,8 @@ const MAX_REMEMBERED_WARNINGS = 64;
 
 export interface PeerGateOptions {
   readonly core: RaftCore;
+  /** The commit index before the restart. The core learns it from the next leader. */
+  readonly storedCommitIndex: number;
   readonly transport: RaftTransport;
   readonly random: RandomSource;
   readonly log: Logger;
@@ -136,7 +138,7 @@ export class PeerGate {
       case "admission":
         return this.#acceptAdmission(from, message);
       default:
-        if (contradictsCommittedEntry(core, message))
+        if (contradictsCommittedEntry(core, message, this.#options.storedCommitIndex))
           return void this.#options.onReplaced("divergence");
         if (this.#showsRollback(message)) this.#reportLoss(ROLLBACK_REASON);
         return this.#mayProcess(message) ? message : this.#requestAdmission(from, message);

@@ -40,6 +40,7 @@ type HeadChanges = { readonly [Field in keyof LogMetadata]?: LogMetadata[Field] 
 const EMPTY_HEAD: LogMetadata = {
   sequence: 0,
   hardState: { term: asTerm(0), votedFor: undefined },
+  commitIndex: 0,
   lastIndex: asLogIndex(0),
   lastCrc: 0,
   compactedTo: asLogIndex(0),
@@ -122,6 +123,7 @@ export class LevelDbRaftLog implements RaftLog {
     }
     return {
       hardState: this.#head.hardState,
+      commitIndex: this.#head.commitIndex,
       snapshot,
       entries: this.#segments.length === 0 ? [] : content.entries,
     };
@@ -282,7 +284,9 @@ export class LevelDbRaftLog implements RaftLog {
       lastCrc = segment.crcs.at(-1) ?? lastCrc;
     }
     const lastIndex = asLogIndex(from - 1 + batch.entries.length);
-    await this.#commit(operations, { hardState: batch.hardState, lastIndex, lastCrc });
+    // A restarted server reports a lower index until it hears from a leader.
+    const commitIndex = Math.max(this.#head.commitIndex, batch.commitIndex ?? 0);
+    await this.#commit(operations, { hardState: batch.hardState, commitIndex, lastIndex, lastCrc });
     if (newest !== undefined && getSegmentLastIndex(newest) >= from)
       newest.crcs.length = from - newest.first;
     this.#liveBytes += sumSegmentBytes(added) - sumSegmentBytes(truncated);
@@ -408,6 +412,7 @@ export class LevelDbRaftLog implements RaftLog {
     const head: LogMetadata = {
       sequence: this.#head.sequence + 1,
       hardState: changes.hardState ?? this.#head.hardState,
+      commitIndex: changes.commitIndex ?? this.#head.commitIndex,
       lastIndex: changes.lastIndex ?? this.#head.lastIndex,
       lastCrc: changes.lastCrc ?? this.#head.lastCrc,
       compactedTo: changes.compactedTo ?? this.#head.compactedTo,

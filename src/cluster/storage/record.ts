@@ -16,8 +16,9 @@ import {
  * Entry: crc u32 | previous crc u32 | kind u8 | term u48 | index u48 | payload
  *
  * Head record: crc u32 | sequence u48 | term u48 | last index u48 | last crc u32 | compacted to u48
- * | vote (UTF-8, remaining bytes). The term and index of a vote floor follow the vote, after spaces.
- * An earlier version reads that as a vote for an unknown server.
+ * | vote (UTF-8, remaining bytes). The term and index of a vote floor, if there is one, and the
+ * commit index follow the vote, after spaces. Versions 0.5.0 and 0.6.0 ignore the commit index.
+ * Earlier ones read the whole text as a vote for an unknown server.
  *
  * Each CRC covers the rest of its record. Each entry stores the CRC of the previous entry, and the
  * head record stores the CRC of the last entry. This chain detects a lost entry, or a stale one
@@ -42,6 +43,8 @@ export interface LogMetadata {
   /** Incremented with every batch. */
   readonly sequence: number;
   readonly hardState: HardState;
+  /** A lower bound on the commit index. */
+  readonly commitIndex: number;
   readonly lastIndex: LogIndex;
   /** The checksum of the entry at `lastIndex`; 0 before the first entry. */
   readonly lastCrc: number;
@@ -156,7 +159,7 @@ function decodeEntry(bytes: Buffer): EntryRecord | undefined {
 export function encodeLogMetadata(head: LogMetadata): Buffer {
   const { votedFor = "", floor } = head.hardState;
   const text = floor === undefined ? votedFor : `${votedFor} ${floor.term} ${floor.index}`;
-  const vote = Buffer.from(text, "utf8");
+  const vote = Buffer.from(head.commitIndex > 0 ? `${text} ${head.commitIndex}` : text, "utf8");
   const bytes = Buffer.allocUnsafe(HEAD_HEADER_BYTES + vote.length);
   bytes.writeUIntBE(head.sequence, 4, 6);
   bytes.writeUIntBE(head.hardState.term, 10, 6);
@@ -171,7 +174,9 @@ export function encodeLogMetadata(head: LogMetadata): Buffer {
 /** Decodes the head record, or returns `undefined` if its checksum fails. */
 export function decodeLogMetadata(bytes: Buffer): LogMetadata | undefined {
   if (!hasValidChecksum(bytes, HEAD_HEADER_BYTES)) return undefined;
-  const [vote = "", floorTerm, floorIndex] = bytes.toString("utf8", HEAD_HEADER_BYTES).split(" ");
+  const [vote = "", ...numbers] = bytes.toString("utf8", HEAD_HEADER_BYTES).split(" ");
+  const commitIndex = numbers.length % 2 === 1 ? Number(numbers.pop()) : 0;
+  const [floorTerm, floorIndex] = numbers;
   return {
     sequence: bytes.readUIntBE(4, 6),
     hardState: {
@@ -181,6 +186,7 @@ export function decodeLogMetadata(bytes: Buffer): LogMetadata | undefined {
         floor: { term: asTerm(Number(floorTerm)), index: asLogIndex(Number(floorIndex)) },
       }),
     },
+    commitIndex,
     lastIndex: asLogIndex(bytes.readUIntBE(16, 6)),
     lastCrc: bytes.readUInt32BE(22),
     compactedTo: asLogIndex(bytes.readUIntBE(26, 6)),

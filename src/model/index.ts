@@ -61,3 +61,4 @@ export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";
 export * from "./writes/classes.ts";
 export { fetchWriteMark } from "./writes/fetch-mark.ts";
 export * from "./writes/ids.ts";
+export * from "./writes/origin.ts";

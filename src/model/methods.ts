@@ -148,7 +148,7 @@ import { volumeInventorySchema } from "./workload/schemas/objects.ts";
 import type { StaleNodesResponse } from "./workload/stale-nodes.ts";
 import { STREAM_METHODS } from "./workload/streams.ts";
 import { TRANSFER_METHODS } from "./workload/volume-transfers.ts";
-import type { WriteMark } from "./writes/ids.ts";
+import type { IssuedMark } from "./writes/ids.ts";
 
 /** A server that does not report its status within this time is considered unhealthy. */
 const STATUS_TIMEOUT_MS = 1_500;
@@ -847,7 +847,7 @@ export const RPC_METHODS = {
   "Status.WriteMark": defineMethod(
     { ...LEADER_QUERY, rateLimits: "none" },
     {},
-    returns<WriteMark | undefined>(),
+    returns<IssuedMark | undefined>(),
   ),
   "Status.Peers": defineMethod(
     RAFT_STATUS,

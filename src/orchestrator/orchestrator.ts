@@ -7,6 +7,7 @@ import {
   getCaller,
   RPC_METHODS,
   TASK_STREAM_REQUEST_EVENT,
+  WriteOrigin,
 } from "../model/index.ts";
 import type {
   AcmeSettings,
@@ -188,10 +189,12 @@ export function createOrchestrator(
     "Stream.Receive": ({ key }) => relay.receive(key),
     "Stream.KeepAlive": ({ key }) => relay.keepAlive(key),
     "Stream.Close": ({ key }) => relay.close(key),
-    "Transfer.Start": ({ request, options }) =>
-      requests.run({ caller: options.token }, () => transfers.start(request, options.writeId)),
+    "Transfer.Start": (call) =>
+      requests.run({ caller: getCaller(call) }, () =>
+        transfers.start(call.request, WriteOrigin.of(call)),
+      ),
     "Transfer.Get": ({ volume }) => transfers.get(volume),
-    "Transfer.Cancel": (request) => transfers.cancel(request, request.options.writeId),
+    "Transfer.Cancel": (request) => transfers.cancel(request),
     "Transfer.Sync": (request) => transfers.sync(request),
     "Delivery.Request": (request) => deliveries.request(context.view(), request, askSenders),
     "Delivery.Offer": (request) => deliveries.offer(context.view(), request),
@@ -222,7 +225,6 @@ export function createOrchestrator(
       policies = new NetworkPolicyPublisher(context, term);
       staleNodes = new StaleNodeFinder(context, [traffic, policies], term.signal);
       startNodeControllers(context, term);
-      deleteOrphanedVolumes(context, term);
       removeExpiredServices(context, term, (apply) => control("Workload.Apply", { apply }));
       controllers.start(term);
       transfers.run(term);
@@ -238,9 +240,10 @@ export function createOrchestrator(
   };
 }
 
-/** Starts the loops that follow the nodes' roles, certificates and machines during a term. */
+/** Starts the loops that follow the nodes' roles, certificates, machines and volumes during a term. */
 function startNodeControllers(context: OrchestratorContext, term: Scope): void {
   syncNodeRoles(context, term);
   watchCaRotation(context, term);
   watchUnattendedMachines(context, term);
+  deleteOrphanedVolumes(context, term);
 }

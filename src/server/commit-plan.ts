@@ -1,5 +1,5 @@
 import { isQuotaError } from "../lib/util/errors.ts";
-import { hasFeature } from "../model/index.ts";
+import { hasFeature, SAFE_TO_REPEAT } from "../model/index.ts";
 import type { PlanResult, PlanStep } from "../model/workload/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "./context.ts";
 import type { StoreQuota } from "./quota/quota.ts";
@@ -69,7 +69,7 @@ async function proposePlan(
 ): Promise<readonly boolean[]> {
   const entry = buildPlanEntry(steps, epoch, context.platform.clock.wall());
   const labels = steps.flat(2).map(({ label }) => label);
-  return unwrapWriteOutcome(await propose(context, "swarm.plan", entry, labels));
+  return unwrapWriteOutcome(await propose(context, "swarm.plan", entry, SAFE_TO_REPEAT, labels));
 }
 
 /** Writes a step as an atomic batch. A batch has no epoch, so the leader checks the plan's. */
@@ -83,7 +83,7 @@ async function proposeBatch(
   const labels = step.flat().map(({ label }) => label);
   const batch = { changes, whole: true, at: context.platform.clock.wall() };
   const outcome = await context.restoreFence.pass(() =>
-    propose(context, "swarm.write", batch, labels),
+    propose(context, "swarm.write", batch, SAFE_TO_REPEAT, labels),
   );
   return unwrapWriteOutcome(outcome).conflicts.length === 0;
 }

@@ -6,8 +6,8 @@ import {
   DATA_WRITE,
   type Explanation,
   hasFeature,
-  type WriteId,
   type WriteLabels,
+  type WriteOrigin,
 } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
@@ -36,7 +36,7 @@ import {
 } from "./state/index.ts";
 import type { UsageStore } from "./usage/store.ts";
 import type { ReplicaVerifier } from "./verification/replica-verifier.ts";
-import { checkClaimResult, createClaim, type WriteOrigin } from "./writes/claims.ts";
+import { checkClaimResult, createClaim } from "./writes/claims.ts";
 
 /** Dependencies shared by a server's endpoints and leader loops. */
 export interface ServerContext {
@@ -47,6 +47,8 @@ export interface ServerContext {
   readonly raft: RaftNode;
   readonly rpc: RpcTransport;
   readonly state: StateStore;
+  /** Returns the time since this server started, or since its state was last replaced. */
+  readonly getStateAgeMs: () => number;
   readonly leadership: LeadershipTracker;
   readonly replication: ReplicationMonitor;
   readonly load: LoadTracker;
@@ -70,9 +72,17 @@ export interface ServerContext {
   readonly backupFailures: Map<string, Explanation>;
   /** Resource usage samples. Only the leader stores any. */
   readonly usage: UsageStore;
-  /** Set on a copy of the context that serves one ACL write. */
-  readonly writeId?: WriteId | undefined;
 }
+
+/** The commands whose changes the history of keys attributes to the caller. */
+const ATTRIBUTED_COMMANDS: ReadonlySet<CommandType> = new Set([
+  "kv.write",
+  "txn",
+  "txn.remove",
+  "session.destroy",
+  "history.retain",
+  "history.purge",
+]);
 
 /** Returns the writer that the history of keys records for a token. */
 function describeWriter({ access, state, logVersions }: ServerContext, token: string): string {
@@ -90,29 +100,28 @@ export async function propose<T extends CommandType>(
   context: ServerContext,
   type: T,
   body: CommandBodies[T],
+  origin: WriteOrigin,
   labels: WriteLabels = DATA_WRITE,
-  origin?: WriteOrigin,
 ): Promise<CommandResults[T]> {
   if (!context.logVersions.hasMinimum) await context.logVersions.waitForMinimum();
   const { quota, raft, logVersions, platform } = context;
-  const caller = origin?.token;
-  const writer = caller === undefined ? "" : describeWriter(context, caller);
-  const stamp = {
-    timeMs: Math.floor(platform.clock.wall()),
-    writer: writer + (origin?.changeLabel ?? ""),
-    claim: origin && createClaim(origin),
+  const caller = ATTRIBUTED_COMMANDS.has(type) ? origin.token : undefined;
+  const writer = (caller === undefined ? "" : describeWriter(context, caller)) + origin.changeLabel;
+  let isProposed = false;
+  const submit = (): Promise<unknown> => {
+    isProposed = true;
+    // Read the clock after any queue. Stamps that are out of order would age the receipts too fast.
+    const stamp = { timeMs: Math.floor(platform.clock.wall()), writer, claim: createClaim(origin) };
+    return raft.propose(encodeCommand({ type, body }, logVersions.common, stamp));
   };
   const reserved = quota.reserve(type, body, labels);
-  let isProposed = reserved !== undefined;
   try {
     const result = await (reserved === undefined
-      ? quota.proposeByNetGrowth(type, body, caller ?? "", stamp, () => {
-          isProposed = true;
-        })
-      : raft.propose(encodeCommand({ type, body }, logVersions.common, stamp)));
+      ? quota.proposeByNetGrowth(body, caller ?? "", submit)
+      : submit());
     // If a write's condition fails, the quota check may return the result without proposing a
     // command.
-    if (isProposed && origin?.writeId !== undefined) checkClaimResult(origin.writeId, result);
+    if (isProposed && origin.writeId !== undefined) checkClaimResult(origin.writeId, result);
     // The cast is safe because `CommandResults` describes what the state machine returns for each
     // command.
     return result as CommandResults[T];

@@ -3,12 +3,12 @@ import type { Clock, Counter, RandomSource } from "../lib/platform/index.ts";
 import { crashOnBug } from "../lib/util/assert.ts";
 import { runInBackground } from "../lib/util/async/background.ts";
 import {
-  type ErrorCode,
   KvorumError,
   LEADER_OVERLOADED_DETAIL,
   NoLeaderError,
   UPGRADE_REQUIRED_DETAIL,
 } from "../lib/util/errors.ts";
+import { shouldRetry } from "../lib/util/failures.ts";
 import type { NodeId } from "../lib/util/ids.ts";
 import { CallCancellation, createCancelledError } from "./cancel.ts";
 import type { LeadershipTracker } from "./leadership.ts";
@@ -17,10 +17,6 @@ import type { LeadershipTracker } from "./leadership.ts";
 const FORWARD_RETRY_DELAY_MS = 100;
 /** How often a server with pending calls checks whether they need a relay. */
 const RELAY_CHECK_INTERVAL_MS = 250;
-/** Errors that guarantee that the call had no effect, so any call may be retried. */
-const RETRYABLE_CODES = new Set<ErrorCode>(["no-leader", "not-leader", "unavailable"]);
-/** Errors after which a write may have been applied, so only reads are retried. */
-const UNKNOWN_OUTCOME_CODES = new Set<ErrorCode>(["leadership-lost"]);
 /**
  * If a forwarding attempt fails after running for at least this long, the timeout for finding a
  * leader is reset.
@@ -111,7 +107,7 @@ export class LeaderForwarder {
       try {
         return await this.#attempt(call);
       } catch (error) {
-        if (!this.#mayRetry(error, call)) throw error;
+        if (call.cancel.fired || !shouldRetry(error, call.reads)) throw error;
         const now = this.#clock.now();
         // For a read, the retry timeout starts at the failure, because a blocking query may already
         // have waited for a long time. For a write, it starts at the first attempt, so that the
@@ -203,14 +199,6 @@ export class LeaderForwarder {
     this.#relay = isInUse ? relay : undefined;
     this.#isCheckingRelay = false;
     if (isInUse) this.#scheduleRelayCheck();
-  }
-
-  #mayRetry(
-    error: unknown,
-    call: { readonly reads: boolean; readonly cancel: CallCancellation },
-  ): boolean {
-    if (!(error instanceof KvorumError) || call.cancel.fired) return false;
-    return RETRYABLE_CODES.has(error.code) || (call.reads && UNKNOWN_OUTCOME_CODES.has(error.code));
   }
 
   /**

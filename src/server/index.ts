@@ -40,5 +40,4 @@ export {
   isOrchestratorInUse,
   PREVIEW_NODE_VERSION,
 } from "./workload-activation.ts";
-export type { WriteOrigin } from "./writes/claims.ts";
 export { repeatWrites } from "./writes/repeater.ts";

@@ -13,6 +13,7 @@ import type {
   Rollout,
   TaskUsageSource,
   WriteLabel,
+  WriteOrigin,
 } from "../model/index.ts";
 import type {
   NodeDescription,
@@ -27,7 +28,6 @@ import type {
 import type { AclEnforcer } from "./access/access.ts";
 import type { Member } from "./member.ts";
 import type { WorkloadStateView } from "./state/index.ts";
-import type { WriteOrigin } from "./writes/claims.ts";
 
 /** Streams the chunks that `produce` yields, within the server's limits for large reads. */
 export type ChunkStreamOpener = (
@@ -152,7 +152,7 @@ export interface OrchestratorContext {
     changes: readonly WorkloadChange[],
     options: {
       readonly atomic: boolean;
-      /** The client's write that an atomic batch completes. */
+      /** The client's write that an atomic batch completes. Controllers have none. */
       readonly origin?: WriteOrigin | undefined;
       readonly label?: ((change: WorkloadChange) => WriteLabel) | undefined;
     },

@@ -5,6 +5,7 @@ import {
   DESCRIPTION_REQUEST_EVENT,
   labelUpkeep,
   NEUTRAL_WRITE,
+  SAFE_TO_REPEAT,
   type WriteLabel,
 } from "../model/index.ts";
 import {
@@ -61,7 +62,7 @@ export function createOrchestratorContext(
     commitPlan: (steps, epoch) => commitPlan(context, steps, epoch),
     report: async (reports) => {
       const batch = { reports, at: platform.clock.wall(), epoch: state.epoch };
-      return unwrapWriteOutcome(await propose(context, "swarm.report", batch));
+      return unwrapWriteOutcome(await propose(context, "swarm.report", batch, SAFE_TO_REPEAT));
     },
     isInUse: () => isOrchestratorInUse(state),
     *listLockedKeys() {
@@ -102,7 +103,11 @@ export function createOrchestratorContext(
 async function writeChanges(
   context: ServerContext,
   changes: readonly WorkloadChange[],
-  { atomic, origin, label = labelLeaderChange }: Parameters<OrchestratorContext["write"]>[1],
+  {
+    atomic,
+    origin = SAFE_TO_REPEAT,
+    label = labelLeaderChange,
+  }: Parameters<OrchestratorContext["write"]>[1],
 ): Promise<WorkloadWriteResult> {
   const at = context.platform.clock.wall();
   const write = async (batch: readonly WorkloadChange[]): Promise<WorkloadWriteResult> =>
@@ -112,8 +117,8 @@ async function writeChanges(
           context,
           "swarm.write",
           { changes: batch, whole: atomic, at },
-          batch.map(label),
           origin,
+          batch.map(label),
         ),
       ),
     );

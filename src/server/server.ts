@@ -276,6 +276,7 @@ function createContext({
     raft,
     rpc,
     state: hub.state,
+    getStateAgeMs: () => Math.floor(clock.now() - hub.replacedAt),
     leadership,
     replication: new ReplicationMonitor(raft, clock),
     lockAttempts: new LockAttemptCoalescer(),

@@ -10,6 +10,8 @@ import { type CommandObserver, type StateEvent, StateStore } from "./state/index
 export class StateEventPublisher {
   readonly state: StateStore;
   readonly lockDelays: LockDelayTracker;
+  /** The monotonic time at which the state was created or last replaced. */
+  replacedAt: number;
   readonly #listeners = new Listeners<readonly StateEvent[]>();
 
   constructor(platform: Pick<Platform, "clock">, observer?: CommandObserver) {
@@ -21,9 +23,11 @@ export class StateEventPublisher {
       listLockDelays: () => this.lockDelays.list(),
       pause: () => new Promise((resolve) => platform.clock.soon(resolve)),
     });
-    this.onReplaced(() =>
-      this.lockDelays.clearHeld((key) => Boolean(this.state.tables.kv.rows.get(key)?.session)),
-    );
+    this.replacedAt = platform.clock.now();
+    this.onReplaced(() => {
+      this.replacedAt = platform.clock.now();
+      this.lockDelays.clearHeld((key) => Boolean(this.state.tables.kv.rows.get(key)?.session));
+    });
   }
 
   /** Registers a listener that is called synchronously on commit. */

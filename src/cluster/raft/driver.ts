@@ -510,7 +510,8 @@ export class RaftDriver implements RaftNode {
     this.#options.log.error("The disk failed; stopping Raft on this server", { error });
     this.#ticker.stop();
     this.#engine.step({ kind: "resign" });
-    this.#end(wrapError("disk", "The raft log cannot be written", error));
+    // Only this server has failed, so the callers should try another.
+    this.#end(wrapError("unavailable", "The raft log cannot be written", error));
     this.#options.onDiskFailure?.(error);
   }
 

@@ -1,30 +1,5 @@
 import { type ErrorCode, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-
-const CODES: Readonly<Record<ErrorCode, true>> = {
-  "bad-request": true,
-  "permission-denied": true,
-  "not-found": true,
-  "method-not-allowed": true,
-  conflict: true,
-  "too-large": true,
-  "too-many-requests": true,
-  "no-leader": true,
-  "not-leader": true,
-  "leadership-lost": true,
-  timeout: true,
-  unavailable: true,
-  "unknown-datacenter": true,
-  "unknown-server": true,
-  disk: true,
-  corrupt: true,
-  config: true,
-  "rate-limited": true,
-  "unknown-service": true,
-  internal: true,
-  quota: true,
-  "expired-write": true,
-  "reused-key": true,
-};
+import { FAILURES } from "../../lib/util/failures.ts";
 
 /**
  * The connection broke while a call was in flight, so the call may have been applied. The message
@@ -52,7 +27,7 @@ export function encodeError(error: unknown): readonly [ErrorCode, string, detail
 /** Reconstructs a remote error. An unknown code becomes `internal`. */
 export function decodeError(code: unknown, text: unknown, detail: unknown): KvorumError {
   const known =
-    typeof code === "string" && Object.hasOwn(CODES, code) ? (code as ErrorCode) : "internal";
+    typeof code === "string" && Object.hasOwn(FAILURES, code) ? (code as ErrorCode) : "internal";
   return new KvorumError(known, typeof text === "string" ? text : "Unknown error", {
     detail: typeof detail === "string" ? detail : "",
   });

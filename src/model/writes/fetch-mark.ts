@@ -1,13 +1,13 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RpcBackend } from "../backend.ts";
-import type { WriteMark } from "./ids.ts";
+import type { IssuedMark } from "./ids.ts";
 
 /** Asks a datacenter's leader for a mark. Returns `undefined` if its servers ignore write IDs. */
 export async function fetchWriteMark(
   backend: Pick<RpcBackend, "call">,
   datacenter: string,
   onCancel?: (cancel: () => void) => void,
-): Promise<WriteMark | undefined> {
+): Promise<IssuedMark | undefined> {
   try {
     return await backend.call("Status.WriteMark", { options: { datacenter, token: "" } }, onCancel);
   } catch (error) {

@@ -26,6 +26,11 @@ export interface WriteMark {
   readonly index: number;
 }
 
+export interface IssuedMark extends WriteMark {
+  /** A lower bound on the time since the epoch began. Servers of 0.6.0 omit it. */
+  readonly minEpochAgeMs?: number;
+}
+
 export interface WriteId extends WriteMark {
   readonly kind: WriterKind;
   readonly writer: string;

@@ -1,5 +1,5 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
-import { getWriteId } from "../../model/index.ts";
+import { WriteOrigin } from "../../model/index.ts";
 import {
   ControlError,
   type ControlMethod,
@@ -100,11 +100,9 @@ export async function handleControlRequest<M extends ControlMethod>(
 ): Promise<ControlResult<ControlResponseValue<M>>> {
   try {
     const handle = HANDLERS[method];
-    return await runTransaction(context, checkPrivilege, async (tx) => {
-      const response = { value: await handle(tx, request) };
-      tx.origin = { writeId: getWriteId(request), note: { response } };
-      return response;
-    });
+    return await runTransaction(context, WriteOrigin.of(request), checkPrivilege, async (tx) => ({
+      value: await handle(tx, request),
+    }));
   } catch (error) {
     if (error instanceof ControlError) return { error: error.failure };
     throw error;

@@ -8,6 +8,7 @@ import {
   NEUTRAL_WRITE,
   type RowInput,
   type WriteLabel,
+  type WriteOrigin,
 } from "../../model/index.ts";
 import type { WorkloadChange, WorkloadRows, WorkloadTable } from "../../model/workload/index.ts";
 import {
@@ -16,7 +17,7 @@ import {
   type KeyAccess,
   type WorkloadPrivilege,
 } from "../../model/workload/index.ts";
-import type { OrchestratorContext, WriteOrigin } from "../../server/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { listVolumeNodeIds } from "../../server/state/index.ts";
 import { isScaling } from "../plan/index.ts";
@@ -57,9 +58,6 @@ export class Transaction {
   isForClient = true;
   /** Labels the leader's own changes. By default, new rows are upkeep of the cluster. */
   label: ((change: WorkloadChange) => WriteLabel) | undefined;
-
-  /** The client's write that this transaction completes, with its response. */
-  origin: WriteOrigin | undefined;
 
   constructor(context: OrchestratorContext) {
     this.context = context;
@@ -135,13 +133,13 @@ export class Transaction {
   }
 
   /** Writes all changes atomically. Returns false after a conflicting write or a restore. */
-  async commit(): Promise<boolean> {
+  async commit(origin: WriteOrigin): Promise<boolean> {
     if (this.isDryRun || this.#changes.size === 0) return true;
     // Restored rows keep their indexes, so a restore need not cause a conflict.
     if (this.context.stateGeneration?.() !== this.#stateGeneration) return false;
     const { conflicts } = await this.context.write([...this.#changes.values()], {
       atomic: true,
-      origin: this.origin,
+      origin,
       label: this.isForClient ? (change) => labelClientChange(this.base, change) : this.label,
     });
     if (conflicts.length > 0) return false;
@@ -196,9 +194,13 @@ export class Transaction {
   }
 }
 
-/** Runs `decide` and commits its changes. After a conflict, runs it again on the new state. */
+/**
+ * Runs `decide` and commits its changes, with its result as the response in the origin's receipt.
+ * After a conflict, runs it again on the new state.
+ */
 export async function runTransaction<T>(
   context: OrchestratorContext,
+  origin: WriteOrigin,
   checkPrivilege: PrivilegeCheck | undefined,
   decide: (tx: Transaction) => T | Promise<T>,
 ): Promise<T> {
@@ -206,7 +208,7 @@ export async function runTransaction<T>(
     const tx = new Transaction(context);
     const result = await decide(tx);
     tx.authorize(checkPrivilege);
-    if (await tx.commit()) return result;
+    if (await tx.commit(origin.withNote({ response: result }))) return result;
   }
   throw createOutOfSequenceError();
 }

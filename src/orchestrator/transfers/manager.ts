@@ -1,7 +1,13 @@
 import { InterruptibleSleeper, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { type MethodRequest, quote, type WriteId, withExplanations } from "../../model/index.ts";
+import {
+  type MethodRequest,
+  quote,
+  SAFE_TO_REPEAT,
+  WriteOrigin,
+  withExplanations,
+} from "../../model/index.ts";
 import {
   formatVolumeReference,
   getTransferJobId,
@@ -70,16 +76,14 @@ export class VolumeTransferManager {
     });
   }
 
-  start(request: TransferRequest, writeId?: WriteId): Promise<StartedTransfers> {
-    return runTransaction(this.#context, undefined, async (tx) => {
+  start(request: TransferRequest, origin: WriteOrigin): Promise<StartedTransfers> {
+    return runTransaction(this.#context, origin, undefined, async (tx) => {
       const { volumeIds, warnings } = await startTransfers(tx, request);
-      const response = {
+      return {
         transfers: volumeIds.map((id) => this.get(id, tx.view)),
         warnings: warnings.map(({ Text }) => Text),
         ...(warnings.length > 0 && { explanations: warnings }),
       };
-      tx.origin = { writeId, note: { response } };
-      return response;
     });
   }
 
@@ -102,15 +106,12 @@ export class VolumeTransferManager {
     });
   }
 
-  async cancel(
-    { volume, id, reason }: Request<"Transfer.Cancel">,
-    writeId?: WriteId,
-  ): Promise<void> {
+  async cancel(request: Request<"Transfer.Cancel">): Promise<void> {
+    const { volume, id, reason } = request;
     const hasBackupState = findVolumeCopy(this.#context.view(), volume).row.backup !== undefined;
     const backups = hasBackupState ? await loadBackups() : undefined;
-    return runTransaction(this.#context, undefined, (tx) => {
+    return runTransaction(this.#context, WriteOrigin.of(request), undefined, (tx) => {
       tx.isForClient = false;
-      tx.origin = { writeId, note: { response: undefined } };
       const { row } = findVolumeCopy(tx.view, volume);
       const name = formatVolumeReference(row);
       const active = this.#listActive().find(({ rows }) => rows.includes(row));
@@ -158,7 +159,7 @@ export class VolumeTransferManager {
     this.#tracker.retain(before.flatMap(({ rows }) => rows.flatMap(listJobs)));
     for (const { id } of before.map(({ transfer }) => transfer)) {
       if (signal.aborted) return;
-      await runTransaction(this.#context, undefined, (tx) => {
+      await runTransaction(this.#context, SAFE_TO_REPEAT, undefined, (tx) => {
         // A full store must not keep a workload stopped.
         tx.isForClient = false;
         const all = this.#listActive();

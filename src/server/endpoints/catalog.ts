@@ -7,6 +7,8 @@ import {
   type MethodRequest,
   type MethodResponse,
   NEUTRAL_WRITE,
+  SAFE_TO_REPEAT,
+  type WriteOrigin,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
@@ -26,7 +28,8 @@ const OMITTED_OUTPUT = "Output omitted: the store quota is exceeded";
  */
 export async function registerInCatalog(
   context: ServerContext,
-  { registration, heeds, sentAt, options }: MethodRequest<"Catalog.Register">,
+  origin: WriteOrigin,
+  { registration, heeds, sentAt }: MethodRequest<"Catalog.Register">,
 ): Promise<MethodResponse<"Catalog.Register">> {
   const normalized = normalizeRegistration(registration);
   const conflict = findNodeIdConflict(context, normalized.node);
@@ -35,16 +38,15 @@ export async function registerInCatalog(
   const startedAt = clock.now();
   // Only anti-entropy sends these fields.
   const isAgent = sentAt !== undefined || heeds !== undefined;
-  const origin = { writeId: options.writeId };
   const write = async (
     wanted: CatalogRegistration,
   ): Promise<MethodResponse<"Catalog.Register">> => {
     const labels = labelRegistration(context.state, wanted, isAgent);
     if (heeds === undefined)
-      return unwrapWriteOutcome(await propose(context, "catalog.register", wanted, labels, origin));
+      return unwrapWriteOutcome(await propose(context, "catalog.register", wanted, origin, labels));
     const cutoffs = convertCutoffsToLeaderClock(heeds, sentAt, clock.wall());
     const body = { registration: wanted, heeds: cutoffs };
-    return unwrapWriteOutcome(await propose(context, "catalog.sync", body, labels, origin));
+    return unwrapWriteOutcome(await propose(context, "catalog.sync", body, origin, labels));
   };
   let written: MethodResponse<"Catalog.Register">;
   try {
@@ -88,7 +90,7 @@ async function writeCheckStatuses(
     const isBounded =
       checks === changed && checks.every(({ status }) => status.length <= "critical".length);
     const labels = isBounded ? NEUTRAL_WRITE : labelRegistration(context.state, registration, true);
-    await propose(context, "catalog.register", registration, labels);
+    await propose(context, "catalog.register", registration, SAFE_TO_REPEAT, labels);
   }
 }
 
@@ -103,19 +105,19 @@ function shortenOutput(check: Pick<Check, "output">): string {
 /** Removes a node, service or check from the catalog. */
 export async function deregisterFromCatalog(
   context: ServerContext,
-  { node, serviceId, checkId, byOwner, isExpired, options }: MethodRequest<"Catalog.Deregister">,
+  origin: WriteOrigin,
+  { node, serviceId, checkId, byOwner, isExpired }: MethodRequest<"Catalog.Deregister">,
 ): Promise<void> {
   if (node === "") throw new KvorumError("internal", "Must provide node");
   const { clock } = context.platform;
   const startedAt = clock.now();
   const target = { node, serviceId, checkId };
-  const origin = { writeId: options.writeId };
   const expiry = isExpired === true && serviceId !== "" && ({ cause: "expired" } as const);
   const wholeNode = serviceId === "" && checkId === "";
   unwrapWriteOutcome(
     await (byOwner === true || wholeNode
-      ? propose(context, "catalog.deregister", { ...target, ...expiry }, undefined, origin)
-      : propose(context, "catalog.remove", { ...target, at: clock.wall() }, undefined, origin)),
+      ? propose(context, "catalog.deregister", { ...target, ...expiry }, origin)
+      : propose(context, "catalog.remove", { ...target, at: clock.wall() }, origin)),
   );
   context.metrics.catalogDeregister.observe(clock.now() - startedAt);
 }
@@ -123,12 +125,10 @@ export async function deregisterFromCatalog(
 /** Forgets that a service has lost its last instance. Returns false if no loss is recorded. */
 export async function dismissLostService(
   context: ServerContext,
-  { service, options }: MethodRequest<"Catalog.Dismiss">,
+  origin: WriteOrigin,
+  { service }: MethodRequest<"Catalog.Dismiss">,
 ): Promise<boolean> {
-  const origin = { writeId: options.writeId };
-  return unwrapWriteOutcome(
-    await propose(context, "catalog.dismiss", { service }, undefined, origin),
-  );
+  return unwrapWriteOutcome(await propose(context, "catalog.dismiss", { service }, origin));
 }
 
 /**

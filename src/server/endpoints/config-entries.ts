@@ -8,21 +8,23 @@ import {
   getConfigEntryId,
   LOCAL_WRITE,
   type MethodRequest,
+  SAFE_TO_REPEAT,
   type TableChange,
   validateConfigEntry,
-  type WriteOptions,
+  type WriteOrigin,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 
 /** Creates or replaces an entry. Throws an error with code `bad-request` if it cannot be stored. */
 export function applyConfigEntry(
   context: ServerContext,
-  { entry: { kind, name, fields: text }, cas, options }: MethodRequest<"ConfigEntry.Apply">,
+  origin: WriteOrigin,
+  { entry: { kind, name, fields: text }, cas }: MethodRequest<"ConfigEntry.Apply">,
 ): Promise<boolean> {
   const fields = parseFields(text);
   const rejection = validateConfigEntry(kind, name, fields);
   if (rejection !== undefined) throw new KvorumError("bad-request", rejection);
-  return writeChange(context, options, {
+  return writeChange(context, origin, {
     table: "configEntries",
     seen: cas,
     put: buildConfigEntry(kind, name, fields),
@@ -36,15 +38,16 @@ export function applyConfigEntry(
 export async function bootstrapConfigEntries(context: ServerContext): Promise<void> {
   for (const entry of context.settings.bootstrapConfigEntries ?? [])
     if (context.state.configEntries.find(entry.kind, entry.name).value.length === 0)
-      await applyConfigEntry(context, { entry, cas: 0, options: LOCAL_WRITE });
+      await applyConfigEntry(context, SAFE_TO_REPEAT, { entry, cas: 0, options: LOCAL_WRITE });
 }
 
 export async function deleteConfigEntry(
   context: ServerContext,
-  { kind, name, cas, options }: MethodRequest<"ConfigEntry.Delete">,
+  origin: WriteOrigin,
+  { kind, name, cas }: MethodRequest<"ConfigEntry.Delete">,
 ): Promise<boolean> {
   if (context.state.configEntries.find(kind, name).value.length === 0) return cas === undefined;
-  return writeChange(context, options, {
+  return writeChange(context, origin, {
     table: "configEntries",
     seen: cas,
     delete: getConfigEntryId(kind, name),
@@ -54,12 +57,16 @@ export async function deleteConfigEntry(
 /** Applies a change, and returns false if its expected index does not match. */
 async function writeChange(
   context: ServerContext,
-  { writeId }: WriteOptions,
+  origin: WriteOrigin,
   change: TableChange<ConfigEntryRows>,
 ): Promise<boolean> {
   const batch = { changes: [change], whole: true, at: context.platform.clock.wall() };
-  const origin = { writeId, note: { response: true } };
-  const outcome = await propose(context, "config.write", batch, undefined, origin);
+  const outcome = await propose(
+    context,
+    "config.write",
+    batch,
+    origin.withNote({ response: true }),
+  );
   return unwrapWriteOutcome(outcome).conflicts.length === 0;
 }
 

@@ -13,6 +13,7 @@ import {
   type TxnResponse,
   type TxnResult,
   type WriteLabel,
+  type WriteOrigin,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { LARGE_TXN_READ_BYTES, MAX_TXN_READ_BYTES } from "../limits.ts";
@@ -26,7 +27,6 @@ import {
   type StateStore,
 } from "../state/index.ts";
 import { endsUpgradeHold, HOLD_DELETION_MESSAGE } from "../upgrade/hold.ts";
-import type { WriteOrigin } from "../writes/claims.ts";
 import { splitBySize } from "./assemble.ts";
 import { normalizeTxn } from "./registration.ts";
 import { labelKvOp, labelTxnOp } from "./write-labels.ts";
@@ -37,6 +37,7 @@ const RESULT_OVERHEAD_BYTES = 128;
 /** Applies a KV write. Returns false if its condition fails or the key is under lock-delay. */
 export async function applyKv(
   context: ServerContext,
+  origin: WriteOrigin,
   { write, options, wantsIndex }: MethodRequest<"KV.Apply">,
 ): Promise<boolean | number> {
   if (write.verb !== "delete-tree" && write.key === "")
@@ -55,8 +56,8 @@ export async function applyKv(
   const label = labelKvOp(context, write, options.token);
   const outcome =
     write.verb === "lock"
-      ? await applyLock(context, write, label, options)
-      : await propose(context, "kv.write", write, label, options);
+      ? await applyLock(context, write, label, origin)
+      : await propose(context, "kv.write", write, origin, label);
   const result = toKvResponse(outcome, wantsIndex);
   context.metrics.kvApply.observe(clock.now() - startedAt);
   if (write.verb !== "unlock") return result;
@@ -78,13 +79,14 @@ export function toKvResponse(
 /** Applies a transaction. Large results are returned in pages if the caller accepts those. */
 export async function applyTxn(
   context: ServerContext,
+  origin: WriteOrigin,
   streams: ReadStreamLimiter,
   request: MethodRequest<"Txn.Apply">,
 ): Promise<TxnResponse> {
   const hasReads = request.ops.some(isReadOnlyOp);
   if (hasReads && readsMoreThan(context.state, request.ops, LARGE_TXN_READ_BYTES))
-    return await applyLargeTxn(context, streams, request);
-  const response = await commitTxn(context, request);
+    return await applyLargeTxn(context, origin, streams, request);
+  const response = await commitTxn(context, origin, request);
   const exceedsPage = hasReads && estimateSizeBySampling(response.results) > READ_PAGE_BYTES;
   if (!exceedsPage || !acceptsPages(request)) return response;
   const more = streamPages(context.platform.clock, splitBySize(response.results));
@@ -107,7 +109,7 @@ async function applyLock(
     async () => {
       if (needsBarrier(context, [write])) await context.raft.readBarrier();
       if (isUnavailable()) return false;
-      outcome = await propose(context, "kv.write", write, label, origin);
+      outcome = await propose(context, "kv.write", write, origin, label);
       return unwrapWriteOutcome(outcome);
     },
     isUnavailable,
@@ -130,6 +132,7 @@ function needsBarrier({ raft, state }: ServerContext, locks: readonly KvWriteOp[
  */
 async function applyLargeTxn(
   context: ServerContext,
+  origin: WriteOrigin,
   streams: ReadStreamLimiter,
   request: MethodRequest<"Txn.Apply">,
 ): Promise<TxnResponse> {
@@ -138,7 +141,7 @@ async function applyLargeTxn(
   let more: PageStream<readonly TxnResult[]> | undefined;
   try {
     await runPageStep(clock, () => checkTxnReadSize(context.state, request.ops));
-    const response = await commitTxn(context, request);
+    const response = await commitTxn(context, origin, request);
     if (response.errors.length > 0 || !acceptsPages(request)) return response;
     more = streams.hold(permit, streamPages(clock, splitBySize(response.results)));
     return { ...response, results: [], more };
@@ -153,6 +156,7 @@ async function applyLargeTxn(
  */
 async function commitTxn(
   context: ServerContext,
+  origin: WriteOrigin,
   request: MethodRequest<"Txn.Apply">,
 ): Promise<TxnResponse> {
   const { ops, options } = request;
@@ -181,8 +185,8 @@ async function commitTxn(
   );
   const labels = normalized.ops.map((op) => labelTxnOp(context, op, options.token));
   const response = await (removes
-    ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() }, labels, options)
-    : propose(context, "txn", { ops: normalized.ops }, labels, options));
+    ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() }, origin, labels)
+    : propose(context, "txn", { ops: normalized.ops }, origin, labels));
   context.metrics.txnApply.observe(clock.now() - startedAt);
   return response;
 }

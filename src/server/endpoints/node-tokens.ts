@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { AclChange, MethodRequest } from "../../model/index.ts";
+import { type AclChange, type MethodRequest, SAFE_TO_REPEAT } from "../../model/index.ts";
 import type {
   NodeAclCredentials,
   NodeAdmissionResult,
@@ -88,7 +88,10 @@ async function issueNodeToken(
     legacyRules: "",
     swarmNode: node.id,
   } as const;
-  await writeAcl(context, [{ table: "aclTokens", seen: 0, put }, ...relatedChanges]);
+  await writeAcl(context, SAFE_TO_REPEAT, [
+    { table: "aclTokens", seen: 0, put },
+    ...relatedChanges,
+  ]);
   const { defaultPolicy, needsKeyList, needsHost = false } = access.settings;
   return {
     secretId: ids.secretId,

@@ -9,6 +9,7 @@ import type {
   RaftConfigurationInfo,
   RaftServerState,
   ServerStats,
+  WriteOrigin,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { acceptServerLoss } from "../leader/server-losses.ts";
@@ -113,11 +114,10 @@ function unknownServerError(named: string): KvorumError {
 
 export async function setAutopilotConfig(
   context: ServerContext,
-  { config, cas, options }: MethodRequest<"Operator.AutopilotSetConfig">,
+  origin: WriteOrigin,
+  { config, cas }: MethodRequest<"Operator.AutopilotSetConfig">,
 ): Promise<boolean> {
-  return unwrapWriteOutcome(
-    await propose(context, "autopilot.set", { config, cas }, undefined, options),
-  );
+  return unwrapWriteOutcome(await propose(context, "autopilot.set", { config, cas }, origin));
 }
 
 async function fetchServerStats(context: ServerContext, address: string): Promise<ServerStats> {

@@ -1,6 +1,6 @@
 import { requireDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { MethodRequest, PreparedQuery } from "../../model/index.ts";
+import type { MethodRequest, PreparedQuery, WriteOrigin } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { validateUuidFormat } from "../state/index.ts";
 import { generateUuid } from "../uuid.ts";
@@ -9,7 +9,8 @@ import { validateQueryTemplate } from "./query-template.ts";
 /** Creates a prepared query and returns its generated ID. */
 export async function createQuery(
   context: ServerContext,
-  { query, options }: MethodRequest<"Query.Create">,
+  origin: WriteOrigin,
+  { query }: MethodRequest<"Query.Create">,
 ): Promise<string> {
   if (query.id !== "")
     throw new KvorumError("internal", "ID must be empty when creating a new prepared query");
@@ -17,28 +18,30 @@ export async function createQuery(
   let id = generateUuid(context.platform.random);
   while (context.state.queries.get(id).value !== undefined)
     id = generateUuid(context.platform.random);
-  const origin = { writeId: options.writeId, note: { response: id } };
+
   await apply(context, () =>
-    propose(context, "query.set", { query: { ...query, id } }, undefined, origin),
+    propose(context, "query.set", { query: { ...query, id } }, origin.withNote({ response: id })),
   );
   return id;
 }
 
 export async function updateQuery(
   context: ServerContext,
-  { query, options }: MethodRequest<"Query.Update">,
+  origin: WriteOrigin,
+  { query }: MethodRequest<"Query.Update">,
 ): Promise<void> {
   requireQuery(context, query.id);
   validateQuery(context, query);
-  await apply(context, () => propose(context, "query.set", { query }, undefined, options));
+  await apply(context, () => propose(context, "query.set", { query }, origin));
 }
 
 export async function deleteQuery(
   context: ServerContext,
-  { id, options }: MethodRequest<"Query.Delete">,
+  origin: WriteOrigin,
+  { id }: MethodRequest<"Query.Delete">,
 ): Promise<void> {
   requireQuery(context, id);
-  await apply(context, () => propose(context, "query.delete", { id }, undefined, options));
+  await apply(context, () => propose(context, "query.delete", { id }, origin));
 }
 
 async function apply<T>(

@@ -7,6 +7,7 @@ import {
   type MethodRequest,
   type MethodResponse,
   NEUTRAL_WRITE,
+  SAFE_TO_REPEAT,
 } from "../../model/index.ts";
 import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import type { ClusterRow } from "../../model/workload/index.ts";
@@ -98,6 +99,7 @@ async function writeKubernetesSettings(
     context,
     "swarm.write",
     { changes, whole: true, at },
+    SAFE_TO_REPEAT,
     NEUTRAL_WRITE,
   );
   return unwrapWriteOutcome(outcome).conflicts.length === 0;

@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { formatDurationMs, requireDuration } from "../../lib/util/duration.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
-import type { MethodRequest, Session, SessionBehavior } from "../../model/index.ts";
+import type { MethodRequest, Session, SessionBehavior, WriteOrigin } from "../../model/index.ts";
 import { getTokenTaskId, isTaskToken } from "../../model/key-access/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
@@ -22,6 +22,7 @@ const REGISTRATION_WAIT_MS = 5_000;
  */
 export async function createSession(
   context: ServerContext,
+  origin: WriteOrigin,
   { session, options }: MethodRequest<"Session.Create">,
 ): Promise<string> {
   if (session.node === "") throw new KvorumError("internal", "Must provide Node");
@@ -38,9 +39,7 @@ export async function createSession(
   const { clock } = context.platform;
   const startedAt = clock.now();
   const id = unwrapWriteOutcome(
-    await propose(context, "session.create", { session: created }, label, {
-      writeId: options.writeId,
-    }),
+    await propose(context, "session.create", { session: created }, origin, label),
   );
   context.metrics.sessionApply.observe(clock.now() - startedAt);
   return id;
@@ -83,14 +82,19 @@ function parseBehavior(text: string): SessionBehavior {
 
 export async function destroySession(
   context: ServerContext,
-  { id, options }: MethodRequest<"Session.Destroy">,
+  origin: WriteOrigin,
+  { id }: MethodRequest<"Session.Destroy">,
 ): Promise<void> {
   if (id === "") throw new KvorumError("internal", "Must provide ID");
-  // A malformed id is an error; an unknown one is not.
-  context.state.sessions.get(id);
+  // A malformed ID is an error. An unknown one needs no permission, so it must not reach the log.
+  const isUnknown = (): boolean => context.state.sessions.get(id).value === undefined;
+  if (isUnknown()) {
+    await context.raft.readBarrier();
+    if (isUnknown()) return;
+  }
   const { clock } = context.platform;
   const startedAt = clock.now();
-  unwrapWriteOutcome(await propose(context, "session.destroy", { id }, undefined, options));
+  unwrapWriteOutcome(await propose(context, "session.destroy", { id }, origin));
   context.metrics.sessionApply.observe(clock.now() - startedAt);
 }
 

@@ -15,6 +15,7 @@ import {
   createUpgradeRequiredError,
   getCaller,
   LOG_VERSION,
+  SAFE_TO_REPEAT,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
 import { type CallCancellation, createCancelledError } from "../cancel.ts";
@@ -244,16 +245,23 @@ export class SnapshotEndpoint {
 
   async #replicate(id: string, chunks: AsyncIterable<Uint8Array>, tokenId: string): Promise<void> {
     try {
-      unwrapWriteOutcome(await propose(this.#context, "restore", { step: "begin", id }));
+      unwrapWriteOutcome(
+        await propose(this.#context, "restore", { step: "begin", id }, SAFE_TO_REPEAT),
+      );
       const inFlight: Promise<void>[] = [];
       let number = 0;
       for await (const bytes of splitIntoEntries(chunks)) {
-        const proposal = propose(this.#context, "restore", {
-          step: "chunk",
-          id,
-          number,
-          bytes,
-        }).then((outcome) => void unwrapWriteOutcome(outcome));
+        const proposal = propose(
+          this.#context,
+          "restore",
+          {
+            step: "chunk",
+            id,
+            number,
+            bytes,
+          },
+          SAFE_TO_REPEAT,
+        ).then((outcome) => void unwrapWriteOutcome(outcome));
         // The promise is awaited later. Prevent an unhandled rejection until then.
         proposal.catch(() => undefined);
         inFlight.push(proposal);
@@ -261,16 +269,23 @@ export class SnapshotEndpoint {
         if (inFlight.length >= MAX_RESTORE_CHUNKS_IN_FLIGHT) await inFlight.shift();
       }
       await Promise.all(inFlight);
-      const commit = propose(this.#context, "restore", {
-        step: "commit",
-        id,
-        chunks: number,
-        keep: { tokenId: tokenId },
-      });
+      const commit = propose(
+        this.#context,
+        "restore",
+        {
+          step: "commit",
+          id,
+          chunks: number,
+          keep: { tokenId: tokenId },
+        },
+        SAFE_TO_REPEAT,
+      );
       unwrapWriteOutcome(await this.#context.restoreFence.closeDuring(commit));
     } catch (error) {
       // If this abort also fails, the next leader aborts the restore.
-      await propose(this.#context, "restore", { step: "abort", id }).catch(() => undefined);
+      await propose(this.#context, "restore", { step: "abort", id }, SAFE_TO_REPEAT).catch(
+        () => undefined,
+      );
       throw error instanceof KvorumError && error.code === "not-leader"
         ? new KvorumError("leadership-lost", `Restore was interrupted: ${error.message}`)
         : error;
@@ -291,7 +306,7 @@ export async function abortAbandonedRestore(context: ServerContext): Promise<voi
   if (id === undefined) return;
   context.logger.warn("Aborting a restore that a previous leader left incomplete", { id });
   try {
-    await propose(context, "restore", { step: "abort", id });
+    await propose(context, "restore", { step: "abort", id }, SAFE_TO_REPEAT);
   } catch (error) {
     crashOnBug(error);
     context.logger.warn("Failed to abort the incomplete restore", { error });

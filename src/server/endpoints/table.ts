@@ -1,11 +1,11 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
-  getWriteId,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
   type MethodsWith,
   RPC_METHODS,
+  WriteOrigin,
 } from "../../model/index.ts";
 import type { CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
@@ -125,52 +125,55 @@ export const LOCAL_HANDLERS: {
 type LeaderEndpoint<M extends LeaderMethodName> = (
   deps: LeaderDeps,
   request: MethodRequest<M>,
+  origin: WriteOrigin,
 ) => MethodResponse<M> | Promise<MethodResponse<M>>;
 
 type LeaderEndpoints = { readonly [M in LeaderMethodName]: LeaderEndpoint<M> };
 
 /** A method of the orchestrator needs an entry only if the server adds a step of its own. */
 const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<LeaderEndpoints> = {
-  "KV.Apply": ({ context }, request) => applyKv(context, request),
+  "KV.Apply": ({ context }, request, origin) => applyKv(context, origin, request),
   "KV.Lifetime": ({ keyExpiry }, { key }) => keyExpiry.readLifetime(key),
-  "Txn.Apply": ({ context, streams }, request) => applyTxn(context, streams, request),
-  "Session.Create": ({ context }, request) => createSession(context, request),
-  "Session.Destroy": ({ context }, request) => destroySession(context, request),
+  "Txn.Apply": ({ context, streams }, request, origin) =>
+    applyTxn(context, origin, streams, request),
+  "Session.Create": ({ context }, request, origin) => createSession(context, origin, request),
+  "Session.Destroy": ({ context }, request, origin) => destroySession(context, origin, request),
   "Session.Renew": ({ context, timers }, request) => renewSession(context, timers, request),
-  "Catalog.Register": ({ context }, request) => registerInCatalog(context, request),
-  "Catalog.Dismiss": ({ context }, request) => dismissLostService(context, request),
-  "Catalog.Deregister": ({ context }, request) => deregisterFromCatalog(context, request),
+  "Catalog.Register": ({ context }, request, origin) => registerInCatalog(context, origin, request),
+  "Catalog.Dismiss": ({ context }, request, origin) => dismissLostService(context, origin, request),
+  "Catalog.Deregister": ({ context }, request, origin) =>
+    deregisterFromCatalog(context, origin, request),
   "Coordinate.Update": ({ coordinates }, request) => updateCoordinate(coordinates, request),
-  "Query.Create": ({ context }, request) => createQuery(context, request),
-  "Query.Update": ({ context }, request) => updateQuery(context, request),
-  "Query.Delete": ({ context }, request) => deleteQuery(context, request),
-  "ConfigEntry.Apply": ({ context }, request) => applyConfigEntry(context, request),
-  "ConfigEntry.Delete": ({ context }, request) => deleteConfigEntry(context, request),
+  "Query.Create": ({ context }, request, origin) => createQuery(context, origin, request),
+  "Query.Update": ({ context }, request, origin) => updateQuery(context, origin, request),
+  "Query.Delete": ({ context }, request, origin) => deleteQuery(context, origin, request),
+  "ConfigEntry.Apply": ({ context }, request, origin) => applyConfigEntry(context, origin, request),
+  "ConfigEntry.Delete": ({ context }, request, origin) =>
+    deleteConfigEntry(context, origin, request),
   "Status.LogVersion": async ({ context: { logVersions } }) => {
     await logVersions.waitForMinimum();
     return logVersions.common;
   },
   "Status.WriteMark": ({ context }) => readWriteMark(context),
-  "Acl.Write": async ({ context, replicator }, request) => {
+  "Acl.Write": async ({ context, replicator }, request, origin) => {
     const { primary } = replicator;
     if (primary === undefined) await createMissingBuiltInPolicies(context);
     return primary !== undefined && shouldForwardAclWrite(context, request)
       ? primary.call("Acl.Write", addressToPrimary(request))
-      : writeAcl(forWrite(context, request), request);
+      : writeAcl(context, origin, request);
   },
-  "Acl.Delete": async ({ context, replicator }, request) =>
+  "Acl.Delete": async ({ context, replicator }, request, origin) =>
     shouldForwardAclDelete(context, request)
       ? (replicator.primary?.call("Acl.Delete", addressToPrimary(request)) ??
-        deleteAcl(forWrite(context, request), request))
-      : deleteAcl(forWrite(context, request), request),
+        deleteAcl(context, origin, request))
+      : deleteAcl(context, origin, request),
   "Acl.Replication": ({ replicator }) => replicator.status,
-  "Acl.Bootstrap": async ({ context, replicator }, request) =>
+  "Acl.Bootstrap": async ({ context, replicator }, request, origin) =>
     replicator.primary?.call("Acl.Bootstrap", addressToPrimary(request)) ??
-    bootstrapAcl(forWrite(context, request), request.secretId),
-  "Acl.Introduce": ({ context }, request) =>
-    authorizeAutoConfig(forWrite(context, request), request),
-  "Acl.Login": ({ context }, request) => login(forWrite(context, request), request),
-  "Acl.Logout": ({ context }, request) => logout(forWrite(context, request), request),
+    bootstrapAcl(context, origin, request.secretId),
+  "Acl.Introduce": ({ context }, request, origin) => authorizeAutoConfig(context, origin, request),
+  "Acl.Login": ({ context }, request, origin) => login(context, origin, request),
+  "Acl.Logout": ({ context }, request, origin) => logout(context, origin, request),
   "Backup.Authorize": ({ context }, { options }) => context.access.checkSnapshots(options.token),
   "Swarm.Request": async (deps, request) => {
     const response = await callOrchestrator(deps, "Swarm.Request", request);
@@ -212,33 +215,31 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "History.Entries": listEntries,
   "History.Changes": listKeyChanges,
   "History.Undo": describeUndo,
-  "History.Restore": ({ context }, request) => restoreKeys(context, request),
+  "History.Restore": ({ context }, request, origin) => restoreKeys(context, origin, request),
   "History.Rules": ({ context }) => listRules(context),
-  "History.Retain": ({ context, trimmer }, request) =>
-    setRule(context, request).finally(() => trimmer.wake()),
-  "History.Purge": ({ context }, request) => purge(context, request),
+  "History.Retain": ({ context, trimmer }, request, origin) =>
+    setRule(context, origin, request).finally(() => trimmer.wake()),
+  "History.Purge": ({ context }, request, origin) => purge(context, origin, request),
   "Notify.List": async ({ notifier }) => (await notifier.load()).list(),
-  "Notify.SetReceiver": async ({ notifier }, request) =>
-    (await notifier.load()).setReceiver(request),
-  "Notify.DeleteReceiver": async ({ notifier }, request) =>
-    (await notifier.load()).deleteReceiver(request),
+  "Notify.SetReceiver": async ({ notifier }, request, origin) =>
+    (await notifier.load()).setReceiver(origin, request),
+  "Notify.DeleteReceiver": async ({ notifier }, request, origin) =>
+    (await notifier.load()).deleteReceiver(origin, request),
   "Notify.Test": async ({ notifier }, request) => (await notifier.load()).test(request),
-  "Notify.SetSilence": async ({ notifier }, request) => (await notifier.load()).setSilence(request),
-  "Notify.DeleteSilence": async ({ notifier }, request) =>
-    (await notifier.load()).deleteSilence(request),
+  "Notify.SetSilence": async ({ notifier }, request, origin) =>
+    (await notifier.load()).setSilence(origin, request),
+  "Notify.DeleteSilence": async ({ notifier }, request, origin) =>
+    (await notifier.load()).deleteSilence(origin, request),
   "Operator.RaftConfiguration": ({ context }) => getRaftConfiguration(context),
   "Operator.RaftRemovePeer": ({ context }, request) => removePeer(context, request),
   "Operator.RaftAddPeer": ({ context }, request) => addPeer(context, request),
   "Operator.RaftTransferLeader": ({ context }, request) => transferLeader(context, request),
   "Operator.Verify": ({ verification }) => verification.verifyOnRequest(),
   "Operator.AutopilotGetConfig": ({ autopilot }) => autopilot.config(),
-  "Operator.AutopilotSetConfig": ({ context }, request) => setAutopilotConfig(context, request),
+  "Operator.AutopilotSetConfig": ({ context }, request, origin) =>
+    setAutopilotConfig(context, origin, request),
   "Operator.AutopilotHealth": ({ autopilot }) => autopilot.health(),
 };
-
-function forWrite(context: ServerContext, request: object): ServerContext {
-  return { ...context, writeId: getWriteId(request) };
-}
 
 export function isLocalMethod(method: MethodName): method is LocalMethodName {
   return Object.hasOwn(LOCAL_HANDLERS, method);
@@ -262,7 +263,7 @@ function runHandler<M extends LeaderMethodName>(
 ): MethodResponse<M> | Promise<MethodResponse<M>> {
   const handlers: Partial<LeaderEndpoints> = LEADER_HANDLERS;
   const handler: LeaderEndpoint<M> | undefined = handlers[method];
-  if (handler !== undefined) return handler(deps, request);
+  if (handler !== undefined) return handler(deps, request, WriteOrigin.of(request));
   // The table's type requires an entry for every method but the orchestrator's.
   type Method = M & OrchestratorMethod;
   return callOrchestrator(deps, method as Method, request as MethodRequest<Method>);

@@ -7,7 +7,6 @@ import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import {
   acceptsPages,
   CHANGE_ID_PATTERN,
-  DATA_WRITE,
   getCaller,
   type HistoryPoint,
   type HistoryRows,
@@ -21,6 +20,7 @@ import {
   type MethodResponse,
   NEUTRAL_WRITE,
   selectsKey,
+  type WriteOrigin,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { splitBySize } from "../endpoints/assemble.ts";
@@ -151,6 +151,7 @@ function resolvePoint(
  */
 export async function restoreKeys(
   context: ServerContext,
+  origin: WriteOrigin,
   request: MethodRequest<"History.Restore">,
 ): Promise<readonly ByteString[]> {
   const writes = validateRestore(request);
@@ -172,8 +173,8 @@ export async function restoreKeys(
     const response = listDifferent();
     if (request.atomic && response.length > 0) return response;
     const changeLabel = labelRestore(context, request);
-    const origin = { ...request.options, changeLabel, note: { response } };
-    const { errors } = await propose(context, "txn", { ops }, DATA_WRITE, origin);
+    const labeled = origin.withChangeLabel(changeLabel).withNote({ response });
+    const { errors } = await propose(context, "txn", { ops }, labeled);
     if (errors.length === 0) break;
     const failed = new Set(errors.map(({ opIndex }) => opIndex));
     pending = pending.filter((_, at) => !failed.has(at));
@@ -239,20 +240,22 @@ export async function listRules({
 
 export async function setRule(
   context: ServerContext,
-  { prefix, limits, omitted = [], options }: MethodRequest<"History.Retain">,
+  origin: WriteOrigin,
+  { prefix, limits, omitted = [] }: MethodRequest<"History.Retain">,
 ): Promise<void> {
   await context.raft.readBarrier();
   const rule = context.state.tables.retention.rows.get(prefix);
   const body = { prefix, limits: limits && { ...limits } };
   if (rule && body.limits) for (const name of omitted) body.limits[name] = rule[name];
-  unwrapWriteOutcome(await propose(context, "history.retain", body, undefined, options));
+  unwrapWriteOutcome(await propose(context, "history.retain", body, origin));
 }
 
 export async function purge(
   context: ServerContext,
-  { options, ...body }: MethodRequest<"History.Purge">,
+  origin: WriteOrigin,
+  { options: _options, ...body }: MethodRequest<"History.Purge">,
 ): Promise<void> {
-  unwrapWriteOutcome(await propose(context, "history.purge", body, NEUTRAL_WRITE, options));
+  unwrapWriteOutcome(await propose(context, "history.purge", body, origin, NEUTRAL_WRITE));
 }
 
 interface PastKeysOptions extends KeySelection {

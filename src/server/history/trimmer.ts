@@ -1,6 +1,6 @@
 import { RecurringTask, TimeSlicer } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { NEUTRAL_WRITE, type RetentionRule } from "../../model/index.ts";
+import { NEUTRAL_WRITE, type RetentionRule, SAFE_TO_REPEAT } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { getReserveBytes } from "../quota/capacity.ts";
 import { HISTORY_RESERVE_RATIO } from "../quota/limits.ts";
@@ -68,7 +68,7 @@ export class HistoryTrimmer {
       if (upTo === 0) continue;
       const shortenedBy = keptBytes < wantedBytes ? "quota" : "size";
       const body = { prefix, upTo, ...(isEarly && ({ shortenedBy } as const)) };
-      await propose(this.#context, "history.trim", body, NEUTRAL_WRITE);
+      await propose(this.#context, "history.trim", body, SAFE_TO_REPEAT, NEUTRAL_WRITE);
       if (!rule.shortenedBy && state.tables.retention.rows.get(prefix)?.shortenedBy)
         logger.warn("Dropped history before its age", { prefix, limit: shortenedBy });
     }

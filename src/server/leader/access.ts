@@ -9,6 +9,7 @@ import {
   type AclTokenRow,
   ANONYMOUS_SECRET,
   ANONYMOUS_TOKEN_ID,
+  SAFE_TO_REPEAT,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { buildManagementToken } from "../endpoints/acl/bootstrap.ts";
@@ -83,7 +84,7 @@ async function createBuiltins(context: ServerContext, isAfterRestore: boolean): 
     } as const;
     changes.push({ table: "aclTokens", seen: 0, put });
   }
-  if (changes.length > 0) await writeAcl(context, changes);
+  if (changes.length > 0) await writeAcl(context, SAFE_TO_REPEAT, changes);
 }
 
 /**

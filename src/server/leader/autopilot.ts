@@ -3,11 +3,12 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type {
-  AutopilotConfig,
-  OperatorHealth,
-  ServerHealth,
-  ServerStats,
+import {
+  type AutopilotConfig,
+  type OperatorHealth,
+  SAFE_TO_REPEAT,
+  type ServerHealth,
+  type ServerStats,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { checkServerCanJoin } from "../endpoints/operator.ts";
@@ -71,10 +72,15 @@ export class Autopilot {
   async start(term: Scope): Promise<void> {
     if (this.#context.state.autopilot().value === undefined) {
       unwrapWriteOutcome(
-        await propose(this.#context, "autopilot.set", {
-          config: this.#context.settings.autopilot,
-          cas: 0,
-        }),
+        await propose(
+          this.#context,
+          "autopilot.set",
+          {
+            config: this.#context.settings.autopilot,
+            cas: 0,
+          },
+          SAFE_TO_REPEAT,
+        ),
       );
     }
     this.#tracked = new Map();

@@ -1,7 +1,7 @@
 import type { Deadline } from "../../cluster/rpc/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { labelUpkeep, type NodeCoordinate } from "../../model/index.ts";
+import { labelUpkeep, type NodeCoordinate, SAFE_TO_REPEAT } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 
 /** The flush interval, batch size and queue limit for coordinate updates. These match Consul. */
@@ -56,7 +56,7 @@ export class CoordinateUpdateBatcher {
     for (let at = 0; at < updates.length; at += COORDINATE_BATCH_SIZE) {
       const batch = { updates: updates.slice(at, at + COORDINATE_BATCH_SIZE) };
       const label = labelUpkeep("cluster", "coordinates");
-      const written = propose(this.#context, "coordinates.update", batch, label);
+      const written = propose(this.#context, "coordinates.update", batch, SAFE_TO_REPEAT, label);
       runInBackground(written, (error) =>
         this.#context.logger.warn("Failed to write coordinates", { error }),
       );

@@ -1,7 +1,7 @@
 import { RecurringTask } from "../../lib/platform/index.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { KeyLifetime } from "../../model/index.ts";
+import { type KeyLifetime, SAFE_TO_REPEAT } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { listDueTimers, readExpiryClock } from "../state/index.ts";
 
@@ -134,7 +134,9 @@ export class KeyExpiry {
     const limit = Math.min(MIN_BATCH_KEYS + this.#recentWrites, MAX_BATCH_KEYS);
     this.#recentWrites = 0;
     const body = { clockMs: this.#readClock(), clockId, appliedIndex: state.lastIndex, limit };
-    const index = unwrapWriteOutcome(await propose(this.#context, "kv.expire", body));
+    const index = unwrapWriteOutcome(
+      await propose(this.#context, "kv.expire", body, SAFE_TO_REPEAT),
+    );
     // This server knows when it took its own reading, so the commit's duration is not lost.
     const isLatest = index > 0 && index === readExpiryClock(state.tables).index;
     if (isLatest) this.#offsetMs = offsetMs;

@@ -15,6 +15,7 @@ import {
   type CatalogRegistration,
   type Check,
   NEUTRAL_WRITE,
+  SAFE_TO_REPEAT,
   type ServiceInstance,
   type Session,
 } from "../../model/index.ts";
@@ -302,6 +303,7 @@ export class MemberReconciler {
         this.#context,
         "catalog.register",
         isDifferentNode ? this.#buildRegistration(member, undefined) : wanted,
+        SAFE_TO_REPEAT,
         NEUTRAL_WRITE,
       ),
     );
@@ -384,6 +386,7 @@ export class MemberReconciler {
           service: undefined,
           checks: [critical],
         },
+        SAFE_TO_REPEAT,
         NEUTRAL_WRITE,
       ),
     );
@@ -422,7 +425,7 @@ export class MemberReconciler {
   async #removeFromCatalog(node: string, serviceId = ""): Promise<void> {
     const departure = serviceId === "" && ({ cause: "node-left" } as const);
     const target = { node, serviceId, checkId: "", ...departure };
-    unwrapWriteOutcome(await propose(this.#context, "catalog.deregister", target));
+    unwrapWriteOutcome(await propose(this.#context, "catalog.deregister", target, SAFE_TO_REPEAT));
   }
 
   /** Returns whether a node has the `consul` service of a server, rather than a user's. */

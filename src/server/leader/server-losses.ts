@@ -1,5 +1,5 @@
 // Remembers the failed voters that were removed, which leave no other trace.
-import type { ServerLossRow } from "../../model/index.ts";
+import { SAFE_TO_REPEAT, type ServerLossRow } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 
 const ROW_ID = "voters";
@@ -76,6 +76,6 @@ async function writeLoss(context: ServerContext, loss: ServerLoss): Promise<void
       : { ...target, put: { id: ROW_ID, ...loss } };
   const at = Math.round(context.platform.clock.wall());
   unwrapWriteOutcome(
-    await propose(context, "losses.write", { changes: [change], whole: true, at }),
+    await propose(context, "losses.write", { changes: [change], whole: true, at }, SAFE_TO_REPEAT),
   );
 }

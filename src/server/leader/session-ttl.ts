@@ -2,7 +2,7 @@ import type { Deadline, DeadlineScheduler } from "../../cluster/rpc/index.ts";
 import { ProcessPauseTracker, TimeSlicer } from "../../lib/platform/index.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { Session } from "../../model/index.ts";
+import { SAFE_TO_REPEAT, type Session } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { MAX_SESSION_DESTROYS_IN_FLIGHT, SESSION_TTL_MULTIPLIER } from "../limits.ts";
 import { TaskSessions } from "./task-sessions.ts";
@@ -158,7 +158,7 @@ export class SessionTimers {
     const taskEnd = this.#taskSessions.getEnd(id);
     const hasHolderStopped = taskEnd === undefined ? isLease : taskEnd === "exited";
     const command = hasHolderStopped ? { id, skipsLockDelay: true } : { id };
-    const ending = propose(this.#context, "session.destroy", command).then(
+    const ending = propose(this.#context, "session.destroy", command, SAFE_TO_REPEAT).then(
       () => {
         const message = taskEnd ? "Session ended with its task" : "Session TTL expired";
         this.#context.logger.debug(message, { session: id });

@@ -6,6 +6,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import type { Scope } from "../../lib/util/scope.ts";
+import { SAFE_TO_REPEAT } from "../../model/index.ts";
 import { getServiceOptions } from "../../model/workload/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { bootstrapConfigEntries } from "../endpoints/config-entries.ts";
@@ -183,7 +184,7 @@ function startRemovalTombstoneGc(context: ServerContext, term: Scope): void {
         oldest < before &&
         isOver(oldest, oldest + CATALOG_TOMBSTONE_TTL_MS)
       )
-        await propose(context, "catalog.reap", { before });
+        await propose(context, "catalog.reap", { before }, SAFE_TO_REPEAT);
     },
     pauseMs: () => CATALOG_TOMBSTONE_GC_INTERVAL_MS,
     failed: (error) =>

@@ -11,6 +11,7 @@ import type {
   SilenceRow,
   SilenceStatus,
   TableChange,
+  WriteOrigin,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { NotificationOptions } from "../interfaces.ts";
@@ -67,7 +68,10 @@ export class Notifier {
     };
   }
 
-  async setReceiver({ name, spec, options }: MethodRequest<"Notify.SetReceiver">): Promise<void> {
+  async setReceiver(
+    origin: WriteOrigin,
+    { name, spec }: MethodRequest<"Notify.SetReceiver">,
+  ): Promise<void> {
     validateReceiver(name, spec);
     const { notifications } = this.#context.state;
     await this.#context.raft.readBarrier();
@@ -78,13 +82,16 @@ export class Notifier {
     const keepsNotices = notifications.findReceiver(name)?.spec.type === spec.type;
     const change = { table: "receivers", seen: undefined, put: { id: name, spec } } as const;
     const deletions = keepsNotices ? [] : this.#buildNoticeDeletions(name);
-    await writeRows(this.#context, [change, ...deletions], options.writeId);
+    await writeRows(this.#context, [change, ...deletions], origin);
   }
 
-  async deleteReceiver({ name, options }: MethodRequest<"Notify.DeleteReceiver">): Promise<void> {
+  async deleteReceiver(
+    origin: WriteOrigin,
+    { name }: MethodRequest<"Notify.DeleteReceiver">,
+  ): Promise<void> {
     await this.#requireReceiver(name);
     const change = { table: "receivers", seen: undefined, delete: name } as const;
-    await writeRows(this.#context, [change, ...this.#buildNoticeDeletions(name)], options.writeId);
+    await writeRows(this.#context, [change, ...this.#buildNoticeDeletions(name)], origin);
   }
 
   async test({ name }: MethodRequest<"Notify.Test">): Promise<DeliveryResult> {
@@ -112,11 +119,18 @@ export class Notifier {
   }
 
   /** Stores a silence, and deletes the expired ones. */
-  async setSilence(request: MethodRequest<"Notify.SetSilence">): Promise<SilenceStatus> {
+  async setSilence(
+    origin: WriteOrigin,
+    request: MethodRequest<"Notify.SetSilence">,
+  ): Promise<SilenceStatus> {
     validateSilence(request);
     const { match: id, durationMs, comment } = request;
     const { raft, state, platform } = this.#context;
     await raft.readBarrier();
+    const problems = await listClusterProblems(this.#context, this.#orchestrator);
+    const hasTarget = await new TimeSlicer(platform.clock).drive(
+      hasSilenceTarget(id, state, problems),
+    );
     const now = Math.round(platform.clock.wall());
     const others = state.notifications.listSilences().filter((row) => row.id !== id);
     const expired = others.filter((row) => !isSilenceActive(row, now));
@@ -127,19 +141,18 @@ export class Notifier {
       (row) => ({ table: "silences", seen: row.modifyIndex, delete: row.id }) as const,
     );
     const change = { table: "silences", seen: undefined, put } as const;
-    const status = describeSilence({ ...put, updatedAt: now });
-    await writeRows(this.#context, [...deletions, change], request.options.writeId, status);
-    const problems = await listClusterProblems(this.#context, this.#orchestrator);
-    const hasTarget = await new TimeSlicer(platform.clock).drive(
-      hasSilenceTarget(id, state, problems),
-    );
-    return {
-      ...status,
+    const status: SilenceStatus = {
+      ...describeSilence({ ...put, updatedAt: now }),
       ...(!hasTarget && { Unmatched: true }),
     };
+    await writeRows(this.#context, [...deletions, change], origin, status);
+    return status;
   }
 
-  async deleteSilence({ match, options }: MethodRequest<"Notify.DeleteSilence">): Promise<void> {
+  async deleteSilence(
+    origin: WriteOrigin,
+    { match }: MethodRequest<"Notify.DeleteSilence">,
+  ): Promise<void> {
     const { raft, state } = this.#context;
     await raft.readBarrier();
     if (!state.notifications.listSilences().some(({ id }) => id === match))
@@ -148,7 +161,7 @@ export class Notifier {
         `No silence for ${JSON.stringify(match)}. Run "kvorum notify silences" to list them`,
       );
     const change = { table: "silences", seen: undefined, delete: match } as const;
-    await writeRows(this.#context, [change], options.writeId);
+    await writeRows(this.#context, [change], origin);
   }
 
   async #requireReceiver(name: string): Promise<ReceiverRow> {

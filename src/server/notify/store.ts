@@ -1,4 +1,10 @@
-import type { NotificationRows, ReceiverRow, TableChange, WriteId } from "../../model/index.ts";
+import {
+  type NotificationRows,
+  type ReceiverRow,
+  SAFE_TO_REPEAT,
+  type TableChange,
+  type WriteOrigin,
+} from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { MAX_NOTICES_PER_WRITE } from "./limits.ts";
 import type { NoticeChange } from "./planner.ts";
@@ -8,14 +14,12 @@ import { isSilenceActive } from "./silences.ts";
 export async function writeRows(
   context: ServerContext,
   changes: readonly TableChange<NotificationRows>[],
-  writeId?: WriteId,
+  origin: WriteOrigin,
   response?: unknown,
 ): Promise<void> {
-  const origin = { writeId, note: { response } };
+  const noted = origin.withNote({ response });
   const at = Math.round(context.platform.clock.wall());
-  unwrapWriteOutcome(
-    await propose(context, "notify.write", { changes, whole: false, at }, undefined, origin),
-  );
+  unwrapWriteOutcome(await propose(context, "notify.write", { changes, whole: false, at }, noted));
 }
 
 /** Stores the notices of a receiver, unless the receiver has been deleted. */
@@ -32,7 +36,7 @@ export async function writeNotices(
   });
   for (let from = 0; from < rows.length; from += MAX_NOTICES_PER_WRITE) {
     if (context.state.notifications.findReceiver(receiver) === undefined) return;
-    await writeRows(context, rows.slice(from, from + MAX_NOTICES_PER_WRITE));
+    await writeRows(context, rows.slice(from, from + MAX_NOTICES_PER_WRITE), SAFE_TO_REPEAT);
   }
 }
 
@@ -45,7 +49,7 @@ export async function recordFailure(
   if (error === failure?.error) return;
   const since = failure?.since ?? Math.round(context.platform.clock.wall());
   const put = { id, spec, ...(error !== undefined && { failure: { since, error } }) };
-  await writeRows(context, [{ table: "receivers", seen: modifyIndex, put }]);
+  await writeRows(context, [{ table: "receivers", seen: modifyIndex, put }], SAFE_TO_REPEAT);
 }
 
 /** Returns the patterns of the silences that apply now. */

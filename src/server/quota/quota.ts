@@ -20,12 +20,10 @@ import {
   type CommandGrowth,
   type CommandType,
   type ConditionalCommandType,
-  encodeCommand,
   estimateGrowth,
   isConditionalCommand,
   measureKvEntry,
   type RowGrowth,
-  type WriteStamp,
 } from "../state/index.ts";
 import { DiskLimit } from "./disk-limit.ts";
 import { type Charge, QuotaLedger, type Reservation, type SizeLimit } from "./ledger.ts";
@@ -146,22 +144,19 @@ export class StoreQuota implements Disposable {
   }
 
   /** Returns the result of a command for which `reserve` returned `undefined`. */
-  proposeByNetGrowth<T extends CommandType>(
-    type: T,
-    body: CommandBodies[T],
+  proposeByNetGrowth(
+    body: CommandBodies[CommandType],
     caller: string,
-    stamp?: WriteStamp,
-    onPropose?: () => void,
+    submit: () => Promise<unknown>,
   ): Promise<unknown> {
-    const { raft, logVersions } = this.#options;
+    const write = body as ConditionalBody;
     return this.#nonGrowing.run({
       caller,
-      decide: () => this.#decideByNetGrowth(body as ConditionalBody),
+      decide: () => this.#decideByNetGrowth(write),
       commit: async (reservation) => {
-        onPropose?.();
-        this.#freeingOps = "ops" in body ? body.ops : [];
+        this.#freeingOps = "ops" in write ? write.ops : [];
         try {
-          return await raft.propose(encodeCommand({ type, body }, logVersions.common, stamp));
+          return await submit();
         } finally {
           this.#freeingOps = [];
           this.release(reservation);

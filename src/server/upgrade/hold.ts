@@ -1,5 +1,11 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
-import { LOG_VERSION, NEUTRAL_WRITE, type TxnOp, UPGRADE_HOLD_KEY } from "../../model/index.ts";
+import {
+  LOG_VERSION,
+  NEUTRAL_WRITE,
+  SAFE_TO_REPEAT,
+  type TxnOp,
+  UPGRADE_HOLD_KEY,
+} from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 
 type KvOp = Extract<TxnOp, { readonly kind: "kv" }>["op"];
@@ -38,5 +44,5 @@ export async function preserveUpgradeHold(
   if (isUpgradeHeld(context)) return;
   const value = Buffer.from(hold.value, "latin1");
   const write = { verb: "set", key: KEY, value, flags: hold.flags } as const;
-  await propose(context, "kv.write", write, NEUTRAL_WRITE);
+  await propose(context, "kv.write", write, SAFE_TO_REPEAT, NEUTRAL_WRITE);
 }

@@ -7,6 +7,7 @@ import {
   isVerified,
   type MethodRequest,
   type ReplicaCheck,
+  SAFE_TO_REPEAT,
   type VerificationReport,
 } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
@@ -82,7 +83,7 @@ export class VerificationCoordinator {
   async #run(): Promise<VerificationReport> {
     const { platform, raft, verifier, logger, members } = this.#context;
     const id = generateUuid(platform.random);
-    await propose(this.#context, "checkpoint", { id });
+    await propose(this.#context, "checkpoint", { id }, SAFE_TO_REPEAT);
     const { epoch = "", index = 0 } = verifier.checkpoint ?? {};
     const { configuration, appliedIndex: logIndex } = raft.status();
     raft.announceCommit(logIndex);

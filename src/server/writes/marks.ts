@@ -4,8 +4,8 @@ import { runInBackground } from "../../lib/util/async/background.ts";
 import {
   fetchWriteMark,
   IDEMPOTENCY_WINDOW_MS,
+  type IssuedMark,
   type RpcBackend,
-  type WriteMark,
 } from "../../model/index.ts";
 
 /** How long a mark serves for new writes. It is renewed in the background after half of that. */
@@ -14,7 +14,7 @@ const MARK_LIFETIME_MS = IDEMPOTENCY_WINDOW_MS / 2;
 const UNSUPPORTED_LIFETIME_MS = 2_000;
 
 interface CachedMark {
-  readonly mark: WriteMark | undefined;
+  readonly mark: IssuedMark | undefined;
   readonly expiresAt: number;
   renewsAt: number;
 }
@@ -43,7 +43,7 @@ export class MarkCache {
   async fetch(
     datacenter: string,
     onCancel?: (cancel: () => void) => void,
-  ): Promise<WriteMark | undefined> {
+  ): Promise<IssuedMark | undefined> {
     const mark = await fetchWriteMark(this.#backend, datacenter, onCancel);
     const now = this.#clock.now();
     const lifetimeMs = mark === undefined ? UNSUPPORTED_LIFETIME_MS : MARK_LIFETIME_MS;

@@ -1,10 +1,12 @@
 // The agent's part of exactly-once writes. See the README.
 import { type Platform, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
+import { ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
+import { FAILURES } from "../../lib/util/failures.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import {
   type CallerKey,
   getWriteId,
+  type IssuedMark,
   type MethodName,
   type MethodResponse,
   RPC_METHODS,
@@ -19,18 +21,8 @@ import { MarkCache } from "./marks.ts";
 
 /** The pause before the third and later attempts. The backend itself waits for a leader. */
 const REPEAT_DELAY_MS = 50;
-/**
- * Errors that mean that nothing was written. After a retry, that is true only of the last attempt.
- */
-const ATTEMPT_CODES: ReadonlySet<ErrorCode> = new Set([
-  "no-leader",
-  "not-leader",
-  "unavailable",
-  "unknown-datacenter",
-  "rate-limited",
-  "too-many-requests",
-  "expired-write",
-]);
+/** Allows for the difference between the clock rates of this agent and the leader. */
+const CLOCK_RATE_MARGIN = 1.25;
 
 /** A writer with at most one write in flight, so that the servers need only its last receipt. */
 interface Slot {
@@ -104,7 +96,15 @@ class WriteRepeater {
           if (next === "fail") throw isRepeat ? reportUnknownOutcome(error) : error;
           if (attempt > 1) await sleepUnlessAborted(clock, REPEAT_DELAY_MS);
           if (next === "repeat") isRepeat = true;
-          else mark = await this.#marks.fetch(datacenter, cancel?.onCancel);
+          else if (!isRepeat) mark = await this.#marks.fetch(datacenter, cancel?.onCancel);
+          else {
+            const fresh = await this.#marks
+              .fetch(datacenter, cancel?.onCancel)
+              .catch(ignoreOperationalError);
+            if (!wasReplacedBefore(mark, fresh, clock.now() - startedAt))
+              throw reportUnknownOutcome(error);
+            mark = fresh;
+          }
         }
       }
     } finally {
@@ -147,14 +147,27 @@ function withWriteId(request: WriteRequest, writeId: WriteId | undefined): Write
 
 function chooseNextStep(error: unknown, id: WriteId | undefined): "repeat" | "renew-mark" | "fail" {
   if (!(error instanceof KvorumError) || id === undefined) return "fail";
-  if (error.code === "leadership-lost") return "repeat";
-  // A mark must precede every attempt that may have taken effect.
-  const mayRenew = !id.isRepeat && id.kind !== "marked-key";
-  return mayRenew && error.code === "expired-write" ? "renew-mark" : "fail";
+  const { effect, canRetryHelp } = FAILURES[error.code];
+  // The backend has already retried the failures that had no effect.
+  if (canRetryHelp && effect === "unknown") return "repeat";
+  return error.code === "expired-write" && id.kind !== "marked-key" ? "renew-mark" : "fail";
+}
+
+/**
+ * Reports whether the epoch of a write's mark had ended before its first attempt. No attempt can then
+ * have taken effect, so the write may use a new mark.
+ */
+function wasReplacedBefore(
+  used: WriteMark | undefined,
+  fresh: IssuedMark | undefined,
+  writeAgeMs: number,
+): boolean {
+  const epochAgeMs = fresh?.minEpochAgeMs ?? 0;
+  return fresh?.epoch !== used?.epoch && epochAgeMs > CLOCK_RATE_MARGIN * writeAgeMs;
 }
 
 function reportUnknownOutcome(error: unknown): unknown {
-  if (!(error instanceof KvorumError) || !ATTEMPT_CODES.has(error.code)) return error;
+  if (!(error instanceof KvorumError) || FAILURES[error.code].effect !== "none") return error;
   // Clients repeat a write after "No cluster leader", so the message must not quote that.
   const message = `leadership lost during the write, which may have been applied (last attempt: ${error.code})`;
   return new KvorumError("leadership-lost", message, { cause: error });

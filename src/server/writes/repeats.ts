@@ -7,13 +7,14 @@ import {
   type MethodName,
   type MethodRequest,
   type MethodResponse,
+  type ReceiptNote,
   type ResourceWriteResult,
   type TxnResponse,
 } from "../../model/index.ts";
 import { readAclRow } from "../endpoints/acl/read.ts";
 import { toKvResponse } from "../endpoints/kv.ts";
 import type { CommandResults, SkippedWrite, StateStore } from "../state/index.ts";
-import { decodeNote, type ReceiptNote } from "./claims.ts";
+import { decodeNote } from "./claims.ts";
 
 interface Repeat<M extends MethodName> {
   readonly state: StateStore;
@@ -66,7 +67,7 @@ export function describeResponse(method: MethodName, response: unknown): Receipt
   return isStoredObject ? { subject: undefined } : { response };
 }
 
-function createRefusal(reason: "expired" | "reused" | "full"): KvorumError {
+export function createRefusal(reason: "expired" | "reused" | "full"): KvorumError {
   if (reason === "reused")
     return new KvorumError(
       "reused-key",

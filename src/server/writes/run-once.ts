@@ -1,27 +1,22 @@
 // The leader's part of exactly-once writes. See the README.
-import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { FAILURES } from "../../lib/util/failures.ts";
 import {
+  getCaller,
   hasFeature,
+  type IssuedMark,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
   NEUTRAL_WRITE,
+  type ReceiptNote,
   type WriteId,
-  type WriteMark,
+  WriteOrigin,
 } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
-import { hasLeftReceipt, mayHaveRivals, type ReceiptNote, WriteSkippedError } from "./claims.ts";
+import { hasLeftReceipt, mayHaveRivals, WriteSkippedError } from "./claims.ts";
+import { runWithinKeyShare } from "./key-share.ts";
 import { answerSkippedWrite, describeResponse } from "./repeats.ts";
-
-/** Errors that end an attempt, but say nothing about the outcome of its write. */
-const INCONCLUSIVE_CODES: ReadonlySet<ErrorCode> = new Set([
-  "no-leader",
-  "not-leader",
-  "leadership-lost",
-  "timeout",
-  "unavailable",
-  "disk",
-]);
 
 interface WriteAttempt<M extends MethodName> {
   readonly method: M;
@@ -34,11 +29,12 @@ export async function readWriteMark({
   raft,
   state,
   logVersions,
-}: ServerContext): Promise<WriteMark | undefined> {
+  getStateAgeMs,
+}: ServerContext): Promise<IssuedMark | undefined> {
   await logVersions.waitForMinimum();
   if (!raft.holdsLease()) await raft.readBarrier();
   if (!hasFeature(logVersions.common, "write IDs")) return undefined;
-  return { epoch: state.epoch, index: state.lastIndex };
+  return { epoch: state.epoch, index: state.lastIndex, minEpochAgeMs: getStateAgeMs() };
 }
 
 /** Runs the handler of a write, or returns the response of the attempt that has taken effect. */
@@ -51,6 +47,11 @@ export async function runOnce<M extends MethodName>(
   if (!hasFeature(context.logVersions.common, "write IDs")) await readWriteMark(context);
   try {
     rejectKnownWrite(context, id);
+    const isKeyed = id.kind === "key" && !id.isRepeat;
+    if (isKeyed)
+      return await runWithinKeyShare(context, getCaller(request), id, () =>
+        runAndSettle(context, { method, request, id }, handle),
+      );
     return await (mayHaveRivals(id)
       ? runAndSettle(context, { method, request, id }, handle)
       : handle());
@@ -75,7 +76,7 @@ async function runAndSettle<T>(
   handle: () => T | Promise<T>,
 ): Promise<T> {
   const settle = (note: ReceiptNote): Promise<unknown> =>
-    propose(context, "write.settle", {}, NEUTRAL_WRITE, { writeId: id, note });
+    propose(context, "write.settle", {}, WriteOrigin.of(request).withNote(note), NEUTRAL_WRITE);
   let response: T;
   try {
     response = await handle();
@@ -91,13 +92,15 @@ async function runAndSettle<T>(
     throw error;
   }
   const isDryRun = "dryRun" in request && request.dryRun === true;
-  if (!hasLeftReceipt(id) && !isDryRun) await settle(describeResponse(method, response));
+  // No attempt can change an unknown session, and any caller may name one.
+  const hasNoEffect = isDryRun || method === "Session.Destroy";
+  if (!hasLeftReceipt(id) && !hasNoEffect) await settle(describeResponse(method, response));
   return response;
 }
 
 function isConclusive(error: unknown): error is KvorumError {
   const isOutcome = error instanceof KvorumError && !(error instanceof WriteSkippedError);
-  return isOutcome && !INCONCLUSIVE_CODES.has(error.code);
+  return isOutcome && FAILURES[error.code].effect === "final";
 }
 
 /**

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { runAllSteps } from "../../../src/lib/util/steps.ts";
-import { encodeError, explain } from "../../../src/model/index.ts";
+import { encodeError, explain, SAFE_TO_REPEAT } from "../../../src/model/index.ts";
 import {
   type ServiceSpec,
   serviceSpecSchema,
@@ -276,7 +276,9 @@ it("starts a Compose service at once when it is applied during its restart backo
   assert.deepEqual(swarm.running("web"), []);
   const row = swarm.service("web");
   const spec = serviceSpecSchema(row.spec, "spec");
-  await runTransaction(swarm.context, undefined, (tx) => applyService(tx, spec, row));
+  await runTransaction(swarm.context, SAFE_TO_REPEAT, undefined, (tx) =>
+    applyService(tx, spec, row),
+  );
   await swarm.run(600);
   assert.deepEqual(swarm.running("web"), ["1@n1"]);
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { SAFE_TO_REPEAT } from "../../../src/model/index.ts";
 import { getVolumeLocalName } from "../../../src/model/workload/index.ts";
 import { requestBackupJob } from "../../../src/orchestrator/control/backups/requests.ts";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
@@ -29,7 +30,7 @@ async function createSwarm(): Promise<VolumeSwarm> {
 async function restore(swarm: VolumeSwarm, name: string, node?: string): Promise<string> {
   const { id: volumeId } = findVolume(swarm.view, name);
   const request = { volumeId, options: { datacenter: "", token: "" }, ...(node && { node }) };
-  await runTransaction(swarm.context, undefined, (tx) =>
+  await runTransaction(swarm.context, SAFE_TO_REPEAT, undefined, (tx) =>
     requestBackupJob(tx, { ...request, kind: "restore" }),
   );
   const row = findVolume(swarm.view, volumeId);
@@ -42,7 +43,7 @@ async function restore(swarm: VolumeSwarm, name: string, node?: string): Promise
 
 async function startImport(swarm: VolumeSwarm, name: string, node?: string): Promise<string> {
   const request = { volume: name, keepsSetuid: false, ...(node && { node }) };
-  await runTransaction(swarm.context, undefined, (tx) =>
+  await runTransaction(swarm.context, SAFE_TO_REPEAT, undefined, (tx) =>
     startTransfers(tx, { ...request, kind: "import" }),
   );
   const { transfer, binding } = findVolume(swarm.view, name);
@@ -119,7 +120,7 @@ describe("the volumes of one task [slow]", () => {
     assert.match(await finish("b"), new RegExp(`kvorum volume move b ${host}$`));
     await swarm.deploy("db", FRONT_ENDS.Compose);
     await swarm.run(300);
-    await runTransaction(swarm.context, undefined, (tx) =>
+    await runTransaction(swarm.context, SAFE_TO_REPEAT, undefined, (tx) =>
       startTransfers(tx, { kind: "move", volume: "b", node: host }),
     );
     assert.equal(findVolume(swarm.view, "b").transfer?.target?.hostname, host);

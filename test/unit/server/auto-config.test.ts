@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { describe, it } from "node:test";
 import { SignJWT } from "jose";
+import { SAFE_TO_REPEAT } from "../../../src/model/index.ts";
 import { createAuthMethods } from "../../../src/server/auth-methods/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { authorizeAutoConfig } from "../../../src/server/endpoints/acl/auto-config.ts";
@@ -31,7 +32,7 @@ function createLeaderContext(claimAssertions: readonly string[]): ServerContext 
 describe("auto_config authorization", () => {
   const context = createLeaderContext([`value.node == "\${node}"`]);
   const authorize = async (node: string, bearerToken: string) =>
-    authorizeAutoConfig(context, { node, bearerToken, options: WRITE });
+    authorizeAutoConfig(context, SAFE_TO_REPEAT, { node, bearerToken, options: WRITE });
 
   it("accepts an agent whose name matches its token", async () => {
     assert.deepEqual(await authorize("web-1", await signToken("web-1")), { secretId: "" });
@@ -58,7 +59,7 @@ describe("auto_config authorization", () => {
   it("rejects the request when auto_config is disabled", async () => {
     const without = { ...context, settings: { ...context.settings, autoConfigAuth: undefined } };
     await assert.rejects(
-      authorizeAutoConfig(without, { node: "a", bearerToken: "", options: WRITE }),
+      authorizeAutoConfig(without, SAFE_TO_REPEAT, { node: "a", bearerToken: "", options: WRITE }),
       {
         message: "Permission denied: Auto Config is disabled",
       },

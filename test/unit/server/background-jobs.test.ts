@@ -6,7 +6,7 @@ import { JobSupervisor } from "../../../src/lib/platform/index.ts";
 import { MetricsRegistry } from "../../../src/lib/platform/metrics/metrics.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { AclChange, Session } from "../../../src/model/index.ts";
+import { type AclChange, SAFE_TO_REPEAT, type Session } from "../../../src/model/index.ts";
 import { CommandTimers } from "../../../src/server/command-timers.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { deleteAuthMethod } from "../../../src/server/endpoints/acl/methods.ts";
@@ -109,7 +109,7 @@ describe("bulk ACL changes", () => {
     leader.beforeApply = () => {
       if (leader.proposed.length === 1) applyAclChanges(state, tokens.slice(0, 1));
     };
-    await deletePolicy(leader.context, "p");
+    await deletePolicy(leader.context, SAFE_TO_REPEAT, "p");
     const countLinks = (id: string): number => state.acl.linkedTo("aclTokens", "policy", id).length;
     assert.equal(state.acl.get("aclPolicies", "p").value, undefined);
     assert.deepEqual([countLinks("p"), countLinks("q")], [0, IDS.length]);
@@ -120,7 +120,7 @@ describe("bulk ACL changes", () => {
     const leader = new FakeLeader();
     const method = { table: "aclAuthMethods", seen: 0, put: { id: "m", type: "jwt" } } as AclChange;
     applyAclChanges(leader.state, [method, ...IDS.map((id) => putToken(id, { authMethod: "m" }))]);
-    await deleteAuthMethod(leader.context, "m");
+    await deleteAuthMethod(leader.context, SAFE_TO_REPEAT, "m");
     assert.deepEqual(leader.state.acl.list("aclTokens").value, []);
     assert.deepEqual(leader.state.acl.list("aclAuthMethods").value, []);
     assert.equal(leader.largestAclBatch, MAX_ACL_BATCH_CHANGES);

@@ -100,6 +100,17 @@ describe("exactly-once writes [slow]", () => {
       assert.deepEqual([status, seen.claims], [200, 1]);
     });
 
+  it("writes no entry to destroy an unknown session, even with an idempotency key", async (t) => {
+    const proposals = t.mock.method(server.raft, "propose");
+    const headers = { "X-Consul-Token": "", "Idempotency-Key": "anonymous" };
+    const path = "session/destroy/00000000-0000-4000-8000-000000000001";
+    assert.equal((await send(`PUT ${path}`, undefined, headers)).status, 200);
+    const claims = proposals.mock.calls.map(({ arguments: [entry] }) =>
+      readClaim(entry, skipStamp(entry)),
+    );
+    assert.ok(claims.every((claim) => claim?.id.kind !== "key"));
+  });
+
   it("creates one policy after a lost response, and returns it", async (t) => {
     const seen = interrupt(t, "once");
     const policy = { id: "", name: "once", description: "", rules: "", datacenters: [] };

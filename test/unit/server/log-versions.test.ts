@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { JobSupervisor } from "../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import { LOG_VERSION, PREVIOUS_RELEASE } from "../../../src/model/index.ts";
+import { LOG_VERSION, PREVIOUS_RELEASE, SAFE_TO_REPEAT } from "../../../src/model/index.ts";
 import { propose, type ServerContext } from "../../../src/server/context.ts";
 import { checkSnapshotRestorable } from "../../../src/server/endpoints/snapshot.ts";
 import { VERSION_POLL_MS } from "../../../src/server/limits.ts";
@@ -65,7 +65,10 @@ describe("LogVersionTracker", () => {
   ])
     it(`raises an unused store to ${expected} before any write if a server reports ${other}`, async () => {
       const { context, written, store } = createLeader(2, [LOG_VERSION, other]);
-      await Promise.all([propose(context, "kv.write", write), propose(context, "kv.write", write)]);
+      await Promise.all([
+        propose(context, "kv.write", write, SAFE_TO_REPEAT),
+        propose(context, "kv.write", write, SAFE_TO_REPEAT),
+      ]);
       assert.deepEqual(written, ["version.raise", "kv.write", "kv.write"]);
       assert.equal(store.clusterVersion, expected);
       assert.notEqual(store.epoch, "");
@@ -93,7 +96,7 @@ describe("LogVersionTracker", () => {
   async function createUpgradedLeader() {
     const reported = [LOG_VERSION, LOG_VERSION];
     const leader = createLeader(PREVIOUS, reported);
-    await propose(leader.context, "kv.write", write);
+    await propose(leader.context, "kv.write", write, SAFE_TO_REPEAT);
     leader.written.length = 0;
     const runPolls = async (count: number): Promise<void> => {
       for (let poll = 0; poll < count; poll++) {

@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers/promises";
 import { createRealPlatform, type Platform } from "../../../src/lib/platform/index.ts";
 import { isQuotaError } from "../../../src/lib/util/errors.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import { DATA_WRITE, type WriteLabels } from "../../../src/model/index.ts";
+import { DATA_WRITE, SAFE_TO_REPEAT, type WriteLabels } from "../../../src/model/index.ts";
 import { propose, type ServerContext } from "../../../src/server/context.ts";
 import { StoreQuota } from "../../../src/server/quota/quota.ts";
 import type { CommandBodies, CommandType } from "../../../src/server/state/index.ts";
@@ -86,7 +86,7 @@ export class Bench implements AsyncDisposable {
     body: CommandBodies[T],
     labels?: WriteLabels,
   ): Promise<boolean> {
-    return propose(this.context, type, body, labels).then(
+    return propose(this.context, type, body, SAFE_TO_REPEAT, labels).then(
       () => true,
       (error: unknown) => (isQuotaError(error) ? false : Promise.reject(error)),
     );

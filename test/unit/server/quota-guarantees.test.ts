@@ -3,8 +3,12 @@ import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { KvReadOp, KvWriteOp } from "../../../src/model/index.ts";
-import { LOG_VERSION } from "../../../src/model/index.ts";
+import {
+  type KvReadOp,
+  type KvWriteOp,
+  LOG_VERSION,
+  SAFE_TO_REPEAT,
+} from "../../../src/model/index.ts";
 import { propose, type ServerContext } from "../../../src/server/context.ts";
 import type { StoreQuotaOptions } from "../../../src/server/quota/memory-limit.ts";
 import { listQuotaProblems } from "../../../src/server/quota/problems.ts";
@@ -42,9 +46,9 @@ function lead(scope: Scope, harness: StoreHarness, storeQuotaBytes = 0) {
     quota,
     raft,
     context,
-    write: (op: KvWriteOp) => propose(context, "kv.write", op),
+    write: (op: KvWriteOp) => propose(context, "kv.write", op, SAFE_TO_REPEAT),
     txn: (...ops: (KvWriteOp | KvReadOp)[]) =>
-      propose(context, "txn", { ops: ops.map((op) => ({ kind: "kv", op })) }),
+      propose(context, "txn", { ops: ops.map((op) => ({ kind: "kv", op })) }, SAFE_TO_REPEAT),
   };
 }
 
@@ -88,7 +92,7 @@ describe("a write that does not grow a full store", () => {
       { kind: "service", verb: "delete", index: 0, service: service("old") },
       { kind: "service", verb: "set", index: 0, service: service("new") },
     ] as const;
-    await propose(context, "txn.remove", { ops, at: 1 });
+    await propose(context, "txn.remove", { ops, at: 1 }, SAFE_TO_REPEAT);
     assert.equal(harness.store.catalog.findInstance("n1", "new")?.id, "new");
   });
 
@@ -131,7 +135,7 @@ describe("a store that was above the default quota before quotas existed", () =>
       if (version === 5)
         harness.run("config.write", buildQuotaRecord("quota-reserve", 20 * MIB, 1));
       const { quota, context, write } = lead(scope, harness);
-      await propose(context, "version.raise", { version: LOG_VERSION });
+      await propose(context, "version.raise", { version: LOG_VERSION }, SAFE_TO_REPEAT);
       assert.match(listQuotaProblems(quota)[0]?.Message ?? "", /limits\.store_quota_bytes/);
       await write(set("more", 8 * MIB));
       assert.ok(quota.memory.restoreRoomBytes > harness.store.sizeBytes);

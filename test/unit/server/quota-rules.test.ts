@@ -6,6 +6,7 @@ import {
   DATA_WRITE,
   type KvWriteOp,
   labelUpkeep,
+  SAFE_TO_REPEAT,
   type WriteLabel,
 } from "../../../src/model/index.ts";
 import { propose } from "../../../src/server/context.ts";
@@ -90,7 +91,12 @@ describe("the quota of a key prefix", () => {
     await using bench = createBench({ "é/": 9000, "é/a/": 1000 });
     bench.harness.write({ ...put("", 900), key: utf8ToByteString("é/a/old") });
     const write = (name: string, size: number) =>
-      propose(bench.context, "kv.write", { ...put("", size), key: utf8ToByteString(name) });
+      propose(
+        bench.context,
+        "kv.write",
+        { ...put("", size), key: utf8ToByteString(name) },
+        SAFE_TO_REPEAT,
+      );
     await assert.rejects(write("é/a/new", 1), { code: "quota", message: /"é\/a\/" hold 1100 of/ });
     await assert.rejects(write("é/b", 8000), /under "é\/"/);
     await write("é/b", 7000);

@@ -7,6 +7,7 @@ import {
   type KvWriteOp,
   labelUpkeep,
   NEUTRAL_WRITE,
+  SAFE_TO_REPEAT,
   type ServerStats,
 } from "../../../src/model/index.ts";
 import type { WorkloadChange } from "../../../src/model/workload/index.ts";
@@ -238,7 +239,9 @@ describe("the store quota", () => {
     await using bench = new Bench();
     const write = (id: string, rules: string) => {
       const put = { id, name: id, description: "", datacenters: [], rules };
-      return writeAcl(bench.context, [{ table: "aclPolicies", seen: undefined, put }]);
+      return writeAcl(bench.context, SAFE_TO_REPEAT, [
+        { table: "aclPolicies", seen: undefined, put },
+      ]);
     };
     await write("app", "");
     bench.fill(QUOTA_BYTES);
@@ -410,7 +413,7 @@ describe("the store quota", () => {
         view: () => bench.harness.store.workloads.view(),
       } as never);
       tx.put(table, row as never);
-      await tx.commit();
+      await tx.commit(SAFE_TO_REPEAT);
     }
     assert.deepEqual(classes, ["neutral", "neutral", "upkeep", "data"]);
   });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { it, type TestContext } from "node:test";
+import { SAFE_TO_REPEAT } from "../../../src/model/index.ts";
 import { runTransaction } from "../../../src/orchestrator/control/transaction.ts";
 import type { OrchestratorContext } from "../../../src/server/index.ts";
 import { decodeCommand } from "../../../src/server/state/command-codec.ts";
@@ -50,7 +51,7 @@ it("refuses a workload write that would follow a restore in the log", async (t) 
 it("computes a transaction again if a restore finished in the meantime", async (t) => {
   const { context, restore } = await startServer(t);
   let attempts = 0;
-  await runTransaction(context, undefined, async (tx) => {
+  await runTransaction(context, SAFE_TO_REPEAT, undefined, async (tx) => {
     tx.remove("tasks", "t");
     attempts += 1;
     if (attempts === 1) await restore();

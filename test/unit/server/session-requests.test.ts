@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import type { MethodRequest } from "../../../src/model/index.ts";
+import { type MethodRequest, SAFE_TO_REPEAT } from "../../../src/model/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import {
   createSession,
@@ -47,7 +47,7 @@ function createLeader(overrides: object = {}) {
       session: session(fields),
       options: { token: "" },
     } as unknown as MethodRequest<"Session.Create">;
-    const outcome = createSession(context, request).then(
+    const outcome = createSession(context, SAFE_TO_REPEAT, request).then(
       (id) => bench.store.sessions.get(id).value?.behavior,
       (error: Error) => error.message,
     );
@@ -71,7 +71,10 @@ describe("a request to create a session", () => {
       ["kvorum-task.t1.signature", "t1"],
       ["other", undefined],
     ]) {
-      const id = await createSession(context, { session: session(), options: { token } } as never);
+      const id = await createSession(context, SAFE_TO_REPEAT, {
+        session: session(),
+        options: { token },
+      } as never);
       assert.equal(bench.store.sessions.get(id).value?.taskId, taskId);
     }
   });
@@ -121,9 +124,9 @@ describe("a request to destroy a session", () => {
   it("reaches the log only with a well-formed ID", async () => {
     const { bench, context } = createLeader();
     bench.session();
-    await assert.rejects(destroySession(context, byId("")), /Must provide ID/);
-    await assert.rejects(destroySession(context, byId("x")), /36 characters/);
-    await destroySession(context, byId(SESSION));
+    await assert.rejects(destroySession(context, SAFE_TO_REPEAT, byId("")), /Must provide ID/);
+    await assert.rejects(destroySession(context, SAFE_TO_REPEAT, byId("x")), /36 characters/);
+    await destroySession(context, SAFE_TO_REPEAT, byId(SESSION));
     assert.deepEqual([bench.store.sessions.list().value, bench.index], [[], 3]);
   });
 });

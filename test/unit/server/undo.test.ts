@@ -6,6 +6,7 @@ import {
   type KvWriteOp,
   LOG_VERSION,
   type RevertedKey,
+  SAFE_TO_REPEAT,
   UPGRADE_HOLD_KEY,
 } from "../../../src/model/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
@@ -255,7 +256,7 @@ describe("the writes of a restore", () => {
       index: 1,
     }));
     const restore = (fields = {}) =>
-      restoreKeys(context, {
+      restoreKeys(context, SAFE_TO_REPEAT, {
         prefix: "p/",
         writes,
         changeId: "x",

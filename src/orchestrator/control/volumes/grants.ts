@@ -1,7 +1,7 @@
 // Decides whether a node may create a volume, and records each volume before its first use.
 
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { labelUpkeep, NEUTRAL_WRITE } from "../../../model/index.ts";
+import { labelUpkeep, NEUTRAL_WRITE, SAFE_TO_REPEAT } from "../../../model/index.ts";
 import {
   addVolumeSlot,
   formatVolumeReference,
@@ -52,7 +52,7 @@ export async function judgeVolumeRequest(
   nodeId: string,
   request: VolumeRequest,
 ): Promise<VolumeVerdict> {
-  return runTransaction(context, undefined, (tx): VolumeVerdict => {
+  return runTransaction(context, SAFE_TO_REPEAT, undefined, (tx): VolumeVerdict => {
     tx.isForClient = false;
     tx.label = ({ seen, table }) => (seen === 0 ? labelUpkeep("workloads", table) : NEUTRAL_WRITE);
     const use = resolveUse(tx.view, nodeId, request);
@@ -77,7 +77,7 @@ export async function recordVolumeDirectory(
 ): Promise<void> {
   if (directoryId.length > MAX_DIRECTORY_ID_LENGTH)
     throw new KvorumError("bad-request", "the directory ID is too long");
-  await runTransaction(context, undefined, (tx) => {
+  await runTransaction(context, SAFE_TO_REPEAT, undefined, (tx) => {
     tx.isForClient = false;
     tx.label = () => NEUTRAL_WRITE;
     const row = tx.view.volumes.get(volumeId);

@@ -1,10 +1,10 @@
 import { type Clock, FairQueue, TimeSlicer } from "../../../lib/platform/index.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import {
-  getWriteId,
   listResources,
   type ResourceTarget,
   type ResourceWriteResult,
+  WriteOrigin,
 } from "../../../model/index.ts";
 import type { AnyKubeObject } from "../../../model/kubernetes/index.ts";
 import { createConflictError, StatusError } from "../../../model/kubernetes/schema/index.ts";
@@ -60,7 +60,7 @@ export async function planAndCommitWrite(
       const subject = kind === "deleted" ? omitSecretData(object) : undefined;
       const { index, conflicts } = await context.write([...changes, ...charges], {
         atomic: true,
-        origin: { writeId: getWriteId(request), note: { subject } },
+        origin: WriteOrigin.of(request).withNote({ subject }),
         label: (change) => labelClientChange(view, change),
       });
       if (conflicts.length === 0) return { kind, object, index };

@@ -1,5 +1,5 @@
 import { KvorumError, wrapError } from "../../../lib/util/errors.ts";
-import type { MethodRequest } from "../../../model/index.ts";
+import type { MethodRequest, WriteOrigin } from "../../../model/index.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
@@ -15,6 +15,7 @@ const NODE_NAME = /^[\w.-]{1,128}$/;
  */
 export async function authorizeAutoConfig(
   context: ServerContext,
+  origin: WriteOrigin,
   { node, bearerToken }: MethodRequest<"Acl.Introduce">,
 ): Promise<{ readonly secretId: string }> {
   const { autoConfigAuth, datacenter } = context.settings;
@@ -46,7 +47,7 @@ export async function authorizeAutoConfig(
     legacyType: "",
     legacyRules: "",
   } as const;
-  await writeAclRow(context, { table: "aclTokens", seen: 0, put });
+  await writeAclRow(context, origin, { table: "aclTokens", seen: 0, put });
   return { secretId: ids.secretId };
 }
 

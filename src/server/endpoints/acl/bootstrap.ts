@@ -1,5 +1,10 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { type AclChange, type AclQueryResult, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
+import {
+  type AclChange,
+  type AclQueryResult,
+  MANAGEMENT_POLICY_ID,
+  type WriteOrigin,
+} from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { readAclRow } from "./read.ts";
 import { allocateTokenIds } from "./tokens.ts";
@@ -9,7 +14,11 @@ import { writeAcl } from "./write.ts";
  * Creates the initial management token. Succeeds only once, unless the reset file contains the
  * index of the previous bootstrap. Generates the secret if `secretId` is empty.
  */
-export async function bootstrapAcl(context: ServerContext, secretId = ""): Promise<AclQueryResult> {
+export async function bootstrapAcl(
+  context: ServerContext,
+  origin: WriteOrigin,
+  secretId = "",
+): Promise<AclQueryResult> {
   const { state, settings } = context;
   const last = state.acl.bootstrapIndex;
   const reset = settings.access?.reset;
@@ -20,7 +29,8 @@ export async function bootstrapAcl(context: ServerContext, secretId = ""): Promi
       buildManagementToken(ids, "Bootstrap Token (Global Management)"),
       ...buildConflictGuard(context),
     ];
-    await writeAcl(context, changes, { subject: { table: "aclTokens", id: ids.id } });
+    const subject = { table: "aclTokens", id: ids.id };
+    await writeAcl(context, origin.withNote({ subject }), changes);
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== "conflict") throw error;
     throw bootstrapNotAllowedError(state.acl.bootstrapIndex);

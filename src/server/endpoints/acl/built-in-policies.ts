@@ -5,6 +5,7 @@ import {
   NEUTRAL_WRITE,
   READ_ONLY_POLICY_ID,
   type RowInput,
+  SAFE_TO_REPEAT,
 } from "../../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../../context.ts";
 
@@ -51,7 +52,13 @@ export async function createMissingBuiltInPolicies(context: ServerContext): Prom
   if (changes.length === 0) return;
   const at = context.platform.clock.wall();
   unwrapWriteOutcome(
-    await propose(context, "acl.write", { changes, whole: false, at }, NEUTRAL_WRITE),
+    await propose(
+      context,
+      "acl.write",
+      { changes, whole: false, at },
+      SAFE_TO_REPEAT,
+      NEUTRAL_WRITE,
+    ),
   );
 }
 

@@ -6,6 +6,7 @@ import type {
   AclPermissions,
   AclQueryResult,
   MethodRequest,
+  WriteOrigin,
 } from "../../../model/index.ts";
 import { createUnknownTokenError, throwPermissionDenied } from "../../access/authorization.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
@@ -24,6 +25,7 @@ const MAX_BEARER_TOKEN_LENGTH = 256 * 1024;
  */
 export async function login(
   context: ServerContext,
+  origin: WriteOrigin,
   { authMethod, bearerToken, meta }: MethodRequest<"Acl.Login">,
 ): Promise<AclQueryResult> {
   const { acl } = context.state;
@@ -55,11 +57,12 @@ export async function login(
     legacyType: "",
     legacyRules: "",
   } as const;
-  return writeAclRow(context, { table: "aclTokens", seen: 0, put });
+  return writeAclRow(context, origin, { table: "aclTokens", seen: 0, put });
 }
 
 export async function logout(
   context: ServerContext,
+  origin: WriteOrigin,
   { options }: MethodRequest<"Acl.Logout">,
 ): Promise<void> {
   const token =
@@ -68,7 +71,7 @@ export async function logout(
       : context.state.acl.getByName("aclTokens", options.token).value;
   if (token === undefined) throw createUnknownTokenError();
   if (token.authMethod === "" && token.swarmNode === undefined) throwPermissionDenied();
-  await deleteAclRow(context, "aclTokens", token.id);
+  await deleteAclRow(context, origin, "aclTokens", token.id);
 }
 
 /**

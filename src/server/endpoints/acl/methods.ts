@@ -6,6 +6,7 @@ import {
   BIND_TYPES,
   type BindingRuleInput,
   type RowInput,
+  type WriteOrigin,
 } from "../../../model/index.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";
@@ -22,6 +23,7 @@ const MIN_TOKEN_TTL_NS = 60e9;
  */
 export async function writeAuthMethod(
   context: ServerContext,
+  origin: WriteOrigin,
   method: RowInput<AclAuthMethodRow>,
 ): Promise<AclQueryResult> {
   const { id: name, type, tokenLocality, maxTokenTtlNs } = method;
@@ -48,7 +50,7 @@ export async function writeAuthMethod(
     );
   }
   await context.logins.check(put);
-  return writeAclRow(context, {
+  return writeAclRow(context, origin, {
     table: "aclAuthMethods",
     seen: found?.modifyIndex ?? 0,
     put: { ...put, tokenLocality },
@@ -56,10 +58,14 @@ export async function writeAuthMethod(
 }
 
 /** Deletes an auth method along with its binding rules and the tokens it created. */
-export async function deleteAuthMethod(context: ServerContext, name: string): Promise<void> {
+export async function deleteAuthMethod(
+  context: ServerContext,
+  origin: WriteOrigin,
+  name: string,
+): Promise<void> {
   const { acl } = context.state;
   if (acl.get("aclAuthMethods", name).value === undefined) return;
-  await deleteAclRow(context, "aclAuthMethods", name, (limit) =>
+  await deleteAclRow(context, origin, "aclAuthMethods", name, (limit) =>
     (["aclBindingRules", "aclTokens"] as const).flatMap((table) =>
       acl
         .linkedTo(table, "method", name, limit)
@@ -74,6 +80,7 @@ export async function deleteAuthMethod(context: ServerContext, name: string): Pr
  */
 export async function writeBindingRule(
   context: ServerContext,
+  origin: WriteOrigin,
   input: BindingRuleInput,
 ): Promise<AclQueryResult> {
   const { acl } = context.state;
@@ -100,7 +107,11 @@ export async function writeBindingRule(
     bindType,
     id: found?.id ?? generateUuid(context.platform.random),
   };
-  return writeAclRow(context, { table: "aclBindingRules", seen: found?.modifyIndex ?? 0, put });
+  return writeAclRow(context, origin, {
+    table: "aclBindingRules",
+    seen: found?.modifyIndex ?? 0,
+    put,
+  });
 }
 
 /**

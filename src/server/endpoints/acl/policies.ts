@@ -11,6 +11,7 @@ import type {
   AclQueryResult,
   AclRoleInput,
   RowInput,
+  WriteOrigin,
 } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { generateUuid } from "../../uuid.ts";
@@ -31,6 +32,7 @@ const getQueue = memoizeByObject((clock: Clock) => new InputQueue(clock));
  */
 export async function writePolicy(
   context: ServerContext,
+  origin: WriteOrigin,
   policy: RowInput<AclPolicyRow>,
   caller: string,
 ): Promise<AclQueryResult> {
@@ -52,7 +54,7 @@ export async function writePolicy(
   // Another write may have changed the policy or taken its name in the meantime.
   const found = validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
   const id = found?.id ?? generateUuid(context.platform.random);
-  return writeAclRow(context, {
+  return writeAclRow(context, origin, {
     table: "aclPolicies",
     seen: found?.modifyIndex ?? 0,
     put: { ...policy, id },
@@ -61,6 +63,7 @@ export async function writePolicy(
 
 export async function writeRole(
   context: ServerContext,
+  origin: WriteOrigin,
   role: AclRoleInput,
 ): Promise<AclQueryResult> {
   const found = validateAndFindExisting(context, "aclRoles", role, ROLE_NAME);
@@ -71,30 +74,41 @@ export async function writeRole(
     description: role.description,
     ...grants,
   };
-  return writeAclRow(context, { table: "aclRoles", seen: found?.modifyIndex ?? 0, put });
+  return writeAclRow(context, origin, { table: "aclRoles", seen: found?.modifyIndex ?? 0, put });
 }
 
 /** Deletes a policy and all links to it. */
-export async function deletePolicy(context: ServerContext, id: string): Promise<void> {
+export async function deletePolicy(
+  context: ServerContext,
+  origin: WriteOrigin,
+  id: string,
+): Promise<void> {
   const builtIn = BUILT_IN_POLICIES.get(id);
   if (builtIn !== undefined)
     rejectAclRequest(`Delete operation not permitted on the builtin ${builtIn.name} policy`);
-  await deleteLinked(context, "aclPolicies", id);
+  await deleteLinked(context, origin, "aclPolicies", id);
 }
 
 /** Deletes a role and all links to it. */
-export async function deleteRole(context: ServerContext, id: string): Promise<void> {
-  await deleteLinked(context, "aclRoles", id);
+export async function deleteRole(
+  context: ServerContext,
+  origin: WriteOrigin,
+  id: string,
+): Promise<void> {
+  await deleteLinked(context, origin, "aclRoles", id);
 }
 
 async function deleteLinked(
   context: ServerContext,
+  origin: WriteOrigin,
   table: "aclPolicies" | "aclRoles",
   id: string,
 ): Promise<void> {
   if (context.state.acl.get(table, id).value === undefined) return;
   const group = table === "aclPolicies" ? "policy" : "role";
-  await deleteAclRow(context, table, id, (limit) => listUnlinkChanges(context, group, id, limit));
+  await deleteAclRow(context, origin, table, id, (limit) =>
+    listUnlinkChanges(context, group, id, limit),
+  );
 }
 
 /** Returns changes that remove the links to a policy or role, from up to `limit` rows per table. */

@@ -1,6 +1,6 @@
 import { waitForTimeSlice } from "../../../lib/platform/index.ts";
 import { assertNever } from "../../../lib/util/assert.ts";
-import type { AclQueryResult, MethodRequest } from "../../../model/index.ts";
+import type { AclQueryResult, MethodRequest, WriteOrigin } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { deleteAuthMethod, writeAuthMethod, writeBindingRule } from "./methods.ts";
 import { deletePolicy, deleteRole, writePolicy, writeRole } from "./policies.ts";
@@ -19,27 +19,28 @@ const MAX_INLINE_RULE_CHARS = 1024;
 
 export async function writeAcl(
   context: ServerContext,
+  origin: WriteOrigin,
   { input, options }: MethodRequest<"Acl.Write">,
 ): Promise<AclQueryResult> {
   switch (input.kind) {
     case "token":
-      return writeToken(context, input.token, input.isNew);
+      return writeToken(context, origin, input.token, input.isNew);
     case "token-clone":
-      return cloneToken(context, input.accessorId, input.description);
+      return cloneToken(context, origin, input.accessorId, input.description);
     case "policy":
       await waitToParse(context, input.policy.rules);
-      return writePolicy(context, input.policy, options.token);
+      return writePolicy(context, origin, input.policy, options.token);
     case "role":
-      return writeRole(context, input.role);
+      return writeRole(context, origin, input.role);
     case "method":
-      return writeAuthMethod(context, input.method);
+      return writeAuthMethod(context, origin, input.method);
     case "rule":
-      return writeBindingRule(context, input.rule);
+      return writeBindingRule(context, origin, input.rule);
     case "legacy":
       await waitToParse(context, input.token.rules);
-      return writeLegacyToken(context, input.token, options.token);
+      return writeLegacyToken(context, origin, input.token, options.token);
     case "legacy-clone":
-      return cloneLegacyToken(context, input.secretId);
+      return cloneLegacyToken(context, origin, input.secretId);
     default:
       return assertNever(input);
   }
@@ -51,6 +52,7 @@ async function waitToParse({ platform }: ServerContext, rules: string): Promise<
 
 export async function deleteAcl(
   context: ServerContext,
+  origin: WriteOrigin,
   request: MethodRequest<"Acl.Delete">,
 ): Promise<void> {
   const { table, id } = request;
@@ -58,17 +60,17 @@ export async function deleteAcl(
     checkAclId(ACL_TABLE_DISPLAY_NAMES[table], id);
   switch (table) {
     case "aclTokens":
-      return deleteToken(context, request);
+      return deleteToken(context, origin, request);
     case "aclPolicies":
-      return deletePolicy(context, id);
+      return deletePolicy(context, origin, id);
     case "aclRoles":
-      return deleteRole(context, id);
+      return deleteRole(context, origin, id);
     case "aclAuthMethods":
-      return deleteAuthMethod(context, id);
+      return deleteAuthMethod(context, origin, id);
     case "aclBindingRules":
       return context.state.acl.get(table, id).value === undefined
         ? undefined
-        : deleteAclRow(context, table, id);
+        : deleteAclRow(context, origin, table, id);
     default:
       return assertNever(table);
   }

@@ -8,6 +8,7 @@ import {
   type LegacyTokenInput,
   type MethodRequest,
   type RowInput,
+  type WriteOrigin,
 } from "../../../model/index.ts";
 import { createUnknownTokenError, throwPermissionDenied } from "../../access/authorization.ts";
 import type { ServerContext } from "../../context.ts";
@@ -26,6 +27,7 @@ const NS_PER_MS = 1_000_000;
  */
 export async function writeToken(
   context: ServerContext,
+  origin: WriteOrigin,
   input: AclTokenInput,
   isNew: boolean,
 ): Promise<AclQueryResult> {
@@ -47,12 +49,13 @@ export async function writeToken(
     legacyRules: "",
     ...(found?.swarmNode === undefined ? {} : { swarmNode: found.swarmNode }),
   } as const;
-  return writeAclRow(context, { table: "aclTokens", seen: found?.modifyIndex ?? 0, put });
+  return writeAclRow(context, origin, { table: "aclTokens", seen: found?.modifyIndex ?? 0, put });
 }
 
 /** Creates a new token with the same permissions. */
 export async function cloneToken(
   context: ServerContext,
+  origin: WriteOrigin,
   accessorId: string,
   description: string,
 ): Promise<AclQueryResult> {
@@ -67,11 +70,12 @@ export async function cloneToken(
     ...allocateTokenIds(context),
     description: description === "" ? source.description : description,
   };
-  return writeAclRow(context, { table: "aclTokens", seen: 0, put });
+  return writeAclRow(context, origin, { table: "aclTokens", seen: 0, put });
 }
 
 export async function deleteToken(
   context: ServerContext,
+  origin: WriteOrigin,
   { id, options }: MethodRequest<"Acl.Delete">,
 ): Promise<void> {
   if (!isUuid(id)) rejectAclRequest("Accessor ID is missing or an invalid UUID");
@@ -81,7 +85,7 @@ export async function deleteToken(
   if (token === undefined) return;
   if (token.secretId === options.token)
     rejectAclRequest("Deletion of the request's authorization token is not permitted");
-  await deleteAclRow(context, "aclTokens", token.id);
+  await deleteAclRow(context, origin, "aclTokens", token.id);
 }
 
 /**
@@ -165,6 +169,7 @@ function computeExpiry(
  */
 export async function writeLegacyToken(
   context: ServerContext,
+  origin: WriteOrigin,
   { id, name, type, rules }: LegacyTokenInput,
   caller: string,
 ): Promise<AclQueryResult> {
@@ -182,16 +187,17 @@ export async function writeLegacyToken(
     legacyType: type,
     legacyRules: rules,
   };
-  return writeAclRow(context, { table: "aclTokens", seen: found?.modifyIndex ?? 0, put });
+  return writeAclRow(context, origin, { table: "aclTokens", seen: found?.modifyIndex ?? 0, put });
 }
 
 export async function cloneLegacyToken(
   context: ServerContext,
+  origin: WriteOrigin,
   secretId: string,
 ): Promise<AclQueryResult> {
   const source = context.state.acl.getByName("aclTokens", secretId).value;
   if (source === undefined || source.legacyType === "") return throwPermissionDenied();
-  return writeAclRow(context, {
+  return writeAclRow(context, origin, {
     table: "aclTokens",
     seen: 0,
     put: { ...omitStoredFields(source), ...allocateTokenIds(context) },

@@ -6,11 +6,12 @@ import {
   DATA_WRITE,
   labelUpkeep,
   MANAGEMENT_POLICY_ID,
+  SAFE_TO_REPEAT,
   type WriteLabel,
+  type WriteOrigin,
 } from "../../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../../context.ts";
 import { MAX_ACL_BATCH_CHANGES, MAX_ACL_BATCH_RULE_LENGTH } from "../../limits.ts";
-import type { ReceiptNote } from "../../writes/claims.ts";
 import { readAclRow } from "./read.ts";
 
 /** A deletion fails after this many of its batches have conflicted with concurrent edits. */
@@ -18,25 +19,24 @@ const MAX_ACL_DELETE_CONFLICTS = 16;
 
 /**
  * Applies the changes atomically. Throws an error with code `conflict` if a row was modified
- * concurrently. With `note`, the changes complete the context's write.
+ * concurrently.
  */
 export async function writeAcl(
   context: ServerContext,
+  origin: WriteOrigin,
   changes: readonly AclChange[],
-  note?: ReceiptNote,
 ): Promise<void> {
-  if (!(await tryWriteAcl(context, changes, note))) throw createConflictError();
+  if (!(await tryWriteAcl(context, origin, changes))) throw createConflictError();
 }
 
 async function tryWriteAcl(
   context: ServerContext,
+  origin: WriteOrigin,
   changes: readonly AclChange[],
-  note: ReceiptNote | undefined,
 ): Promise<boolean> {
   const at = context.platform.clock.wall();
   const labels = changes.map((change) => labelChange(context, change));
-  const origin = note && { writeId: context.writeId, note };
-  const outcome = await propose(context, "acl.write", { changes, whole: true, at }, labels, origin);
+  const outcome = await propose(context, "acl.write", { changes, whole: true, at }, origin, labels);
   return unwrapWriteOutcome(outcome).conflicts.length === 0;
 }
 
@@ -74,7 +74,7 @@ export async function writeAclInBatches(
       batch.length === MAX_ACL_BATCH_CHANGES || ruleLength >= MAX_ACL_BATCH_RULE_LENGTH;
     if (!isFull && at < changes.length - 1) continue;
     if (signal.aborted) return;
-    await writeAcl(context, batch);
+    await writeAcl(context, SAFE_TO_REPEAT, batch);
     batch = [];
     ruleLength = 0;
   }
@@ -83,9 +83,11 @@ export async function writeAclInBatches(
 /** Writes one row and returns it as stored. */
 export async function writeAclRow(
   context: ServerContext,
+  origin: WriteOrigin,
   change: Extract<AclChange, { readonly put: unknown }>,
 ): Promise<AclQueryResult> {
-  await writeAcl(context, [change], { subject: { table: change.table, id: change.put.id } });
+  const subject = { table: change.table, id: change.put.id };
+  await writeAcl(context, origin.withNote({ subject }), [change]);
   return readAclRow(context.state, change.table, change.put.id);
 }
 
@@ -98,6 +100,7 @@ export async function writeAclRow(
  */
 export async function deleteAclRow(
   context: ServerContext,
+  origin: WriteOrigin,
   table: AclTable,
   id: string,
   listDependentChanges: (limit: number) => readonly AclChange[] = () => [],
@@ -106,8 +109,8 @@ export async function deleteAclRow(
     const changes = listDependentChanges(MAX_ACL_BATCH_CHANGES);
     const isLast = changes.length < MAX_ACL_BATCH_CHANGES;
     const batch = isLast ? [{ table, seen: undefined, delete: id }, ...changes] : changes;
-    const note = isLast ? { response: undefined } : undefined;
-    if (!(await tryWriteAcl(context, batch, note))) conflicts += 1;
+    const batchOrigin = isLast ? origin.withNote({ response: undefined }) : SAFE_TO_REPEAT;
+    if (!(await tryWriteAcl(context, batchOrigin, batch))) conflicts += 1;
     else if (isLast) return;
   }
   throw createConflictError();

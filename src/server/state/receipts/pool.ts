@@ -69,8 +69,12 @@ export class ReceiptPool {
     this.kind = kind;
   }
 
+  get freeBytes(): number {
+    return GENERATION_BYTES[this.kind] - this.current.bytes;
+  }
+
   get isFull(): boolean {
-    return this.current.bytes >= GENERATION_BYTES[this.kind];
+    return this.freeBytes <= 0;
   }
 
   find(writer: string): Receipt | undefined {

@@ -82,6 +82,11 @@ export class ReceiptTable implements SnapshotTable {
   #loadedBytes = 0;
   #hasGaps = false;
 
+  /** The receipts of callers' keys that came without a mark. */
+  get keyPool(): Pick<ReceiptPool, "current" | "freeBytes"> {
+    return this.#pools.key;
+  }
+
   /**
    * Prepares for a salvage that lacks earlier entries or rows. Its epoch and clock can differ from
    * those of the servers, so from now on a write is skipped only if it has a receipt.

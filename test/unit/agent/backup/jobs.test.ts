@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { restoreVolume } from "../../../../src/agent/backup/volume-jobs.ts";
 import { createAuthorizer, parseAclRules } from "../../../../src/model/acl/index.ts";
+import { SAFE_TO_REPEAT } from "../../../../src/model/index.ts";
 import { BACKUP_LEASE_MS } from "../../../../src/model/workload/index.ts";
 import { listRows } from "../../../../src/orchestrator/control/index.ts";
 import { findVolume } from "../../../../src/orchestrator/control/volumes/references.ts";
@@ -40,7 +41,10 @@ describe("the volumes of one task [slow]", () => {
       for (const { id } of listRows(swarm.view.volumes))
         await swarm.control("Backup.Request", { volumeId: id, kind, replaces: true });
       // A waiting move must not interrupt the stop.
-      await new VolumeTransferManager(swarm.context).start({ kind: "move", volume: "data" });
+      await new VolumeTransferManager(swarm.context).start(
+        { kind: "move", volume: "data" },
+        SAFE_TO_REPEAT,
+      );
       await fixture.run(500);
       for (const expected of ["", "", fixture.host]) {
         // A restore discards later writes on purpose.

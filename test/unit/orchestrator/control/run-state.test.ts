@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { SAFE_TO_REPEAT } from "../../../../src/model/index.ts";
 import type { ControlRequest, RunStateChange } from "../../../../src/model/workload/index.ts";
 import { setRunState } from "../../../../src/orchestrator/control/services/run-state.ts";
 import { Transaction } from "../../../../src/orchestrator/control/transaction.ts";
@@ -20,7 +21,7 @@ it("keeps a killed service stopped until it is started, even if it always restar
     const tx = new Transaction(swarm.context);
     const change: RunStateChange = { serviceIds: [swarm.service("web").id], action, graceMs: 0 };
     setRunState(tx, { change } as ControlRequest<"Service.SetRunState">);
-    assert.ok(await tx.commit());
+    assert.ok(await tx.commit(SAFE_TO_REPEAT));
     await swarm.run(10_000);
     return swarm.images("web");
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { planComposeDown } from "../../../../src/api/compose/plan.ts";
 import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
+import { SAFE_TO_REPEAT } from "../../../../src/model/index.ts";
 import {
   CONTROL_METHODS,
   type ControlMethod,
@@ -239,7 +240,9 @@ export class VolumeSwarm extends KubeSwarm {
         ...(service && target && { service, target }),
       };
       this.disk(host).set(name, { labels, markers: new Map(source.markers) });
-      await runTransaction(this.context, undefined, (tx) => rebindVolumes(tx, [row], node));
+      await runTransaction(this.context, SAFE_TO_REPEAT, undefined, (tx) =>
+        rebindVolumes(tx, [row], node),
+      );
     }
     this.setHold(id, undefined);
     return canMove;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { SAFE_TO_REPEAT } from "../../../../src/model/index.ts";
 import {
   isTransferActive,
   type TaskSpec,
@@ -73,7 +74,7 @@ describe("a move [slow]", () => {
 
   it("does not call the data missing before the target has listed it", async () => {
     await using world = await startDatabase();
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     world.reportsInventory = false;
     await reachPhase(world, "starting");
     await world.run(500);
@@ -85,7 +86,7 @@ describe("a move [slow]", () => {
 
   it("fails and reports missing data if the new copy is deleted before its first use", async () => {
     await using world = await startDatabase();
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     world.reportsInventory = false;
     await reachPhase(world, "starting");
     await world.run(500);
@@ -103,7 +104,10 @@ describe("a move [slow]", () => {
       await using world = await startDatabase();
       const expiresAt = world.swarm.clock.wall() + 60_000;
       changeWal(world, { backup: { job: { id: "job", kind, nodeId: "n1", expiresAt } } });
-      const { warnings } = await world.transfers.start({ kind: "drain", node: "n1" });
+      const { warnings } = await world.transfers.start(
+        { kind: "drain", node: "n1" },
+        SAFE_TO_REPEAT,
+      );
       assert.match(String(warnings), /wal@n1 waits until its/);
       await world.run(3_000);
       assert.equal(world.row("wal").transfer?.phase, "preparing");
@@ -117,7 +121,7 @@ describe("a move [slow]", () => {
       await using world = await startDatabase();
       const expiresAt = world.swarm.clock.wall() + 60_000;
       changeWal(world, { backup: { job: { id: "job", kind: "backup", nodeId: "n1", expiresAt } } });
-      await world.transfers.start({ ...request, volume: "wal" });
+      await world.transfers.start({ ...request, volume: "wal" }, SAFE_TO_REPEAT);
       await world.run(3_000);
       assert.equal(world.row("wal").hold, undefined);
       changeWal(world, { backup: {} });
@@ -126,7 +130,7 @@ describe("a move [slow]", () => {
 
   it("ends if the restore that it waits for leaves mixed data", async () => {
     await using world = await startDatabase();
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     changeWal(world, { hold: { id: "job", reason: "a failed restore" } });
     await reachPhase(world, "failed");
     assert.equal(world.row("wal").hold?.id, "job");
@@ -134,11 +138,11 @@ describe("a move [slow]", () => {
 
   it("takes all volumes of a replica along, keeps the source, and can return", async () => {
     await using world = await startDatabase();
-    assert.equal((await world.transfers.start(MOVE)).transfers.length, 2);
-    await assert.rejects(world.transfers.start(EXPORT), /has an unfinished move/);
+    assert.equal((await world.transfers.start(MOVE, SAFE_TO_REPEAT)).transfers.length, 2);
+    await assert.rejects(world.transfers.start(EXPORT, SAFE_TO_REPEAT), /has an unfinished move/);
     assert.equal(await settle(world), "n2");
     assert.deepEqual([...world.machine("n1").volumes.keys()], ["data", "wal"]);
-    await world.transfers.start({ ...MOVE, node: "n1" });
+    await world.transfers.start({ ...MOVE, node: "n1" }, SAFE_TO_REPEAT);
     assert.equal(await settle(world), "n1");
   });
 
@@ -158,7 +162,7 @@ describe("a move [slow]", () => {
     async function failMove(): Promise<TransferWorld> {
       const world = await startDatabase();
       world.swarm.setService("db", { Suspended: true });
-      await world.transfers.start(MOVE);
+      await world.transfers.start(MOVE, SAFE_TO_REPEAT);
       const target = world.machine("n2");
       await world.runUntil("the copy has begun", () => target.volumes.has("wal"));
       target.partition = new Promise((resolve) => world.swarm.clock.after(2_000, resolve));
@@ -214,7 +218,7 @@ describe("a move [slow]", () => {
         await lose(world);
         await world.run(500);
         await skipTwoMinutes(world);
-        await runTransaction(world.swarm.context, undefined, (tx) =>
+        await runTransaction(world.swarm.context, SAFE_TO_REPEAT, undefined, (tx) =>
           adoptVolumes(tx, { targets: ["data", "wal"], node: "n2" }),
         );
         world.swarm.setService("db", { Suspended: false });
@@ -223,7 +227,7 @@ describe("a move [slow]", () => {
 
     it("can be repeated at once", async () => {
       await using world = await failMove();
-      await world.transfers.start(MOVE);
+      await world.transfers.start(MOVE, SAFE_TO_REPEAT);
       await reachPhase(world, "done");
       world.swarm.setService("db", { Suspended: false });
       assert.equal(await settle(world), "n2");
@@ -233,7 +237,7 @@ describe("a move [slow]", () => {
   it("ignores a stale decision to delete a copy that has since completed", async () => {
     await using world = await startDatabase();
     const [source, target] = [world.machine("n1"), world.machine("n2")];
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     await world.runUntil("the copy has begun", () => target.volumes.has("wal"));
     const writes = source.volumes.get("wal")?.writes ?? assert.fail();
     target.partition = new Promise((resolve) => world.swarm.clock.after(3_000, resolve));
@@ -251,7 +255,7 @@ describe("a move [slow]", () => {
   it("fails if an empty directory has replaced the data on the source", async () => {
     await using world = await startDatabase();
     world.machine("n1").dataError = new KvorumError("not-found", "the directory is empty");
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     assert.equal(await settle(world), "n1");
     assert.equal(world.transfers.get("data").error, "n1: the directory is empty");
   });
@@ -259,7 +263,7 @@ describe("a move [slow]", () => {
   it("stops no task if the target cannot get the image", async () => {
     await using world = await startDatabase();
     world.machine("n2").missingImage = "db:1";
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     assert.equal(await settle(world), "n1");
     assert.equal(world.transfers.get("data").error, "n2: No such image: db:1");
     assert.equal(world.swarm.tasks("db").length, 1);
@@ -272,7 +276,7 @@ describe("a move [slow]", () => {
     };
     await using world = await startDatabase(1, (one) => one.addService("exporter", [], sidecar));
     world.machine("n2").missingImage = "exporter:1";
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     assert.equal(await settle(world), "n1");
     assert.equal(world.transfers.get("data").error, "n2: No such image: exporter:1");
     assert.equal(world.swarm.tasks("db").length, 1);
@@ -280,7 +284,7 @@ describe("a move [slow]", () => {
 
   it("is done only when the replica runs on the target", async () => {
     await using world = await startDatabase();
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     await reachPhase(world, "done");
     assert.deepEqual(world.swarm.running("db"), ["1@n2"]);
   });
@@ -288,7 +292,7 @@ describe("a move [slow]", () => {
   it("waits for a replica that was scaled down and up again, and has no task yet", async () => {
     await using world = await startDatabase();
     const { swarm } = world;
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     await reachPhase(world, "starting");
     swarm.limitPlans(({ seen }) => seen !== 0);
     swarm.write(
@@ -308,7 +312,7 @@ describe("a move [slow]", () => {
       );
       world.machine("n2").breaksTasks = true;
       world.swarm.setNode("n3", { Availability: "pause" });
-      await world.transfers.start({ kind: "drain", node: "n1" });
+      await world.transfers.start({ kind: "drain", node: "n1" }, SAFE_TO_REPEAT);
       await reachPhase(world, "starting");
       world.electLeader();
       await reachPhase(world, "failed");
@@ -319,10 +323,10 @@ describe("a move [slow]", () => {
 
   it("leaves a stale copy that can be exported while the service runs", async () => {
     await using world = await startDatabase();
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     await settle(world);
     const running = world.swarm.nodes.get("n2")?.running.join();
-    await world.transfers.start({ ...EXPORT, volume: "data@n1" });
+    await world.transfers.start({ ...EXPORT, volume: "data@n1" }, SAFE_TO_REPEAT);
     const getStatus = () => world.transfers.get("data@n1");
     await world.runUntil("the sender listens", () => getStatus().endpoint !== undefined);
     assert.equal(getStatus().endpoint?.host, "n1");
@@ -340,13 +344,13 @@ describe("a move [slow]", () => {
     const TaskTemplate = { ...spec.TaskTemplate, Placement: {} };
     const put = { ...service, spec: { ...spec, TaskTemplate } };
     world.swarm.write([{ table: "services", seen: undefined, put }]);
-    await world.transfers.start({ ...MOVE, volume: "log" });
+    await world.transfers.start({ ...MOVE, volume: "log" }, SAFE_TO_REPEAT);
     await world.runUntil("log runs on n2", () => world.swarm.running("log").join() === "1@n2");
   });
 
   it("does not replace a stale copy that an adoption left behind", async () => {
     await using world = await startDatabase();
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     await settle(world);
     const { context, view } = world.swarm;
     world.swarm.setNode("n2", { Availability: "drain" });
@@ -355,13 +359,16 @@ describe("a move [slow]", () => {
     for (const [name, { writes }] of world.machine("n2").volumes)
       Object.assign(world.machine("n1").volumes.get(name) ?? assert.fail(name), { writes });
     const n1 = view.nodes.get("n1") ?? assert.fail();
-    await runTransaction(context, undefined, (tx) =>
+    await runTransaction(context, SAFE_TO_REPEAT, undefined, (tx) =>
       rebindVolumes(tx, [world.row("data"), world.row("wal")], n1),
     );
     world.swarm.setNode("n2", { Availability: "active" });
     await world.run(700);
-    await assert.rejects(world.transfers.start(MOVE), /stale copy .* kvorum volume rm data@n2/);
-    await world.transfers.start({ kind: "move", volume: "data" });
+    await assert.rejects(
+      world.transfers.start(MOVE, SAFE_TO_REPEAT),
+      /stale copy .* kvorum volume rm data@n2/,
+    );
+    await world.transfers.start({ kind: "move", volume: "data" }, SAFE_TO_REPEAT);
     assert.equal(world.row("data").transfer?.target?.nodeId, "n3");
   });
 
@@ -371,16 +378,19 @@ describe("a move [slow]", () => {
     world.swarm.setNode("n3", { Availability: "pause" });
     await world.run(100);
     await assert.rejects(
-      world.transfers.start({ kind: "move", volume: "data" }),
+      world.transfers.start({ kind: "move", volume: "data" }, SAFE_TO_REPEAT),
       /n3 has the availability pause; n2 already has another volume named wal/,
     );
-    await assert.rejects(world.transfers.start({ ...MOVE, node: "n1" }), /already on n1/);
+    await assert.rejects(
+      world.transfers.start({ ...MOVE, node: "n1" }, SAFE_TO_REPEAT),
+      /already on n1/,
+    );
     const node = world.swarm.view.nodes.get("n2");
     assert.ok(node?.description);
     const description = { ...node.description, ReportsVolumes: false };
     const put = { ...omitStoreMetadata(node), description };
     world.swarm.write([{ table: "nodes", seen: undefined, put }]);
-    await assert.rejects(world.transfers.start(MOVE), /n2 runs an older version/);
+    await assert.rejects(world.transfers.start(MOVE, SAFE_TO_REPEAT), /n2 runs an older version/);
   });
 
   it("is refused for the volume of a global service that has no task on the node", async () => {
@@ -392,12 +402,15 @@ describe("a move [slow]", () => {
     world.swarm.setService("db", { Suspended: true });
     await world.addNode("n2");
     await world.run(700);
-    await assert.rejects(world.transfers.start(MOVE), /the global service db mounts it/);
+    await assert.rejects(
+      world.transfers.start(MOVE, SAFE_TO_REPEAT),
+      /the global service db mounts it/,
+    );
   });
 
   it("stops no task if the target's engine has an unreported volume of that name", async () => {
     await using world = await startDatabase();
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     world.machine("n2").volumes.set("data", { labels: {}, writes: 7 });
     await reachPhase(world, "failed");
     assert.match(world.transfers.get("data").error ?? "", /^n2: the engine already has a volume/);
@@ -407,7 +420,7 @@ describe("a move [slow]", () => {
 
   it("restarts the workload on the source while the target stays silent", async () => {
     await using world = await startDatabase();
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     await reachPhase(world, "copying");
     await world.killAgent("n2");
     assert.equal(await settle(world), "n1");
@@ -416,7 +429,7 @@ describe("a move [slow]", () => {
 
   it("does not copy again if the servers go back to a time during a finished move", async () => {
     await using world = await startDatabase();
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     await reachPhase(world, "copying");
     const snapshot = takeSnapshot(world);
     await settle(world);
@@ -433,7 +446,10 @@ describe("a drain with volumes", () => {
 
   it("spreads the volumes over the other nodes, and then drains the node [slow]", async () => {
     await using world = await startDatabase(1, addOthers);
-    const { transfers } = await world.transfers.start({ kind: "drain", node: "n1" });
+    const { transfers } = await world.transfers.start(
+      { kind: "drain", node: "n1" },
+      SAFE_TO_REPEAT,
+    );
     assert.deepEqual(new Set(transfers.map(({ target }) => target)), new Set(["n2", "n3"]));
     await world.run(100);
     assert.ok(transfers.some(({ volumeId }) => world.transfers.get(volumeId).phase === "queued"));
@@ -450,7 +466,7 @@ describe("a drain with volumes", () => {
     world.addService("ballast", [], { Resources });
     await world.run(500);
     await assert.rejects(
-      world.transfers.start({ kind: "drain", node: "n1" }),
+      world.transfers.start({ kind: "drain", node: "n1" }, SAFE_TO_REPEAT),
       /n2 cannot run [ab]: no suitable node \(insufficient resources/,
     );
   });
@@ -458,7 +474,7 @@ describe("a drain with volumes", () => {
   it("leaves the node active if a move fails, so that its workload runs again", async () => {
     await using world = await startDatabase(1, addOthers);
     world.machine("n2").isDiskFull = true;
-    await world.transfers.start({ kind: "drain", node: "n1" });
+    await world.transfers.start({ kind: "drain", node: "n1" }, SAFE_TO_REPEAT);
     await settle(world);
     await world.run(1000);
     for (const name of ["a", "b", "c"]) assert.equal(world.swarm.running(name).length, 1);
@@ -470,19 +486,19 @@ describe("an import", () => {
   it("brings back missing data, and leaves no empty volume if it fails", async () => {
     await using world = await startDatabase();
     const machine = world.machine("n1");
-    await world.transfers.start(EXPORT);
+    await world.transfers.start(EXPORT, SAFE_TO_REPEAT);
     await reachPhase(world, "copying");
     machine.volumes.delete("data");
     await reachPhase(world, "failed");
     world.hasClient = false;
-    await world.transfers.start(IMPORT);
+    await world.transfers.start(IMPORT, SAFE_TO_REPEAT);
     await world.runUntil("the volume exists", () => machine.volumes.has("data"));
     await world.transfers.cancel({ volume: "data", reason: "cancelled" });
     await reachPhase(world, "failed");
     await world.run(1000);
     assert.deepEqual([machine.volumes.has("data"), world.swarm.running("db")], [false, []]);
     world.hasClient = true;
-    await world.transfers.start(IMPORT);
+    await world.transfers.start(IMPORT, SAFE_TO_REPEAT);
     await settle(world);
     assert.ok((machine.volumes.get("data")?.writes ?? 0) > IMPORTED);
   });
@@ -490,7 +506,7 @@ describe("an import", () => {
   it("ends by itself if its client never connects [slow]", async () => {
     await using world = await startDatabase();
     world.hasClient = false;
-    await world.transfers.start(IMPORT);
+    await world.transfers.start(IMPORT, SAFE_TO_REPEAT);
     await settle(world);
     assert.equal(world.transfers.get("data").error, "the client did not connect");
   });
@@ -528,7 +544,7 @@ describe("transfers with random failures", () => {
             IMPORT,
             EXPORT,
           ]);
-          await world.transfers.start(request);
+          await world.transfers.start(request, SAFE_TO_REPEAT);
           for (let count = 1 + random.int(3); count > 0; count--) {
             await world.run(50 * random.int(24));
             await pick(faults)(pick(["n1", "n2"]));
@@ -576,7 +592,7 @@ describe("the check before a transfer stops a task", () => {
     reason: RegExp,
   ): Promise<void> {
     const before = world.swarm.tasks("db");
-    await world.transfers.start(request);
+    await world.transfers.start(request, SAFE_TO_REPEAT);
     await settle(world);
     assert.match(world.row("data").transfer?.error ?? "", reason);
     assert.deepEqual(world.swarm.tasks("db"), before);
@@ -590,10 +606,10 @@ describe("the check before a transfer stops a task", () => {
 
   it("counts the stale copies that a move replaces as free space", async () => {
     await using world = await startDatabase();
-    await world.transfers.start(MOVE);
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     await settle(world);
     world.machine("n1").spareBytes = 0;
-    await world.transfers.start({ ...MOVE, node: "n1" });
+    await world.transfers.start({ ...MOVE, node: "n1" }, SAFE_TO_REPEAT);
     assert.equal(await settle(world), "n1");
   });
 

@@ -3,7 +3,12 @@ import { after, before, beforeEach, describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { startHttpServer } from "../../../../src/api/consul/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { getMorePages, type MethodName, RPC_METHODS } from "../../../../src/model/index.ts";
+import {
+  getMorePages,
+  type MethodName,
+  RPC_METHODS,
+  SAFE_TO_REPEAT,
+} from "../../../../src/model/index.ts";
 import { toArrayOrEmpty } from "../../../../src/model/kubernetes/schema/index.ts";
 import {
   ControlError,
@@ -159,7 +164,7 @@ describe("with many claims [slow]", () => {
       swarm.control("Volume.Adopt", { targets: ["other"], node: "h1", empty: true }),
     "Volume.Remove": () => swarm.control("Volume.Remove", { target: "unknown@h1" }),
     "Transfer.Start": () =>
-      transfers.start({ kind: "drain", node: getData().binding?.nodeId ?? "" }),
+      transfers.start({ kind: "drain", node: getData().binding?.nodeId ?? "" }, SAFE_TO_REPEAT),
     "Transfer.Get": () => transfers.get("data"),
     "Transfer.Sync": () => transfers.sync({ nodeId: "", reports: [], copies: [] }),
     "Transfer.Cancel": () => transfers.cancel({ volume: "data", id: undefined, reason: "" }),

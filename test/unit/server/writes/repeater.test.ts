@@ -22,6 +22,7 @@ class Agent {
   readonly attempts: (WriteId | undefined)[] = [];
   nowMs = 1_000_000;
   hasOldServers = false;
+  epoch = { epoch: "e", minEpochAgeMs: 3_600_000 };
   method: MethodName = "KV.Apply";
   onAttempt = (): unknown => undefined;
   readonly #backend: RpcBackend;
@@ -30,7 +31,7 @@ class Agent {
     let markIndex = 0;
     const call = async (method: string, request: object) => {
       if (method === "Status.WriteMark")
-        return this.hasOldServers ? undefined : { epoch: "e", index: ++markIndex };
+        return this.hasOldServers ? undefined : { ...this.epoch, index: ++markIndex };
       this.attempts.push(getWriteId(request));
       this.onAttempt();
       const code = errors.shift();
@@ -162,4 +163,24 @@ describe("the retry of a write", () => {
     });
     await assert.rejects(write, { code: "leadership-lost" });
   });
+});
+
+describe("a write whose server fails around a restore", () => {
+  const createAgent = (minEpochAgeMs: number) => {
+    const agent = new Agent("leadership-lost", "expired-write");
+    agent.onAttempt = () => {
+      agent.nowMs += 1_000;
+      agent.epoch = { epoch: "restored", minEpochAgeMs };
+    };
+    return agent;
+  };
+
+  it("succeeds if the restore came before its first attempt", async () => {
+    const agent = createAgent(3_000);
+    assert.equal(await agent.write(), true);
+    assert.equal(agent.attempts.at(-1)?.epoch, "restored");
+  });
+
+  it("has an unknown outcome if the restore may have come later", () =>
+    assert.rejects(createAgent(2_100).write(), { code: "leadership-lost" }));
 });

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type ErrorCode, KvorumError } from "../../../../src/lib/util/errors.ts";
 import {
-  DATA_WRITE,
   LOG_VERSION,
   type MethodName,
   PREVIOUS_RELEASE,
+  type ReceiptNote,
   type WriteId,
+  WriteOrigin,
 } from "../../../../src/model/index.ts";
 import { propose, type ServerContext } from "../../../../src/server/context.ts";
-import type { ReceiptNote } from "../../../../src/server/writes/claims.ts";
 import { authorizeRepeat, readWriteMark, runOnce } from "../../../../src/server/writes/run-once.ts";
 import { UNLIMITED_QUOTA } from "../../../support/unlimited-quota.ts";
 import { bytes, key, StoreHarness } from "../state/harness.ts";
@@ -32,6 +32,7 @@ const failWith = (code: ErrorCode) => () => Promise.reject(new KvorumError(code,
 /** A leader without a lease, which commits each proposal at once and denies every token. */
 class Leader extends StoreHarness {
   method: MethodName = "KV.Apply";
+  nowMs = 1_000;
   readonly logVersions = {
     hasMinimum: true,
     common: LOG_VERSION as number,
@@ -47,7 +48,8 @@ class Leader extends StoreHarness {
     raft: this.raft,
     logVersions: this.logVersions,
     quota: UNLIMITED_QUOTA,
-    platform: { clock: { wall: () => 1_000 } },
+    platform: { clock: { wall: () => this.nowMs, now: () => this.nowMs } },
+    getStateAgeMs: () => 5,
     access: { call: () => Promise.reject(new Error("Permission denied")) },
   } as unknown as ServerContext;
 
@@ -59,12 +61,14 @@ class Leader extends StoreHarness {
   /** The default handler, which writes a key. */
   readonly put = async (writeId: WriteId, note?: ReceiptNote): Promise<unknown> => {
     const body = { verb: "set", key: key("k"), value: bytes("v"), flags: 0n } as const;
-    await propose(this.context, "kv.write", body, DATA_WRITE, { writeId, note });
+    const origin = WriteOrigin.of({ options: { writeId } });
+    await propose(this.context, "kv.write", body, note ? origin.withNote(note) : origin);
     return "written";
   };
 
-  attempt(writeId: WriteId, handle = this.put, request = {}): Promise<unknown> {
+  attempt(writeId: WriteId, handle = this.put, fields = {}, token = ""): Promise<unknown> {
     const id = { ...writeId };
+    const request = { ...fields, options: { writeId: id, token } };
     const attempt = { method: this.method, request: request as never, id };
     return runOnce(this.context, attempt, () => handle(id) as never);
   }
@@ -109,7 +113,7 @@ describe("an attempt of a write", () => {
     const leader = new Leader();
     await leader.attempt(REPEAT, async (writeId) => {
       const ops = [{ kind: "kv", op: { verb: "get", key: key("absent") } }] as const;
-      await propose(leader.context, "txn", { ops }, DATA_WRITE, { writeId });
+      await propose(leader.context, "txn", { ops }, WriteOrigin.of({ options: { writeId } }));
       return false;
     });
     assert.equal(await leader.attempt(FIRST), false);
@@ -204,5 +208,29 @@ describe("the mark for new writes", () => {
     const leader = new Leader();
     leader.logVersions.common = PREVIOUS_RELEASE.logVersion;
     assert.equal(await readWriteMark(leader.context), undefined);
+  });
+});
+
+describe("the room for idempotency keys", () => {
+  it("stays open to other tokens while one is refused, and returns to that one [slow]", async () => {
+    const leader = new Leader();
+    let count = 0;
+    const write = (token: string) => {
+      const id = { ...KEYED, writer: String(++count).padStart(16, "0"), index: leader.index };
+      return leader.attempt(id, async () => "x".repeat(60_000), {}, token);
+    };
+    await assert.rejects(
+      async () => {
+        while (count < 1_000) await write("busy");
+      },
+      { code: "too-many-requests" },
+    );
+    assert.ok(count > 380, "one token may use nearly all of the room");
+    for (let round = 0; round < 5; round++) await write("quiet");
+    for (let round = 0; round < 35; round++) {
+      leader.nowMs += 10_000;
+      await Promise.allSettled([write("busy")]);
+    }
+    for (let round = 0; round < 5; round++) await write("busy");
   });
 });

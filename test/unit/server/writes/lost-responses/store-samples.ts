@@ -103,7 +103,10 @@ export const STORE_SAMPLES: SampleTable = {
       return { name: RECEIVER.name };
     },
   },
-  "Notify.SetSilence": { "notify.write": () => SILENCE },
+  "Notify.SetSilence": {
+    "notify.write": () => SILENCE,
+    "notify.write (unmatched)": () => ({ ...SILENCE, match: "unknown" }),
+  },
   "Notify.DeleteSilence": {
     "notify.write": async (server) => {
       await server.call("Notify.SetSilence", SILENCE);

@@ -91,6 +91,7 @@ describe("startRaft, proposals", () => {
     function* chunks() {
       yield* view.chunks();
       void node[Symbol.asyncDispose]();
+      disk.gate = () => Promise.resolve();
       open();
     }
     t.mock.method(machine, "snapshot", () => ({ ...view, chunks }));
@@ -256,8 +257,8 @@ describe("startRaft, failures", () => {
     doomed.catch(() => {});
     await world.until(() => world.at(leader).failures.length > 0);
     await assert.rejects(doomed, hasErrorCode("leadership-lost"));
-    await assert.rejects(world.propose(leader, "y"), hasErrorCode("disk"));
-    await assert.rejects(world.node(leader).readBarrier(), hasErrorCode("disk"));
+    await assert.rejects(world.propose(leader, "y"), hasErrorCode("unavailable"));
+    await assert.rejects(world.node(leader).readBarrier(), hasErrorCode("unavailable"));
     assert.equal(world.node(leader).holdsLease(), false);
     await world.until(
       () => others.some((name) => world.node(name).status().role === "leader"),

@@ -249,7 +249,7 @@ describe("startRaft, failures", () => {
     assert.deepEqual(world.at(dead).machine.list, ["x", "y"]);
   });
 
-  it("a leader steps down after a failed write, rejects calls with a disk error and reports the failure once", async () => {
+  it("a leader steps down after a failed write, rejects calls as unavailable and reports the failure once", async () => {
     const { world, leader, others } = await startThreeServers();
     world.at(leader).disk.gate = () =>
       Promise.reject(new KvorumError("disk", "no space left on device"));
@@ -322,4 +322,27 @@ describe("startRaft, failures", () => {
       100,
     );
   });
+});
+
+describe("a server with committed entries that an old disk has made the others lose", () => {
+  for (const [end, writes] of [["a crash", ["x", "y"]], ["a stop", ["x"]]] as const)
+    it(`keeps them after ${end}`, async () => {
+      const { world, leader, others } = await startThreeServers();
+      const [reverted = "", behind = ""] = others;
+      await world.clock.run(200);
+      world.kill(behind);
+      const { entries, commitIndex } = world.at(reverted).disk;
+      const oldDisk = { entries: [...entries], commitIndex };
+      for (const text of writes) await world.finish(world.propose(leader, text));
+      world.kill(reverted);
+      if (end === "a stop") await world.node(leader)[Symbol.asyncDispose]();
+      world.kill(leader);
+      const onlyCopy = [...world.at(leader).disk.entries];
+      Object.assign(world.at(reverted).disk, oldDisk);
+      for (const name of others) await world.start(name);
+      await world.leader();
+      await world.start(leader);
+      await world.until(() => world.node(leader).fault?.kind === "replaced");
+      assert.deepEqual(world.at(leader).disk.entries, onlyCopy);
+    });
 });

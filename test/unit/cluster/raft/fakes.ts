@@ -109,6 +109,7 @@ export class RecordingMetrics implements Metrics {
 /** In-memory storage that survives server restarts. `gate` can block or fail writes. */
 export class FakeDisk {
   hardState = { term: asTerm(0), votedFor: undefined as NodeId | undefined };
+  commitIndex = 0;
   entries: RaftLogEntry[] = [];
   snapshots: { readonly meta: SnapshotMeta; readonly content: Buffer }[] = [];
   writes: LogWriteBatch[] = [];
@@ -128,8 +129,9 @@ export class FakeDisk {
       });
   }
 
-  /** Fails all blocked writes. */
+  /** Fails all blocked and later writes. */
   free(): void {
+    this.gate = () => Promise.reject(new Error("the test is over"));
     for (const reject of this.#held.splice(0)) reject(new Error("the test is over"));
   }
 
@@ -138,6 +140,7 @@ export class FakeDisk {
       log: {
         load: async () => ({
           hardState: this.hardState,
+          commitIndex: this.commitIndex,
           snapshot: this.snapshots.at(-1)?.meta,
           entries: [...this.entries],
         }),
@@ -180,7 +183,8 @@ export class FakeDisk {
     };
   }
 
-  #write({ hardState, truncateFrom, entries }: LogWriteBatch): void {
+  #write({ hardState, commitIndex = 0, truncateFrom, entries }: LogWriteBatch): void {
+    this.commitIndex = Math.max(this.commitIndex, commitIndex);
     if (hardState !== undefined) this.hardState = hardState;
     if (truncateFrom !== undefined)
       this.entries = this.entries.filter((entry) => entry.index < truncateFrom);

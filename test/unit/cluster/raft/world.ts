@@ -123,6 +123,7 @@ export class World {
     const server = this.at(name);
     const disk = Object.assign(new FakeDisk(), {
       hardState: server.disk.hardState,
+      commitIndex: server.disk.commitIndex,
       entries: [...server.disk.entries],
       snapshots: [...server.disk.snapshots],
     });

@@ -172,6 +172,8 @@ export function suggestAgentStart(node: string): Explanation {
   return explain("fix-start-node", { node, command: "sudo systemctl start kvorum" });
 }
 
-export function suggestRecovery(): Explanation {
-  return explain("fix-recover", { command: "kvorum recover" });
+export function suggestRecovery(mayBeIsolated = false): Explanation {
+  return explain(mayBeIsolated ? "fix-check-isolation" : "fix-recover", {
+    command: "kvorum recover",
+  });
 }

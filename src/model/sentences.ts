@@ -9,6 +9,8 @@ export const COMPOSED_SENTENCES = {
   "commits-stalled": "A write has waited at least {n} s for these servers: {names}",
   "server-behind":
     "It responds, but has not stored a write on its disk for at least {n} s. The disk is stalled or too slow, or the server is still catching up",
+  "fix-check-isolation":
+    "Check the network first: the servers that do not answer here may still have a leader. Make sure that they are off before you recover. To see a plan, run on a server: {command}",
   "fix-recover":
     "To find out whether waiting is enough, and to recover if it is not, run on a server: {command}",
   "disk-stalled": "A write to its data directory has not finished for at least {n} s",

@@ -32,7 +32,6 @@ export class LogVersionTracker {
   readonly #options: LogVersionOptions;
   /** The version of a raise that is proposed but not applied, or 0. */
   #proposed = 0;
-  #pauses = 0;
   #firstRaise: Promise<void> | undefined;
 
   constructor(options: LogVersionOptions) {
@@ -81,16 +80,6 @@ export class LogVersionTracker {
         await sleepUnlessAborted(clock, pauseMs, signal);
       }
     });
-  }
-
-  /** Prevents finalizing until the result is disposed. */
-  pause(): Disposable {
-    this.#pauses += 1;
-    return {
-      [Symbol.dispose]: () => {
-        this.#pauses -= 1;
-      },
-    };
   }
 
   /** Throws an error with code `conflict` if the server could not read this cluster's log. */
@@ -152,7 +141,7 @@ export class LogVersionTracker {
         now.term === term &&
         now.configurationIndex === configurationIndex &&
         peers.every((peer) => configuration.servers.some(({ id }) => id === peer.id));
-      return hasAskedAll && areAllUpgraded && this.#pauses === 0 && !isPostponed();
+      return hasAskedAll && areAllUpgraded && !isPostponed();
     };
   }
 

@@ -69,6 +69,7 @@ import { CATCH_UP_POLL_MS } from "./limits.ts";
 import { LoadTracker } from "./load/tracker.ts";
 import { LockAttemptCoalescer } from "./locks/lock-attempts.ts";
 import { FairLockNotifier } from "./locks/lock-handover.ts";
+import { snapshotAfterRecoveryDelay } from "./locks/recovery-delay.ts";
 import { LogVersionTracker } from "./log-versions.ts";
 import { ClusterMemberList } from "./members.ts";
 import { createServerMetrics } from "./metrics.ts";
@@ -132,6 +133,7 @@ export function createServer(options: ServerOptions): Server {
   scope.use(context.load);
   scope.use(context.replication);
   scope.use(registerUsageMetrics(context));
+  snapshotAfterRecoveryDelay(context, options.hub, scope);
   const { settings, platform, rpc, raft } = options;
   if (context.access.settings.enabled)
     scope.use(startPolicyPrecompiler(context.state, context.access.tokens, platform.clock));

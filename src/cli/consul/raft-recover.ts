@@ -1,6 +1,8 @@
 import {
   formatTime,
+  HOLD_NOTICE,
   type InstallPlan,
+  needsUpgradeHold,
   openSnapshotFile,
   planFromOwnFiles,
   planFromSnapshot,
@@ -68,7 +70,7 @@ export const raftRecoverCommand: Command = {
       );
       return 1;
     }
-    await server.install(plan);
+    await server.install(plan, { print: (line) => terminal.print(String(line)) });
     const next = snapshot === "" ? "add the others with empty data directories" : "the others";
     terminal.print(`\nDone. Start this server, then ${next}.`);
     terminal.print(
@@ -117,5 +119,6 @@ function formatPlan(
     "",
     "What is lost:",
     ...[...losses, ...leaving].map((loss) => `    ${loss}`),
+    ...(needsUpgradeHold(server.own) ? ["", HOLD_NOTICE] : []),
   ];
 }

@@ -23,6 +23,10 @@ export function deriveRecoveryEpoch(previous: string, seed: string, isRepeated: 
   return `${cluster}.${isRepeated ? recoveries : recoveries + 1}.${id}`;
 }
 
+export function isSameCluster(own: string, other: string): boolean {
+  return parseEpoch(own).cluster === parseEpoch(other).cluster;
+}
+
 /** Reports whether `other` comes from a later recovery of the same cluster. */
 export function isEpochReplacedBy(own: string, other: string): boolean {
   const [ours, theirs] = [parseEpoch(own), parseEpoch(other)];

@@ -3,6 +3,7 @@ export {
   comparePositions,
   extendLineage,
   extendTermEnds,
+  isLogCovered,
   judgeLog,
   LOG_START,
   lineageSchema,
@@ -16,6 +17,7 @@ export {
   createReplacedError,
   isEpochReplacedBy,
   isEpochSupersededBy,
+  isSameCluster,
 } from "./epoch.ts";
 export type * from "./interfaces.ts";
 export type * from "./node.ts";

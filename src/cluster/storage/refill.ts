@@ -20,6 +20,7 @@ import { markCovered, setAside, unmarkCovered } from "./set-aside.ts";
 export interface UnusedFiles extends StorageDamage {
   /** The position of the last readable command or snapshot. */
   readonly end: LogPosition;
+  readonly isEndKnown: boolean;
   readonly servers: readonly RaftConfigurationServer[];
   /** Whether the history that will replace the files has all of their committed writes. */
   isCovered: boolean;
@@ -60,7 +61,7 @@ export async function openRefillableStorage(
     if (!(error instanceof CorruptError)) throw error;
     const { platform, directory, encryption, nodeId } = options;
     const files = encryption?.rawFiles ?? platform.files;
-    const { configuration, epoch, end, replacedBy } = await readIntactData(
+    const { configuration, epoch, end, isEndKnown, replacedBy } = await readIntactData(
       files,
       directory,
       encryption?.keys,
@@ -73,7 +74,15 @@ export async function openRefillableStorage(
     const hasPeers = servers.length > 1 || (mayOmitPeers && (await expectsPeers()));
     if (!hasPeers && replacedBy === undefined) throw error;
     const isCovered = epoch !== undefined && replacedBy === undefined;
-    const unused = { description: error.damage, epoch, replacedBy, end, servers, isCovered };
+    const unused = {
+      description: error.damage,
+      epoch,
+      replacedBy,
+      end,
+      isEndKnown,
+      servers,
+      isCovered,
+    };
     return { ...createDamagedStorage(options, unused), unused };
   }
 }

@@ -3,6 +3,7 @@ import { LOG_START } from "../../cluster/raft/index.ts";
 import type { MergedLog } from "../../cluster/storage/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
+  type LockDelay,
   mendSnapshot,
   readSnapshotHeader,
   readStamp,
@@ -179,7 +180,17 @@ export async function loadBase(
   { blocks, index, hasGaps }: Base,
   pause: () => Promise<void>,
 ): Promise<StateStore> {
-  const state = new StateStore({ pause });
+  // As after a restart, each replayed lock delay starts again.
+  const delays = new Map<string, LockDelay>();
+  const state = new StateStore({
+    pause,
+    onEvents: (events) => {
+      for (const event of events)
+        if (event.kind === "lock-freed")
+          delays.set(event.key, { key: event.key, delayNs: event.delayNs });
+    },
+    listLockDelays: () => [...delays.values()],
+  });
   if (index > 0) await state.restore(async () => blocks.shift() ?? new Uint8Array(), { index });
   if (hasGaps) state.tables.receipts.tolerateGaps();
   return state;

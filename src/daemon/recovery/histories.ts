@@ -3,10 +3,11 @@ import {
   type ComparedLog,
   comparePositions,
   isEpochSupersededBy,
+  isSameCluster,
   judgeLog,
   type RaftConfiguration,
 } from "../../cluster/raft/index.ts";
-import type { Source } from "./sources/source.ts";
+import type { Source, Survey } from "./sources/source.ts";
 
 export interface History {
   readonly epoch: string;
@@ -66,7 +67,7 @@ function shareHistory(a: Source, b: Source): boolean {
 }
 
 /** Reports whether a source is in use or was named, as opposed to an archived copy. */
-function isPrimary({ kind }: Source): boolean {
+export function isPrimary({ kind }: Source): boolean {
   return kind !== "set-aside" && kind !== "backup";
 }
 
@@ -86,28 +87,46 @@ export function judgeSource(
   return ends.some(({ index }) => source.end.index <= index) ? "contained" : undefined;
 }
 
+/** Reports whether this configuration's epoch contains a source, or the operator has given it up. */
+export function isSettledBy(
+  configuration: Pick<RaftConfiguration, "lineage">,
+  source: Source,
+): boolean {
+  if (judgeSource(configuration, source) !== undefined) return true;
+  // An archive belongs to no server, so it is given up with any log that reaches as far.
+  const released = isPrimary(source) ? [] : (configuration.lineage?.released ?? []);
+  return released.some(({ epoch, end }) => epoch === source.epoch && source.end.index <= end.index);
+}
+
 /** Returns the histories among which the operator must choose, if there are several. */
 export function listContenders(histories: readonly History[]): History[] {
   const primary = histories.filter(({ sources }) => sources.some(isPrimary));
-  const supersedes = (later: History, earlier: History): boolean =>
-    isEpochSupersededBy(earlier.epoch, later.configuration);
-  // An archived history counts only if it is the latest, because an earlier one was given up.
+  const isOpen = (history: History, others: readonly History[]): boolean =>
+    history.sources.some(
+      (source) =>
+        source.condition === "leader" ||
+        !others.some((other) => other !== history && isSettledBy(other.configuration, source)),
+    );
+  // Unrelated clusters can share a destination.
+  const isRelated = ({ epoch, configuration }: History): boolean =>
+    primary.length === 0 ||
+    primary.some(
+      (other) =>
+        isSameCluster(other.epoch, epoch) || isEpochSupersededBy(other.epoch, configuration),
+    );
   const archived = histories.filter(
-    (history) =>
-      !primary.includes(history) &&
-      !history.hasDiverged &&
-      !histories.some((other) => supersedes(other, history)) &&
-      (primary.length === 0 || primary.some((other) => supersedes(history, other))),
+    (history) => !primary.includes(history) && isRelated(history) && isOpen(history, histories),
   );
   const pool = [...primary, ...archived];
-  const isSettled = (history: History): boolean =>
-    pool.some(
-      (other) =>
-        other !== history &&
-        history.sources
-          .filter(isPrimary)
-          .every((source) => judgeSource(other.configuration, source)),
-    );
-  const contenders = [...primary.filter((history) => !isSettled(history)), ...archived];
+  const contenders = [...primary.filter((history) => isOpen(history, pool)), ...archived];
   return contenders.length > 0 ? contenders : [...histories];
+}
+
+/** Returns the names of a history's voters that were not examined, if they could elect a leader. */
+export function listUnseenMajority({ sources }: Survey, { configuration }: History): string[] {
+  const voters = configuration.servers.filter(({ suffrage }) => suffrage === "voter");
+  const unseen = voters.filter(
+    ({ id }) => !sources.some(({ kind, log }) => kind === "server" && log?.nodeId === id),
+  );
+  return unseen.length > voters.length / 2 ? unseen.map(({ id, name }) => name || id).sort() : [];
 }

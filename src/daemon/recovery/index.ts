@@ -4,6 +4,7 @@ export { RecoveryService } from "./agent/service.ts";
 export { type BackupPoint, buildFromBackups } from "./build.ts";
 export { planFromOwnFiles, planFromSnapshot, recoverFromPeersFile } from "./own-files.ts";
 export { type InstallPlan, planRecovery } from "./plan.ts";
+export { HOLD_NOTICE, needsUpgradeHold } from "./precautions.ts";
 export {
   formatFindings,
   formatTime,

@@ -1,4 +1,9 @@
-import { planEpoch, type RaftConfigurationServer, storeEpoch } from "../../cluster/raft/index.ts";
+import {
+  isLogCovered,
+  planEpoch,
+  type RaftConfigurationServer,
+  storeEpoch,
+} from "../../cluster/raft/index.ts";
 import {
   type DataEncryption,
   deletePeersFile,
@@ -8,18 +13,20 @@ import {
 } from "../../cluster/storage/index.ts";
 import { DiskSpaceGuard, type Platform } from "../../lib/platform/index.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
-import { UPGRADE_HOLD_KEY } from "../../model/index.ts";
+import { LOG_VERSION, PREVIOUS_RELEASE, UPGRADE_HOLD_KEY } from "../../model/index.ts";
+import { createUpgradeHold } from "../../server/index.ts";
 import {
   getEntryLogVersion,
   getSnapshotClusterVersion,
   type ReplacedState,
 } from "../../server/state/index.ts";
-import { judgeSource } from "./histories.ts";
+import { toComparedLog } from "./histories.ts";
 import type { InstallPlan } from "./plan.ts";
+import { LOCK_NOTICE, mayLoseWrites, needsUpgradeHold } from "./precautions.ts";
+import type { Reporter } from "./report.ts";
 import type { Source } from "./sources/source.ts";
-import type { TraceOptions } from "./trace.ts";
 
-export interface InstallTarget extends Pick<TraceOptions, "onProgress"> {
+export interface InstallTarget extends Partial<Reporter> {
   readonly platform: Pick<Platform, "log" | "random">;
   /** The data directory of a stopped server. */
   readonly directory: string;
@@ -28,6 +35,8 @@ export interface InstallTarget extends Pick<TraceOptions, "onProgress"> {
   readonly own: Source;
   readonly servers: readonly RaftConfigurationServer[];
   readonly replaced?: ReplacedState | undefined;
+  /** Whether `replaced` has every acknowledged write, and so shows all locks. */
+  readonly isReplacedComplete?: boolean;
 }
 
 /** Sets a stopped server's files aside, and starts a new epoch. Returns the number of keys. */
@@ -55,8 +64,14 @@ export async function installEpoch(plan: InstallPlan, target: InstallTarget): Pr
   const state = await trace.build();
   // Going back in time must not finalize an upgrade.
   const hold = replaced?.state.tables.kv.rows.get(UPGRADE_HOLD_KEY);
-  if (hold !== undefined) state.tables.kv.put(hold);
-  if (!isRepeated) state.beginEpoch(epoch, meta.index, replaced);
+  // Servers that are recovered together must build equal states, even if their formats differ.
+  const isUpgrading = isJoint
+    ? state.clusterVersion === PREVIOUS_RELEASE.logVersion
+    : needsUpgradeHold(own) && state.clusterVersion < LOG_VERSION;
+  if ((hold !== undefined || isUpgrading) && !state.tables.kv.rows.get(UPGRADE_HOLD_KEY))
+    state.tables.kv.put(createUpgradeHold(hold));
+  const mayLoseLocks = mayLoseWrites(plan, servers) && target.isReplacedComplete !== true;
+  if (!isRepeated) state.beginEpoch(epoch, meta.index, replaced, mayLoseLocks);
   let sizeBytes = 0;
   for (const chunk of state.snapshot().chunks()) {
     sizeBytes += chunk.length;
@@ -64,7 +79,9 @@ export async function installEpoch(plan: InstallPlan, target: InstallTarget): Pr
   }
   await new DiskSpaceGuard({ files, directory, getKeptBytes: () => 0 }).expect(sizeBytes);
   const isCovered =
-    trace.missing.length === 0 && !trace.hasPassedPoint && judgeSource(plan, own) === "contained";
+    trace.missing.length === 0 &&
+    !trace.hasPassedPoint &&
+    isLogCovered(plan.lineage, toComparedLog(own), own.log?.isEndKnown === true);
   const versions = { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion };
   const options = { platform, directory, encryption, versions };
   await using _storage = await replaceStorage(options, { isCovered }, async (storage) => {
@@ -72,5 +89,6 @@ export async function installEpoch(plan: InstallPlan, target: InstallTarget): Pr
     await writeEpochFile(files, directory, { newest: epoch, own: epoch, nodeId: own.log?.nodeId });
   });
   await deletePeersFile(files, directory);
+  if (mayLoseLocks) target.print?.(LOCK_NOTICE);
   return state.tables.kv.rows.size;
 }

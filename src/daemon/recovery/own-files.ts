@@ -4,6 +4,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { judgeSource, toHistory } from "./histories.ts";
 import { type InstallTarget, installEpoch } from "./install.ts";
 import { type InstallPlan, planInstall, planRecovery } from "./plan.ts";
+import { HOLD_NOTICE, needsUpgradeHold } from "./precautions.ts";
 import { formatTime } from "./report.ts";
 import { examineDirectory } from "./sources/directory.ts";
 import type { Source, Survey } from "./sources/source.ts";
@@ -11,7 +12,10 @@ import { traceHistory } from "./trace.ts";
 
 /** Plans a recovery from a server's files. Rejects if they are incomplete or empty. */
 export async function planFromOwnFiles(survey: Survey): Promise<InstallPlan> {
-  const plan = await planRecovery(survey, { keep: "", isForced: true });
+  const [own] = survey.sources;
+  // After an interrupted recovery, the data is in the files that were set aside.
+  const keep = own !== undefined && own.end.index > 0 ? own.name : "";
+  const plan = await planRecovery(survey, { keep, isForced: true });
   if (plan.kind === "no-data")
     throw new KvorumError("conflict", "Cannot recover: this server has no log and no snapshot");
   if (plan.kind === "install" && !plan.trace.hasGaps && plan.trace.missing.length === 0)
@@ -60,5 +64,7 @@ export async function recoverFromPeersFile(
     "Recovering from peers.json: writes that only the removed servers had are lost",
     { servers: servers.length, lastWrite: formatTime(plan.trace.timeMs) },
   );
-  await installEpoch(plan, { ...target, own, servers });
+  const print = (line: unknown): void => platform.log.logger.warn(String(line));
+  if (needsUpgradeHold(own)) print(HOLD_NOTICE);
+  await installEpoch(plan, { ...target, own, servers, print });
 }

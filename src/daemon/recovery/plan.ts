@@ -2,6 +2,7 @@
 import {
   extendLineage,
   isEpochReplacedBy,
+  isSameCluster,
   type Lineage,
   LOG_START,
   type ReleasedLog,
@@ -11,8 +12,11 @@ import { ForkError } from "./fork-error.ts";
 import {
   groupHistories,
   type History,
+  isPrimary,
+  isSettledBy,
   judgeSource,
   listContenders,
+  listUnseenMajority,
   toHistory,
 } from "./histories.ts";
 import type { Source, Survey } from "./sources/source.ts";
@@ -27,6 +31,7 @@ export interface PlanOptions extends Pick<TraceOptions, "onProgress"> {
   readonly isForced: boolean;
   /** Whether the result is only saved to a file. */
   readonly isExport?: boolean;
+  readonly isBackupGrowing?: (history: History) => Promise<boolean>;
 }
 
 export interface InstallPlan {
@@ -40,6 +45,8 @@ export interface InstallPlan {
   readonly released: readonly Source[];
   /** Why the plan needs `-force`. */
   readonly obstacles: readonly string[];
+  /** Shows a leader that the recovery cannot pause. The plan then needs `-force` too. */
+  readonly leaderEvidence?: string | undefined;
 }
 
 export type Plan =
@@ -58,13 +65,34 @@ export type Plan =
 
 /** Rejects with code `bad-request` if `keep` names no source, or as `traceHistory` does. */
 export async function planRecovery(survey: Survey, options: PlanOptions): Promise<Plan> {
+  const plan = await choosePlan(survey, options);
+  if (plan.kind !== "install" || options.isForced) return plan;
+  return { ...plan, leaderEvidence: await findLeaderEvidence(survey, plan.history, options) };
+}
+
+async function findLeaderEvidence(
+  survey: Survey,
+  history: History,
+  options: PlanOptions,
+): Promise<string | undefined> {
+  const servers = survey.sources.filter(({ kind }) => kind === "server");
+  const follower = servers.find(
+    ({ leaderId }) => leaderId && !servers.some(({ log }) => log?.nodeId === leaderId),
+  );
+  if (follower !== undefined) return `${follower.name} is receiving messages from it`;
+  const mayHaveLeader = listUnseenMajority(survey, history).length > 0;
+  const isGrowing = mayHaveLeader && (await options.isBackupGrowing?.(history));
+  return isGrowing ? "it is still writing to the backup" : undefined;
+}
+
+async function choosePlan(survey: Survey, options: PlanOptions): Promise<Plan> {
   const histories = groupHistories(survey.sources);
   const kept = findKeptSource(histories, options.keep);
   const choices =
     kept === undefined ? listContenders(histories) : selectKeptHistory(histories, kept, options);
-  const [history] = choices;
+  const [history, ...rivals] = choices;
   if (history === undefined) return { kind: "no-data" };
-  if (choices.length > 1) return { kind: "choose", choices };
+  if (rivals.some(({ sources }) => sources.some(isPrimary))) return { kind: "choose", choices };
   const hasMismatch = history.sources.some(({ condition }) => condition === "mismatch");
   if (hasMismatch && kept === undefined) {
     const servers = history.sources.filter(({ kind }) => kind === "server");
@@ -75,6 +103,8 @@ export async function planRecovery(survey: Survey, options: PlanOptions): Promis
     const plan = planWithoutNewEpoch(survey, history);
     if (plan !== undefined) return plan;
   }
+  // An archive competes only once the data is about to be replaced.
+  if (rivals.length > 0) return { kind: "choose", choices };
   if (!hasMismatch) return planFromHistory(survey, history, options);
   // The replicas differ although the logs agree, so only the chosen server's snapshots count.
   const sources = history.sources.map((each) =>
@@ -203,12 +233,27 @@ export function planInstall(survey: Survey, history: History, trace: Trace): Ins
       source.log?.nodeId !== undefined &&
       (isOtherFork(source) || judgeSource({ lineage }, source) === undefined),
   );
+  const withServers = extendLineage(lineage, {
+    ancestors: [],
+    released: released.map(toReleasedLog),
+  });
+  // Record the archives that the operator gives up, so that a later recovery does not ask again.
+  const archives = survey.sources.filter(
+    (source) =>
+      !isPrimary(source) &&
+      isSameCluster(source.epoch ?? "", epoch) &&
+      !isSettledBy({ lineage: withServers }, source),
+  );
   const replaces = findNewestEpoch(survey, history);
   return {
     kind: "install",
     history,
     trace,
-    lineage: extendLineage(lineage, { ancestors: [], released: released.map(toReleasedLog) }),
+    // The list is bounded, and drops its first entries. The servers need theirs to rejoin.
+    lineage: extendLineage(lineage, {
+      ancestors: [],
+      released: [...archives, ...released].map(toReleasedLog),
+    }),
     replaces,
     released,
     obstacles: listObstacles(survey, trace, replaces),

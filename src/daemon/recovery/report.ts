@@ -3,15 +3,23 @@ import { isEpochSupersededBy } from "../../cluster/raft/index.ts";
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import { ignoreOperationalError } from "../../lib/util/errors.ts";
 import type { Findings } from "./base.ts";
-import { groupHistories, type History, judgeSource, listContenders } from "./histories.ts";
+import {
+  groupHistories,
+  type History,
+  judgeSource,
+  listContenders,
+  listUnseenMajority,
+} from "./histories.ts";
 import type { InstallPlan, Plan, PlanOptions } from "./plan.ts";
+import { HOLD_NOTICE, needsUpgradeHold } from "./precautions.ts";
 import type { Source, Survey, UnseenSource } from "./sources/source.ts";
 import { traceHistory } from "./trace.ts";
 
 /** A line of text, or the rows of a table. */
 export type ReportItem = string | readonly (readonly string[])[];
 
-export interface RecoveryRequest extends Omit<PlanOptions, "onProgress" | "isExport"> {
+export interface RecoveryRequest
+  extends Omit<PlanOptions, "onProgress" | "isExport" | "isBackupGrowing"> {
   /** Additional data directories, backups and snapshot files. */
   readonly from: readonly string[];
   readonly isConfirmed: boolean;
@@ -30,7 +38,9 @@ export function findReasonToStop(plan: Plan, request: RecoveryRequest): Outcome 
   if (plan.kind === "choose" || plan.kind === "no-data") return "refused";
   if (plan.kind === "wait" || (plan.kind === "continue" && plan.released.length === 0))
     return "unneeded";
-  if (plan.kind === "install" && plan.obstacles.length > 0 && !request.isForced) return "refused";
+  const needsForce =
+    plan.kind === "install" && (plan.obstacles.length > 0 || plan.leaderEvidence !== undefined);
+  if (needsForce && !request.isForced) return "refused";
   return request.isConfirmed ? undefined : "unconfirmed";
 }
 
@@ -54,7 +64,14 @@ export async function printPlan(
       "",
       "Nothing was changed. Run the command again with -yes to carry out this plan.",
     );
-  if (outcome === "refused" && plan.kind === "install")
+  if (outcome !== "refused" || plan.kind !== "install") return;
+  if (plan.leaderEvidence !== undefined)
+    reporter.print(
+      "",
+      `Nothing was changed, because the cluster has a leader: ${plan.leaderEvidence}.`,
+      "Repair this server's connection to the others. To replace that cluster and lose its later writes, add -force.",
+    );
+  else
     reporter.print(
       "",
       ...formatSection("Nothing was changed, because", plan.obstacles),
@@ -188,11 +205,19 @@ function describeInstall(survey: Survey, plan: InstallPlan): string[] {
     history.configuration.servers.some((server) => server.name === name),
   );
   const names = absent.map(({ name }) => name).join(" or ");
+  const majority = listUnseenMajority(survey, history).join(", ");
+  const caution = [
+    `First check the network, and make sure that these servers are off: ${majority}.`,
+    "They could still be serving clients. A recovery would stop them, and leave out their writes.",
+    "",
+  ];
   return [
+    ...(majority === "" ? [] : caution),
     `Plan: continue on this server from entry ${trace.index}, written at ${formatTime(trace.timeMs)}.`,
     ...findings,
     ...(trace.hasPassedPoint ? ["All later writes are undone."] : []),
     ...describeReleased(released),
+    ...(needsUpgradeHold(survey.sources[0]) ? [HOLD_NOTICE] : []),
     ...(isComplete && !trace.hasPassedPoint ? ["No acknowledged write is missing."] : []),
     ...(absent.length > 0 && !isComplete
       ? [`If ${names} can come back, start it first. Waiting may then be enough.`]

@@ -15,8 +15,8 @@ import {
   type RecoveryRequest,
   type Reporter,
 } from "./report.ts";
-import { examineDirectory } from "./sources/directory.ts";
-import { examineLocations, type LocationAccess } from "./sources/locations.ts";
+import { examineDirectory, inferLogVersion } from "./sources/directory.ts";
+import { examineLocations, isBackupGrowing, type LocationAccess } from "./sources/locations.ts";
 import { joinSurveys, type Source, type Survey } from "./sources/source.ts";
 
 export interface StoppedServerOptions {
@@ -70,7 +70,7 @@ export class StoppedServer {
     const servers = own.configuration?.servers ?? [];
     const soleServerId = servers.length === 1 ? servers[0]?.id : undefined;
     const smallFiles = await checkSmallFiles(access.files, directory, {
-      logVersion: LOG_VERSION,
+      logVersion: own.log?.version ?? (await inferLogVersion(own)) ?? LOG_VERSION,
       soleServerId,
     });
     return new StoppedServer(options, found, own, smallFiles);
@@ -113,7 +113,7 @@ export class StoppedServer {
   }
 
   /** Carries out a plan, and returns the number of keys. */
-  async install(plan: InstallPlan, onProgress?: Reporter["onProgress"]): Promise<number> {
+  async install(plan: InstallPlan, reporter?: Partial<Reporter>): Promise<number> {
     const { platform, directory, keyFile } = this.#options;
     const servers = [this.describeSelf(plan)];
     await this.repairSmallFiles();
@@ -123,7 +123,7 @@ export class StoppedServer {
     await loadLevelDb();
     const built = { ...plan, trace: { ...plan.trace, build: async () => state } };
     return this.#runAsOwner(() =>
-      installEpoch(built, { platform, directory, encryption, own: this.own, servers, onProgress }),
+      installEpoch(built, { platform, directory, encryption, own: this.own, servers, ...reporter }),
     );
   }
 
@@ -167,11 +167,15 @@ export async function recoverStoppedServer(
       isWithinReach: true,
     }));
   const survey = joinSurveys([found, { sources: [], unseen }]);
-  const plan = await planRecovery(survey, { ...request, onProgress: reporter.onProgress });
+  const plan = await planRecovery(survey, {
+    ...request,
+    onProgress: reporter.onProgress,
+    isBackupGrowing: (history) => isBackupGrowing(options.access, request.from, history.sources),
+  });
   await printPlan(reporter, survey, plan, request);
   const outcome = findReasonToStop(plan, request);
   if (outcome !== undefined || plan.kind !== "install") return outcome ?? "unneeded";
-  const keys = await server.install(plan, reporter.onProgress);
+  const keys = await server.install(plan, reporter);
   reporter.print("", `Recovered ${keys} keys. Start this server, and then the others.`);
   return "done";
 }

@@ -17,6 +17,7 @@ import {
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { LARGE_TXN_READ_BYTES, MAX_TXN_READ_BYTES } from "../limits.ts";
+import { isLockDelayed } from "../locks/recovery-delay.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import type { ReadStreamLimiter } from "../reads/read-streams.ts";
 import {
@@ -102,7 +103,7 @@ async function applyLock(
 ): Promise<CommandResults["kv.write"]> {
   await context.lockHandover.waitForTurn(write.session, context.state.kv.get(write.key).value);
   const isUnavailable = (): boolean =>
-    context.state.kv.wouldFailCondition(write) || context.lockDelays.isDelayed(write.key);
+    context.state.kv.wouldFailCondition(write) || isLockDelayed(context, write.key);
   let outcome: CommandResults["kv.write"] = { kind: "done", value: false };
   await context.lockAttempts.run(
     write.key,
@@ -213,7 +214,7 @@ function lockDelayError(context: ServerContext, op: TxnOp, opIndex: number): rea
 }
 
 function getLockDelayedKey(context: ServerContext, write: KvWriteOp): ByteString | undefined {
-  return write.verb === "lock" && context.lockDelays.isDelayed(write.key) ? write.key : undefined;
+  return write.verb === "lock" && isLockDelayed(context, write.key) ? write.key : undefined;
 }
 
 /**

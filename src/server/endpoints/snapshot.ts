@@ -36,7 +36,7 @@ import {
   writeArchive,
 } from "../snapshot-archive/index.ts";
 import { inspectSnapshot, measureSnapshot, type StateSnapshot } from "../state/index.ts";
-import { preserveUpgradeHold } from "../upgrade/hold.ts";
+import { includeUpgradeHold } from "../upgrade/hold.ts";
 import { generateUuid } from "../uuid.ts";
 import { describeRestoreLosses } from "./restore-losses.ts";
 
@@ -196,7 +196,7 @@ export class SnapshotEndpoint {
     const limit = quota.memory.getStatus();
     const { services, volumes } = this.#context.state.workloads.view();
     const chunks = converter?.convert(archive.chunks()) ?? archive.chunks();
-    await preserveUpgradeHold(this.#context, () => this.#replicate(id, chunks, tokenId));
+    await this.#replicate(id, includeUpgradeHold(this.#context, chunks), tokenId);
     logger.info("Snapshot restored", { id: archive.header.id });
     const losses = await new TimeSlicer(this.#context.platform.clock).drive(
       describeRestoreLosses({ services, volumes }, this.#context.state.workloads.view()),

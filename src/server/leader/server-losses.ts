@@ -1,5 +1,5 @@
 // Remembers the failed voters that were removed, which leave no other trace.
-import { SAFE_TO_REPEAT, type ServerLossRow } from "../../model/index.ts";
+import { LOG_VERSION, SAFE_TO_REPEAT, type ServerLossRow } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 
 const ROW_ID = "voters";
@@ -26,7 +26,11 @@ export function findServerLoss(context: ServerContext): ServerLoss {
   const missing = row.servers.filter(({ id }) => !voterIds.includes(id));
   const servers = missing.filter(({ id }) => !isRetired(context, id));
   const voters = row.voters - (missing.length - servers.length);
-  const isRedundant = countSpareVoters(voterIds.length) >= countSpareVoters(voters);
+  // Every voter counts during an upgrade, because it could not rejoin once that is final.
+  const isRedundant =
+    context.state.clusterVersion < LOG_VERSION
+      ? voterIds.length >= voters
+      : countSpareVoters(voterIds.length) >= countSpareVoters(voters);
   return isRedundant || servers.length === 0 ? NO_LOSS : { voters, servers };
 }
 

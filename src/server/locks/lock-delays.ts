@@ -38,8 +38,12 @@ export class LockDelayTracker {
   }
 
   isDelayed(key: ByteString): boolean {
+    return this.getRemainingMs(key) > 0;
+  }
+
+  getRemainingMs(key: ByteString): number {
     const delay = this.#byKey.get(key);
-    return delay !== undefined && delay.until > this.#clock.now();
+    return delay === undefined ? 0 : Math.max(0, delay.until - this.#clock.now());
   }
 
   /** Returns the remaining time of each delay. */

@@ -182,10 +182,16 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
     context.rpc.outdatedServers.findAdvice(servers) === undefined;
   const haveAllResponded = evidence.survey?.every(({ stats }) => stats !== undefined) === true;
   const reconnect = mayBeLost && haveAllResponded ? [] : [explain("fix-no-leader")];
+  const { rpc } = context;
+  const voters = servers.filter(({ suffrage }) => suffrage === "voter");
+  const unseen = voters.filter(
+    ({ id }) => id !== rpc.self.id && !evidence.survey?.some(({ stats }) => stats?.id === id),
+  );
+  const mayBeIsolated = unseen.length > voters.length / 2;
   return {
     ...buildNodeProblem("no-leader", ""),
     ...(causes.length > 0 && toProblemText(joinExplanations(causes))),
-    Remedies: [mayBeLost ? suggestRecovery() : suggestMembers(), ...reconnect],
+    Remedies: [mayBeLost ? suggestRecovery(mayBeIsolated) : suggestMembers(), ...reconnect],
     ...(!evidence.canReadNode(context.settings.nodeName) && explainMissingData(context)),
     ...(period && { Since: context.platform.clock.wall() - period.durationMs }),
     ...(period?.isSinceStart && { MayBeOlder: true }),

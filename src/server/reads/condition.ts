@@ -41,6 +41,10 @@ export class LiveServerCondition implements ServerCondition {
     return this.#context.state.epoch;
   }
 
+  get earlierEpochs(): readonly string[] {
+    return this.#context.state.earlierEpochs;
+  }
+
   get isLeader(): boolean {
     return this.#context.leadership.isLeader;
   }

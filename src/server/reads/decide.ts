@@ -17,6 +17,7 @@ export type ReplicaStatus =
 export interface ServerCondition {
   readonly replica: ReplicaStatus;
   readonly epoch: string;
+  readonly earlierEpochs: readonly string[];
   readonly isLeader: boolean;
   readonly knowsLeader: boolean;
   readonly lastContactMs: number;
@@ -119,7 +120,10 @@ function acceptsReplica(
 function reachesFloor(server: ServerCondition, read: ReadDemand): boolean {
   // The floor was reached before the query blocked, and the state only moves forward.
   if (read.stage === "woken") return true;
-  return !isOtherEpoch(server, read) && server.hasApplied(getRequiredIndex(read));
+  // The state after a restore is later than all of the epoch that it replaced.
+  const isComparable =
+    !isOtherEpoch(server, read) || server.earlierEpochs.includes(read.options.floorEpoch ?? "");
+  return isComparable && server.hasApplied(getRequiredIndex(read));
 }
 
 function isOtherEpoch(server: ServerCondition, { options }: ReadDemand): boolean {

@@ -33,7 +33,7 @@ export {
   SnapshotLoader,
   type StateSnapshot,
 } from "./snapshot.ts";
-export { SnapshotBuilder } from "./snapshot-builder.ts";
+export { appendKeyToSnapshot, SnapshotBuilder } from "./snapshot-builder.ts";
 export { formatSnapshotRecord, getSnapshotRecordKey } from "./snapshot-display.ts";
 export { SnapshotRecordReader } from "./snapshot-format.ts";
 export { mendSnapshot, type SnapshotBlocks } from "./snapshot-mender.ts";
@@ -49,6 +49,7 @@ export { decodeKvRecord } from "./tables/kv-record.ts";
 export { findNode } from "./tables/nodes.ts";
 export { findService } from "./tables/services.ts";
 export { validateUuidFormat } from "./tables/session-id.ts";
+export { DELAY_OF_ALL_LOCKS } from "./tables/sessions.ts";
 export { StateTables } from "./tables/tables.ts";
 export type { WorkloadStateView } from "./tables/workload-reader.ts";
 export { WATCH_TOPICS } from "./topics.ts";

@@ -65,3 +65,6 @@ export const MAX_CHANGE_LOG_LENGTH = 65_536;
 export const MAX_CHANGE_LOG_BYTES = 16 * 1024 * 1024;
 /** Maximum number of services that are remembered as lost. The oldest loss is forgotten first. */
 export const MAX_LOST_SERVICES = 1_024;
+
+/** An agent that has missed more restores than this needs a leader for its next read. */
+export const MAX_EARLIER_EPOCHS = 8;

@@ -10,7 +10,12 @@ import type {
   Session,
 } from "../../model/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
-import { END_RECORD_TYPE, HEADER_RECORD_TYPE, SNAPSHOT_FORMAT_VERSION } from "./snapshot-format.ts";
+import {
+  END_RECORD_TYPE,
+  HEADER_RECORD_TYPE,
+  SNAPSHOT_FORMAT_VERSION,
+  SnapshotRecordReader,
+} from "./snapshot-format.ts";
 import { SnapshotChunkWriter } from "./snapshot-writer.ts";
 import { getNodeIndexName } from "./tables/node-index.ts";
 import { StateTables, type TableName } from "./tables/tables.ts";
@@ -99,5 +104,26 @@ export class SnapshotBuilder {
     for (const entry of this.#indexes) this.#writer.add(this.#tables.indexes.record, entry);
     this.#writer.add(END_RECORD_TYPE, { records: this.#writer.records });
     return this.take();
+  }
+}
+
+/** Copies a valid snapshot. At its end, adds the entry that `getEntry` then returns, if any. */
+export async function* appendKeyToSnapshot(
+  chunks: AsyncIterable<Uint8Array>,
+  getEntry: () => KvEntry | undefined,
+): AsyncGenerator<Uint8Array> {
+  const reader = new SnapshotRecordReader();
+  const writer = new SnapshotChunkWriter();
+  for await (const chunk of chunks) {
+    for (const { number, body } of reader.push(chunk)) {
+      if (number !== END_RECORD_TYPE) {
+        writer.addEncoded(number, [body]);
+        continue;
+      }
+      const entry = getEntry();
+      if (entry !== undefined) writer.addKv(new StateTables().kv.record, entry);
+      writer.add(END_RECORD_TYPE, { records: writer.records });
+    }
+    yield writer.take();
   }
 }

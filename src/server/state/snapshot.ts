@@ -5,6 +5,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import {
   bytesSchema,
   integerSchema,
+  list,
   optional,
   record,
   stringSchema,
@@ -46,6 +47,8 @@ interface Header {
   /** The offset that is added to Raft indexes to obtain state indexes. See `StateStore`. */
   readonly ahead: number;
   readonly epoch?: string | undefined;
+  /** Releases before 0.7.0 ignore this field. */
+  readonly earlierEpochs?: readonly string[] | undefined;
   readonly logHash?: number | undefined;
   /** The Unix time of the last command, in milliseconds. */
   readonly lastWriteMs?: number | undefined;
@@ -59,6 +62,7 @@ const headerSchema = record<Header>({
   index: integerSchema,
   ahead: (value, path) => (value === undefined ? 0 : integerSchema(value, path)),
   epoch: optional(stringSchema),
+  earlierEpochs: optional(list(stringSchema)),
   logHash: optional(integerSchema),
   lastWriteMs: optional(integerSchema),
 });
@@ -80,12 +84,13 @@ export function takeSnapshot(
     readonly lockDelays?: readonly LockDelay[] | undefined;
     readonly clusterVersion: number;
     readonly epoch?: string;
+    readonly earlierEpochs?: readonly string[];
     readonly logHash?: number | undefined;
     readonly lastWriteMs?: number;
   },
 ): StateSnapshot {
   const { index, ahead, staged, lockDelays = [], clusterVersion, epoch = "" } = at;
-  const { logHash, lastWriteMs } = at;
+  const { logHash, lastWriteMs, earlierEpochs = [] } = at;
   let sections: readonly ((to: SnapshotChunkWriter) => Iterable<unknown>)[] | undefined = [
     ...tables.stored.map(([, table]) => table.freeze()),
     writeRecords(STAGED_RESTORE_RECORD_TYPE, staged),
@@ -102,6 +107,7 @@ export function takeSnapshot(
         index,
         ahead,
         ...(epoch !== "" && { epoch }),
+        ...(earlierEpochs.length > 0 && { earlierEpochs }),
         ...(logHash !== undefined && { logHash, lastWriteMs }),
       } satisfies Header);
       for (const write of sections ?? []) {

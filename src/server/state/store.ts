@@ -19,7 +19,12 @@ import type { LockDelay, StateEvent } from "./events.ts";
 import { type ConditionalCommandType, previewWrite, type WritePreview } from "./growth/preview.ts";
 import { recordHistory } from "./history/record.ts";
 import { createIndexedResult, type IndexedResult } from "./indexed.ts";
-import { EVENTS_PER_APPLY_PART, RESTORE_ROWS_PER_TICK, ROWS_PER_APPLY_PART } from "./limits.ts";
+import {
+  EVENTS_PER_APPLY_PART,
+  MAX_EARLIER_EPOCHS,
+  RESTORE_ROWS_PER_TICK,
+  ROWS_PER_APPLY_PART,
+} from "./limits.ts";
 import { extendLogHash } from "./log-hash.ts";
 import {
   COMMAND_RESULT_VOID,
@@ -55,7 +60,7 @@ import { KvReader } from "./tables/kv-reader.ts";
 import { NotificationReader } from "./tables/notification-reader.ts";
 import { QueryReader } from "./tables/queries.ts";
 import { ResourceReader } from "./tables/resource-reader.ts";
-import { listLocksLostInRestore, SessionReader } from "./tables/sessions.ts";
+import { DELAY_OF_ALL_LOCKS, listLocksLostInRestore, SessionReader } from "./tables/sessions.ts";
 import { StateTables } from "./tables/tables.ts";
 import { WorkloadReader } from "./tables/workload-reader.ts";
 import { WATCH_TOPICS } from "./topics.ts";
@@ -70,12 +75,22 @@ export interface CommandObserver {
   end(): void;
 }
 
-/** The state of a running cluster that a recovery replaces at `timeMs`. */
+/** The state of a running cluster that a restore or a recovery replaces at `timeMs`. */
 export interface ReplacedState {
   readonly state: StateStore;
   readonly timeMs: number;
-  /** The management token to keep, as in a restore, or an empty string. */
-  readonly tokenId: string;
+  /** The management token to keep, or an empty string. Before log version 2, `undefined`. */
+  readonly tokenId: string | undefined;
+}
+
+interface NextState {
+  readonly tables: StateTables;
+  readonly epoch: string;
+  /** The state's index at the log entry `raftIndex`. */
+  readonly index: number;
+  readonly raftIndex: number;
+  /** The last index that the tables include, unless the log version does not record it. */
+  readonly restoredIndex: number | undefined;
 }
 
 export interface StateStoreOptions {
@@ -137,6 +152,7 @@ export class StateStore implements TableReadContext {
    */
   #recordedVersion = 0;
   #epoch = "";
+  #earlierEpochs: readonly string[] = [];
   #logHash = 0;
   #lastWriteMs = 0;
 
@@ -162,6 +178,11 @@ export class StateStore implements TableReadContext {
   /** The ID of the history that the indexes refer to. Empty before log version 9. */
   get epoch(): string {
     return this.#epoch;
+  }
+
+  /** The last epochs that a restore or a recovery has replaced with this one. */
+  get earlierEpochs(): readonly string[] {
+    return this.#earlierEpochs;
   }
 
   /** Identifies the commands that this state has applied. `undefined` before log version 10. */
@@ -250,6 +271,7 @@ export class StateStore implements TableReadContext {
     view.#generation = this.#generation;
     view.#recordedVersion = this.#recordedVersion;
     view.#epoch = this.#epoch;
+    view.#earlierEpochs = this.#earlierEpochs;
     return view;
   }
 
@@ -371,6 +393,7 @@ export class StateStore implements TableReadContext {
       lockDelays: this.#options.listLockDelays?.(),
       clusterVersion: this.#recordedVersion,
       epoch: this.#epoch,
+      earlierEpochs: this.#earlierEpochs,
       logHash: this.logHash,
       lastWriteMs: this.#lastWriteMs,
     });
@@ -402,38 +425,70 @@ export class StateStore implements TableReadContext {
     this.#recordedVersion = getClusterVersionFromFormat(format);
     this.#lastIndex = meta === undefined ? index : meta.index + ahead;
     this.#epoch = epoch;
+    this.#earlierEpochs = header.earlierEpochs ?? [];
     this.#logHash = logHash;
     this.#lastWriteMs = lastWriteMs;
     this.#staging = staging;
-    this.#replace(tables);
+    this.#swapTables(tables);
     this.hub.flush();
   }
 
   /**
    * Starts an epoch for a recovery, whose log continues after `raftIndex`. If the recovery takes
-   * the place of a state that is in use, it keeps the rows of `replaced` that a restore would keep.
+   * the place of a state that is in use, it keeps what a restore would keep of `replaced`. If there
+   * may be locks that neither state shows, it delays all new locks.
    */
-  beginEpoch(logEpoch: string, raftIndex: number, replaced?: ReplacedState): void {
-    this.#epoch = deriveEpochId(`${logEpoch} ${raftIndex}`);
+  beginEpoch(
+    logEpoch: string,
+    raftIndex: number,
+    replaced?: ReplacedState,
+    mayLoseLocks = false,
+  ): void {
+    const epoch = deriveEpochId(`${logEpoch} ${raftIndex}`);
     // The last index depends on when a server loaded a snapshot, so it must not affect the result.
-    const recoveredIndex = raftIndex + this.#indexOffset;
-    const highestIndex = Math.max(recoveredIndex, replaced?.state.lastIndex ?? 0);
-    this.#lastIndex = highestIndex + getEpochIndexStep(this.#epoch);
-    this.#indexOffset = this.#lastIndex - raftIndex;
+    const restoredIndex = raftIndex + this.#indexOffset;
+    const index =
+      Math.max(restoredIndex, replaced?.state.lastIndex ?? 0) + getEpochIndexStep(epoch);
+    if (replaced !== undefined) this.#raiseVersion(replaced.state.clusterVersion);
+    const next = { tables: this.#tables, epoch, index, raftIndex, restoredIndex };
+    for (const _ of this.#replaceState(next, replaced));
+    if (mayLoseLocks) this.#options.onEvents?.([{ kind: "lock-freed", ...DELAY_OF_ALL_LOCKS }]);
+  }
+
+  /**
+   * Puts restored or recovered tables in the place of a state. It emits the lock delays that the
+   * holders in that state need, which the next snapshot stores.
+   */
+  *#replaceState(next: NextState, replaced: ReplacedState | undefined): Steps {
+    const { tables, epoch, index, raftIndex, restoredIndex } = next;
+    let delays: readonly LockDelay[] = [];
     if (replaced !== undefined) {
-      this.#raiseVersion(replaced.state.clusterVersion);
-      const steps = applyRestoreRules({
-        current: replaced.state.tables,
-        restored: this.#tables,
-        index: this.#lastIndex,
-        timeMs: replaced.timeMs,
-        callerTokenId: replaced.tokenId,
+      const { state, timeMs, tokenId } = replaced;
+      yield* applyRestoreRules({
+        current: state.tables,
+        restored: tables,
+        index,
+        timeMs,
+        callerTokenId: tokenId,
         logVersion: this.clusterVersion,
       });
-      for (const _ of steps);
+      const lost = yield* listLocksLostInRestore(state.tables, tables);
+      const running = state === this ? undefined : state.#options.listLockDelays?.();
+      delays = [...(running ?? []), ...lost];
     }
-    recordRestore(this.#tables, recoveredIndex, this.#lastIndex);
-    this.#replace(this.#tables);
+    if (restoredIndex !== undefined) recordRestore(tables, restoredIndex, index);
+    const previous = replaced?.state ?? this;
+    if (previous.#epoch !== "")
+      this.#earlierEpochs = [...previous.#earlierEpochs, previous.#epoch].slice(
+        -MAX_EARLIER_EPOCHS,
+      );
+    this.#epoch = epoch;
+    this.#lastIndex = index;
+    this.#indexOffset = index - raftIndex;
+    this.#staging = undefined;
+    this.#swapTables(tables);
+    if (delays.length > 0)
+      this.#options.onEvents?.(delays.map((delay) => ({ kind: "lock-freed", ...delay })));
   }
 
   /** Returns a hash of the entire state, for comparing stores in tests. */
@@ -459,7 +514,7 @@ export class StateStore implements TableReadContext {
     return COMMAND_RESULT_VOID;
   }
 
-  #replace(tables: StateTables): void {
+  #swapTables(tables: StateTables): void {
     this.#size = undefined;
     tables.objects.resourceHistory.startAt(this.#lastIndex);
     this.changes.restartAt(this.#lastIndex, Math.floor(this.#options.wall?.() ?? 0));
@@ -530,23 +585,13 @@ export class StateStore implements TableReadContext {
     const epoch = startsEpoch ? deriveEpochId(staging.id) : this.#epoch;
     const skipped = startsEpoch ? getEpochIndexStep(epoch) : 0;
     const index = Math.max(commandIndex, snapshotIndex + 1) + skipped;
-    yield* applyRestoreRules({
-      current: this.#tables,
-      restored: tables,
-      index,
-      timeMs,
-      callerTokenId: keep?.tokenId,
-      logVersion: this.clusterVersion,
-    });
-    if (this.clusterVersion >= REPLAY_RULES.restoreRecord)
-      recordRestore(tables, snapshotIndex, index);
-    const lostLocks = yield* listLocksLostInRestore(this.#tables, tables);
-    this.#indexOffset += index - commandIndex;
-    this.#epoch = epoch;
-    this.#advanceTo(index, "restore");
-    this.#staging = undefined;
-    this.#replace(tables);
-    if (lostLocks.length > 0) this.#options.onEvents?.(lostLocks);
+    const raftIndex = this.toLogIndex(commandIndex);
+    const restoredIndex =
+      this.clusterVersion >= REPLAY_RULES.restoreRecord ? snapshotIndex : undefined;
+    yield* this.#replaceState(
+      { tables, epoch, index, raftIndex, restoredIndex },
+      { state: this, timeMs, tokenId: keep?.tokenId },
+    );
   }
 
   #run<T extends TableCommandType>(index: number, command: Command<T>, stamp: WriteStamp): unknown {

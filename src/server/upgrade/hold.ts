@@ -1,12 +1,7 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
-import {
-  LOG_VERSION,
-  NEUTRAL_WRITE,
-  SAFE_TO_REPEAT,
-  type TxnOp,
-  UPGRADE_HOLD_KEY,
-} from "../../model/index.ts";
-import { propose, type ServerContext } from "../context.ts";
+import { type KvEntry, LOG_VERSION, type TxnOp, UPGRADE_HOLD_KEY } from "../../model/index.ts";
+import type { ServerContext } from "../context.ts";
+import { appendKeyToSnapshot } from "../state/index.ts";
 
 type KvOp = Extract<TxnOp, { readonly kind: "kv" }>["op"];
 
@@ -32,17 +27,20 @@ export function endsUpgradeHold(context: ServerContext, write: KvOp): boolean {
   return deletesKey && context.state.clusterVersion < LOG_VERSION && isUpgradeHeld(context);
 }
 
-/** Runs a restore, and sets the hold again if the restored snapshot did not contain it. */
-export async function preserveUpgradeHold(
+/** Adds the current hold to the state that a restore replicates, so that it never lapses. */
+export function includeUpgradeHold(
   context: ServerContext,
-  restore: () => Promise<void>,
-): Promise<void> {
-  const hold = context.state.tables.kv.rows.get(KEY);
-  if (hold === undefined) return restore();
-  using _pause = context.logVersions.pause();
-  await restore();
-  if (isUpgradeHeld(context)) return;
-  const value = Buffer.from(hold.value, "latin1");
-  const write = { verb: "set", key: KEY, value, flags: hold.flags } as const;
-  await propose(context, "kv.write", write, SAFE_TO_REPEAT, NEUTRAL_WRITE);
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncIterable<Uint8Array> {
+  if (!isUpgradeHeld(context)) return chunks;
+  return appendKeyToSnapshot(chunks, () => {
+    const hold = context.state.tables.kv.rows.get(KEY);
+    return hold && createUpgradeHold(hold);
+  });
+}
+
+/** Returns the hold as an entry that depends on no session, timer or index of another state. */
+export function createUpgradeHold(previous?: KvEntry): KvEntry {
+  const { value = utf8ToByteString(""), flags = 0n } = previous ?? {};
+  return { key: KEY, value, flags, session: "", lockIndex: 0, createIndex: 1, modifyIndex: 1 };
 }

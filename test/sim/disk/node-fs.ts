@@ -159,6 +159,7 @@ export function createFsPromises(mounts: Pick<MountTable, "resolve">) {
 function describeInode(inode: Inode) {
   return {
     dev: 1,
+    uid: process.geteuid?.(),
     mode: 0o700,
     size: isDirectory(inode) ? BLOCK_BYTES : inode.size,
     isFile: () => !isDirectory(inode),

@@ -77,6 +77,21 @@ export class Site {
     return output;
   }
 
+  /** Runs `kvorum recover -force -yes` on a server whose agent is stopped. Returns the output. */
+  async recoverStopped(agent: WorldAgent, atMs?: number): Promise<string> {
+    const lines: unknown[] = [];
+    const platform = this.world.createOperatorPlatform([agent]);
+    const access = { ...platform, masters: [], env: {} };
+    this.world.allowNewEpochs();
+    const outcome = await this.modules.recoverStoppedServer(
+      { platform, access, directory: agent.disk.dataDir, keyFile: "", address: "" },
+      { from: [], keep: "", isConfirmed: true, isForced: true, atMs },
+      { print: (...items) => lines.push(...items), onProgress: async () => {} },
+    );
+    assert.equal(outcome, "done", lines.join("\n"));
+    return lines.join("\n");
+  }
+
   async listProblems(via: WorldAgent): Promise<ClusterOverview["Problems"]> {
     const result = await via.http("GET", "/v1/internal/ui/overview");
     return result.status === 200 ? result.json<ClusterOverview>().Problems : [];

@@ -213,7 +213,7 @@ describe("the store's health [slow]", () => {
       await world.scheduler.sleep(15_000);
       const [problem] = (await readOverview(leader)).Problems;
       assert.match(problem?.Message ?? "", new RegExp(`${first.name}: .*refused`, "i"));
-      assert.equal(problem?.Remedies?.[0]?.Code, "fix-recover");
+      assert.equal(problem?.Remedies?.[0]?.Code, "fix-check-isolation");
     }));
 
   it("names each stalled disk, and shows every server's log, when there is no leader", () =>

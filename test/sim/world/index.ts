@@ -5,6 +5,8 @@ export { Client } from "../../../src/client.ts";
 /** @public */
 export { RpcTransport } from "../../../src/cluster/rpc/index.ts";
 /** @public */
+export { recoverStoppedServer } from "../../../src/daemon/recovery/index.ts";
+/** @public */
 export { KvorumError } from "../../../src/lib/util/errors.ts";
 export { LockDelayTracker } from "../../../src/server/locks/lock-delays.ts";
 /** @public */

@@ -119,13 +119,12 @@ describe("LogVersionTracker", () => {
     assert.deepEqual(written, [`snapshot at ${PREVIOUS}`, "version.raise"]);
   });
 
-  for (const event of ["hold", "downgrade", "pause"] as const)
+  for (const event of ["hold", "downgrade"] as const)
     it(`keeps the version after a ${event} during the snapshot`, async () => {
       const { versions, policy, reported, written, runPolls } = await createUpgradedLeader();
       policy.onSnapshot = {
         hold: () => (policy.isPostponed = true),
         downgrade: () => reported.fill(PREVIOUS),
-        pause: () => versions.pause(),
       }[event];
       await using term = new Scope();
       await versions.start(term);

@@ -78,6 +78,15 @@ export function judgeLog(
   return ancestor !== undefined && containsLog(ancestor, log) ? "contained" : undefined;
 }
 
+/** Reports whether a log's files may be deleted, because this lineage has all of their writes. */
+export function isLogCovered(
+  lineage: Lineage | undefined,
+  log: ComparedLog,
+  isEndKnown: boolean,
+): boolean {
+  return isEndKnown && log.end.index > 0 && judgeLog(lineage, log) === "contained";
+}
+
 export function extendLineage(lineage: Lineage | undefined, added: Lineage): Lineage {
   return {
     ancestors: [...(lineage?.ancestors ?? []), ...added.ancestors].slice(-MAX_ANCESTORS),

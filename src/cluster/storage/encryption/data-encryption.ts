@@ -19,6 +19,7 @@ import {
   areKeyFilesCurrent,
   type KeyProtection,
   readWrappedDataKeys,
+  rewrapDataKeys,
   unwrapKeys,
   type WrappedDataKeys,
   wrapKey,
@@ -267,7 +268,12 @@ export class DataEncryption {
       if (isSameKey(master, this.#master) && holder === (this.#stored?.holder ?? "anybody")) return;
       const plain = new Map(this.#plain);
       if (master !== undefined) plain.set(Math.max(0, ...plain.keys()) + 1, randomBytes(32));
+      const previous = this.#master;
       await this.#store(plain, { holder, master, complete: false });
+      // Damaged files cannot be re-encrypted. `#reencrypt` warns of a set for which this fails.
+      if (master !== undefined)
+        for (const { path } of await listSetAside(this.rawFiles, this.#options.directory))
+          await rewrapDataKeys(this.rawFiles, path, previous, { holder, master }).catch(crashOnBug);
       this.#logger.info(
         master === undefined
           ? "Writing the data directory as plain text"
@@ -349,11 +355,14 @@ export class DataEncryption {
     // These files would otherwise stay readable without a key, or with the replaced one.
     await platform.files.remove(join(directory, UPGRADE_SNAPSHOT_FILE));
     await deleteCoveredSets(platform, directory, 0);
-    for (const { path } of await listSetAside(platform.files, directory))
+    for (const { path } of await listSetAside(platform.files, directory)) {
+      const stored = await readWrappedDataKeys(platform.files, path).catch(crashOnBug);
+      if (stored?.complete === true && unwrapKeys(stored, this.#master) !== undefined) continue;
       this.#logger.warn(
         "The new key does not protect these files, which may have the only copy of some writes. Keep the previous key to read them, or delete them",
         { path },
       );
+    }
     const done = this.#queue.then(async () => {
       // Compare the key sets by object identity to detect a change. The key number alone is not
       // enough, because it is 0 again after encryption has been turned on and then off.

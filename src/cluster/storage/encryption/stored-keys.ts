@@ -79,6 +79,23 @@ export async function writeWrappedDataKeys(
   }
 }
 
+/**
+ * Puts the data keys of a directory under another master key, without touching its data. Does
+ * nothing if the directory has no keys that `previous` opens.
+ */
+export async function rewrapDataKeys(
+  files: FileSystem,
+  directory: string,
+  previous: MasterKey | undefined,
+  { holder, master }: { readonly holder: KeyProtection; readonly master: MasterKey },
+): Promise<void> {
+  const stored = await readWrappedDataKeys(files, directory);
+  const plain = stored && unwrapKeys(stored, previous);
+  if (stored === undefined || plain === undefined) return;
+  const keys = new Map([...plain].map(([number, key]) => [number, wrapKey(master, number, key)]));
+  await writeWrappedDataKeys(files, directory, { ...stored, holder, keys });
+}
+
 /** Reports whether both files hold exactly these keys. */
 export async function areKeyFilesCurrent(
   files: FileSystem,

@@ -59,7 +59,8 @@ export async function examineServer(server: LocalServer): Promise<Survey> {
       DISK_WAIT_MS,
       raft.checkStorage().catch(ignoreOperationalError),
     );
-  const label = { name, kind: "server", condition: getCondition(server) } as const;
+  const leaderId = raft.isInContact() ? raft.status().leader?.id : undefined;
+  const label = { name, kind: "server", condition: getCondition(server), leaderId } as const;
   return examineDirectory(getLocationAccess(server), directory, label);
 }
 

@@ -2,6 +2,7 @@
 import { assert } from "../../../lib/util/assert.ts";
 import { MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
 import { type ReplacedState, StateStore } from "../../../server/state/index.ts";
+import { listUnseenMajority } from "../histories.ts";
 import { installEpoch } from "../install.ts";
 import { type InstallPlan, planRecovery, toReleasedLog } from "../plan.ts";
 import {
@@ -11,7 +12,7 @@ import {
   type RecoveryRequest,
   type Reporter,
 } from "../report.ts";
-import { examineLocations } from "../sources/locations.ts";
+import { examineLocations, isBackupGrowing } from "../sources/locations.ts";
 import { joinSurveys, type Source, type Survey } from "../sources/source.ts";
 import {
   examineServer,
@@ -57,10 +58,17 @@ export async function runRecovery(
     const others = await examineLocations(getLocationAccess(server), request.from, peerBackups);
     const survey = joinSurveys([...servers, others]);
     // Without a leader, a pause interrupts nothing, and saves reading the data twice.
-    const isDown = survey.sources.every(({ condition }) => condition !== "leader");
+    const isDown = survey.sources.every(
+      ({ condition, leaderId }) => condition !== "leader" && !leaderId,
+    );
     if (request.isConfirmed && isDown && (await pause(survey.sources))) continue;
     if (paused.has(server.name)) await server.platform.collectGarbage?.();
-    const plan = await planRecovery(survey, { ...request, onProgress });
+    const plan = await planRecovery(survey, {
+      ...request,
+      onProgress,
+      isBackupGrowing: ({ sources }) =>
+        isBackupGrowing(getLocationAccess(server), request.from, sources),
+    });
     const outcome = findReasonToStop(plan, request);
     const affected = plan.kind === "continue" ? plan.released : survey.sources;
     if (outcome === undefined && (await pause(affected))) continue;
@@ -80,11 +88,12 @@ export async function runRecovery(
 
 function createInstaller(
   server: LocalServer,
-  { sources: [own] }: Survey,
+  survey: Survey,
   plan: InstallPlan,
   reporter: Reporter,
 ): Installer {
   const { id, name, address, raft, state } = server;
+  const [own] = survey.sources;
   assert(own !== undefined, "the first source is the local server");
   const rewinds =
     plan.trace.hasPassedPoint ||
@@ -95,6 +104,12 @@ function createInstaller(
     appliedIndex > snapshotIndex || (appliedIndex > 0 && appliedIndex >= own.end.index);
   const replaced =
     rewinds && isApplied && raft.fault === undefined ? describeReplacedState(server) : undefined;
+  const isReplacedComplete =
+    replaced !== undefined &&
+    listUnseenMajority(survey, plan.history).length === 0 &&
+    [...plan.history.sources, ...plan.released].every(
+      ({ epoch, end }) => epoch === own.epoch && end.index <= appliedIndex,
+    );
   const servers = [{ id, name, address, suffrage: "voter" } as const];
   // The caller holds the installer until the server has restarted. Taking the plan out of this
   // array lets its log entries be garbage-collected before then.
@@ -107,7 +122,8 @@ function createInstaller(
       own,
       servers,
       replaced,
-      onProgress: reporter.onProgress,
+      isReplacedComplete,
+      ...reporter,
     });
   };
   return async () => {

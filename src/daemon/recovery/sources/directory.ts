@@ -1,5 +1,6 @@
 import { comparePositions, type LogPosition } from "../../../cluster/raft/index.ts";
 import {
+  FormatVersionFile,
   type FoundSnapshot,
   INTERRUPTED_REASON,
   type IntactData,
@@ -10,7 +11,14 @@ import {
   readIntactData,
 } from "../../../cluster/storage/index.ts";
 import type { FileSystem } from "../../../lib/platform/index.ts";
-import { extendLogHash, readSnapshotHeader, readStamp } from "../../../server/state/index.ts";
+import { ignoreOperationalError } from "../../../lib/util/errors.ts";
+import {
+  extendLogHash,
+  getEntryLogVersion,
+  getSnapshotClusterVersion,
+  readSnapshotHeader,
+  readStamp,
+} from "../../../server/state/index.ts";
 import {
   describeUnseen,
   joinSurveys,
@@ -26,7 +34,7 @@ export interface FileAccess {
   readonly masters: readonly MasterKey[];
 }
 
-type SourceLabel = Pick<SourceSummary, "name" | "kind" | "condition">;
+type SourceLabel = Pick<SourceSummary, "name" | "kind" | "condition" | "leaderId">;
 
 /** Examines a data directory, which is the first source, and the files that it has set aside. */
 export async function examineDirectory(
@@ -55,9 +63,10 @@ async function openSource(
   const keys = await readDataKeys(files, directory, masters);
   const read = (): Promise<IntactData> => readIntactData(files, directory, keys);
   const newestEpoch = (await readEpochFile(files, directory))?.newest;
+  const format = await new FormatVersionFile(files, directory).read().catch(ignoreOperationalError);
   return {
     ...label,
-    ...(await summarize(await read(), newestEpoch)),
+    ...(await summarize(await read(), newestEpoch, format?.logVersion)),
     // Read the entries again when they are needed, so that only one log is in memory at a time.
     readRecords: async () => (await read()).records,
   };
@@ -66,6 +75,7 @@ async function openSource(
 async function summarize(
   data: IntactData,
   newestEpoch: string | undefined,
+  version: number | undefined,
 ): Promise<Omit<Source, keyof SourceLabel>> {
   const { epoch, configuration, end, damage, nodeId, head, isEndKnown, refillReason } = data;
   let last: LogPosition = end;
@@ -84,9 +94,21 @@ async function summarize(
     damage,
     hasDiverged,
     lastWriteMs: command === undefined ? await readSnapshotTime(data) : readStamp(command).timeMs,
-    log: { nodeId, head, isEndKnown, last, endHash, newestEpoch },
+    log: { nodeId, head, isEndKnown, last, endHash, newestEpoch, version },
     snapshots: data.snapshots.map((snapshot) => toSourceSnapshot(snapshot, isUntrusted)),
   };
+}
+
+/** Returns the highest log version of a source's readable data, or `undefined` if it has none. */
+export async function inferLogVersion(source: Source): Promise<number | undefined> {
+  let version = 0;
+  for (const { entry } of (await source.readRecords?.()) ?? [])
+    if (entry.kind === "command") version = Math.max(version, getEntryLogVersion(entry.data));
+  for (const snapshot of source.snapshots) {
+    const [first] = (await snapshot.read()).blocks;
+    if (first !== undefined) version = Math.max(version, getSnapshotClusterVersion(first));
+  }
+  return version === 0 ? undefined : version;
 }
 
 async function readSnapshotTime({ snapshots, end }: IntactData): Promise<number> {

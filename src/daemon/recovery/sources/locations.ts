@@ -1,5 +1,10 @@
-import type { Clock } from "../../../lib/platform/index.ts";
-import { getSystemErrorCode, ignoreNotFound, KvorumError } from "../../../lib/util/errors.ts";
+import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import {
+  getSystemErrorCode,
+  ignoreNotFound,
+  ignoreOperationalError,
+  KvorumError,
+} from "../../../lib/util/errors.ts";
 import {
   type BackupObject,
   DIVERGED_PREFIX,
@@ -9,7 +14,10 @@ import {
 import { openSnapshotFile } from "./archive.ts";
 import { examineBackups } from "./backup.ts";
 import { examineDirectory, type FileAccess } from "./directory.ts";
-import { describeUnseen, joinSurveys, type Survey } from "./source.ts";
+import { describeUnseen, joinSurveys, type Source, type Survey } from "./source.ts";
+
+/** A leader uploads its writes every second. */
+const GROWTH_WAIT_MS = 3_000;
 
 export interface LocationAccess extends FileAccess {
   readonly clock: Clock;
@@ -74,6 +82,27 @@ export async function examineLocations(
     failure ??= new KvorumError("not-found", "it has no backups. If it is a share, mount it");
   if (failure !== undefined) surveys.push(describeUnseen(location, failure, true));
   return joinSurveys([...surveys, await examineBackups(objects, access.masters)]);
+}
+
+/** Watches the backups among `sources` for a moment, and reports whether one gets a new object. */
+export async function isBackupGrowing(
+  access: LocationAccess,
+  given: readonly string[],
+  sources: readonly Source[],
+): Promise<boolean> {
+  const epochs = new Set(sources.flatMap((source) => source.stateEpoch ?? []));
+  if (epochs.size === 0) return false;
+  const listAll = async (): Promise<BackupObject[]> => {
+    const lists: BackupObject[][] = [];
+    for (const location of [access.backup?.location ?? "", ...given].filter(Boolean))
+      lists.push((await listWithDiverged(access, location).catch(ignoreOperationalError)) ?? []);
+    return lists.flat().filter(({ epoch }) => epochs.has(epoch));
+  };
+  const before = await listAll();
+  if (before.length === 0) return false;
+  await sleepUnlessAborted(access.clock, GROWTH_WAIT_MS);
+  const known = new Set(before.map(({ name }) => name));
+  return (await listAll()).some(({ name }) => !known.has(name));
 }
 
 /** Lists the backups of a destination, and those that a leader has moved to a subdirectory. */

@@ -27,6 +27,8 @@ export interface SourceSummary {
   readonly log?: LogSummary | undefined;
   /** Set for the current files of a running server. */
   readonly condition?: ServerCondition | undefined;
+  /** The leader with which a running server is in contact. */
+  readonly leaderId?: string | undefined;
 }
 
 interface LogSummary extends Pick<IntactData, "nodeId" | "head" | "isEndKnown"> {
@@ -34,12 +36,16 @@ interface LogSummary extends Pick<IntactData, "nodeId" | "head" | "isEndKnown"> 
   readonly last: LogPosition;
   /** The hash of the command at `end`, unless a snapshot has replaced it. */
   readonly endHash: number | undefined;
+  /** The log version of the directory's format. */
+  readonly version?: number | undefined;
   /** The newest epoch that the server has seen. */
   readonly newestEpoch: string | undefined;
 }
 
 export interface Source extends SourceSummary {
   readonly snapshots: readonly SourceSnapshot[];
+  /** For a backup, the ID in the names of its objects. */
+  readonly stateEpoch?: string;
   readRecords?(): Promise<readonly EntryRecord[]>;
   /** Lists the objects of a continuous backup that can have commands after `index`. */
   listLogs?(index: number): readonly BackupLog[];

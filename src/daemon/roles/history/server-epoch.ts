@@ -2,6 +2,7 @@ import { EPOCH_TAG, type GossipService } from "../../../cluster/gossip/index.ts"
 import {
   isEpochReplacedBy,
   isEpochSupersededBy,
+  isLogCovered,
   judgeLog,
   type RaftNode,
 } from "../../../cluster/raft/index.ts";
@@ -145,7 +146,7 @@ export class ServerEpochTracker implements AsyncDisposable {
     const successors = current.filter(({ lineage }) => judgeLog(lineage, log) !== undefined);
     const successor = successors.find(({ isLeader }) => isLeader);
     if (successor !== undefined) {
-      unused.isCovered = end.index > 0 && judgeLog(successor.lineage, log) === "contained";
+      unused.isCovered = isLogCovered(successor.lineage, log, unused.isEndKnown);
       this.#followed = successor.epoch;
       raft.followEpoch(successor.epoch);
     } else if (

@@ -1,10 +1,11 @@
+import type { ByteString } from "../../../lib/util/byte-string.ts";
 import type { CowTree } from "../../../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { booleanSchema, optional, record, stringSchema } from "../../../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import { type Session, sessionInputSchema } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
-import type { StateEvent } from "../events.ts";
+import type { LockDelay } from "../events.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import { collectRows, type PageScan } from "../page-scan.ts";
@@ -21,6 +22,8 @@ import type { StateTables } from "./tables.ts";
 
 /** Consul's cap on lock-delay, regardless of the session's setting. */
 const MAX_LOCK_DELAY_NS = 60_000_000_000;
+/** Delays every key that has no holder. It uses the empty name, which no key can have. */
+export const DELAY_OF_ALL_LOCKS: LockDelay = { key: "" as ByteString, delayNs: MAX_LOCK_DELAY_NS };
 
 interface SessionDestroy {
   readonly id: string;
@@ -121,24 +124,23 @@ function* invalidateSession(tx: WriteTx, id: string, skipsLockDelay = false): St
 }
 
 /**
- * Returns a `lock-freed` event for each lock that a restore takes from its holder. The holder may
+ * Returns a delay for each lock that a restore takes from its holder. The holder may
  * need the whole lock delay to notice.
  */
 export function* listLocksLostInRestore(
   current: StateTables,
   restored: StateTables,
-): Steps<readonly StateEvent[]> {
-  const events: StateEvent[] = [];
+): Steps<readonly LockDelay[]> {
+  const delays: LockDelay[] = [];
   for (const { id, lockDelayNs } of current.sessions.rows.valuesUnder("")) {
     const delayNs = Math.min(lockDelayNs, MAX_LOCK_DELAY_NS);
     for (const { key } of current.kv.by.session.valuesUnder(buildCompoundKeyPrefix(id))) {
-      if (delayNs > 0 && restored.kv.rows.get(key)?.session !== id)
-        events.push({ kind: "lock-freed", key, delayNs });
+      if (delayNs > 0 && restored.kv.rows.get(key)?.session !== id) delays.push({ key, delayNs });
       yield 1;
     }
     yield 1;
   }
-  return events;
+  return delays;
 }
 
 /** Invalidates all sessions that are bound to a check, as deferred work. */

@@ -21,6 +21,7 @@ describe("LevelDbRaftLog", () => {
     await using bench = await StorageFixture.create();
 
     assert.deepEqual(await bench.loadStored(), {
+      commitIndex: 0,
       hardState: hardState(0),
       snapshot: undefined,
       entries: [],
@@ -52,6 +53,20 @@ describe("LevelDbRaftLog", () => {
     assert.deepEqual(stored.hardState, hardState(2, "someone"));
     assertEntries(stored.entries, entries);
   });
+
+  for (const floor of [undefined, { term: asTerm(1), index: asLogIndex(9) }])
+    it(`keeps the highest commit index ${floor ? "beside" : "without"} a vote floor`, async () => {
+      await using bench = await StorageFixture.create();
+      const state = { ...hardState(1, "a"), ...(floor && { floor }) };
+      {
+        await using storage = await bench.open();
+        await storage.log.load();
+        await storage.log.write({ ...batch(commands(1, 3)), hardState: state, commitIndex: 2 });
+        await storage.log.write({ ...batch([]), commitIndex: 0 });
+      }
+      const stored = await bench.loadStored();
+      assert.deepEqual([stored.commitIndex, stored.hardState], [2, state]);
+    });
 
   it("truncates and appends atomically, even within an earlier batch", async () => {
     await using bench = await StorageFixture.create();
@@ -139,6 +154,7 @@ describe("LevelDbRaftLog", () => {
     }
 
     assert.deepEqual(await bench.loadStored(), {
+      commitIndex: 0,
       hardState: hardState(3),
       snapshot: metaAt(10, 2),
       entries: [],

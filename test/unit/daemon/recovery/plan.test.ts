@@ -3,8 +3,10 @@ import { describe, it } from "node:test";
 import { LOG_START } from "../../../../src/cluster/raft/index.ts";
 import { findConfiguration } from "../../../../src/daemon/recovery/histories.ts";
 import { planRecovery } from "../../../../src/daemon/recovery/index.ts";
+import { findReasonToStop, printPlan } from "../../../../src/daemon/recovery/report.ts";
 import type { Source } from "../../../../src/daemon/recovery/sources/source.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
+import { voters as listVoters } from "../../cluster/storage/fixture.ts";
 import { backup, inEpoch, plan, recover, server, snapshot } from "./sources.ts";
 
 /** Gives a source a configuration with these voters and one learner. */
@@ -94,9 +96,10 @@ describe("the plan of a recovery", () => {
     ]);
   });
 
-  it("uses a backup that was set aside as diverged only on request", async () => {
+  it("asks about a backup that was set aside as diverged", async () => {
     const sources = [server("s1", "a1 x2"), { ...backup("b", "a1 b1 c1"), hasDiverged: true }];
-    assert.equal((await recover(sources)).keys, "ax");
+    assert.equal((await plan(sources)).kind, "choose");
+    assert.equal((await recover(sources, { keep: "s1" })).keys, "ax");
     const { keys, judge } = await recover(sources, { keep: "b" });
     assert.deepEqual(
       [keys, judge(server("s1", "a1 x2")), judge(server("s2", "a1 x2"))],
@@ -104,13 +107,13 @@ describe("the plan of a recovery", () => {
     );
   });
 
-  it("prefers the backup of a recovery to a longer backup of the replaced epoch", async () => {
-    const later = {
-      ...backup("new", "a1 b1"),
-      epoch: "c.1.a",
-      configuration: { servers: [], epoch: "c.1.a" },
-    };
-    assert.equal((await recover([backup("old", "a1 x1 y1"), later])).keys, "ab");
+  it("prefers the backup of a rewind to the longer backup that it has given up", async () => {
+    const old = backup("old", "a1 x1 y1");
+    const { lineage } = await recover([old], { atMs: 2_000 });
+    assert.equal(
+      (await recover([old, inEpoch("c.1.a", backup("new", "a1 b1"), lineage)])).keys,
+      "ab",
+    );
   });
 
   it("uses only the snapshot of the chosen replica if the replicas differ", async () => {
@@ -240,12 +243,16 @@ describe("the choice of a history", () => {
   const createFile = (text: string): Source => ({ ...backup("file", text), kind: "snapshot" });
 
   it("is automatic if the later epoch contains every server and given file", async () => {
-    const setAside: Source = { ...server("aside", "a1 b1 x1"), kind: "set-aside" };
+    const setAside: Source = { ...server("aside", "a1 b1"), kind: "set-aside" };
     const sources = [server("s2", "a1"), createFile("a1 b1"), setAside, await createSuccessor()];
     assert.equal((await recover(sources)).keys, "abc");
   });
 
   const RIVALS = {
+    "a set of files with a later write": (): Source => ({
+      ...server("aside", "a1 b1 x1"),
+      kind: "set-aside",
+    }),
     "a server with a later write": () => server("s3", "a1 b1 x1"),
     "a server with a write of another term": () => server("s3", "a1 x2"),
     "a diverged server": () => ({ ...server("s3", "a1"), hasDiverged: true }),
@@ -270,9 +277,7 @@ describe("the choice of a history", () => {
       assert.equal((await plan(sources)).kind, "choose");
     });
 
-  it("ignores a diverged backup, and the backup of another cluster", async () => {
-    const diverged = { ...backup("diverged", "x1"), hasDiverged: true };
-    assert.equal((await recover([diverged, backup("b", "a1")])).keys, "a");
+  it("ignores the backup of another cluster", async () => {
     assert.equal(
       (await recover([inEpoch("d.0", backup("b", "x1")), server("s1", "a1")])).keys,
       "a",
@@ -334,4 +339,68 @@ describe("the configuration of a history", () => {
   it("is found although no source has a readable epoch", () => {
     assert.equal(findConfiguration([{ ...source, epoch: undefined }]), source.configuration);
   });
+});
+
+describe("a backup that a restore drill has also written to", () => {
+  async function createBackups() {
+    const { lineage } = await recover([backup("production", "a1")]);
+    return [backup("production", "a1 b1 c1"), inEpoch("c.1.x", backup("drill", "a1 x1"), lineage)];
+  }
+
+  it("needs a choice, even beside a stale server that the drill contains", async () => {
+    const backups = await createBackups();
+    assert.equal((await plan(backups)).kind, "choose");
+    assert.equal((await plan([server("s1", "a1"), ...backups])).kind, "choose");
+  });
+
+  it("needs no second choice in a later recovery", async () => {
+    const backups = await createBackups();
+    const { keys, lineage } = await recover(backups, { keep: "production" });
+    assert.equal(keys, "abc");
+    const next = inEpoch("c.2.y", backup("next", "a1 b1 c1 d1"), lineage);
+    assert.equal((await recover([...backups, next])).keys, "abcd");
+  });
+
+  it("does not replace a running leader that the drill contains", async () => {
+    const [, drill = assert.fail()] = await createBackups();
+    assert.equal(
+      (await plan([{ ...server("s1", "a1"), condition: "leader" }, drill])).kind,
+      "choose",
+    );
+  });
+});
+
+describe("a recovery on a server that sees no other", () => {
+  const configuration = { epoch: "c.0", servers: listVoters(["s1", "s2", "s3"]) };
+  const own = { ...server("s1", "a1"), configuration };
+  own.log = own.log && { ...own.log, nodeId: configuration.servers[0]?.id };
+
+  async function run(source: Source, isGrowing: boolean, isForced = false) {
+    const request = { keep: "", from: [], isConfirmed: true, isForced };
+    const planned = await plan([source], { isForced, isBackupGrowing: async () => isGrowing });
+    const lines: unknown[] = [];
+    const reporter = {
+      print: (...items: unknown[]) => lines.push(...items),
+      onProgress: async () => {},
+    };
+    await printPlan(reporter, { sources: [source], unseen: [] }, planned, request);
+    return { stop: findReasonToStop(planned, request), output: lines.join("\n") };
+  }
+
+  it("first says to check the network", async () => {
+    const { stop, output } = await run(own, false);
+    assert.equal(stop, undefined);
+    assert.match(output, /First check the network.*are off: s2, s3\..*Plan:/s);
+  });
+
+  for (const [evidence, source, isGrowing] of [
+    ["the backup grows", own, true],
+    ["a leader is in contact", { ...own, leaderId: "s2" }, false],
+  ] as const)
+    it(`needs force while ${evidence}`, async () => {
+      const { stop, output } = await run(source, isGrowing);
+      assert.equal(stop, "refused");
+      assert.match(output, /the cluster has a leader/);
+      assert.equal((await run(source, isGrowing, true)).stop, undefined);
+    });
 });

@@ -239,7 +239,7 @@ describe("a recovery with a stop time", () => {
       [4_000, "xyz"],
       [5_000, "abcd"],
     ] as const)
-      assert.equal((await recover(sources, { atMs })).keys, expected);
+      assert.equal((await recover(sources, { atMs, keep: "s1" })).keys, expected);
   });
 
   it("dates a snapshot without a time by the next command", async () => {

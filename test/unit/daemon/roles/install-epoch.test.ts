@@ -21,13 +21,14 @@ async function install(
   plan: InstallPlan,
   names = ["s1"],
   replaced?: ReplacedState,
+  own = OWN,
 ): Promise<void> {
   const encryption = await DataEncryption.open({ platform, directory, keyFile: "" });
   await installEpoch(plan, {
     platform,
     directory,
     encryption,
-    own: OWN,
+    own,
     servers: voters(names),
     replaced,
   });
@@ -80,6 +81,13 @@ describe("installing a recovered epoch on a server", () => {
       await install(fixture, await createPlan(await recover([OWN])));
       assert.equal(existsSync(join(fixture.directory, COVERED_PATH)), false);
     });
+
+  it("does not let the replaced files be deleted if the end of their log is unreadable", async () => {
+    await using fixture = await StorageFixture.create();
+    const own = { ...OWN, log: OWN.log && { ...OWN.log, isEndKnown: false } };
+    await install(fixture, await recover([OWN]), ["s1"], undefined, own);
+    assert.equal(existsSync(join(fixture.directory, COVERED_PATH)), false);
+  });
 
   it("sets no files aside if the disk has no room for the snapshot", async (t) => {
     await using fixture = await StorageFixture.create();

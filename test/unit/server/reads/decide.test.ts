@@ -34,6 +34,7 @@ function decide(given: Case): string {
     holdsLease,
     hasBacklog,
     epoch: "own",
+    earlierEpochs: [],
     isLeader: role === "leader",
     knowsLeader: role !== "leaderless",
     lastContactMs: CONTACT_MS,

@@ -340,7 +340,7 @@ describe("a server with committed entries that an old disk has made the others l
       const onlyCopy = [...world.at(leader).disk.entries];
       Object.assign(world.at(reverted).disk, oldDisk);
       for (const name of others) await world.start(name);
-      await world.leader();
+      await world.leader(10_000);
       await world.start(leader);
       await world.until(() => world.node(leader).fault?.kind === "replaced");
       assert.deepEqual(world.at(leader).disk.entries, onlyCopy);

@@ -41,9 +41,10 @@ const REPLACEMENTS: Record<string, Replacement> = {
       const atMs = await noteTime(site);
       return async () => {
         const [first, ...others] = site.servers;
-        site.kill(first);
+        site.kill(first, site.client);
         for (const agent of others) agent.wipe();
         assert.match(await site.recoverStopped(first, atMs), /New locks are refused for 60 s/);
+        site.client.start();
         await site.start(...site.servers);
       };
     },

@@ -337,10 +337,12 @@ describe("a server with committed entries that an old disk has made the others l
       world.kill(reverted);
       if (end === "a stop") await world.node(leader)[Symbol.asyncDispose]();
       world.kill(leader);
+      // A heartbeat that is still in flight would reveal the old disk.
+      await world.clock.run(100);
       const onlyCopy = [...world.at(leader).disk.entries];
       Object.assign(world.at(reverted).disk, oldDisk);
       for (const name of others) await world.start(name);
-      await world.leader(10_000);
+      await world.leader();
       await world.start(leader);
       await world.until(() => world.node(leader).fault?.kind === "replaced");
       assert.deepEqual(world.at(leader).disk.entries, onlyCopy);

@@ -4,11 +4,7 @@ import { once } from "node:events";
 import { copyFile, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import {
-  DataEncryption,
-  openDataDirectory,
-  openLevelDbStorage,
-} from "../../../../src/cluster/storage/index.ts";
+import { DataEncryption, openDataDirectory, openLevelDbStorage, readDataKeys } from "../../../../src/cluster/storage/index.ts";
 import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
 import type { FileSystem } from "../../../../src/lib/platform/index.ts";
 import { asLogIndex } from "../../../../src/lib/util/ids.ts";
@@ -22,11 +18,24 @@ import {
   StorageFixture,
   saveSnapshot,
 } from "./fixture.ts";
+import { setAside } from "../../../../src/cluster/storage/set-aside.ts";
 
 const MARKER = "plain-text-marker";
 const TOKENS = "acl-tokens.json";
 
 describe("encryption of the data directory", () => {
+  it("moves the files that were set aside to a new master key [slow]", async () => {
+    await using server = await TestDataDir.create();
+    await server.use(await server.key("first"), async ({ encryption }) => {
+      await server.waitUntilEncrypted();
+      const { rawFiles, masterKeys: previous } = encryption;
+      const path = await setAside(rawFiles, server.directory, []);
+      await (await encryption.prepare(await server.key("second")))();
+      await readDataKeys(rawFiles, path, encryption.masterKeys);
+      await assert.rejects(readDataKeys(rawFiles, path, previous), { code: "config" });
+    });
+  });
+
   it("enables encryption, rotates the key and disables it online without losing data [slow]", async () => {
     await using server = await TestDataDir.create();
     await server.use("", async ({ log, snapshots, files }) => {

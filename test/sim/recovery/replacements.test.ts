@@ -176,13 +176,14 @@ describe("an agent's first stale read after a restore [slow]", () => {
       const [agent] = site.servers;
       const { body } = await agent.http("GET", "/v1/snapshot");
       await site.checkKeys();
-      await agent.http("PUT", "/v1/snapshot", { body });
-      await site.until(
-        "the server has the restore",
-        () => !agent.server?.state.tables.kv.rows.get("site/20"),
-      );
-      await agent.server?.raft.snapshotNow();
-      site.kill(...site.servers);
+      {
+        using _partition = site.world.partition([site.client], site.servers);
+        const epoch = agent.server?.state.epoch;
+        await agent.http("PUT", "/v1/snapshot", { body });
+        await site.until("the server has the restore", () => agent.server?.state.epoch !== epoch);
+        await agent.server?.raft.snapshotNow();
+        site.kill(...site.servers);
+      }
       await site.start(agent);
       assert.equal((await site.client.http("GET", "/v1/kv/site/0?stale")).status, 200);
     }));

@@ -30,7 +30,6 @@ export { ReadFloor, type ReadFloors } from "./reads/read-floor.ts";
 export { WRITE_OVERDUE_MS } from "./replication-monitor.ts";
 export { createServer, type Server } from "./server.ts";
 export { StateEventPublisher } from "./state-events.ts";
-export { createUpgradeHold } from "./upgrade/hold.ts";
 export { generateUuid } from "./uuid.ts";
 export { combineHashes, hashTables } from "./verification/table-hashes.ts";
 export {

@@ -14,8 +14,8 @@ import {
 import { DiskSpaceGuard, type Platform } from "../../lib/platform/index.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
 import { LOG_VERSION, PREVIOUS_RELEASE, UPGRADE_HOLD_KEY } from "../../model/index.ts";
-import { createUpgradeHold } from "../../server/index.ts";
 import {
+  createUpgradeHold,
   getEntryLogVersion,
   getSnapshotClusterVersion,
   type ReplacedState,

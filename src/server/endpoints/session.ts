@@ -9,6 +9,7 @@ import { SERF_CHECK_ID } from "../leader/unlisted-nodes.ts";
 import { CATCH_UP_POLL_MS, MAX_SESSION_TTL_MS } from "../limits.ts";
 import { findCheck, getSessionCheckIds, measureValue } from "../state/index.ts";
 import { generateUuid } from "../uuid.ts";
+import { waiveReceipt } from "../writes/claims.ts";
 import { labelElection } from "./write-labels.ts";
 
 /** How long gossip may take to tell the leader of a join through another member. */
@@ -90,7 +91,7 @@ export async function destroySession(
   const isUnknown = (): boolean => context.state.sessions.get(id).value === undefined;
   if (isUnknown()) {
     await context.raft.readBarrier();
-    if (isUnknown()) return;
+    if (isUnknown()) return waiveReceipt(origin);
   }
   const { clock } = context.platform;
   const startedAt = clock.now();

@@ -24,6 +24,7 @@ export { PageScan } from "./page-scan.ts";
 export { leavesReceipt, SkippedWrite } from "./receipts/table.ts";
 export { REPLAY_RULES } from "./replay-rules.ts";
 export { getRestoreIndex, isIndexDiscarded } from "./restore/discarded-indexes.ts";
+export { createUpgradeHold } from "./restore/upgrade-hold.ts";
 export { measureKvEntry, measureValue } from "./size.ts";
 export {
   getSnapshotClusterVersion,

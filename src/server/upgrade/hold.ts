@@ -1,7 +1,7 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
-import { type KvEntry, LOG_VERSION, type TxnOp, UPGRADE_HOLD_KEY } from "../../model/index.ts";
+import { LOG_VERSION, type TxnOp, UPGRADE_HOLD_KEY } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-import { appendKeyToSnapshot } from "../state/index.ts";
+import { appendKeyToSnapshot, createUpgradeHold } from "../state/index.ts";
 
 type KvOp = Extract<TxnOp, { readonly kind: "kv" }>["op"];
 
@@ -37,10 +37,4 @@ export function includeUpgradeHold(
     const hold = context.state.tables.kv.rows.get(KEY);
     return hold && createUpgradeHold(hold);
   });
-}
-
-/** Returns the hold as an entry that depends on no session, timer or index of another state. */
-export function createUpgradeHold(previous?: KvEntry): KvEntry {
-  const { value = utf8ToByteString(""), flags = 0n } = previous ?? {};
-  return { key: KEY, value, flags, session: "", lockIndex: 0, createIndex: 1, modifyIndex: 1 };
 }

@@ -15,16 +15,21 @@ export class WriteSkippedError extends KvorumError {
   }
 }
 
-/** The attempts that have stored a receipt. Tracked only if `mayHaveRivals` is true. */
-const RECORDED_ATTEMPTS = new WeakSet<WriteId>();
+/** The attempts that have stored a receipt, or need none. Tracked only if `mayHaveRivals` is true. */
+const SETTLED_ATTEMPTS = new WeakSet<WriteId>();
 
 /** Reports whether an earlier attempt of the same write may exist. */
 export function mayHaveRivals({ kind, isRepeat }: WriteId): boolean {
   return isRepeat || kind !== "slot";
 }
 
-export function hasLeftReceipt(attempt: WriteId): boolean {
-  return RECORDED_ATTEMPTS.has(attempt);
+export function isSettled(attempt: WriteId): boolean {
+  return SETTLED_ATTEMPTS.has(attempt);
+}
+
+/** Declares that no attempt of a write can ever change anything, so that it needs no receipt. */
+export function waiveReceipt({ writeId }: WriteOrigin): void {
+  if (writeId !== undefined && mayHaveRivals(writeId)) SETTLED_ATTEMPTS.add(writeId);
 }
 
 export function createClaim({ writeId: id, note }: WriteOrigin): WriteStamp["claim"] {
@@ -38,5 +43,5 @@ export function decodeNote(note: string): ReceiptNote | undefined {
 /** Records whether a command stored a receipt. Throws `WriteSkippedError` if it was skipped. */
 export function checkClaimResult(attempt: WriteId, result: unknown): void {
   if (result instanceof SkippedWrite) throw new WriteSkippedError(result);
-  if (mayHaveRivals(attempt) && leavesReceipt(result)) RECORDED_ATTEMPTS.add(attempt);
+  if (mayHaveRivals(attempt) && leavesReceipt(result)) SETTLED_ATTEMPTS.add(attempt);
 }

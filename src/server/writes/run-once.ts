@@ -14,7 +14,7 @@ import {
   WriteOrigin,
 } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
-import { hasLeftReceipt, mayHaveRivals, WriteSkippedError } from "./claims.ts";
+import { isSettled, mayHaveRivals, WriteSkippedError } from "./claims.ts";
 import { runWithinKeyShare } from "./key-share.ts";
 import { answerSkippedWrite, describeResponse } from "./repeats.ts";
 
@@ -81,7 +81,7 @@ async function runAndSettle<T>(
   try {
     response = await handle();
   } catch (error) {
-    if (!isConclusive(error) || hasLeftReceipt(id)) throw error;
+    if (!isConclusive(error) || isSettled(id)) throw error;
     if (id.isRepeat || id.kind === "marked-key")
       await settle({ error: [error.code, error.message] });
     else {
@@ -92,9 +92,7 @@ async function runAndSettle<T>(
     throw error;
   }
   const isDryRun = "dryRun" in request && request.dryRun === true;
-  // No attempt can change an unknown session, and any caller may name one.
-  const hasNoEffect = isDryRun || method === "Session.Destroy";
-  if (!hasLeftReceipt(id) && !hasNoEffect) await settle(describeResponse(method, response));
+  if (!isSettled(id) && !isDryRun) await settle(describeResponse(method, response));
   return response;
 }
 

@@ -35,6 +35,7 @@ async function checkEpochs(statuses: readonly object[], options: ServerOptions =
   const unused = options.unused && {
     epoch: OWN_EPOCH,
     end: END,
+    isEndKnown: true,
     isCovered: true,
     ...options.unused,
   };

@@ -84,7 +84,7 @@ async function checkRepeat(
   const server = await SampleServer.start(scope, method === "Acl.Bootstrap" ? "" : "root-token");
   const request = server.buildRequest(method, await sample(server));
   const mark = await server.call("Status.WriteMark", {});
-  const send = (isRepeat: boolean): Promise<unknown> => {
+  const send = async (isRepeat: boolean): Promise<unknown> => {
     const writeId = { ...mark, kind: "slot", writer: WRITER, sequence: 1, isRepeat };
     const options = { datacenter: "", token: server.token, writeId };
     return server.node.backend.call(method, { ...request, options } as never);

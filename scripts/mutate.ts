@@ -9,7 +9,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { AREAS, type Area } from "./mutate/areas.ts";
+import { AREAS, type Area, findArea } from "./mutate/areas.ts";
 import { writeBundle } from "./mutate/bundle.ts";
 import { drawSample, findMutants, type Mutant } from "./mutate/mutants.ts";
 import { MutantRunner } from "./mutate/runner.ts";
@@ -32,6 +32,7 @@ const maxTestMs = Number(options["max-test-ms"]);
 if (!(size >= 1 && maxTestMs > 0)) fail("--sample and --max-test-ms take a positive number");
 
 const areaNames = AREAS.map(({ name }) => name);
+const sourceFiles = findFiles("src", [""], ".ts");
 const areas = AREAS.map((area) => ({ ...area, mutants: findAreaMutants(area) }));
 const targeted = (positionals.length > 0 ? positionals : areaNames).flatMap(findTarget);
 const candidates = new Set(
@@ -53,9 +54,12 @@ for (const area of areas) totalKilled += await testArea(area, area.mutants);
 printScore("total", totalKilled, sample.size);
 
 /** Tests the sampled mutants of an area, and returns how many were killed. */
-async function testArea(area: Area, mutants: readonly Mutant[]): Promise<number> {
-  const sampled = mutants.filter((mutant) => sample.has(mutant));
+async function testArea(area: Area, all: readonly Mutant[]): Promise<number> {
+  const sampled = all.filter((mutant) => sample.has(mutant));
   if (sampled.length === 0) return 0;
+  // Switches slow the code down, but those near a mutant count the steps of an endless loop.
+  const sampledFiles = new Set(sampled.map(({ file }) => file));
+  const mutants = all.filter(({ file }) => sampledFiles.has(file));
   const outfile = join(directory, `${area.name}.mjs`);
   const tests = findFiles("test/unit", area.tests, ".test.ts");
   await writeBundle({ root: ROOT, tests, mutants, outfile });
@@ -73,8 +77,8 @@ async function testArea(area: Area, mutants: readonly Mutant[]): Promise<number>
   return killed;
 }
 
-function findAreaMutants({ sources }: Area): Mutant[] {
-  const files = findFiles("src", sources, ".ts");
+function findAreaMutants(area: Area): Mutant[] {
+  const files = sourceFiles.filter((file) => findArea(file) === area);
   return files.flatMap((file) => findMutants(file, readFileSync(join(ROOT, file), "utf8")));
 }
 
@@ -90,9 +94,7 @@ function findTarget(target: string): Mutant[] {
 function selectChanged(mutants: readonly Mutant[], commit: string): Mutant[] {
   const args = ["diff", "--name-only", "--diff-filter=d", commit, "--", "src/*.ts"];
   const changed = new Set(execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).match(/.+/g));
-  const prefixes = AREAS.flatMap(({ sources }) => sources.map((source) => `src/${source}`));
-  for (const file of changed)
-    if (!prefixes.some((prefix) => file.startsWith(prefix))) console.log(`In no area: ${file}`);
+  for (const file of changed) if (findArea(file) === undefined) console.log(`In no area: ${file}`);
   const selected = mutants.filter(({ file }) => changed.has(file));
   if (selected.length === 0) fail(`No file with mutants has changed since ${commit}`);
   return selected;

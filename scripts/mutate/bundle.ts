@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { pathToFileURL } from "node:url";
 import { build, type PluginBuild } from "esbuild";
+import { inlineImportMeta } from "../test/bundle.ts";
 import { instrument, type Mutant } from "./mutants.ts";
 
 const TEST_API = join(import.meta.dirname, "test-api.ts");
@@ -30,9 +30,7 @@ export async function writeBundle({ root, tests, mutants, outfile }: BundleOptio
       const file = relative(root, path);
       const text = readFileSync(path, "utf8");
       const code = mutatedFiles.has(file) ? instrument(file, text, mutants) : text;
-      // Tests find their fixtures relative to their own location.
-      const url = JSON.stringify(pathToFileURL(path));
-      return { contents: code.replaceAll("import.meta.url", url), loader: "ts" };
+      return { contents: inlineImportMeta(code, path), loader: "ts" };
     });
   };
   await build({

@@ -60,6 +60,12 @@ export function mapLocations(text: string): string {
   });
 }
 
+/** Lets bundled code find fixtures and programs relative to its source file at `path`. */
+export function inlineImportMeta(source: string, path: string): string {
+  const meta = { url: pathToFileURL(path), dirname: dirname(path), filename: path };
+  return source.replace(IMPORT_META, () => `(${JSON.stringify(meta)})`);
+}
+
 function createPlugin(root: string, jobs: readonly Job[], sources: Set<string>): Plugin {
   return {
     name: "tests",
@@ -80,14 +86,11 @@ function createPlugin(root: string, jobs: readonly Job[], sources: Set<string>):
         const url = isBuiltin(path) ? path : import.meta.resolve(path);
         return url.endsWith(".ts") ? undefined : { path: url, external: true };
       });
-      // Code finds fixtures and programs relative to its source file.
       onLoad({ filter: /\.ts$/ }, ({ path }) => {
         sources.add(path);
         const source = readFileSync(path, "utf8");
         if (!source.includes("import.meta")) return undefined;
-        const meta = { url: pathToFileURL(path), dirname: dirname(path), filename: path };
-        const contents = source.replace(IMPORT_META, () => `(${JSON.stringify(meta)})`);
-        return { contents, loader: "ts" };
+        return { contents: inlineImportMeta(source, path), loader: "ts" };
       });
     },
   };

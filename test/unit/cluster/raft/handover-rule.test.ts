@@ -25,7 +25,7 @@ class MonitoredLeader {
   /** The round trips to the followers. The last one also applies to those after it. */
   linksMs: readonly number[];
   /** The delay that each follower reports as its own. */
-  reportedMs = 1;
+  reportedMs: number | undefined = 1;
   probeRounds = 0;
   successor: string | undefined;
 
@@ -96,6 +96,7 @@ describe("a probing leader", () => {
   for (const [title, linksMs, reportedMs, successor] of [
     ["stays if its delay is below 75 ms", [70], 1, undefined],
     ["hands over if its delay is above 75 ms", [85], 1, "b"],
+    ["hands over although each report takes 2 s to arrive", [2_000], 1, "b"],
     ["stays if a follower is three times as quick", [300], 100, undefined],
     ["hands over if a follower is five times as quick", [300], 60, "b"],
     ["stays if only a minority of the servers is slow to reach", [1, 1, 300], 1, undefined],
@@ -119,6 +120,13 @@ describe("a probing leader", () => {
     leader.clock.lateMs = 450;
     leader.probe(100);
     leader.clock.lateMs = 0;
+    assert.equal(leader.probe(), undefined);
+  });
+
+  it("does not rely on an old report", () => {
+    const leader = new MonitoredLeader([300]);
+    leader.probe(500);
+    leader.reportedMs = undefined;
     assert.equal(leader.probe(), undefined);
   });
 
@@ -149,5 +157,31 @@ describe("a successor that is slow too", () => {
     assert.equal(leader.probe(), undefined);
     leader.linksMs = [300];
     assert.equal(leader.probe(), "b");
+  });
+});
+
+describe("a transfer over a round trip of more than an election timeout", () => {
+  const ELECTION_TICKS = 50;
+  const ROUND_TRIP_TICKS = 60;
+
+  /** Returns a leader whose last entry the distant follower `b` has not acknowledged. */
+  function createLeader(replicatingFollowers: string): ScriptedCore {
+    const leader = ScriptedCore.leader(replicatingFollowers);
+    leader.wait(ROUND_TRIP_TICKS, "c");
+    leader.ackHeartbeat("b", leader.time - ROUND_TRIP_TICKS);
+    leader.propose();
+    return leader;
+  }
+
+  it("sends TimeoutNow without waiting, but only behind the last entry", () => {
+    assert.match(createLeader("bc").transfer("b"), /timeout-now/);
+    assert.doesNotMatch(createLeader("c").transfer("b"), /timeout-now/);
+  });
+
+  it("fails after an election timeout and two round trips", () => {
+    const leader = createLeader("bc");
+    leader.transfer("b");
+    leader.wait(ELECTION_TICKS + 2 * ROUND_TRIP_TICKS - 1, "c");
+    assert.match(leader.tick(1), /transfer-failed/);
   });
 });

@@ -65,14 +65,20 @@ export type {
 export { Client } from "./daemon/embed/client.ts";
 export type { DrainOptions } from "./daemon/embed/drain.ts";
 export type { ElectionOptions } from "./daemon/embed/election.ts";
-export type { Lock, LockOptions } from "./daemon/embed/lock.ts";
+export type { FencedLock, Lock, LockOptions } from "./daemon/embed/lock.ts";
 export type { Mirror, MirrorOptions } from "./daemon/embed/mirror.ts";
 export type {
   Registration,
   RegistrationDefinition,
   RegistrationOptions,
+  ServiceRegistration,
 } from "./daemon/embed/registration.ts";
-export type { Instance, Resolver, ResolverOptions } from "./daemon/embed/resolver.ts";
+export type {
+  Instance,
+  Resolver,
+  ResolverOptions,
+  ServiceResolver,
+} from "./daemon/embed/resolver.ts";
 export type { KeyUpdate } from "./daemon/embed/update.ts";
 export type { WatchOptions, WatchRequest } from "./daemon/embed/watch.ts";
 export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";

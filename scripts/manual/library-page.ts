@@ -20,10 +20,10 @@ const CLASSES = [
 
 export function libraryPage(): string {
   const sections = CLASSES.map(([expression, name, file]) => {
-    const rows = findClass(name, file)
-      .members.filter(ts.isMethodDeclaration)
-      .filter((method) => ts.isIdentifier(method.name))
-      .map(describeMethod);
+    const methods = findClass(name, file).members.filter(ts.isMethodDeclaration);
+    const rows = methods
+      .filter((method) => ts.isIdentifier(method.name) && method.body !== undefined)
+      .map((method) => describeMethod(method, methods));
     return [`### ${expression}`, "", ...table(["Call", "Result", "Description"], rows)].join("\n");
   });
   return `${sections.join("\n\n")}\n`;
@@ -39,7 +39,10 @@ function findClass(name: string, file: string): ts.ClassDeclaration {
   return found;
 }
 
-function describeMethod(method: ts.MethodDeclaration): readonly string[] {
+function describeMethod(
+  method: ts.MethodDeclaration,
+  all: readonly ts.MethodDeclaration[],
+): readonly string[] {
   const name = method.name.getText();
   const parameters = method.parameters.map(
     (parameter) => parameter.name.getText() + (parameter.initializer === undefined ? "" : "?"),
@@ -48,7 +51,8 @@ function describeMethod(method: ts.MethodDeclaration): readonly string[] {
     .replace(/^Promise<(.*)>$/s, "$1")
     .replaceAll("readonly ", "")
     .replace(", void, undefined>", ">");
-  const comment = ts.getJSDocCommentsAndTags(method)[0]?.comment;
+  const firstOverload = all.find((each) => each.name.getText() === name) ?? method;
+  const comment = ts.getJSDocCommentsAndTags(firstOverload)[0]?.comment;
   const [description] = ts.getTextOfJSDocComment(comment)?.split("\n\n") ?? [];
   if (description === undefined) throw new Error(`The library's method ${name} has no comment`);
   return [`\`${name}(${parameters.join(", ")})\``, `\`${result}\``, description].map(cell);

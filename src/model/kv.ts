@@ -7,8 +7,7 @@ export interface KvEntry {
   /** Opaque to the store; a full uint64. */
   readonly flags: bigint;
   /**
-   * The number of times that the lock has been acquired, which serves as the fencing token. A write
-   * without a lock resets the count.
+   * The number of times that the lock has been acquired. A write without a lock resets the count.
    */
   readonly lockIndex: number;
   /** The session that holds the lock, or empty if the key is unlocked. */

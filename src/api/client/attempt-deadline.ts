@@ -1,4 +1,5 @@
 import { Timer } from "../../lib/platform/dial/index.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
 
 /** An attempt must outlast the 7 seconds for which an agent waits for a leader. */
 const MAX_ATTEMPT_MS = 8_000;
@@ -22,5 +23,5 @@ export async function runWithDeadline<T>(
   using _timer = new Timer(timeoutMs, () =>
     deadline.abort(new DOMException("The attempt timed out", "TimeoutError")),
   );
-  return await attempt(signal ? AbortSignal.any([signal, deadline.signal]) : deadline.signal);
+  return await attempt(combineSignals(signal, deadline.signal));
 }

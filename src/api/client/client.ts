@@ -1,5 +1,6 @@
 import { type ClientRequest, type IncomingMessage, request } from "node:http";
 import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
 import { waitForDrain } from "../../lib/util/async/drain.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
@@ -41,6 +42,8 @@ export interface ClientOptions {
   readonly datacenter?: string;
   /** Adds the `stale` parameter to reads. */
   readonly stale?: boolean;
+  /** If false, a write rejects as soon as every agent has failed. Defaults to true. */
+  readonly waitForRestart?: boolean | undefined;
   /** @internal Turns off the warning of `warnIfListIsHidden`, because the caller gives its own. */
   readonly explainsEmptyLists?: boolean;
 }
@@ -231,7 +234,7 @@ export class Client implements Disposable {
       signal: options.signal,
       // Urgent writes come from locks, which do their own retries. Waiting here would occupy the
       // connections that are reserved for session renewals.
-      waitsForRestart: options.urgent !== true,
+      waitsForRestart: options.urgent !== true && this.#options.waitForRestart !== false,
       isClosed: () => scheduler !== this.#scheduler,
       probe,
       send: (target, keyHeaders, signal) =>
@@ -469,7 +472,7 @@ function buildSignalOption({ timeoutMs, signal }: CallOptions): { readonly signa
     ...(timeoutMs === undefined ? [] : [createTimeoutSignal(timeoutMs)]),
   ];
   if (signals.length === 0) return {};
-  return { signal: AbortSignal.any(signals) };
+  return { signal: combineSignals(...signals) };
 }
 
 async function sendBody(sent: ClientRequest, body: CallOptions["body"]): Promise<void> {

@@ -45,6 +45,7 @@ export {
   validateKey,
 } from "./kv.ts";
 export { acquireLock } from "./lock/acquire.ts";
+export { LockBusyError } from "./lock/distributed-lock.ts";
 export type { HeldLock } from "./lock/held-lock.ts";
 export { LOCK_FLAGS } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";

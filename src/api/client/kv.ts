@@ -1,3 +1,4 @@
+import { combineSignals } from "../../lib/util/async/abort.ts";
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { asString, isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
@@ -225,7 +226,7 @@ export class KvClient {
     const chunks = readAhead((stopped) =>
       this.#client.stream(path, {
         ...options,
-        signal: signal ? AbortSignal.any([signal, stopped]) : stopped,
+        signal: combineSignals(signal, stopped),
       }),
     );
     for await (const batch of parseArrayInBatches(chunks)) {
@@ -292,7 +293,8 @@ export function validateKey(key: string): void {
     throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
 }
 
-function parseWriteResponse(response: Answer): Indexed<boolean> {
+/** Returns whether a write met its condition, and its index or "0". Throws `StatusError`. */
+export function parseWriteResponse(response: Answer): Indexed<boolean> {
   if (response.status !== 200) throw createStatusError(response);
   const index = String(response.headers["x-kvorum-index"] ?? "0");
   return { value: response.body.toString().includes("true"), index };

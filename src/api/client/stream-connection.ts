@@ -1,4 +1,5 @@
 import { Timer } from "../../lib/platform/dial/index.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
 import type { Client, Query } from "./client.ts";
 import { TransportError } from "./errors.ts";
 import {
@@ -47,7 +48,7 @@ export class StreamConnection {
   /** Yields the response body. Only the wait for the agent counts as a stall. */
   async *#receive(stopped: AbortSignal): AsyncGenerator<Buffer> {
     const { path, query } = this.#request;
-    const signal = AbortSignal.any([stopped, this.#closed.signal]);
+    const signal = combineSignals(stopped, this.#closed.signal);
     let watchdog = this.#watchForStall(true);
     try {
       for await (const chunk of this.#client.stream(path, { query, signal })) {

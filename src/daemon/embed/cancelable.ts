@@ -1,3 +1,5 @@
+import { combineSignals } from "../../lib/util/async/abort.ts";
+
 /**
  * Starts a generator whose `return` also aborts its signal. A generator otherwise queues `return`
  * behind a pending `next`, which for a watch lasts until the next change.
@@ -7,7 +9,7 @@ export function startCancelable<T>(
   start: (signal: AbortSignal) => AsyncGenerator<T, void, undefined>,
 ): AsyncGenerator<T, void, undefined> {
   const returned = new AbortController();
-  const generator = start(signal ? AbortSignal.any([signal, returned.signal]) : returned.signal);
+  const generator = start(combineSignals(signal, returned.signal));
   const finish = generator.return.bind(generator);
   generator.return = (value): ReturnType<typeof finish> => {
     returned.abort();

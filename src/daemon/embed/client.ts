@@ -32,15 +32,21 @@ import {
   streamChanges,
 } from "./changes.ts";
 import { campaign, type ElectionOptions, proclaim, selectLeaders } from "./election.ts";
-import { type Lock, type LockOptions, lockKey } from "./lock.ts";
+import { type FencedLock, type Lock, type LockOptions, lockKey, tryLockKey } from "./lock.ts";
 import { type Mirror, type MirrorOptions, mirrorPrefix, watchEntries } from "./mirror.ts";
 import {
   type Registration,
   type RegistrationDefinition,
   type RegistrationOptions,
   registerWithHeartbeat,
+  type ServiceRegistration,
 } from "./registration.ts";
-import { type Resolver, type ResolverOptions, resolveService } from "./resolver.ts";
+import {
+  type Resolver,
+  type ResolverOptions,
+  resolveService,
+  type ServiceResolver,
+} from "./resolver.ts";
 import { type KeyUpdate, updateKeys } from "./update.ts";
 import { type WatchOptions, type WatchRequest, watchQuery } from "./watch.ts";
 
@@ -54,6 +60,7 @@ const OPTIONS = [
   "auth",
   "datacenter",
   "stale",
+  "waitForRestart",
 ];
 
 /**
@@ -98,16 +105,29 @@ export class Client extends HttpClient {
     return new Client({ ...HttpClient.getOptions(this), token });
   }
 
+  // A method whose result has gained members has two signatures. Callers get the first, with all
+  // members. An override or a mock need only satisfy the second, because TypeScript ignores the
+  // type parameter when it compares overloads. Both declare it, so that a mock's parameters are
+  // still inferred. `test/fixtures/library` has the programs that depend on this.
+
   /**
    * Registers a service and keeps it healthy with heartbeats. Registers it again if the agent loses
    * it. The ID defaults to `NAME-PORT`.
    *
    * Example: `await using registration = await client.register({ Name: "web", Port: 8080 });`
    */
+  register<T extends ServiceRegistration>(
+    service: RegistrationDefinition,
+    options?: RegistrationOptions,
+  ): Promise<T>;
+  register<_T extends ServiceRegistration>(
+    service: RegistrationDefinition,
+    options?: RegistrationOptions,
+  ): Promise<Registration>;
   register(
     service: RegistrationDefinition,
     options: RegistrationOptions = {},
-  ): Promise<Registration> {
+  ): Promise<ServiceRegistration> {
     return registerWithHeartbeat(this.#apis, service, options);
   }
 
@@ -117,7 +137,12 @@ export class Client extends HttpClient {
    *
    * Example: `await using users = await client.resolve("users"); await users.fetch("/users/1");`
    */
-  resolve(service: string, options: ResolverOptions = {}): Promise<Resolver> {
+  resolve<T extends ServiceResolver>(service: string, options?: ResolverOptions): Promise<T>;
+  resolve<_T extends ServiceResolver>(
+    service: string,
+    options?: ResolverOptions,
+  ): Promise<Resolver>;
+  resolve(service: string, options: ResolverOptions = {}): Promise<ServiceResolver> {
     return resolveService(this, service, options);
   }
 
@@ -127,7 +152,9 @@ export class Client extends HttpClient {
    *
    * Example: `await using leadership = await client.elect("jobs/leader", { value: myAddress });`
    */
-  elect(key: string, options: ElectionOptions = {}): Promise<Lock> {
+  elect<T extends FencedLock>(key: string, options?: ElectionOptions): Promise<T>;
+  elect<_T extends FencedLock>(key: string, options?: ElectionOptions): Promise<Lock>;
+  elect(key: string, options: ElectionOptions = {}): Promise<FencedLock> {
     return campaign(this, key, options);
   }
 
@@ -146,8 +173,10 @@ export class Client extends HttpClient {
     key: string,
     options: WatchOptions = {},
   ): AsyncGenerator<string | undefined, void, undefined> {
+    // A stale read could name a leader that has been replaced.
+    const request = { type: "key", key, stale: false } as const;
     return startCancelable(options.signal, (signal) =>
-      selectLeaders(this.watchKey(key, { ...options, signal })),
+      selectLeaders(this.#watch(request, { ...options, signal }, decodeOptionalPair)),
     );
   }
 
@@ -192,9 +221,7 @@ export class Client extends HttpClient {
     key: string,
     options: WatchOptions = {},
   ): AsyncGenerator<KvPair | undefined, void, undefined> {
-    return this.#watch({ type: "key", key }, options, (row) =>
-      row === null ? undefined : decodeKvPair(row),
-    );
+    return this.#watch({ type: "key", key }, options, decodeOptionalPair);
   }
 
   /** Like `watch`, but yields all entries whose keys start with a prefix. */
@@ -241,8 +268,19 @@ export class Client extends HttpClient {
    *
    * Example: `await using lock = await client.lock("jobs/cleanup");`
    */
-  lock(key: string, options: LockOptions = {}): Promise<Lock> {
+  lock<T extends FencedLock>(key: string, options?: LockOptions): Promise<T>;
+  lock<_T extends FencedLock>(key: string, options?: LockOptions): Promise<Lock>;
+  lock(key: string, options: LockOptions = {}): Promise<FencedLock> {
     return lockKey(this, key, options);
+  }
+
+  /**
+   * Like `lock`, but returns `undefined` instead of waiting for another holder or a lock delay.
+   *
+   * Example: `await using lock = await client.tryLock("jobs/cleanup"); if (lock) await cleanUp();`
+   */
+  tryLock(key: string, options: LockOptions = {}): Promise<FencedLock | undefined> {
+    return tryLockKey(this, key, options);
   }
 
   #watch<T>(
@@ -254,6 +292,10 @@ export class Client extends HttpClient {
       watchQuery(this, request, { ...options, signal }, decode),
     );
   }
+}
+
+function decodeOptionalPair(row: JsonValue): KvPair | undefined {
+  return row === null ? undefined : decodeKvPair(row);
 }
 
 /**

@@ -2,7 +2,7 @@ import { type Client, isTransient, type KvPair, LOCK_FLAGS } from "../../api/cli
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { RequestOptions } from "./apis/request.ts";
 import { runTransaction } from "./apis/transactions.ts";
-import { type Lock, type LockOptions, lockKey } from "./lock.ts";
+import { type FencedLock, type Lock, type LockOptions, lockKey } from "./lock.ts";
 import { waitToRetry } from "./retry.ts";
 
 export interface ElectionOptions extends Omit<LockOptions, "limit"> {
@@ -27,12 +27,12 @@ export async function campaign(
   client: Client,
   key: string,
   { ttlMs = DEFAULT_TTL_MS, ...options }: ElectionOptions,
-): Promise<Lock> {
+): Promise<FencedLock> {
   if (!(ttlMs >= MIN_TTL_MS && ttlMs <= MAX_TTL_MS))
     throw new BadRequestError(`ttlMs must be from ${MIN_TTL_MS} to ${MAX_TTL_MS}, not ${ttlMs}`);
   for (;;) {
     try {
-      return await lockKey(client, key, { name: `Election of ${key}`, ...options }, ttlMs);
+      return await lockKey(client, key, { name: `Election of ${key}`, ...options }, { ttlMs });
     } catch (error) {
       options.signal?.throwIfAborted();
       if (!isTransient(error)) throw error;

@@ -1,9 +1,11 @@
 import {
   acquireLock,
   type Client,
+  LockBusyError,
   loadClock,
   warnOfUnknownFields,
 } from "../../api/client/index.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 export interface LockOptions {
@@ -35,16 +37,39 @@ export interface Lock extends AsyncDisposable {
   readonly lost: AbortSignal;
 }
 
+/** A held lock with its fencing token. */
+export interface FencedLock extends Lock {
+  /**
+   * A number that is higher than that of every previous holder. Send it with each write to another
+   * system, which can then refuse a holder that was paused and has been replaced.
+   */
+  readonly fencingToken: number;
+}
+
+/** Acquires the lock if it is free, and otherwise returns `undefined`. */
+export async function tryLockKey(
+  client: Client,
+  key: string,
+  options: LockOptions,
+): Promise<FencedLock | undefined> {
+  try {
+    return await lockKey(client, key, options, { waits: false });
+  } catch (error) {
+    if (error instanceof LockBusyError) return undefined;
+    throw error;
+  }
+}
+
 /** Acquires the lock, waiting if necessary. */
 export async function lockKey(
   client: Client,
   key: string,
   lockOptions: LockOptions,
-  ttlMs?: number,
-): Promise<Lock> {
+  mode: { readonly ttlMs?: number; readonly waits?: boolean } = {},
+): Promise<FencedLock> {
   warnOfUnknownFields("A lock or election", lockOptions, ["signal", "value", "limit", "name"]);
   // A dependent signal avoids Node's warning about listeners when many locks share one.
-  const signal = lockOptions.signal && AbortSignal.any([lockOptions.signal]);
+  const signal = lockOptions.signal && combineSignals(lockOptions.signal);
   const { value = "", name = `Lock of ${key}` } = lockOptions;
   const limit = Number(lockOptions.limit ?? 1);
   if (!Number.isInteger(limit) || limit < 1)
@@ -53,5 +78,5 @@ export async function lockKey(
       `The limit must be a positive integer, not ${lockOptions.limit}`,
     );
   const environment = { clock: await loadClock(), transport: client };
-  return acquireLock(environment, { key, name, limit, value, ttlMs, signal });
+  return acquireLock(environment, { key, name, limit, value, signal, ...mode });
 }

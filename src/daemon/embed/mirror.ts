@@ -10,6 +10,7 @@ import {
   sleepUnlessAborted,
 } from "../../api/client/index.ts";
 import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { CowTree } from "../../lib/util/collections/cow-tree.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -154,7 +155,7 @@ class KeyMirror implements Mirror {
   async connectOrAdopt(saved: MirrorCopy, signal: AbortSignal | undefined): Promise<void> {
     const timeout = createTimeoutSignal(CACHED_START_TIMEOUT_MS);
     try {
-      await this.connect(signal ? AbortSignal.any([signal, timeout]) : timeout);
+      await this.connect(combineSignals(signal, timeout));
     } catch (cause) {
       if (signal?.aborted || !isTransient(cause)) throw cause;
       const message = `The mirror shows its saved copy: ${getErrorMessage(cause)}`;

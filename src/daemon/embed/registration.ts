@@ -9,6 +9,7 @@ import {
   warnOfUnknownFields,
 } from "../../api/client/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import type { AddedMethods } from "./added-members.ts";
 import type { AgentApi } from "./apis/agent.ts";
 import type { HealthApi } from "./apis/catalog.ts";
 import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
@@ -34,8 +35,16 @@ export interface RegistrationOptions {
  * A service instance that stays registered. Disposing of it deregisters the instance, unless
  * another live process has registered the same ID.
  */
-export interface Registration extends AsyncDisposable {
+export interface ServiceRegistration extends AsyncDisposable, Drainable {
   readonly id: string;
+}
+
+/** A `ServiceRegistration`, or a test double that may omit the newer members. */
+export interface Registration extends AsyncDisposable, AddedMethods<Drainable> {
+  readonly id: string;
+}
+
+interface Drainable {
   /**
    * Deregisters, waits for callers to notice, and closes the server once its requests have ended.
    * Returns false if connections were still open at the timeout.
@@ -70,7 +79,7 @@ export async function registerWithHeartbeat(
   apis: RegistrationApis,
   service: RegistrationDefinition,
   options: RegistrationOptions,
-): Promise<Registration> {
+): Promise<ServiceRegistration> {
   warnOfUnknownFields("register", options, ["signal", "ttlMs", "check", "onError"]);
   const { Port, ...rest } = normalizeFieldCase(service, ["Name", "Port", "ID", "Checks"]);
   const definition = Port === undefined ? rest : { ...rest, Port: parsePort(Port) };
@@ -85,7 +94,7 @@ function parsePort(port: number | string): number {
   throw new BadRequestError(`Port must be a number, not ${JSON.stringify(port)}`);
 }
 
-class HeartbeatRegistration implements Registration {
+class HeartbeatRegistration implements ServiceRegistration {
   readonly id: string;
   readonly #agent: AgentApi;
   readonly #health: HealthApi;

@@ -8,6 +8,7 @@ import {
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { isMaintenanceCheck } from "../../model/index.ts";
+import type { AddedMethods } from "./added-members.ts";
 import type { InstanceOptions } from "./apis/catalog.ts";
 import type { Metadata, ServiceHealth } from "./apis/types.ts";
 import { runCallback } from "./callbacks.ts";
@@ -50,18 +51,30 @@ export interface Instance {
 }
 
 /** The healthy instances of a service, kept current until the resolver is disposed of. */
-export interface Resolver extends AsyncDisposable {
+export interface ServiceResolver extends InstanceList, ServiceCalls {
+  /** Whether `instances` are unhealthy, and are listed only because of `failOpen`. */
+  readonly isFailingOpen: boolean;
+}
+
+/** A `ServiceResolver`, or a test double that may omit the newer members. */
+export interface Resolver extends InstanceList, AddedMethods<ServiceCalls> {
+  // biome-ignore lint/suspicious/noExplicitAny: no other type is optional and reads as a boolean
+  readonly isFailingOpen?: any;
+}
+
+interface InstanceList extends AsyncDisposable {
   /** The last known instances. They remain while the agent is unavailable. */
   readonly instances: readonly Instance[];
   /** Why `instances` may be out of date or hidden, or `undefined` if the last query succeeded. */
   readonly error: KvorumError | undefined;
-  /** Whether `instances` are unhealthy, and are listed only because of `failOpen`. */
-  readonly isFailingOpen: boolean;
   /**
    * Returns the instances in turn, in proportion to their weights, or `undefined` if there are
    * none. A weight of 0 gets turns only if all instances have it.
    */
   pick(): Instance | undefined;
+}
+
+interface ServiceCalls {
   /**
    * Like the global `fetch`, for a path on one of the instances. Tries another instance after a
    * failure if that is safe. Rejects with code `unavailable` if there is no instance.
@@ -102,7 +115,7 @@ export async function resolveService(
   client: Client,
   name: string,
   options: ResolverOptions,
-): Promise<Resolver> {
+): Promise<ServiceResolver> {
   warnOfUnknownFields("A resolver", options, OPTIONS);
   validateRetryOptions(options);
   if (![undefined, "http", "https"].includes(options.scheme))
@@ -112,7 +125,7 @@ export async function resolveService(
   return resolver;
 }
 
-class WatchingResolver implements Resolver {
+class WatchingResolver implements ServiceResolver {
   instances: readonly Instance[] = [];
   error: KvorumError | undefined;
   isFailingOpen = false;
@@ -154,7 +167,7 @@ class WatchingResolver implements Resolver {
     return this.#calls.balancer.pick()?.instance;
   }
 
-  readonly fetch: Resolver["fetch"] = (path, options) =>
+  readonly fetch: ServiceCalls["fetch"] = (path, options) =>
     fetchFromService(this.#calls, this.#options.scheme ?? "http", path, options);
 
   call<T>(

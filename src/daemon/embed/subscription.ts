@@ -1,4 +1,5 @@
 import { type ChangeEvent, type ChangeFeed, sleepUnlessAborted } from "../../api/client/index.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 
 /**
@@ -15,7 +16,7 @@ export async function subscribe(
   const cancel = (): void => stop.abort(signal?.reason);
   if (signal?.aborted) cancel();
   // A dependent signal avoids Node's warning about listeners when many callers share one.
-  const starting = signal && AbortSignal.any([signal]);
+  const starting = signal && combineSignals(signal);
   starting?.addEventListener("abort", cancel);
   const events = feed.follow(stop.signal);
   const applyUntil = async (lastType?: "synced"): Promise<void> => {

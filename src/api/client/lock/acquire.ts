@@ -43,6 +43,8 @@ export interface LockRequest {
   readonly retries?: number | undefined;
   /** The time within which a crashed holder is replaced. Excludes `stopMs` and `retries`. */
   readonly ttlMs?: number | undefined;
+  /** If false, a taken lock is a `LockBusyError`, and failed requests are not retried. */
+  readonly waits?: boolean;
   /** Cancels the wait. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -57,11 +59,12 @@ export async function acquireLock(
 ): Promise<HeldLock> {
   validateKey(request.key);
   const api = new LockApi(environment, request.signal);
+  const { waits = true } = request;
   try {
     for (;;) {
       api.signal.throwIfAborted();
-      const claim = await api.retry(() => createClaim(environment, request), isAgentBusy);
-      const held = await waitForLock(api, claim);
+      const claim = await api.retry(() => createClaim(environment, request), getRetryRule(waits));
+      const held = await waitForLock(api, claim, waits);
       if (held !== undefined) return held;
     }
   } catch (error) {
@@ -101,15 +104,21 @@ function planLease(request: LockRequest): Readonly<Record<"leaseMs" | "lockDelay
 }
 
 /** Returns the held lock, or `undefined` if the claim's session ended first. */
-async function waitForLock(api: LockApi, claim: Claim): Promise<HeldLock | undefined> {
+async function waitForLock(
+  api: LockApi,
+  claim: Claim,
+  waits: boolean,
+): Promise<HeldLock | undefined> {
   const { lock, session, leaseMs } = claim;
+  const isRetryable = getRetryRule(waits);
   try {
     for (;;) {
-      const confirmedAt = await api.retry(() => lock.acquire(api), isAgentBusy);
-      if (claim.needsRenewal) await api.retry(() => session.renewOrThrow(api), isAgentBusy);
+      const acquired = await api.retry(() => lock.acquire(api, waits), isRetryable);
+      if (claim.needsRenewal) await api.retry(() => session.renewOrThrow(api), isRetryable);
       api.signal.throwIfAborted();
       // Confirm again if a slow response or a pause has used up much of the lease.
-      if (api.clock.now() - confirmedAt < leaseMs / 2) return new HeldLock(claim, confirmedAt);
+      if (api.clock.now() - acquired.confirmedAt < leaseMs / 2)
+        return new HeldLock(claim, acquired);
     }
   } catch (error) {
     const hasEnded = !api.signal.aborted && (await session.renew(api)) === "ended";
@@ -120,6 +129,7 @@ async function waitForLock(api: LockApi, claim: Claim): Promise<HeldLock | undef
   }
 }
 
-function isAgentBusy(error: unknown): boolean {
-  return isRateLimited(error) || isTimeout(error);
+/** Returns the test for errors to retry. A caller that waits also waits for a busy agent. */
+function getRetryRule(waits: boolean): (error: unknown) => boolean {
+  return (error) => waits && (isRateLimited(error) || isTimeout(error));
 }

@@ -1,6 +1,6 @@
 import { ignoreOperationalError, KvorumError } from "../../../lib/util/errors.ts";
 import { isNotFound, isRateLimited } from "../errors.ts";
-import { type DistributedLock, LockConflictError } from "./distributed-lock.ts";
+import { type Acquisition, type DistributedLock, LockConflictError } from "./distributed-lock.ts";
 import { type Blocking, LockApi, type LockEnvironment, RETRY_DELAY_MS } from "./lock-api.ts";
 import type { RenewingSession } from "./renewing-session.ts";
 
@@ -47,10 +47,12 @@ export class HeldLock implements AsyncDisposable {
   #onLease: ((remainingMs: number) => void) | undefined;
   #releasing: Promise<ReleaseResult> | undefined;
   readonly key: string;
+  readonly fencingToken: number;
 
-  constructor(claim: Claim, confirmedAt: number) {
+  constructor(claim: Claim, { confirmedAt, fencingToken }: Acquisition) {
     this.#claim = claim;
     this.key = claim.key;
+    this.fencingToken = fencingToken;
     this.#extendLease(confirmedAt);
     void this.#monitor().then(() => this.#lose());
   }

@@ -9,7 +9,13 @@ import {
   type Query,
 } from "../client.ts";
 import { isTransient } from "../errors.ts";
-import { decodeKvPair, type Indexed, type KvPair, parseKvResponse } from "../kv.ts";
+import {
+  decodeKvPair,
+  type Indexed,
+  type KvPair,
+  parseKvResponse,
+  parseWriteResponse,
+} from "../kv.ts";
 import type { MonotonicClock } from "../sleep.ts";
 
 /** All I/O of a lock, which a simulation can replace. */
@@ -62,9 +68,12 @@ export class LockApi {
     return { value: value.map(decodeKvPair), index };
   }
 
-  /** Writes a key. Returns false if a condition was not met. */
-  async put(key: string, body: string, query: Query): Promise<boolean> {
-    return (await this.send("PUT", buildKvUrlPath(key), { query, body })).includes("true");
+  /**
+   * Writes a key. The value is false if a condition was not met. The index is "0" if the agent does
+   * not report it.
+   */
+  async put(key: string, body: string, query: Query): Promise<Indexed<boolean>> {
+    return parseWriteResponse(await this.#call("PUT", buildKvUrlPath(key), { query, body }));
   }
 
   /** Deletes a key. Returns false if a condition was not met. */

@@ -1,8 +1,10 @@
 import type { Indexed, KvPair } from "../kv.ts";
 import {
+  type Acquisition,
   type DistributedLock,
   LOCK_QUERY_WAIT_MS,
   LOCK_RETRY_MS,
+  LockBusyError,
   LockConflictError,
 } from "./distributed-lock.ts";
 import type { Blocking, LockApi } from "./lock-api.ts";
@@ -28,7 +30,7 @@ export class Mutex implements DistributedLock {
     this.#value = value;
   }
 
-  async acquire(api: LockApi): Promise<number> {
+  async acquire(api: LockApi, waits: boolean): Promise<Acquisition> {
     let blocking: Blocking | undefined;
     for (;;) {
       api.signal.throwIfAborted();
@@ -36,17 +38,23 @@ export class Mutex implements DistributedLock {
       const { value: pairs, index } = await api.read(this.#key, {}, blocking);
       const [pair] = pairs;
       if (pair !== undefined) checkIsLock(pair);
-      if (pair?.session === this.#session) return readAt;
+      if (pair?.session === this.#session)
+        return { confirmedAt: readAt, fencingToken: pair.modifyIndex };
       if (pair?.session) {
+        if (!waits) throw new LockBusyError();
         blocking = { index, waitMs: LOCK_QUERY_WAIT_MS };
         continue;
       }
       const writtenAt = api.clock.now();
       const query = { acquire: this.#session, flags: LOCK_FLAGS };
       this.mayBeHeld = true;
-      if (await api.put(this.#key, this.#value, query)) return writtenAt;
-      this.mayBeHeld = false;
+      const written = await api.put(this.#key, this.#value, query);
       blocking = undefined;
+      // Consul does not report the index of a write, so the next read finds it.
+      if (written.value && written.index === "0") continue;
+      if (written.value) return { confirmedAt: writtenAt, fencingToken: Number(written.index) };
+      this.mayBeHeld = false;
+      if (!waits) throw new LockBusyError();
       const after = await api.read(this.#key);
       if (after.value[0]?.session) continue;
       const isInLockDelay = after.index === index;

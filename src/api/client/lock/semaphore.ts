@@ -2,9 +2,11 @@ import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/encodin
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import type { Indexed, KvPair } from "../kv.ts";
 import {
+  type Acquisition,
   type DistributedLock,
   LOCK_QUERY_WAIT_MS,
   LOCK_RETRY_MS,
+  LockBusyError,
   LockConflictError,
 } from "./distributed-lock.ts";
 import type { Blocking, LockApi } from "./lock-api.ts";
@@ -40,8 +42,9 @@ export class Semaphore implements DistributedLock {
     this.#limit = limit;
   }
 
-  async acquire(api: LockApi): Promise<number> {
+  async acquire(api: LockApi, waits: boolean): Promise<Acquisition> {
     let blocking: Blocking | undefined;
+    let addedIndex = 0;
     for (;;) {
       api.signal.throwIfAborted();
       const readAt = api.clock.now();
@@ -57,13 +60,16 @@ export class Semaphore implements DistributedLock {
         continue;
       }
       // The write that adds a holder does not check its session, so only this read confirms the slot.
-      if (state.holders.includes(this.#session)) return readAt;
+      if (state.holders.includes(this.#session))
+        return { confirmedAt: readAt, fencingToken: addedIndex || state.modifyIndex };
       const holders = await this.#omitExpired(api, state.holders, pairs);
       if (holders.length < state.limit) {
         this.mayBeHeld = true;
-        const isAdded = await this.#write(api, { ...state, holders: [...holders, this.#session] });
-        if (!isAdded) this.mayBeHeld = false;
+        const added = await this.#write(api, { ...state, holders: [...holders, this.#session] });
+        if (added.value) addedIndex = Number(added.index);
+        else this.mayBeHeld = false;
       } else {
+        if (!waits) throw new LockBusyError();
         const isInLockDelay = holders.some((id) => !isAlive(id, pairs));
         blocking = { index, waitMs: isInLockDelay ? LOCK_RETRY_MS : LOCK_QUERY_WAIT_MS };
       }
@@ -81,7 +87,7 @@ export class Semaphore implements DistributedLock {
       const state = this.#read((await api.read(this.#stateKey)).value);
       if (!state.holders.includes(this.#session)) break;
       const holders = state.holders.filter((id) => id !== this.#session);
-      if (await this.#write(api, { ...state, holders })) break;
+      if ((await this.#write(api, { ...state, holders })).value) break;
     }
     await api.delete(this.#prefix + this.#session);
   }
@@ -119,11 +125,12 @@ export class Semaphore implements DistributedLock {
     return remaining;
   }
 
-  #lockContenderKey(api: LockApi, id: string): Promise<boolean> {
-    return api.put(this.#prefix + id, "", { acquire: this.#session, flags: SEMAPHORE_FLAGS });
+  async #lockContenderKey(api: LockApi, id: string): Promise<boolean> {
+    const query = { acquire: this.#session, flags: SEMAPHORE_FLAGS };
+    return (await api.put(this.#prefix + id, "", query)).value;
   }
 
-  #write(api: LockApi, { limit, holders, modifyIndex }: SemaphoreState): Promise<boolean> {
+  #write(api: LockApi, { limit, holders, modifyIndex }: SemaphoreState): Promise<Indexed<boolean>> {
     const text = writeJson({
       Limit: limit,
       Holders: Object.fromEntries(holders.map((id) => [id, true])),

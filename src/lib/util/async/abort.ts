@@ -41,3 +41,18 @@ export function onAbort(signal: AbortSignal, run: () => void): void {
   if (signal.aborted) run();
   else signal.addEventListener("abort", run, { once: true });
 }
+
+const sourceSignals = new WeakMap<AbortSignal, readonly AbortSignal[]>();
+
+/**
+ * Like `AbortSignal.any`, but skips absent signals, and keeps the others alive as long as the
+ * result. Node 20 otherwise garbage-collects an `AbortSignal.timeout`, which then never fires.
+ */
+export function combineSignals(
+  ...signals: readonly (AbortSignal | null | undefined)[]
+): AbortSignal {
+  const sources = signals.flatMap((signal) => signal || []);
+  const combined = AbortSignal.any(sources);
+  sourceSignals.set(combined, sources);
+  return combined;
+}

@@ -117,7 +117,7 @@ export class LocalAgent implements AsyncDisposable {
         drop: (target) => this.#drop(target),
       }),
     );
-    const deregister = (id: string): Promise<void> => this.#registrar.deregisterService(id);
+    const deregister = (id: string): Promise<void> => this.#registrar.expireService(id);
     this.#scope.use(
       startCriticalServiceReaper({
         clock,

@@ -10,6 +10,11 @@ import {
 import type { LocalState } from "./local-state.ts";
 import type { PersistedCheck, RegistrationFileStore } from "./registration-files.ts";
 
+/** Bounds the modes of instances that never return, such as those with a random port. */
+const MAX_KEPT_MODES = 1_024;
+
+type PersistedMaintenance = Extract<PersistedCheck, { readonly kind: "maintenance" }>;
+
 function serviceMaintenanceId(serviceId: string): string {
   return `${SERVICE_MAINTENANCE_PREFIX}${serviceId}`;
 }
@@ -56,6 +61,8 @@ export interface MaintenanceManagerDeps {
  */
 export class MaintenanceManager {
   readonly #deps: MaintenanceManagerDeps;
+  /** The modes of deregistered instances, by service ID. */
+  readonly #kept = new Map<string, PersistedMaintenance>();
 
   constructor(deps: MaintenanceManagerDeps) {
     this.#deps = deps;
@@ -76,10 +83,50 @@ export class MaintenanceManager {
     await this.#change(NODE_MAINTENANCE_ID, undefined, request);
   }
 
-  async restore(stored: Extract<PersistedCheck, { readonly kind: "maintenance" }>): Promise<void> {
+  /** Removes a departing service's maintenance check, and keeps the mode for its successor. */
+  async keepForSuccessor(serviceId: string): Promise<void> {
+    const { local, registrationFiles, wall } = this.#deps;
+    const id = serviceMaintenanceId(serviceId);
+    const check = local.checkEntry(id);
+    if (check?.value.type !== "maintenance") return;
+    const mode: PersistedMaintenance = {
+      kind: "maintenance",
+      serviceId,
+      keptFor: check.value.serviceName,
+      reason: check.value.notes,
+      token: check.token,
+      at: wall(),
+    };
+    local.removeCheck(id);
+    this.#kept.set(serviceId, mode);
+    const newestFirst = [...this.#kept.values()].sort((a, b) => b.at - a.at);
+    const forgotten = newestFirst.slice(MAX_KEPT_MODES).map((old) => this.#forget(old.serviceId));
+    await Promise.all([registrationFiles.saveCheck(id, mode), ...forgotten]);
+  }
+
+  /**
+   * Gives a new instance the mode that was kept for its ID and name. With the service's own token,
+   * the check reaches the catalog in the same write as the service.
+   */
+  async resume(service: LocalService, token: string): Promise<void> {
+    const mode = this.#kept.get(service.id);
+    if (mode === undefined) return;
+    if (mode.keptFor !== service.service) return this.#forget(service.id);
+    this.#kept.delete(service.id);
+    await this.service(service.id, { enable: true, reason: mode.reason, token });
+  }
+
+  async #forget(serviceId: string): Promise<void> {
+    this.#kept.delete(serviceId);
+    await this.#deps.registrationFiles.deleteCheck(serviceMaintenanceId(serviceId));
+  }
+
+  async restore(stored: PersistedMaintenance): Promise<void> {
     const { local, registrationFiles, nodeName } = this.#deps;
     const service = local.service(stored.serviceId);
-    if (stored.serviceId !== "" && service === undefined)
+    if (stored.keptFor !== undefined && service === undefined)
+      this.#kept.set(stored.serviceId, stored);
+    else if (stored.serviceId !== "" && service === undefined)
       await registrationFiles.deleteCheck(serviceMaintenanceId(stored.serviceId));
     else
       local.setCheck(

@@ -1,4 +1,5 @@
 import type { Clock } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
@@ -14,6 +15,7 @@ import {
 import { getCheckType, isCheckStatus, isScriptCheck } from "./checks/kind.ts";
 import type { CheckResult } from "./checks/types.ts";
 import type { MaintenanceManager, MaintenanceManagerDeps } from "./maintenance.ts";
+import { Rollbacks } from "./rollbacks.ts";
 import type { RunningChecks } from "./running-checks.ts";
 import { toLocalService } from "./service-defaults.ts";
 import { ServiceOwners } from "./service-owners.ts";
@@ -70,6 +72,7 @@ export class ServiceRegistrar {
   readonly #services = new Map<string, ServiceRegistration>();
   readonly #checks = new Map<string, Omit<Registration, "sidecar">>();
   readonly #owners = new Map<string, ServiceOwners>();
+  readonly #rollbacks = new Rollbacks();
 
   constructor(options: ServiceRegistrarOptions) {
     this.#options = options;
@@ -78,7 +81,7 @@ export class ServiceRegistrar {
   /**
    * Registers a service with its checks and sidecar. Resolves once it is persisted; the catalog is
    * synced later. If it is invalid, throws an error with code `bad-request` or `internal` with
-   * Consul's message and changes nothing.
+   * Consul's message and changes nothing. If it cannot be saved, it is taken back.
    */
   async registerService(
     requested: ServiceDefinition,
@@ -93,18 +96,78 @@ export class ServiceRegistrar {
     const sidecar = this.#buildSidecar(requested);
     for (const check of [...requested.checks, ...(sidecar?.checks ?? [])])
       this.#assertScriptsAllowed(check, options.source);
+    const before = [requested, sidecar ?? []].flat().map((each) => this.#captureService(each));
     this.#recordOwner(requested, options.owner);
     const connect = requested.connect && { native: requested.connect.native, sidecar: undefined };
     // Add the service and its sidecar synchronously, so that no other registration can take the
     // sidecar's port.
     const added = [this.#addService({ ...requested, connect }, { ...options, sidecar: false })];
     if (sidecar !== undefined) added.push(this.#addService(sidecar, { ...options, sidecar: true }));
-    await Promise.all(added);
+    const rollbacks = before.map(({ id, undo }) =>
+      this.#rollbacks.prepare(() => this.#services.get(id), undo),
+    );
+    try {
+      await Promise.all(added);
+    } catch (error) {
+      // A task keeps running, and its runner registers it again after a restart.
+      if (!options.isTask) for (const rollBack of rollbacks) rollBack();
+      throw error;
+    }
+  }
+
+  /** Returns a function that puts back the service and the checks that a definition will replace. */
+  #captureService(definition: ServiceDefinition): {
+    readonly id: string;
+    readonly undo: () => void;
+  } {
+    const id = definition.id || definition.name;
+    const registration = this.#services.get(id);
+    const owners = this.#owners.get(id)?.clone();
+    const ownCheckIds = this.#options.local.getChecksByService(id).map(({ checkId }) => checkId);
+    const undoChecks = [...new Set([...ownCheckIds, ...resolveCheckIds(id, definition.checks)])]
+      .filter((checkId) => !isMaintenanceCheck(checkId))
+      .map((checkId) => this.#captureCheck(checkId));
+    // These writes can fail like the first one, whose error the caller receives.
+    const undo = (): void => {
+      if (registration === undefined) {
+        this.#deregister(id, { keepsMaintenance: true }).catch(crashOnBug);
+      } else {
+        this.#setService(registration.definition, registration);
+        this.#services.set(id, registration);
+        if (owners === undefined) this.#owners.delete(id);
+        else this.#owners.set(id, owners);
+      }
+      for (const undoCheck of undoChecks) undoCheck();
+      if (this.#isPersisted(id)) this.#persistService(id).catch(crashOnBug);
+    };
+    return { id, undo };
+  }
+
+  /** Returns a function that puts a check back as it is now, or removes it if there is none. */
+  #captureCheck(id: string): () => void {
+    const { local, runs } = this.#options;
+    const registration = this.#checks.get(id);
+    const definition = runs.definition(id);
+    const old = local.check(id);
+    return () => {
+      if (registration === undefined || definition === undefined || this.#isOrphan(definition)) {
+        this.#removeCheck(id).catch(crashOnBug);
+        return;
+      }
+      const service = local.service(definition.serviceId);
+      this.#addCheck(definition, {
+        source: registration.source,
+        service,
+        old: local.check(id) ?? old,
+      });
+      this.#checks.set(id, registration);
+    };
   }
 
   /**
    * Deregisters a service with its checks and sidecar. An unknown ID is ignored. Throws an error
-   * with code `internal` if the ID is empty. With `owner`, the service stays if it has another one.
+   * with code `internal` if the ID is empty. With `owner`, the service stays if it has another one,
+   * and its maintenance mode outlasts it. Without one, the mode ends, as in Consul.
    */
   async deregisterService(id: string, owner = ""): Promise<void> {
     if (id === "") throw new KvorumError("internal", "ServiceID missing");
@@ -112,8 +175,18 @@ export class ServiceRegistrar {
       this.#owners.get(id)?.release(owner);
       if (this.hasLiveOwner(id)) return this.#persistService(id);
     }
+    await this.#deregister(id, { keepsMaintenance: owner !== "" });
+  }
+
+  /** Removes a service whose check has stayed critical, as if its owners had deregistered it. */
+  expireService(id: string): Promise<void> {
+    return this.#deregister(id, { keepsMaintenance: this.#owners.has(id) });
+  }
+
+  async #deregister(id: string, options: { readonly keepsMaintenance: boolean }): Promise<void> {
+    const kept = options.keepsMaintenance ? [this.#options.maintenance.keepForSuccessor(id)] : [];
     const sidecar = getSidecarServiceId(id);
-    const removed = [this.#removeService(id)];
+    const removed = [...kept, this.#removeService(id)];
     if (this.#services.get(sidecar)?.sidecar === true) removed.push(this.#removeService(sidecar));
     await Promise.all(removed);
   }
@@ -148,8 +221,15 @@ export class ServiceRegistrar {
         `ServiceID ${quoteGoString(requested.serviceId)} does not exist`,
       );
     const id = requested.id || requested.name;
+    const undo = this.#captureCheck(id);
     this.#addCheck({ ...requested, id }, { source, service, old: this.#options.local.check(id) });
-    await this.#persistCheck(id);
+    const rollBack = this.#rollbacks.prepare(() => this.#checks.get(id), undo);
+    try {
+      await this.#persistCheck(id);
+    } catch (error) {
+      rollBack();
+      throw error;
+    }
   }
 
   /**
@@ -377,7 +457,7 @@ export class ServiceRegistrar {
         { source: options.source, service, old: old.get(checkId) },
       );
     });
-    const saved: Promise<void>[] = [];
+    const saved = [this.#options.maintenance.resume(service, definition.token)];
     for (const check of before) {
       if (ids.includes(check.checkId)) continue;
       if (options.replaceExistingChecks === true && !isMaintenanceCheck(check.checkId))

@@ -46,6 +46,8 @@ export type PersistedCheck =
   | {
       readonly kind: "maintenance";
       readonly serviceId: string;
+      /** The service's name, if the mode outlasts a deregistration. */
+      readonly keptFor?: string | undefined;
       readonly reason: string;
       readonly token: string;
       readonly at: number;
@@ -112,7 +114,12 @@ export class RegistrationFileStore {
         Registered: check.at,
       });
     return this.#save("checks", id, {
-      Maintenance: { ServiceID: check.serviceId, Reason: check.reason, Token: check.token },
+      Maintenance: {
+        ServiceID: check.serviceId,
+        Reason: check.reason,
+        Token: check.token,
+        KeptFor: check.keptFor,
+      },
       Registered: check.at,
     });
   }
@@ -155,10 +162,11 @@ export class RegistrationFileStore {
       const at = toTimestamp(stored["Registered"]);
       if (!isJsonObject(maintenance))
         return { kind: "check", definition: decodeCheckDefinition(stored["Check"] ?? null), at };
-      const { ServiceID, Reason, Token } = maintenance;
+      const { ServiceID, Reason, Token, KeptFor } = maintenance;
       return {
         kind: "maintenance",
         serviceId: asString(ServiceID),
+        ...(KeptFor !== undefined && { keptFor: asString(KeptFor) }),
         reason: asString(Reason),
         token: asString(Token),
         at,

@@ -72,6 +72,13 @@ export class ServiceOwners {
     this.#author = author;
   }
 
+  clone(): ServiceOwners {
+    const copy = new ServiceOwners(this.#clock);
+    for (const [name, expiresAt] of this.#leases) copy.#leases.set(name, expiresAt);
+    copy.#author = this.#author;
+    return copy;
+  }
+
   toPersisted(): PersistedOwners {
     return { names: [...this.#leases.keys()], author: this.#author };
   }

@@ -59,8 +59,8 @@ interface CatalogExplanation {
 }
 
 /**
- * Explains a catalog service. Returns `undefined` if it is neither registered nor lost. With
- * `staleReason`, any server may respond, and the summary includes that reason.
+ * Explains a catalog service. Returns `undefined` if it has no instance, loss or recent event.
+ * With `staleReason`, any server may respond, and the summary includes that reason.
  */
 export async function explainCatalogService(
   client: Client,
@@ -75,10 +75,10 @@ export async function explainCatalogService(
     found.length === 0 ? { service: name, stale } : { stale },
   );
   const lost = found.length === 0 && overview?.Problems.find(({ Code }) => Code === "service-lost");
-  if (found.length === 0 && !lost) return undefined;
   const query = { service: name, kind: "check", instances: 1, limit: MAX_EVENTS, stale };
   const events =
     (await readJson<readonly JournalEventJson[]>(client, "/v1/agent/journal", query)) ?? [];
+  if (found.length === 0 && !lost && events.length === 0) return undefined;
   const nodes = new Map(overview?.Nodes.map((node) => [node.Name, node]));
   const failOpenInstances = selectFailOpenInstances(found);
   const instances = found

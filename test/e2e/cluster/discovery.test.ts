@@ -72,7 +72,7 @@ describe("an external service", { timeout: 200_000 }, () => {
     assert.match((await run("status")).out, /db: Health check failing.*connection refused/s);
     assert.match((await run("why db")).out, /0 of 1 passing.*not in DNS.*connection refused/s);
     await run("catalog deregister -node=external-127-0-0-1 -id=db");
-    assert.match((await run("why db", server)).err, /not found/);
+    assert.match((await run("why db", server)).out, /no instance in the catalog/);
   });
 
   it("stays in the client's DNS while the server is frozen, and after it is killed", async () => {

@@ -72,6 +72,44 @@ describe("a service with owners", () => {
     assert.equal(agent.services().length, 1);
   });
 
+  const MAINTENANCE = { enable: true, reason: "bad disk", token: "operator" };
+  const getReason = (agent: LocalAgent) =>
+    agent.checks().find(({ type }) => type === "maintenance")?.notes;
+
+  for (const exit of ["deregistered", "crashed"])
+    it(`returns in maintenance mode after its owners have ${exit}, and the agent restarted`, async (t) => {
+      const directory = createTempDirectory("owners");
+      t.after(() => removeDirectory(directory));
+      const first = await startWithTwoOwners(directory);
+      await first.agent.serviceMaintenance("web", MAINTENANCE);
+      if (exit === "crashed") await first.clock.pass(150_000);
+      else for (const owner of ["old", "new"]) await first.agent.deregisterService("web", owner);
+      assert.deepEqual([...first.agent.services(), ...first.agent.checks()], []);
+      await first.agent[Symbol.asyncDispose]();
+      const { agent, catalog, clock } = await startAgent({ directory });
+      await using _agent = agent;
+      await register(agent, "next");
+      await clock.pass(0);
+      assert.equal(getReason(agent), "bad disk");
+      assert.match(String(catalog.writes.find((write) => write.startsWith("web"))), /maintenance/);
+      await agent.serviceMaintenance("web", { ...MAINTENANCE, enable: false });
+      await agent.deregisterService("web", "next");
+      await register(agent, "last");
+      assert.equal(getReason(agent), undefined);
+    });
+
+  it("loses its maintenance mode after a request without an owner, or under another name", async () => {
+    const { agent } = await startWithTwoOwners();
+    await agent.serviceMaintenance("web", MAINTENANCE);
+    await agent.deregisterService("web");
+    await register(agent, "next");
+    assert.equal(getReason(agent), undefined);
+    await agent.serviceMaintenance("web", MAINTENANCE);
+    await agent.deregisterService("web", "next");
+    await agent.registerService(service("api", { id: "web" }), { replaceExistingChecks: true });
+    assert.equal(getReason(agent), undefined);
+  });
+
   it("is refused without a TTL check, or with too long an owner", async () => {
     const { agent } = await startAgent();
     await assert.rejects(register(agent, "a", []), /needs a TTL check/);

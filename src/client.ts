@@ -79,6 +79,8 @@ export type {
   ResolverOptions,
   ServiceResolver,
 } from "./daemon/embed/resolver.ts";
+export type { SettingsDocument, SettingsSchema } from "./daemon/embed/settings/schema.ts";
+export type { SettingsMirror, SettingsOptions } from "./daemon/embed/settings/settings.ts";
 export type { KeyUpdate } from "./daemon/embed/update.ts";
 export type { WatchOptions, WatchRequest } from "./daemon/embed/watch.ts";
 export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";

@@ -1,6 +1,12 @@
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { type CallOptions, Client, createStatusError, type Query } from "./client.ts";
+import {
+  type CallOptions,
+  Client,
+  createStatusError,
+  type Query,
+  validateAgentAnswer,
+} from "./client.ts";
 import { createDenialError, findMissingPermission, type ListSubject } from "./denial.ts";
 
 /** An endpoint that supports blocking queries. */
@@ -15,6 +21,10 @@ export interface BlockingQueryEndpoint {
   readonly subject?: ListSubject;
 }
 
+interface QueryOptions extends Pick<CallOptions, "signal" | "timeoutMs"> {
+  readonly index: string | undefined;
+}
+
 interface BlockingQueryResult {
   readonly value: JsonValue;
   readonly index: string;
@@ -27,20 +37,32 @@ interface BlockingQueryResult {
 /**
  * Runs a blocking query that waits for a change after `index`, or returns immediately if there is
  * no index. Returns the value (`null` if not found) and the index for the next query. Rejects with
- * the same errors as `Client.ask`.
+ * the same errors as `Client.ask`, and if the response is not an agent's permitted answer.
  */
 export async function runBlockingQuery(
   client: Client,
+  endpoint: BlockingQueryEndpoint,
+  { index, ...limits }: QueryOptions,
+): Promise<BlockingQueryResult> {
+  const { subject, query } = endpoint;
+  const result = await sendQuery(client, endpoint, { index, ...limits });
+  if (subject === undefined || !result.mayBeHidden) return result;
+  const permission = await findMissingPermission(client, subject, { query, ...limits });
+  if (permission !== "") throw createDenialError(permission);
+  // The permission may be newer than the empty result.
+  return sendQuery(client, endpoint, { index: undefined, ...limits });
+}
+
+async function sendQuery(
+  client: Client,
   { path, query, blocking, mayBeAbsent, subject }: BlockingQueryEndpoint,
-  {
-    index,
-    ...limits
-  }: { readonly index: string | undefined } & Pick<CallOptions, "signal" | "timeoutMs">,
+  { index, ...limits }: QueryOptions,
 ): Promise<BlockingQueryResult> {
   const options: CallOptions = { query: { ...query, [blocking]: index }, ...limits };
   const response = await client.call("GET", path, options);
   if (response.status !== 200 && !(mayBeAbsent && response.status === 404))
     throw createStatusError(response);
+  if (blocking === "index") validateAgentAnswer(response);
   const body =
     response.status === 404 ? null : parseSingleJsonValue(response.body.toString("utf8"));
   const header = String(
@@ -53,10 +75,6 @@ export async function runBlockingQuery(
     response.headers["x-consul-default-acl-policy"] !== undefined ||
     response.headers["x-consul-results-filtered-by-acls"] === "true";
   const mayBeHidden = hasAcls && isEmptyResult(body);
-  if (subject !== undefined && mayBeHidden) {
-    const permission = await findMissingPermission(client, subject, options);
-    if (permission !== "") throw createDenialError(permission);
-  }
   // A denied read of a single key fails, so its absence needs no explanation.
   const isList = body !== null || subject !== undefined;
   const warning =

@@ -11,7 +11,7 @@ import {
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 import { runBlockingQuery } from "./blocking.ts";
 import { Client, type Query } from "./client.ts";
-import { createDenialError, findMissingPermission, isRefusal } from "./denial.ts";
+import { createDenialError, isHiddenResult, isRefusal } from "./denial.ts";
 import {
   isAgentAbsent,
   isRateLimited,
@@ -83,9 +83,12 @@ const BLOCKING_LIMITS = {
 /**
  * Follows a key prefix or a service through outages. If no stream is available, it reports each
  * result of a blocking query as a new listing.
+ *
+ * It yields only an agent's permitted answers, so a consumer keeps its data through anything else.
+ * A consumer that is denied before it has any data starts with an empty listing.
  */
 export class ChangeFeed {
-  /** Set while the data is empty because the token may read none of it. */
+  /** Set while the token may read none of the data. */
   denial: KvorumError | undefined;
   /** Whether the consumer has data. From then on, all failures are retried. */
   hasStarted = false;
@@ -177,34 +180,45 @@ export class ChangeFeed {
   }
 
   async *#readEvents(connection: StreamConnection, signal: AbortSignal): AsyncGenerator<JsonEvent> {
+    /** The start of a listing, which is withheld until the listing proves to be permitted. */
+    let reset: JsonEvent | undefined;
     for await (const fields of connection.read(signal)) {
+      // A proxy's page can contain a line that looks like data.
+      if (!fields.has("event")) continue;
       const data = asJsonObject(parseSingleJsonValue(fields.get("data") ?? ""));
       const event = decodeEvent(fields, data);
       if (event === undefined) continue;
       this.#hasEvents = true;
       if (signal.aborted) break;
-      this.#position = "index" in event ? { index: event.index, epoch: event.epoch } : undefined;
-      this.hasStarted ||= event.type === "synced";
-      if (event.type === "reset" || event.type === "change") this.denial = undefined;
-      if (data["MissingPermission"]) this.#reportDenial(asString(data["MissingPermission"]));
-      yield event;
+      if (event.type === "reset") {
+        reset = event;
+        this.#position = undefined;
+        this.denial = undefined;
+      } else if (event.type === "synced" && data["MissingPermission"]) {
+        const denial = createDenialError(asString(data["MissingPermission"]));
+        yield* this.#reportDenial(denial, [{ type: "reset", reason: "start" }, event]);
+      } else if (this.denial !== undefined) {
+        // The consumer has missed changes, so it needs a new listing.
+        if (event.type === "change") break;
+      } else if (event.type !== "list" || event.entries.length > 0) {
+        if (reset !== undefined) yield reset;
+        reset = undefined;
+        if ("index" in event) this.#position = { index: event.index, epoch: event.epoch };
+        this.hasStarted ||= event.type === "synced";
+        yield event;
+      }
     }
     if (this.#hasEvents) throw new TransportError("The stream has ended", { cause: signal.reason });
   }
 
-  /** Asks whether ACLs are why a result is empty. Consul and older agents cannot tell. */
-  async #checkAccess(signal: AbortSignal): Promise<void> {
-    const { kind, name, query } = this.#request;
-    const subject = kind === "kv" ? { prefix: name } : { service: name };
-    const options = { query, signal, timeoutMs: SILENCE_TIMEOUT_MS };
-    const detail = await findMissingPermission(this.#client, subject, options);
-    if (detail === "") this.denial = undefined;
-    else if (detail !== this.denial?.detail) this.#reportDenial(detail);
-  }
-
-  #reportDenial(detail: string): void {
-    this.denial = createDenialError(detail);
-    this.#request.onError(this.denial);
+  /** Reports a denial, and yields `emptyListing` if the consumer has no data yet. */
+  *#reportDenial(denial: KvorumError, emptyListing: readonly JsonEvent[]): Generator<JsonEvent> {
+    const hasData = this.hasStarted || (this.#request.index ?? "0") !== "0";
+    this.denial = denial;
+    this.hasStarted = true;
+    this.#position = undefined;
+    this.#request.onError(denial);
+    if (!hasData) yield* emptyListing;
   }
 
   get #readPath(): string {
@@ -223,7 +237,7 @@ export class ChangeFeed {
 
   /** Yields the results of blocking queries, until it is time to try a stream again. */
   async *#poll(mode: PollMode, signal: AbortSignal): AsyncGenerator<JsonEvent> {
-    const { kind, query } = this.#request;
+    const { kind, name, query } = this.#request;
     const { wait, timeoutMs } = BLOCKING_LIMITS[kind];
     const isPeriodic = mode === "periodic";
     const endpoint = {
@@ -231,34 +245,47 @@ export class ChangeFeed {
       query: { ...query, wait: isPeriodic ? "1ms" : wait, recurse: kind === "kv" },
       blocking: "index",
       mayBeAbsent: kind === "kv",
+      subject: kind === "kv" ? { prefix: name } : { service: name },
     } as const;
     this.#fallback ??= { mode, end: createTimeoutSignal(FALLBACK_MS) };
     const { end } = this.#fallback;
     let previous: string | undefined;
+    let reportedDenial: string | undefined;
     while (!end.aborted || !this.#canStream) {
       const options = { index: previous, signal, timeoutMs };
-      const { value, index, mayBeHidden } = await runBlockingQuery(this.#client, endpoint, options);
-      const entries = asList(value);
+      const result = await runBlockingQuery(this.#client, endpoint, options).catch(returnDenial);
+      if (result instanceof KvorumError) {
+        if (result.detail !== reportedDenial) yield* this.#reportDenial(result, toListing([], "0"));
+        reportedDenial = result.detail;
+        previous = undefined;
+        await sleepUnlessAborted(RETRY_DELAY_MS, signal);
+        continue;
+      }
+      const { value, index } = result;
+      reportedDenial = undefined;
+      this.denial = undefined;
       this.#position = undefined;
       this.hasStarted = true;
-      if (!isPeriodic || index !== previous) {
-        const wasDenied = this.denial !== undefined;
-        if (mayBeHidden) await this.#checkAccess(signal);
-        else this.denial = undefined;
-        if (wasDenied && this.denial === undefined) {
-          // The result may predate the new permission.
-          previous = undefined;
-          continue;
-        }
-        yield { type: "reset", reason: "no-stream" };
-        yield { type: "list", entries };
-        yield { type: "synced", index };
-      }
+      if (!isPeriodic || index !== previous) yield* toListing(asList(value), index);
       if (isPeriodic) await sleepUnlessAborted(RETRY_DELAY_MS, signal);
       else if (index === previous) await sleepUnlessAborted(UNCHANGED_DELAY_MS, signal);
       previous = index;
     }
   }
+}
+
+/** Returns the error of a result that ACLs hid, and throws any other. */
+function returnDenial(error: unknown): KvorumError {
+  if (error instanceof KvorumError && isHiddenResult(error)) return error;
+  throw error;
+}
+
+function toListing(entries: readonly JsonValue[], index: string): readonly JsonEvent[] {
+  return [
+    { type: "reset", reason: "no-stream" },
+    { type: "list", entries },
+    { type: "synced", index },
+  ];
 }
 
 /** Reports whether a failure can be specific to streams, because of a proxy or a limit. */

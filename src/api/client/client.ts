@@ -279,7 +279,9 @@ export class Client implements Disposable {
     if (status !== 200) {
       const body = await this.#body(message, { method, path, options });
       if (status !== 404) throw createStatusError({ status, headers: message.headers, body });
-      if (path.startsWith("/v1/kv/")) Client.warnIfListIsHidden(this, message.headers);
+      if (!path.startsWith("/v1/kv/")) return;
+      validateAgentAnswer({ status, headers: message.headers, body });
+      Client.warnIfListIsHidden(this, message.headers);
       return;
     }
     try {
@@ -418,6 +420,18 @@ export function createStatusError({
 }: Pick<Answer, "status" | "body"> & Partial<Answer>): StatusError {
   const text = body.toString("utf8").slice(0, MAX_ERROR_TEXT_CHARS);
   return new StatusError(status, text, getMissingPermission(headers));
+}
+
+/**
+ * Throws `TransportError` unless the response to a read has an index. An agent sends one even with
+ * a 404, so a response without it is a proxy's, and says nothing about the data.
+ */
+export function validateAgentAnswer(response: Answer): void {
+  if (response.headers["x-consul-index"] !== undefined) return;
+  throw new TransportError(
+    `A response with status ${response.status} has no X-Consul-Index, so it is not an agent's. Check the address, and any proxy in between`,
+    { cause: createStatusError(response) },
+  );
 }
 
 /**

@@ -1,4 +1,5 @@
 // A list that ACLs hide entirely looks empty. These functions tell it from a truly empty list.
+import { JsonSyntaxError } from "../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asJsonObject, asString } from "../../lib/util/json.ts";
 import type { CallOptions, Client } from "./client.ts";
@@ -21,7 +22,8 @@ export async function findMissingPermission(
     const response = await client.json("GET", "/v1/changes/access", options);
     return asString(asJsonObject(response)["MissingPermission"]);
   } catch (error) {
-    if (isRefusal(error)) return "";
+    // A proxy may serve a page for a route that it does not forward.
+    if (isRefusal(error) || error instanceof JsonSyntaxError) return "";
     throw error;
   }
 }

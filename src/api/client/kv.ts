@@ -4,7 +4,14 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import { asString, isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 import { warnOfUnknownFields } from "./arguments.ts";
-import { type Answer, type CallOptions, Client, createStatusError, type Query } from "./client.ts";
+import {
+  type Answer,
+  type CallOptions,
+  Client,
+  createStatusError,
+  type Query,
+  validateAgentAnswer,
+} from "./client.ts";
 import { TransportError } from "./errors.ts";
 import { callExpiryRoute } from "./expiry.ts";
 import { readAhead } from "./read-ahead.ts";
@@ -300,10 +307,13 @@ export function parseWriteResponse(response: Answer): Indexed<boolean> {
   return { value: response.body.toString().includes("true"), index };
 }
 
-/** Returns the rows of a read, or none after a 404. Throws `StatusError` for other failures. */
+/** Returns the rows of a read, or none after an agent's 404. Throws a client error otherwise. */
 export function parseKvResponse(response: Answer): Indexed<readonly JsonValue[]> {
   const newest = String(response.headers["x-consul-index"] ?? "0");
-  if (response.status === 404) return { value: [], index: newest };
+  if (response.status === 404) {
+    validateAgentAnswer(response);
+    return { value: [], index: newest };
+  }
   if (response.status !== 200) throw createStatusError(response);
   const value = parseSingleJsonValue(response.body.toString("utf8"));
   return { value: isJsonArray(value) ? value : [], index: newest };

@@ -8,13 +8,13 @@ import {
   listParentFolders,
 } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
+import { type NestedValue, nestKeys } from "../../lib/util/nest-keys.ts";
 import type { CommandContext } from "../command-helpers.ts";
 import { escapeControlCharacters } from "../escape.ts";
 import { createHiddenKeysError, hasHiddenKeys } from "../hidden-by-acls.ts";
 import { formatKeyCount } from "../history/common.ts";
 import { writeOutputFolder } from "../output-file.ts";
 import { addIncompleteMark } from "./incomplete-mark.ts";
-import { type NestedValue, nestKeys } from "./nest-keys.ts";
 import {
   BINARY_TAG,
   type KeyTree,

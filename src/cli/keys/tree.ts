@@ -1,15 +1,14 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
+import { LIST_STYLES, type ListStyle } from "../../lib/util/nest-keys.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
+
+export { type ListStyle, toFolderPrefix } from "../../lib/util/nest-keys.ts";
 
 /** Values by the names of their keys, relative to a prefix. */
 export type KeyTree = ReadonlyMap<string, Buffer>;
 
 export const BINARY_TAG = "tag:yaml.org,2002:binary";
-
-const LIST_STYLES = ["json", "numbered", "brackets"] as const;
-/** How a list is stored: as one value, as the keys `name/0`, or as the keys `name[0]`. */
-export type ListStyle = (typeof LIST_STYLES)[number];
 
 /** Returns the value of `-lists`. Throws `BadRequestError` for an unknown one. */
 export function parseListStyle(flags: FlagSet): ListStyle {
@@ -17,11 +16,6 @@ export function parseListStyle(flags: FlagSet): ListStyle {
   const style = LIST_STYLES.find((name) => name === text);
   if (style !== undefined) return style;
   throw new BadRequestError(`-lists must be json, numbered or brackets, not "${text}"`);
-}
-
-/** Ends a prefix with a slash, so that `app` does not select `apple`. The root is "". */
-export function toFolderPrefix(name: string): string {
-  return (name.endsWith("/") ? name : `${name}/`).replace(/^\/+/, "");
 }
 
 /** Throws `BadRequestError` unless a key can be applied from a tree, and exported to one. */

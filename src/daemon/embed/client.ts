@@ -47,6 +47,8 @@ import {
   resolveService,
   type ServiceResolver,
 } from "./resolver.ts";
+import type { SettingsSchema } from "./settings/schema.ts";
+import { mirrorSettings, type SettingsMirror, type SettingsOptions } from "./settings/settings.ts";
 import { type KeyUpdate, updateKeys } from "./update.ts";
 import { type WatchOptions, type WatchRequest, watchQuery } from "./watch.ts";
 
@@ -241,6 +243,20 @@ export class Client extends HttpClient {
    */
   mirror(prefix: string, options: MirrorOptions = {}): Promise<Mirror> {
     return mirrorPrefix(this, prefix, options);
+  }
+
+  /**
+   * Reads the document that `kv apply` wrote to a folder, validates it with a function or a Standard
+   * Schema, and keeps it current. The result always has the last valid settings.
+   *
+   * Example: `await using settings = await client.mirrorSettings("shop/", schema);`
+   */
+  mirrorSettings<T>(
+    prefix: string,
+    schema: SettingsSchema<T>,
+    options: SettingsOptions<T> = {},
+  ): Promise<SettingsMirror<T>> {
+    return mirrorSettings(this, prefix, schema, options);
   }
 
   /** Yields the entries of a prefix, then each change in order. Resumes after an outage. */

@@ -29,10 +29,15 @@ export interface MirrorOptions
   readonly cacheFile?: string | undefined;
   /** Cancels the first listing. To stop a mirror, dispose of it. */
   readonly signal?: AbortSignal;
-  /** Receives the changes of each write or transaction, after the mirror has applied them. */
+  /**
+   * Receives every change of the copy, after the mirror has applied it: those of a write or a
+   * transaction, or the differences that a new listing has found.
+   */
   readonly onChange?: (changes: readonly KeyChange[]) => void;
   /** Receives the reason after a new listing has replaced all entries, such as `restored`. */
   readonly onReset?: (reason: string) => void;
+  /** Receives each error that leaves the copy out of date. */
+  readonly onError?: (error: KvorumError) => void;
 }
 
 /** A local copy of a key prefix. It always shows the store at one index. */
@@ -53,17 +58,40 @@ export interface Mirror extends AsyncDisposable {
 export async function mirrorPrefix(
   client: Client,
   prefix: string,
-  { onChange, onReset, cacheFile, ...options }: MirrorOptions,
+  options: MirrorOptions,
 ): Promise<Mirror> {
+  const cache = openMirrorCache(client, prefix, options);
+  return startMirror(client, prefix, options, { cache, saved: await cache?.load() });
+}
+
+/** Returns the cache in `cacheFile`, or `undefined` without that option. */
+export function openMirrorCache(
+  client: Client,
+  prefix: string,
+  options: Pick<MirrorOptions, "cacheFile" | "datacenter">,
+): MirrorCache | undefined {
+  const datacenter = options.datacenter ?? Client.getOptions(client).datacenter ?? "";
+  return options.cacheFile ? new MirrorCache(options.cacheFile, { prefix, datacenter }) : undefined;
+}
+
+/** Starts a mirror that writes to `cache`, and starts from `saved` if it cannot read the store. */
+export async function startMirror(
+  client: Client,
+  prefix: string,
+  options: MirrorOptions,
+  {
+    cache,
+    saved,
+  }: { readonly cache?: MirrorCache | undefined; readonly saved: MirrorCopy | undefined },
+): Promise<Mirror> {
+  const { onChange: _onChange, onReset: _onReset, cacheFile: _cacheFile, ...rest } = options;
   const onError = (error: KvorumError): void => {
     mirror.error = error;
+    runCallback(options.onError, error);
   };
-  const feedOptions = { ...options, onError, index: undefined };
+  const feedOptions = { ...rest, onError, index: undefined };
   const feed = createFeed(client, { kind: "kv", name: prefix }, feedOptions);
-  const datacenter = options.datacenter ?? Client.getOptions(client).datacenter ?? "";
-  const cache = cacheFile ? new MirrorCache(cacheFile, { prefix, datacenter }) : undefined;
-  const mirror = new KeyMirror(feed, onChange, onReset, cache);
-  const saved = await cache?.load();
+  const mirror = new KeyMirror(feed, options, cache);
   await (saved ? mirror.connectOrAdopt(saved, options.signal) : mirror.connect(options.signal));
   return mirror;
 }
@@ -77,7 +105,7 @@ export async function* watchEntries(
   let wake: (() => void) | undefined;
   const notify = (): void => wake?.();
   signal.addEventListener("abort", notify);
-  await using mirror = new KeyMirror(feed, notify, notify);
+  await using mirror = new KeyMirror(feed, { onChange: notify, onReset: notify });
   let previous: readonly KvPair[] | undefined;
   try {
     await mirror.connect(signal);
@@ -86,7 +114,7 @@ export async function* watchEntries(
         wake = resolve;
       });
       const entries = mirror.list();
-      // Skip the empty listing of a denied read. The feed has reported the denial to `onError`.
+      // Skip the empty listing of a denied start. The feed has reported the denial to `onError`.
       if (mirror.error === undefined && !isDeepStrictEqual(entries, previous)) {
         // A consumer that waits for I/O may write, or never return. Resuming afterwards makes the
         // next result include its writes.
@@ -112,8 +140,7 @@ class KeyMirror implements Mirror {
   epoch: string | undefined;
   error: KvorumError | undefined;
   readonly #feed: ChangeFeed;
-  readonly #onChange: MirrorOptions["onChange"];
-  readonly #onReset: MirrorOptions["onReset"];
+  readonly #options: MirrorOptions;
   readonly #cache: MirrorCache | undefined;
   /** Indexed by the bytes of each key, which gives the store's order. */
   #entries = new CowTree<KvPair>();
@@ -122,16 +149,10 @@ class KeyMirror implements Mirror {
   #hasListed = false;
   #subscription: AsyncDisposable | undefined;
 
-  constructor(
-    feed: ChangeFeed,
-    onChange: MirrorOptions["onChange"],
-    onReset: MirrorOptions["onReset"],
-    cache?: MirrorCache,
-  ) {
+  constructor(feed: ChangeFeed, options: MirrorOptions, cache?: MirrorCache) {
     this.#cache = cache;
     this.#feed = feed;
-    this.#onChange = onChange;
-    this.#onReset = onReset;
+    this.#options = options;
   }
 
   get size(): number {
@@ -151,20 +172,17 @@ class KeyMirror implements Mirror {
     this.#subscription ??= await subscribe(this.#feed, signal, (event) => this.#apply(event));
   }
 
-  /** Like `connect`, but during an outage it shows a saved copy, and connects in the background. */
+  /** Like `connect`, but shows a saved copy for as long as an outage or a denial lasts. */
   async connectOrAdopt(saved: MirrorCopy, signal: AbortSignal | undefined): Promise<void> {
     const timeout = createTimeoutSignal(CACHED_START_TIMEOUT_MS);
     try {
       await this.connect(combineSignals(signal, timeout));
+      if (this.#feed.denial !== undefined) this.#adopt(saved);
     } catch (cause) {
       if (signal?.aborted || !isTransient(cause)) throw cause;
       const message = `The mirror shows its saved copy: ${getErrorMessage(cause)}`;
       this.error = new KvorumError("unavailable", message, { cause });
-      this.index = saved.index;
-      this.epoch = saved.epoch;
-      for (const entry of saved.entries)
-        addEntry(this.#entries, utf8ToByteString(entry.key), entry);
-      this.#hasListed = true;
+      this.#adopt(saved);
       // The feed lists again instead of resuming, because the copy may be another token's.
       this.#feed.hasStarted = true;
       this.#subscription = await subscribe(this.#feed, undefined, (event) => this.#apply(event), {
@@ -177,6 +195,13 @@ class KeyMirror implements Mirror {
     await using _cache = this.#cache;
     await using _subscription = this.#subscription;
     this.#subscription = undefined;
+  }
+
+  #adopt(saved: MirrorCopy): void {
+    this.index = saved.index;
+    this.epoch = saved.epoch;
+    for (const entry of saved.entries) addEntry(this.#entries, utf8ToByteString(entry.key), entry);
+    this.#hasListed = true;
   }
 
   /** Drops a leading slash as other reads do, unless the copy has keys that begin with the name. */
@@ -203,11 +228,19 @@ class KeyMirror implements Mirror {
 
   #finishListing(): void {
     if (this.#listing === undefined) return;
+    const before = this.#entries;
     this.#entries = this.#listing.entries;
     this.#saveSoon();
-    if (this.#hasListed) runCallback(this.#onReset, this.#listing.reason);
+    if (this.#hasListed) this.#reportListing(before, this.#listing.reason);
     this.#hasListed = true;
     this.#listing = undefined;
+  }
+
+  #reportListing(before: CowTree<KvPair>, reason: string): void {
+    const { onChange, onReset, previous = false } = this.#options;
+    const changes = onChange ? [...listDifferences(before, this.#entries, previous)] : [];
+    if (changes.length > 0) runCallback(onChange, changes);
+    runCallback(onReset, reason);
   }
 
   #applyChanges(rows: readonly JsonValue[]): void {
@@ -221,16 +254,30 @@ class KeyMirror implements Mirror {
       else this.#entries.set(readNameBytes(asJsonObject(row)["Entry"], "Key"), change.entry);
     }
     this.#saveSoon();
-    runCallback(this.#onChange, changes);
+    runCallback(this.#options.onChange, changes);
   }
 
   #saveSoon(): void {
-    // A denied read returns an empty listing, which must not overwrite the cache file.
+    // A denied start has an empty listing, which must not overwrite the cache file.
     if (this.#feed.denial !== undefined) return;
     const { index, epoch } = this;
     const entries = this.#entries;
     this.#cache?.saveSoon(() => ({ index, epoch, entries: entries.valuesUnder("") }));
   }
+}
+
+/** Yields the changes that turn one listing into another, with the deletions first. */
+function* listDifferences(
+  before: CowTree<KvPair>,
+  after: CowTree<KvPair>,
+  includesPrevious: boolean,
+): Generator<KeyChange> {
+  for (const [name, previous] of before.entries())
+    if (after.get(name) === undefined)
+      yield { op: "delete", key: previous.key, ...(includesPrevious && { previous }) };
+  // Equal indexes are not enough, because the listings can be of different clusters.
+  for (const [name, entry] of after.entries())
+    if (!isDeepStrictEqual(before.get(name), entry)) yield { op: "set", entry };
 }
 
 /** Returns the bytes of a key or prefix. A stream adds them in base64 if they are not UTF-8. */

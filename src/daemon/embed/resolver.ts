@@ -15,6 +15,8 @@ import { runCallback } from "./callbacks.ts";
 import { Balancer, type Weighted } from "./calls/balancer.ts";
 import { callService, type ServiceCallOptions } from "./calls/custom-call.ts";
 import { fetchFromService, type ServiceFetchOptions } from "./calls/fetch.ts";
+import { HedgeBudget } from "./calls/hedge-budget.ts";
+import { HttpSender } from "./calls/http-sender.ts";
 import { RetryBudget } from "./calls/retry-budget.ts";
 import { type CallContext, type RetryOptions, validateRetryOptions } from "./calls/service-call.ts";
 import { decodeServiceEvent, type ServiceChange, type ServiceEvent } from "./changes.ts";
@@ -27,6 +29,11 @@ export interface ResolverOptions
   readonly failOpen?: boolean | undefined;
   /** The scheme of `fetch`. Defaults to `http`. */
   readonly scheme?: "http" | "https" | undefined;
+  /**
+   * The name that `fetch` sends as `Host`, and that certificates must have. By default, they can
+   * have the instance's address or `NAME.service.consul`.
+   */
+  readonly host?: string | undefined;
   /** Omits instances with a warning, like `dns_config.only_passing`. */
   readonly onlyPassing?: boolean | undefined;
   /** Allows any server to respond. Defaults to the client's option, or else to true, as for DNS. */
@@ -37,6 +44,8 @@ export interface ResolverOptions
   readonly signal?: AbortSignal;
   /** Receives the instances after each change. */
   readonly onChange?: (instances: readonly Instance[]) => void;
+  /** Receives each error that leaves the instances out of date. */
+  readonly onError?: (error: KvorumError) => void;
 }
 
 /** An instance of a service. */
@@ -63,7 +72,7 @@ export interface Resolver extends InstanceList, AddedMethods<ServiceCalls> {
 }
 
 interface InstanceList extends AsyncDisposable {
-  /** The last known instances. They remain while the agent is unavailable. */
+  /** The last known instances. They remain during an outage or a denial. */
   readonly instances: readonly Instance[];
   /** Why `instances` may be out of date or hidden, or `undefined` if the last query succeeded. */
   readonly error: KvorumError | undefined;
@@ -100,10 +109,12 @@ const OPTIONS = [
   "onlyPassing",
   "failOpen",
   "scheme",
+  "host",
   "maxAttempts",
   "hedgeAfterMs",
   "signal",
   "onChange",
+  "onError",
 ];
 
 interface Candidate extends Weighted<Instance> {
@@ -134,14 +145,17 @@ class WatchingResolver implements ServiceResolver {
   /** The selected instances by node and ID. It is incomplete during a listing. */
   readonly #selected = new Map<string, Candidate>();
   readonly #calls: CallContext<Instance>;
+  readonly #sender: HttpSender;
   #subscription: AsyncDisposable | undefined;
 
   constructor(name: string, options: ResolverOptions, clock: MonotonicClock) {
     this.#name = name;
     this.#options = options;
+    this.#sender = new HttpSender(name, options);
     this.#calls = {
       balancer: new Balancer(clock, { isRandom: !options.near }),
       budget: new RetryBudget(clock),
+      hedges: new HedgeBudget(),
       clock,
       defaults: options,
       createNoInstanceError: () => this.#createNoInstanceError(),
@@ -155,6 +169,7 @@ class WatchingResolver implements ServiceResolver {
     const query = { near, filter, dc: datacenter, stale };
     const onError = (error: KvorumError): void => {
       this.error = error;
+      runCallback(this.#options.onError, error);
     };
     const feed = new ChangeFeed(client, { kind: "service", name, query, stream, onError });
     this.#subscription = await subscribe(feed, signal, (event) => {
@@ -168,7 +183,7 @@ class WatchingResolver implements ServiceResolver {
   }
 
   readonly fetch: ServiceCalls["fetch"] = (path, options) =>
-    fetchFromService(this.#calls, this.#options.scheme ?? "http", path, options);
+    fetchFromService(this.#calls, this.#sender, path, options ?? {});
 
   call<T>(
     attempt: (instance: Instance, signal: AbortSignal) => T | Promise<T>,

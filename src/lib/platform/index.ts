@@ -42,6 +42,7 @@ export { DiskSpaceGuard, getDiskReserveBytes } from "./fs/disk-space.ts";
 export { LocalFileSystem, measureDiskSpace } from "./fs/files.ts";
 export { releaseMemoryWhenIdle } from "./idle-memory.ts";
 export type * from "./interfaces.ts";
+export { fetchWithHostName, getUnreachedHost, trackConnectErrors } from "./internals/fetch.ts";
 export { tuneGarbageCollector } from "./internals/garbage-collector.ts";
 export {
   allowHalfClosedClients,

@@ -147,7 +147,10 @@ export class ServiceSite implements AsyncDisposable {
     const put = (path: string, body: object) =>
       client.ask("PUT", `/v1/acl/${path}`, { body: JSON.stringify(body) });
     for (const [Name, SecretID] of Object.entries(TOKENS)) {
-      await put("policy", { Name, Rules: this.read("users-policy.hcl").replace("write", Name) });
+      await put("policy", {
+        Name,
+        Rules: this.read(Name === "read" ? "shop-policy.hcl" : "users-policy.hcl"),
+      });
       await put("token", { SecretID, Policies: [{ Name }] });
     }
     await put(`token/${ANONYMOUS_TOKEN_ID}`, { Policies: [{ Name: "read" }] });

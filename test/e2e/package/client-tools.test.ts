@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, it } from "node:test";
 import { promisify } from "node:util";
 import { startAgent } from "../../../src/index.ts";
-import { ROOT } from "../../architecture/files.ts";
+import { ROOT, readProjectFile } from "../../architecture/files.ts";
 import { inNamespace } from "../../support/in-namespace.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findCurrentProgram } from "../../support/programs.ts";
@@ -77,6 +77,9 @@ inNamespace("the client package in other tools", { file: import.meta.url, tools 
     it(`compiles with TypeScript 5 and module ${module}`, async () => {
       const files = ["main.ts", "module.mts"];
       for (const file of files) writeFileSync(join(cwd, file), TYPED_PROGRAM);
+      const released = readProjectFile("test/fixtures/library/released-programs.ts");
+      writeFileSync(join(cwd, "released.ts"), released.replace('"kvorum"', '"kvorum-client"'));
+      files.push("released.ts");
       const compilerOptions = {
         module,
         moduleResolution,

@@ -122,7 +122,7 @@ describe("a list that ACLs hide [slow]", () => {
     await using mirror = await agent.client({ token }).mirror("app/", { cacheFile });
     await root.kv.put("app/a", "2");
     await setAccess("deny");
-    await until("the mirror is empty", () => mirror.size === 0);
+    await until("the mirror is denied", () => mirror.error?.code === "permission-denied");
     await mirror[Symbol.asyncDispose]();
     assert.match(readFileSync(cacheFile, "utf8"), /app\/a/);
   });

@@ -114,6 +114,8 @@ export class ScriptedAgent implements AsyncDisposable {
         );
       return;
     }
+    // An agent reports an index even for a missing key.
+    if (line.startsWith("GET /v1/kv/")) response.setHeader("x-consul-index", "1");
     response.writeHead(next.status ?? 200, { ...next.headers }).end(next.answer ?? "");
   }
 

@@ -149,19 +149,23 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
     });
     this.#cancelListing = undefined;
     using pages = listing.pages;
-    let { missingPermission } = page;
+    let isEmpty = true;
     while (!this.#isInterrupted) {
       const rows = await pages.next();
       if (rows === undefined) break;
-      if (rows.length > 0) missingPermission = undefined;
+      if (rows.length > 0) isEmpty = false;
       await this.#send(() => formatListEvent(rows, format));
     }
     this.#index = listing.index;
     this.#epoch = page.epoch;
+    let missingPermission = isEmpty ? page.missingPermission : undefined;
+    // The token may have lost its permission between `page` and the listing.
+    const mayBeHidden = isEmpty && missingPermission === undefined && page.permissions !== "";
     // Rows that are newer than `page` can be from a later restore.
-    if (listing.dataIndex > page.index && !this.#isInterrupted) {
-      const next = await source.read(page, listing.dataIndex);
+    if ((mayBeHidden || listing.dataIndex > page.index) && !this.#isInterrupted) {
+      const next = await source.read(page, Math.max(page.index, listing.dataIndex));
       if (next.reset === "restored") return this.#sendPage(next);
+      if (mayBeHidden) missingPermission = next.missingPermission;
     }
     await this.#send(() => formatSyncedEvent(this.#position, format, missingPermission));
   }

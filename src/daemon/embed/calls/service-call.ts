@@ -1,14 +1,19 @@
 import type { MonotonicClock } from "../../../api/client/index.ts";
+import { createTimeoutSignal } from "../../../lib/platform/dial/index.ts";
+import { getUnreachedHost } from "../../../lib/platform/index.ts";
+import { combineSignals } from "../../../lib/util/async/abort.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { Backend, Balancer } from "./balancer.ts";
+import type { HedgeBudget } from "./hedge-budget.ts";
 import type { RetryBudget } from "./retry-budget.ts";
 
 export interface RetryOptions {
   /** The maximum number of attempts that may reach an instance. Defaults to 3. */
   readonly maxAttempts?: number | undefined;
   /**
-   * An idempotent call that has no result after this time also tries another instance. Defaults to
-   * 2 seconds. `Infinity` turns hedging off.
+   * A GET or HEAD that has no response after this time also tries another instance, for at most one
+   * call in ten. Defaults to 2 seconds, and `Infinity` turns hedging off. Any other idempotent call
+   * is hedged only if the call itself sets this option.
    */
   readonly hedgeAfterMs?: number | undefined;
 }
@@ -17,6 +22,7 @@ export interface RetryOptions {
 export interface CallContext<I> {
   readonly balancer: Balancer<I>;
   readonly budget: RetryBudget;
+  readonly hedges: HedgeBudget;
   readonly clock: MonotonicClock;
   readonly defaults: RetryOptions;
   createNoInstanceError(): Error;
@@ -24,19 +30,22 @@ export interface CallContext<I> {
 
 /** The protocol's part of a call. */
 interface CallRequest<I, T> {
-  readonly options: RetryOptions & { readonly signal?: AbortSignal | null | undefined };
-  /** `unsent` repeats only an attempt that failed to connect. */
-  readonly repeats: "always" | "unsent" | "never";
-  /** Makes one attempt, which must reject when the call's signal aborts. Must not throw. */
-  send(instance: I): Promise<T>;
+  readonly options: RetryOptions;
+  readonly signal: AbortSignal | undefined;
+  readonly isHedged: boolean;
+  /** Reports whether a failed attempt can be repeated. An unsent one had no connection. */
+  mayRepeat(failure: { readonly isUnsent: boolean }): boolean;
+  /**
+   * Makes one attempt, which must reject when the call's signal aborts. Must not throw. `discarded`
+   * aborts at the end of the call, unless the caller receives this attempt's result.
+   */
+  send(instance: I, discarded: AbortSignal): Promise<T>;
   /** Reports whether the instance caused an error. Any other error ends the call. */
   isFailure(error: unknown): boolean;
   /** Reports whether a result says that the instance is unavailable. */
   isRefusal(value: T): boolean;
   /** Reports whether a result counts against the instance, although it is not retried. */
   isServerError(value: T): boolean;
-  /** Releases a result that the caller will not receive. */
-  discard(value: T): void;
 }
 
 const DEFAULT_MAX_ATTEMPTS = 3;
@@ -59,6 +68,16 @@ export function runServiceCall<I, T>(
   );
 }
 
+/** Returns a signal for a call's `signal` and `timeoutMs`, or `undefined` if it has neither. */
+export function createCallSignal(options: {
+  readonly signal?: AbortSignal | null | undefined;
+  readonly timeoutMs?: number | undefined;
+}): AbortSignal | undefined {
+  const { signal, timeoutMs } = options;
+  if (!timeoutMs) return signal ?? undefined;
+  return combineSignals(signal, createTimeoutSignal(timeoutMs));
+}
+
 /** Throws `BadRequestError` if an option is out of range. */
 export function validateRetryOptions({ maxAttempts, hedgeAfterMs }: RetryOptions): void {
   if (maxAttempts !== undefined && !(maxAttempts >= 1))
@@ -74,6 +93,7 @@ interface Settlers<T> {
 
 interface Attempt<I> {
   readonly backend: Backend<I>;
+  readonly discarded: AbortController;
   state: "pending" | "unsent" | "broken" | "answered";
 }
 
@@ -82,7 +102,7 @@ class ServiceCall<I, T> {
   readonly #request: CallRequest<I, T>;
   readonly #caller: Settlers<T>;
   readonly #attempts: Attempt<I>[] = [];
-  #refusal: { readonly value: T } | undefined;
+  #refusal: { readonly attempt: Attempt<I>; readonly value: T } | undefined;
   #hedgeTimer: Disposable | undefined;
   #isDone = false;
 
@@ -94,20 +114,21 @@ class ServiceCall<I, T> {
 
   start(): void {
     validateRetryOptions(this.#request.options);
-    this.#request.options.signal?.throwIfAborted();
+    this.#request.signal?.throwIfAborted();
     const backend = this.#context.balancer.pick();
     if (backend === undefined) throw this.#context.createNoInstanceError();
     this.#context.budget.recordCall();
+    this.#context.hedges.recordCall();
     this.#send(backend);
   }
 
   #send(backend: Backend<I>): void {
-    const attempt: Attempt<I> = { backend, state: "pending" };
+    const attempt: Attempt<I> = { backend, discarded: new AbortController(), state: "pending" };
     this.#attempts.push(attempt);
     this.#context.balancer.recordAttempt(backend);
-    if (this.#request.repeats === "always") this.#scheduleHedge();
+    if (this.#request.isHedged) this.#scheduleHedge();
     this.#request
-      .send(backend.instance)
+      .send(backend.instance, attempt.discarded.signal)
       .then(
         (value) => this.#handleResult(attempt, value),
         (error: unknown) => this.#handleError(attempt, error),
@@ -119,22 +140,24 @@ class ServiceCall<I, T> {
   }
 
   #scheduleHedge(): void {
-    const { clock, defaults } = this.#context;
-    const delayMs =
-      this.#request.options.hedgeAfterMs ?? defaults.hedgeAfterMs ?? DEFAULT_HEDGE_AFTER_MS;
+    const { clock, defaults, hedges } = this.#context;
+    const chosenDelayMs = this.#request.options.hedgeAfterMs ?? defaults.hedgeAfterMs;
     this.#hedgeTimer?.[Symbol.dispose]();
-    this.#hedgeTimer = clock.after(delayMs, () => {
+    this.#hedgeTimer = clock.after(chosenDelayMs ?? DEFAULT_HEDGE_AFTER_MS, () => {
+      const isAllowed = hedges.allowsHedge({ mayBorrow: chosenDelayMs !== undefined });
+      const next = isAllowed ? this.#pickNext() : undefined;
       // The budget may recover, or another instance may appear.
-      if (!this.#retry({ addsLoad: true })) this.#scheduleHedge();
+      if (next === undefined) return this.#scheduleHedge();
+      hedges.recordHedge();
+      this.#send(next);
     });
   }
 
   #handleResult(attempt: Attempt<I>, value: T): void {
     attempt.state = "answered";
-    if (this.#isDone) return this.#request.discard(value);
+    if (this.#isDone) return;
     if (this.#request.isRefusal(value)) {
-      this.#discardRefusal();
-      this.#refusal = { value };
+      this.#refusal = { attempt, value };
       this.#context.balancer.recordFailure(attempt.backend, { isReachable: true });
       return this.#continueAfter(attempt, undefined);
     }
@@ -144,14 +167,14 @@ class ServiceCall<I, T> {
     // An instance that a later attempt has overtaken may be hung.
     for (const { backend, state } of this.#attempts.slice(0, this.#attempts.indexOf(attempt)))
       if (state === "pending") balancer.recordFailure(backend, { isReachable: true });
-    this.#finish();
+    this.#finish(attempt);
     this.#caller.resolve(value);
   }
 
   /** Throws the error with which the call ends, if any. */
   #handleError(attempt: Attempt<I>, error: unknown): void {
     const { balancer } = this.#context;
-    const { signal } = this.#request.options;
+    const { signal } = this.#request;
     attempt.state = hasFailedToConnect(error) ? "unsent" : "broken";
     if (attempt.state === "unsent") balancer.recordFailure(attempt.backend, { isReachable: false });
     if (this.#isDone) return;
@@ -165,44 +188,37 @@ class ServiceCall<I, T> {
 
   /** Retries, waits for the other attempts, or ends the call with a refusal or by throwing. */
   #continueAfter(failed: Attempt<I>, error: unknown): void {
-    const { repeats } = this.#request;
     const isUnsent = failed.state === "unsent";
-    const mayRepeat = repeats === "always" || (repeats === "unsent" && isUnsent);
-    if (mayRepeat && this.#retry({ addsLoad: !isUnsent })) return;
+    const next = this.#request.mayRepeat({ isUnsent }) ? this.#pickNext() : undefined;
+    if (next !== undefined && (isUnsent || this.#context.budget.withdraw()))
+      return this.#send(next);
     if (this.#attempts.some(({ state }) => state === "pending")) return;
     if (this.#refusal === undefined) throw error;
     this.#caller.resolve(this.#refusal.value);
-    this.#refusal = undefined;
-    this.#finish();
+    this.#finish(this.#refusal.attempt);
   }
 
-  /** Starts another attempt. Returns false if a limit is reached or no instance is left. */
-  #retry({ addsLoad }: { readonly addsLoad: boolean }): boolean {
-    const { balancer, budget, defaults } = this.#context;
+  /** Picks the instance of another attempt, unless a limit is reached or no instance is left. */
+  #pickNext(): Backend<I> | undefined {
+    const { balancer, defaults } = this.#context;
     const maxAttempts =
       this.#request.options.maxAttempts ?? defaults.maxAttempts ?? DEFAULT_MAX_ATTEMPTS;
     const unsentCount = this.#attempts.filter(({ state }) => state === "unsent").length;
     const sentCount = this.#attempts.length - unsentCount;
-    if (unsentCount >= MAX_CONNECT_FAILURES || sentCount >= maxAttempts) return false;
+    if (unsentCount >= MAX_CONNECT_FAILURES || sentCount >= maxAttempts) return undefined;
     // After a broken connection, another worker of the same instance can take the request.
     const unbroken = this.#attempts.filter(({ state }) => state !== "broken");
-    const next =
+    return (
       balancer.pick(this.#attempts.map(({ backend }) => backend)) ??
-      balancer.pick(unbroken.map(({ backend }) => backend));
-    if (next === undefined || (addsLoad && !budget.withdraw())) return false;
-    this.#send(next);
-    return true;
+      balancer.pick(unbroken.map(({ backend }) => backend))
+    );
   }
 
-  #finish(): void {
+  #finish(winner?: Attempt<I>): void {
     this.#isDone = true;
     this.#hedgeTimer?.[Symbol.dispose]();
-    this.#discardRefusal();
-  }
-
-  #discardRefusal(): void {
-    if (this.#refusal !== undefined) this.#request.discard(this.#refusal.value);
-    this.#refusal = undefined;
+    for (const attempt of this.#attempts)
+      if (attempt !== winner) attempt.discarded.abort(this.#request.signal?.reason);
   }
 }
 
@@ -211,7 +227,7 @@ function hasFailedToConnect(error: unknown, depth = 0): boolean {
   if (typeof error !== "object" || error === null || depth > MAX_CAUSE_DEPTH) return false;
   const { syscall, code, errors, cause } = error as Readonly<Record<string, unknown>>;
   if (syscall === "connect" || syscall === "getaddrinfo") return true;
-  if (code === "UND_ERR_CONNECT_TIMEOUT") return true;
+  if (code === "UND_ERR_CONNECT_TIMEOUT" || getUnreachedHost(error) !== undefined) return true;
   // A host name with several addresses fails with one error for each.
   const causes = Array.isArray(errors) && errors.length > 0 ? errors : [cause];
   return causes.every((each) => hasFailedToConnect(each, depth + 1));

@@ -62,6 +62,13 @@ describe("a write of a client", () => {
     assert.equal(agent.probes.length, 2);
   });
 
+  it("does not wait for its only agent if waitForRestart is false", async (t) => {
+    const agent = await startAgent(t, "current", "hang up");
+    using client = new Client({ address: agent.address, waitForRestart: false });
+    await assert.rejects(new KvClient(client).put("k", "v"), /EOF/);
+    assert.equal(agent.requests.length, 1);
+  });
+
   for (const version of ["mixed", "consul"] as const) {
     it(`is not repeated after an agent that ignores keys (${version})`, async (t) => {
       const [first, second] = [

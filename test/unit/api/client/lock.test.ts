@@ -100,6 +100,52 @@ describe("a lock", () => {
       assert.equal(lock.lost.aborted, true);
     });
 
+  for (const limit of [1, 2]) {
+    it(`with limit ${limit} can be tried once, which leaves nothing behind`, async () => {
+      const key = `tried-${limit}`;
+      await using _other = limit === 2 ? await client.lock(key, { limit }) : undefined;
+      await using holder = await client.tryLock(key, { limit });
+      assert.ok(holder);
+      const readState = async () => [
+        (await client.kv.list(key)).value,
+        (await client.sessions.list()).value.filter(({ Name }) => Name.endsWith(key)),
+      ];
+      const before = await readState();
+      assert.equal(await client.tryLock(key, { limit }), undefined);
+      assert.deepEqual(await readState(), before);
+      // The lock delay starts.
+      await client.sessions.destroy(holder.session);
+      assert.equal(await client.tryLock(key, { limit }), undefined);
+    });
+
+    it(`with limit ${limit} has a rising fencing token after deletions and restores [slow]`, async () => {
+      await using first = await startAgent();
+      await using rebuilt = await startAgent();
+      const { body } = await first.client().ask("GET", "/v1/snapshot");
+      let last = 0;
+      for (const [round, cluster] of [first, rebuilt, rebuilt].entries()) {
+        using own = cluster.client();
+        if (round > 0) await own.ask("PUT", "/v1/snapshot", { body });
+        for (let holders = 0; holders < 3; holders++) {
+          assert.deepEqual((await own.kv.list("fenced")).value, []);
+          await using lock = await own.lock("fenced", { limit });
+          assert.ok(lock.fencingToken > last, `${lock.fencingToken} follows ${last}`);
+          last = lock.fencingToken;
+        }
+      }
+    });
+  }
+
+  it("reads its fencing token from the key if the agent reports no index of a write", async () => {
+    const call: Client["call"] = async (method, ...rest) => ({
+      ...(await client.call(method, ...rest)),
+      ...(method === "PUT" && { headers: {} }),
+    });
+    const environment = { clock: new ManualClock(), transport: { call } };
+    await using lock = await acquireLock(environment, { key: "plain", name: "", limit: 1 });
+    assert.equal(lock.fencingToken, (await client.kv.get("plain")).value?.modifyIndex);
+  });
+
   it("keeps the semaphore slot of an ended session until its holder releases it", async () => {
     const { lock: ended } = await hold({ key: "slots", limit: 2 });
     await client.sessions.destroy(ended.session);

@@ -1,13 +1,16 @@
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe, it, type TestContext } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { Balancer } from "../../../../src/daemon/embed/calls/balancer.ts";
 import { callService } from "../../../../src/daemon/embed/calls/custom-call.ts";
 import { fetchFromService } from "../../../../src/daemon/embed/calls/fetch.ts";
+import { HedgeBudget } from "../../../../src/daemon/embed/calls/hedge-budget.ts";
+import { HttpSender } from "../../../../src/daemon/embed/calls/http-sender.ts";
 import { RetryBudget } from "../../../../src/daemon/embed/calls/retry-budget.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 const IDEMPOTENT = { idempotent: true };
+const HEDGED = { idempotent: true, hedgeAfterMs: 2_000 };
 const REFUSED = Object.assign(new Error("refused"), { syscall: "connect" });
 
 /** Creates a service with one instance for each letter. */
@@ -20,11 +23,43 @@ function createService(letters: string, isRandom = false) {
     clock,
     balancer,
     budget: new RetryBudget(clock),
+    hedges: new HedgeBudget(),
     defaults: {},
     createNoInstanceError: () => new Error("no instance"),
     pick,
     listRotation: () => [...new Set(Array.from({ length: 20 }, pick))].sort().join(""),
   };
+}
+
+function createHttpService() {
+  const service = createService("");
+  const { clock } = service;
+  const balancer = new Balancer<{ address: string; port: number }>(clock, { isRandom: false });
+  balancer.update(
+    ["a", "b"].map((address) => [address, { instance: { address, port: 0 }, weight: 1 }]),
+  );
+  const sender = new HttpSender("web", {});
+  const fetch = (init: RequestInit) =>
+    fetchFromService({ ...service, balancer }, sender, "/", init);
+  return { clock, fetch };
+}
+
+/** Makes 30 calls that take 2.5 s, a minute apart. Returns the signals of all requests. */
+async function callSlowService(t: TestContext, method: string) {
+  const { clock, fetch } = createHttpService();
+  const signals: RequestInit["signal"][] = [];
+  t.mock.method(globalThis, "fetch", (_url: string, { signal }: RequestInit) => {
+    signals.push(signal);
+    return new Promise((resolve) => clock.after(2_500, () => resolve({ status: 200 })));
+  });
+  for (let calls = 1; calls <= 30; calls++) {
+    const response = fetch({ method });
+    clock.advanceTo(clock.now() + 2_500);
+    await response;
+    assert.ok(signals.length <= calls * 1.1, `${signals.length} requests for ${calls} calls`);
+    clock.advanceTo(clock.now() + 60_000);
+  }
+  return signals;
 }
 
 const hang = () => new Promise<never>(() => undefined);
@@ -68,20 +103,14 @@ describe("a call of a service", () => {
   });
 
   it("ejects an instance after five consecutive 500s, and repeats none of them", async (t) => {
-    const service = createService("");
-    const balancer = new Balancer<{ address: string; port: number }>(service.clock, {
-      isRandom: false,
-    });
-    balancer.update(
-      ["a", "b"].map((address) => [address, { instance: { address, port: 0 }, weight: 1 }]),
-    );
+    const service = createHttpService();
     const statusesOfA = [500, 500, 500, 500, 404];
     const send = t.mock.method(globalThis, "fetch", async (url: string) => ({
       status: url === "http://a/" ? (statusesOfA.shift() ?? 500) : 200,
     }));
     let errors = 0;
     for (let calls = 0; calls < 40; calls++) {
-      const { status } = await fetchFromService({ ...service, balancer }, "http", "/", {});
+      const { status } = await service.fetch({});
       if (status === 500) errors++;
     }
     assert.equal(errors, 4 + 5);
@@ -130,12 +159,31 @@ describe("a call of a service", () => {
     assert.equal(await countAttempts(1), 3);
   });
 
-  it("hedges after 2 s, and aborts and ejects only the hung instance", async () => {
+  for (const method of ["GET", "HEAD"])
+    it(`hedges one slow ${method} in ten at a low rate, and aborts the loser`, async (t) => {
+      const signals = await callSlowService(t, method);
+      assert.deepEqual([signals.length, signals.filter((each) => each?.aborted).length], [33, 3]);
+    });
+
+  for (const method of ["PUT", "DELETE", "POST"])
+    it(`sends a slow ${method} once`, async (t) => {
+      assert.equal((await callSlowService(t, method)).length, 30);
+    });
+
+  it("does not hedge an idempotent function unless the call asks for it", async (t) => {
+    const service = createService("ab");
+    const attempt = t.mock.fn(hang);
+    for (let calls = 0; calls < 20; calls++) void callService(service, attempt, IDEMPOTENT);
+    service.clock.advanceTo(60_000);
+    assert.equal(attempt.mock.callCount(), 20);
+  });
+
+  it("hedges on request, and aborts and ejects only the hung instance", async () => {
     const service = createService("ab");
     const signals: AbortSignal[] = [];
     const attempt = (name: string, signal: AbortSignal) =>
       signals.push(signal) === 1 ? hang() : name;
-    const result = callService(service, attempt, IDEMPOTENT);
+    const result = callService(service, attempt, HEDGED);
     service.clock.advanceTo(1_999);
     assert.equal(signals.length, 1);
     service.clock.advanceTo(2_000);
@@ -153,7 +201,7 @@ describe("a call of a service", () => {
     const result = callService(
       service,
       (name) => (name === "a" ? slow : Promise.reject(REFUSED)),
-      IDEMPOTENT,
+      HEDGED,
     );
     service.clock.advanceTo(2_000);
     await setImmediate();

@@ -260,7 +260,7 @@ describe("a change stream", () => {
       (await accept(QUERY)).writeHead(200, { "x-consul-index": 4 }).end('[{"Key":"p1"}]');
       await using mirror = await starting;
       assert.equal(mirror.size, 1);
-      (await accept(QUERY.replace("?", "?index=4&"))).writeHead(404).end();
+      (await accept(QUERY.replace("?", "?index=4&"))).writeHead(404, { "x-consul-index": 5 }).end();
       await waitFor(() => mirror.size === 0);
     });
 
@@ -285,7 +285,7 @@ describe("a change stream", () => {
     await expire(1_000);
     await accept(STREAM);
     await answerProbe();
-    (await accept(QUERY)).end('[{"Key":"p1"}]');
+    (await accept(QUERY)).writeHead(200, { "x-consul-index": 5 }).end('[{"Key":"p1"}]');
     await waitFor(() => mirror.size === 1 && mirror.error === undefined);
   });
 

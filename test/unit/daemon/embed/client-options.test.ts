@@ -13,7 +13,7 @@ const READS: Helpers = {
   mirror: (client) => client.mirror("a"),
   watch: (client) => client.watch({ type: "service", service: "a" }).next(),
   watchKey: (client) => client.watchKey("a").next(),
-  watchLeader: (client) => client.watchLeader("a").next(),
+  mirrorSettings: (client) => client.mirrorSettings("a", String),
   watchPrefix: (client) => client.watchPrefix("a").next(),
   watchKeyChanges: (client) => client.watchKeyChanges("a").next(),
   watchServiceChanges: (client) => client.watchServiceChanges("a").next(),
@@ -30,6 +30,8 @@ const READS: Helpers = {
 const OTHERS: Helpers = {
   register: (client) => client.register({ Name: "a" }),
   lock: (client) => client.lock("a"),
+  tryLock: (client) => client.tryLock("a"),
+  watchLeader: (client) => client.watchLeader("a").next(),
   elect: (client) => client.elect("a"),
   update: (client) => client.update((keys) => keys.put("a", "")),
   transaction: (client) => client.transaction([{ verb: "delete", key: "a" }]),

@@ -1,52 +1,17 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
-import { createServer, type RequestListener, request } from "node:http";
-import type { AddressInfo } from "node:net";
+import type { RequestListener } from "node:http";
 import { join } from "node:path";
-import { after, before, describe, it, type TestContext } from "node:test";
+import { after, before, describe, it } from "node:test";
 import { type Agent, Client, loadConfig, type Mirror, startAgent } from "../../../../src/index.ts";
 import { asJsonObject, asString } from "../../../../src/lib/util/json.ts";
+import { forwardTo, startProxy } from "../../../support/agent-proxy.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
 const token = "0f0f0f0f-0000-4000-8000-000000000001";
 const waitFor = (condition: () => boolean) => until(String(condition), condition, undefined, 5);
 const hangUp: RequestListener = (_request, response) => response.destroy();
-
-/** Forwards requests, and passes on each response in whole blocks until it ends. */
-function forwardTo(agent: Agent, blockBytes = 1): RequestListener {
-  const origin = agent.client().endpoint.origin;
-  return (incoming, response) => {
-    const { method, headers, url } = incoming;
-    const sent = request(origin + url, { method, headers, agent: false }, (upstream) => {
-      response.writeHead(upstream.statusCode ?? 502, upstream.headers);
-      let held = Buffer.alloc(0);
-      upstream.on("end", () => response.end(held));
-      upstream.on("data", (chunk: Buffer) => {
-        held = Buffer.concat([held, chunk]);
-        const end = held.length - (held.length % blockBytes);
-        if (end > 0) response.write(held.subarray(0, end));
-        held = held.subarray(end);
-      });
-    });
-    response.on("close", () => sent.destroy());
-    incoming.pipe(sent.on("error", () => response.destroy()));
-  };
-}
-
-async function startProxy(t: TestContext, listener: RequestListener) {
-  const server = createServer(listener);
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const stop = () => server.close().closeAllConnections();
-  t.after(stop);
-  return {
-    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
-    stop,
-    switchTo: (next: RequestListener) =>
-      server.removeAllListeners("request").on("request", next).closeAllConnections(),
-  };
-}
 
 describe("the library under adverse conditions [slow]", () => {
   let agent: Agent;
@@ -130,6 +95,92 @@ describe("the library under adverse conditions [slow]", () => {
     await admin.kv.put("closed/a", "");
     await waitFor(() => closed.size === 1 && closed.error === undefined);
   });
+
+  for (const stream of [true, false]) {
+    const how = stream ? "with a stream" : "without a stream";
+    const register = (Service: string, Port: number) =>
+      admin.catalog.register({ Node: "x", Address: "192.0.2.2", Service: { Service, Port } });
+
+    it(`keeps its copies while the token is denied, ${how}`, async (t) => {
+      const name = `denied-${stream}`;
+      const rules = ["key", "service", "node"].map(
+        (kind) => `${kind}_prefix "" { policy = "read" }`,
+      );
+      const reader = await createToken(name, rules.join("\n"));
+      await Promise.all([admin.kv.put(name, "1"), register(name, 1)]);
+      using client = agent.client({ token: reader.secret });
+      const cacheFile = join(directory, name);
+      await (await client.mirror(name, { cacheFile }))[Symbol.asyncDispose]();
+      const onChange = t.mock.fn();
+      await using mirror = await client.mirror(name, { stream, onChange });
+      await using resolver = await client.resolve(name, { stream });
+      await reader.setRules("");
+      let writes = 1;
+      await until("both are denied", async () => {
+        // A blocking query returns only after a change.
+        await Promise.all([admin.kv.put(name, `${++writes}`), register(name, writes)]);
+        return [mirror, resolver].every(({ error }) => error?.code === "permission-denied");
+      });
+      await using restarted = await client.mirror(name, { stream, cacheFile });
+      assert.deepEqual([mirror.size, restarted.size, resolver.instances.length], [1, 1, 1]);
+      assert.equal(restarted.error?.code, "permission-denied");
+
+      await admin.kv.delete(name);
+      await reader.setRules(rules.join("\n"));
+      await waitFor(() => [mirror, restarted, resolver].every(({ error }) => error === undefined));
+      assert.deepEqual([mirror.size, restarted.size, resolver.pick()?.port], [0, 0, writes]);
+      assert.deepEqual(onChange.mock.calls.at(-1)?.arguments, [[{ op: "delete", key: name }]]);
+    });
+
+    it(`reports the differences after a restore, ${how}`, async () => {
+      await using other = await startAgent();
+      using client = other.client();
+      for (const key of ["changed", "deleted", "same"]) await client.kv.put(key, "good");
+      const { body } = await client.ask("GET", "/v1/snapshot");
+      for (const key of ["added", "changed"]) await client.kv.put(key, "bad");
+      await client.kv.delete("deleted");
+      const calls: unknown[] = [];
+      await using _mirror = await client.mirror("", {
+        stream,
+        onChange: (changes) =>
+          calls.push(...changes.map((each) => (each.op === "set" ? each.entry.key : each))),
+        onReset: () => calls.push("reset"),
+      });
+      await client.ask("PUT", "/v1/snapshot", { body });
+      await waitFor(() => calls.includes("reset"));
+      const expected = [{ op: "delete", key: "added" }, "changed", "deleted", "reset"];
+      assert.deepEqual(calls.slice(0, 4), expected);
+    });
+  }
+
+  for (const [status, body] of [
+    [404, "no route"],
+    [200, "[]"],
+    [200, "<html>\ndata: x\n\n"],
+  ] as const)
+    it(`takes a proxy's ${status} with ${JSON.stringify(body)} for an outage`, async (t) => {
+      const { address, switchTo } = await startProxy(t, forwardTo(agent));
+      using client = new Client({ address, token });
+      const cacheFile = join(directory, "proxied");
+      await using mirror = await client.mirror("key", { cacheFile });
+      const errors: Error[] = [];
+      const watch = client.watchKey("key", { onError: (error) => errors.push(error) });
+      t.after(() => watch.return());
+      await watch.next();
+      switchTo((_request, response) => response.writeHead(status).end(body));
+      const next = watch.next();
+      await waitFor(() => [mirror.error, errors].every((each) => /not an agent/.test(`${each}`)));
+      await mirror[Symbol.asyncDispose]();
+      await using restarted = await client.mirror("key", { cacheFile });
+      assert.deepEqual([mirror.size, restarted.size], [1, 1]);
+      if (status === 404) {
+        await assert.rejects(client.kv.get("key"), /not an agent/);
+        await assert.rejects(client.kv.streamList("key").next(), /not an agent/);
+      }
+      await admin.kv.put("key", body);
+      switchTo(forwardTo(agent));
+      assert.equal(String((await next).value?.value), body);
+    });
 
   it("hides the deleted entries that the token may not read", async () => {
     const reader = await createToken("some", 'key "mixed/open" { policy = "read" }');

@@ -3,8 +3,10 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
+import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { after, before, describe, it, type TestContext } from "node:test";
+import { explainCatalogService } from "../../../../src/cli/catalog/explain.ts";
 import { type Agent, type Client, startAgent, TransportError } from "../../../../src/index.ts";
 import { findClosedPort } from "../../../support/listening.ts";
 import { until } from "../../../support/until.ts";
@@ -83,6 +85,30 @@ describe("services in the library [slow]", () => {
     assert.equal((await send("/", { method: "PUT", body, duplex: "half" })).status, 503);
   });
 
+  it("send a whole stream to the next instance if the first has no connection", async (t) => {
+    for (const body of [new Blob(["or", "der"]).stream(), Readable.from(["or", "", "der"])]) {
+      const send = await serve(t, "closed", echo);
+      const request = { method: "POST", body, duplex: "half" } as const;
+      assert.equal(await (await send("/", request)).text(), "/ order");
+      await assert.rejects(send("/", request), /already read/);
+    }
+  });
+
+  it("close the connection of a request that has lost to its hedge", async (t) => {
+    const onClose = t.mock.fn();
+    const stall = t.mock.fn<RequestListener>((_request, response) => response.on("close", onClose));
+    const send = await serve(t, stall, async (_request, response) => {
+      await until("the first request has arrived", () => stall.mock.callCount());
+      response.end("hedge");
+    });
+    assert.equal(await (await send("/", { hedgeAfterMs: 1 })).text(), "hedge");
+    await until("the first request is closed", () => onClose.mock.callCount());
+  });
+
+  it("give up after timeoutMs", async (t) => {
+    await assert.rejects((await serve(t, hang))("/", { timeoutMs: 10 }), { name: "TimeoutError" });
+  });
+
   it("return the last refusal if no attempt succeeds", async (t) => {
     const send = await serve(t, refuse, refuse, "closed");
     assert.equal(await (await send("/")).text(), "busy");
@@ -133,6 +159,19 @@ describe("services in the library [slow]", () => {
     await using successor = await client.register({ Name: "reloaded", Port: 80 });
     await old.drain(undefined, { delayMs: 0 });
     assert(successor.id in (await client.agent.services()));
+  });
+
+  it("stay in maintenance mode through a redeploy, and are explained in between", async () => {
+    const old = await client.register({ Name: "paused", Port: 80 });
+    await client.agent.setMaintenance(true, { serviceId: old.id, reason: "bad disk" });
+    await until("it is listed", async () => (await client.health.service("paused")).value.length);
+    await old.drain(undefined, { delayMs: 0 });
+    const explanation = await until("it has events", () => explainCatalogService(client, "paused"));
+    assert.equal(explanation.summary, "no instance in the catalog");
+    assert.equal(await explainCatalogService(client, "never-registered"), undefined);
+    await using successor = await client.register({ Name: "paused", Port: 80 });
+    const checks = await client.agent.checks();
+    assert.equal(checks[`_service_maintenance:${successor.id}`]?.Notes, "bad disk");
   });
 
   it("restore the old process's definition when its successor exits", async () => {

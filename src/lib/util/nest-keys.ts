@@ -1,5 +1,8 @@
 // Turns flat keys into the nested mappings and lists from which `kv apply` makes the same keys.
-import type { KeyTree, ListStyle } from "./tree.ts";
+
+export const LIST_STYLES = ["json", "numbered", "brackets"] as const;
+/** How a list is stored: as one value, as the keys `name/0`, or as the keys `name[0]`. */
+export type ListStyle = (typeof LIST_STYLES)[number];
 
 export type NestedValue = Buffer | NestedValue[] | Mapping;
 type Mapping = Map<string, NestedValue>;
@@ -11,11 +14,20 @@ interface Folder {
 
 const BRACKETED_NAME = /^(.+)\[(0|[1-9]\d*)\]$/;
 
+/** Ends a prefix with a slash, so that `app` does not select `apple`. The root is "". */
+export function toFolderPrefix(name: string): string {
+  return (name.endsWith("/") ? name : `${name}/`).replace(/^\/+/, "");
+}
+
 /**
  * Nests keys. Numbered keys become a list only if they count from 0 without a gap. With
  * `nestsMarkers`, a key such as `db/` is always the member "" of the mapping `db`.
  */
-export function nestKeys(tree: KeyTree, lists: ListStyle, nestsMarkers = false): NestedValue {
+export function nestKeys(
+  tree: ReadonlyMap<string, Buffer>,
+  lists: ListStyle,
+  nestsMarkers = false,
+): NestedValue {
   const root: Folder = { values: new Map(), folders: new Map() };
   for (const [path, value] of tree) {
     const names = path.split("/");

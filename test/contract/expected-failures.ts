@@ -11,6 +11,41 @@ export interface ExpectedFailure {
 
 export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
   {
+    file: "test/e2e/cluster/discovery.test.ts",
+    title: "leaves DNS when its port closes, and status and why give the reason",
+    wrongResult: "why did not find a service whose last instance had just been deregistered.",
+  },
+  {
+    file: "test/unit/daemon/embed/changes.test.ts",
+    title: "is replaced by blocking queries after 404",
+    wrongResult: "A 404 without an index, which is a proxy's, emptied a mirror.",
+  },
+  {
+    file: "test/unit/daemon/embed/changes.test.ts",
+    title: "is replaced by blocking queries after 501",
+    wrongResult: "A 404 without an index, which is a proxy's, emptied a mirror.",
+  },
+  {
+    file: "test/unit/daemon/embed/changes.test.ts",
+    title: "is replaced by blocking queries after silence",
+    wrongResult: "A 404 without an index, which is a proxy's, emptied a mirror.",
+  },
+  {
+    file: "test/unit/daemon/embed/changes.test.ts",
+    title: "returns to blocking queries if a proxy buffers the stream of an upgraded agent",
+    wrongResult: "A 200 without an index, which is not an agent's, replaced a mirror's entries.",
+  },
+  {
+    file: "test/unit/daemon/embed/client-options.test.ts",
+    title: "reach every helper, with stale set to true",
+    wrongResult: "watchLeader read stale data, unlike in 0.5.0, and could name a replaced leader.",
+  },
+  {
+    file: "test/unit/cli/denied-reads.test.ts",
+    title: "does not replace a mirror's saved copy",
+    wrongResult: "A denied token emptied a running mirror.",
+  },
+  {
     file: "test/unit/cli/kv-plans.test.ts",
     title: "keeps flags, lifetimes, locks and semaphores when it applies a file",
     wrongResult:

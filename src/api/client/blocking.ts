@@ -62,7 +62,7 @@ async function sendQuery(
   const response = await client.call("GET", path, options);
   if (response.status !== 200 && !(mayBeAbsent && response.status === 404))
     throw createStatusError(response);
-  if (blocking === "index") validateAgentAnswer(response);
+  if (response.headers["x-consul-contenthash"] === undefined) validateAgentAnswer(response);
   const body =
     response.status === 404 ? null : parseSingleJsonValue(response.body.toString("utf8"));
   const header = String(

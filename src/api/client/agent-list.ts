@@ -1,8 +1,9 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type Endpoint, parseEndpoint } from "./address.ts";
-import { createConnectionPool, type TlsClientOptions } from "./dial-agent.ts";
+import { createConnectionPool } from "./dial-agent.ts";
 import { KeySupportCache } from "./key-support.ts";
 import { CONNECT_TIMEOUT_MS, FAILOVER_CONNECT_TIMEOUT_MS } from "./limits.ts";
+import type { TlsClientOptions } from "./tls-options.ts";
 
 interface AgentAddresses {
   readonly address?: string;

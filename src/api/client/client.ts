@@ -10,7 +10,7 @@ import type { Endpoint } from "./address.ts";
 import { AgentList, type AgentTarget } from "./agent-list.ts";
 import { warnOnce } from "./arguments.ts";
 import { getAttemptTimeoutMs, runWithDeadline } from "./attempt-deadline.ts";
-import { HttpConnectionPool, type TlsClientOptions } from "./dial-agent.ts";
+import { HttpConnectionPool } from "./dial-agent.ts";
 import {
   createTransportError,
   isConnectFailure,
@@ -23,6 +23,7 @@ import { MAX_CLIENT_RESPONSE_BYTES, MAX_ERROR_TEXT_CHARS } from "./limits.ts";
 import { NotSentError } from "./request-queue.ts";
 import { getMaxBlockingMs, RequestScheduler } from "./request-scheduler.ts";
 import { hideCredentials, hideRequest, hideTokenParameter } from "./secrets.ts";
+import type { TlsClientOptions } from "./tls-options.ts";
 import { validateBody } from "./values.ts";
 
 export type { TlsClientOptions };

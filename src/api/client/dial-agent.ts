@@ -9,18 +9,7 @@ import {
 } from "../../lib/platform/dial/index.ts";
 import type { Endpoint } from "./address.ts";
 import { MAX_IDLE_CONNECTIONS } from "./limits.ts";
-
-/** The CAs that an HTTPS client trusts and its client certificate, in PEM format. */
-export interface TlsClientOptions {
-  /** Trusted CA certificates. If empty, the system CAs are used. */
-  readonly authorities: readonly Uint8Array[];
-  readonly cert?: Uint8Array;
-  readonly key?: Uint8Array;
-  /** Name to verify the server certificate against, instead of the host in the address. */
-  readonly serverName?: string;
-  /** Disables verification of the server certificate. */
-  readonly skipVerify?: boolean;
-}
+import type { TlsClientOptions } from "./tls-options.ts";
 
 /** Placeholder that is passed to the connection callback along with an error. It is never used. */
 const NO_SOCKET = new Duplex();

@@ -7,6 +7,7 @@ import {
 } from "../../cluster/raft/index.ts";
 import { type MergedLog, mergeLogs } from "../../cluster/storage/index.ts";
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
+import { assert } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { extendLogHash, type StateStore } from "../../server/state/index.ts";
 import { type Base, chooseBase, type Findings, loadBase } from "./base.ts";
@@ -81,6 +82,12 @@ async function traceWithLogs(
   if (!whole.hasPassedPoint)
     findings.uncertain.push(...describeUnknownEnds(sources, configuration));
   describeWalk(whole, skipsGaps, findings);
+  assert(
+    [walk.extent.committed, ...walk.extent.termEnds].every(
+      ({ index }) => index <= walk.contiguousIndex,
+    ),
+    "the lineage ends at the first gap",
+  );
   const isBaseExact = !base.hasGaps && base.doubt === undefined;
   return {
     ...findings,

@@ -49,6 +49,7 @@ export async function runRecovery(
   };
   // Each round pauses at least one more server, because a log can grow until its server is paused.
   for (;;) {
+    const pausedBeforeTrace = new Set(paused);
     await onProgress("Examining the servers and the backup");
     const servers = await Promise.all([
       examineServer(server),
@@ -74,6 +75,10 @@ export async function runRecovery(
     if (outcome === undefined && (await pause(affected))) continue;
     await printPlan(reporter, survey, plan, request);
     if (outcome !== undefined) return outcome;
+    assert(
+      affected.every(({ kind, name }) => kind !== "server" || pausedBeforeTrace.has(name)),
+      "a server is paused before the examination that decides about its log",
+    );
     if (plan.kind === "install") return createInstaller(server, survey, plan, reporter);
     assert(plan.kind === "continue", "only two kinds of plan are carried out");
     const released = plan.released.map(toReleasedLog);

@@ -17,13 +17,15 @@ export function watchForFreeze(options: ClientOptions, onFrozen: () => void): Di
   let timer = scheduleProbe(FIRST_PAUSE_MS);
 
   function scheduleProbe(pauseMs: number): Timer {
-    return new Timer(pauseMs, async () => {
-      using _deadline = new Timer(PROBE_TIMEOUT_MS, onFrozen);
-      using client = new Client(options);
-      // Any status shows that the agent runs. The watched request reports a lost connection itself.
-      await client.call("GET", "/livez", { signal: stop.signal }).catch(ignoreOperationalError);
-      if (!stop.signal.aborted) timer = scheduleProbe(Math.min(2 * pauseMs, MAX_PAUSE_MS));
-    });
+    return new Timer(pauseMs, () => void probe(Math.min(2 * pauseMs, MAX_PAUSE_MS)));
+  }
+
+  async function probe(nextPauseMs: number): Promise<void> {
+    using _deadline = new Timer(PROBE_TIMEOUT_MS, onFrozen);
+    using client = new Client(options);
+    // Any status shows that the agent runs. The watched request reports a lost connection itself.
+    await client.call("GET", "/livez", { signal: stop.signal }).catch(ignoreOperationalError);
+    if (!stop.signal.aborted) timer = scheduleProbe(nextPauseMs);
   }
 
   return {

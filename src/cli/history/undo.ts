@@ -90,8 +90,11 @@ async function planUndo(
   const { index, time, writer } = plan.reverts;
   const details = [`index ${index}`, time, writer && `token ${writer}`].filter(Boolean);
   terminal.print(`Change to undo: ${details.join(", ")}`);
-  if (!recurse)
-    return { ...plan, changes: plan.changes.filter(({ key }) => key === prefix), purged: [] };
+  if (!recurse) {
+    const changes = plan.changes.filter(({ key }) => key === prefix);
+    const purged = plan.purged.filter(({ keyBytes }) => keyBytes.toString() === prefix);
+    return { ...plan, changes, purged };
+  }
   // Only a change that is not a bulk write can be a recursive delete. Its ID is its index.
   const isBulkWrite = plan.reverts.id !== String(index);
   if (isBulkWrite) await warnOfUnfinishedChange(history, plan, terminal);

@@ -654,12 +654,15 @@ describe("kv apply, import, restore and undo [slow]", () => {
 
   it("undoes the latest change of one key, unless its name is also a folder", async () => {
     await apply("one/", "db: 1\ndb2: 1");
-    await apply("one/", "db: 2\ndb2: 2");
+    const change = await apply("one/", "db: 2\ndb2: 2");
     await print("undo -yes one/db");
     for (const mistake of ["put one/db typo", "delete one/db"]) {
       await print(mistake);
       await print("undo -yes one/db");
     }
+    await print("purge-history one/db");
+    for (const value of ["3", "1"]) await print(`put one/db ${value}`);
+    assert.match((await run(`undo -yes -change=${change} one/db`)).err, /purged: one\/db/);
     await apply("one/db/", "a: 1");
     await print("undo -yes one/db");
     assert.equal(await print("get -recurse one/"), "one/db:1\none/db2:2\n");

@@ -67,6 +67,7 @@ export async function startConfiguredJoins({
     retry: join.retryJoin,
     intervalMs: join.retryIntervalMs,
     maxAttempts: join.retryMax,
+    expectedServers: config.bootstrapExpect,
     clock,
     logger,
   };
@@ -81,6 +82,7 @@ export async function startConfiguredJoins({
       retry: join.retryJoinWan,
       intervalMs: join.retryIntervalWanMs,
       maxAttempts: join.retryMaxWan,
+      expectedServers: 0,
     });
     scope.use(floodJoin({ lan: pools.lan, wan, datacenter, platform }));
   }
@@ -180,6 +182,8 @@ interface GossipJoinOptions {
   readonly intervalMs: number;
   /** Maximum number of attempts, or 0 for no limit. */
   readonly maxAttempts: number;
+  /** The number of servers that a new cluster waits for, or 0. */
+  readonly expectedServers: number;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -193,62 +197,66 @@ async function joinStartupPeers({ pool, now, label, logger }: GossipJoinOptions)
   logger.info("Join completed", { pool: label, members: joined });
 }
 
-/**
- * Tries the `retry_join` addresses until another member is found. Starts over whenever this agent
- * is the only member of the pool, or knows no live server. Rejects with code `unavailable` after
- * `retry_max` failed attempts.
- */
+/** Joins the `retry_join` addresses, and again whenever this agent is alone or knows no server. */
 async function runRetryJoinLoop(plan: GossipJoinOptions, signal: AbortSignal): Promise<void> {
-  const { pool, retry, intervalMs, maxAttempts: most, label, logger } = plan;
+  const { pool, retry, intervalMs, clock } = plan;
   if (retry.length === 0) return;
-  let hasJoined = false;
-  for (let attempt = 1; !signal.aborted && !pool.stopped; attempt++) {
-    const isCutOff = hasJoined ? lacksServer : isAlone;
-    if (isCutOff(pool)) {
-      const { joined, errors } = await pool.join(retry);
-      if (signal.aborted) return;
-      if (!isCutOff(pool)) {
-        logger.info("Join completed", { pool: label, members: joined });
-        hasJoined = true;
-      } else if (!hasJoined && joined === 0 && most > 0 && attempt >= most) {
-        throw new KvorumError(
-          "unavailable",
-          `Cannot join ${label} pool: ${most} attempts failed, the last with ${formatJoinErrors(errors)}`,
-        );
-      } else if (joined === 0)
-        logger.warn("Join failed, will retry", {
-          pool: label,
-          afterMs: intervalMs,
-          error: formatJoinErrors(errors),
-        });
-    } else hasJoined = true;
-    if (attempt === 1 && !hasJoined) await retryDuringFirstInterval(plan, signal);
-    else
-      await sleepUnlessAborted(
-        plan.clock,
-        hasJoined ? Math.max(REJOIN_INTERVAL_MS, intervalMs) : intervalMs,
-        signal,
-      );
+  await joinUntilComplete(plan, signal);
+  for (;;) {
+    await sleepUnlessAborted(clock, Math.max(REJOIN_INTERVAL_MS, intervalMs), signal);
+    if (signal.aborted || pool.stopped) return;
+    if (!lacksServer(pool)) continue;
+    const result = await pool.join(retry);
+    if (!signal.aborted) logJoin(plan, result, !lacksServer(pool));
   }
 }
 
 /**
- * Retries the join with a short backoff until the first `retry_interval` has elapsed. This lets
- * servers that start at the same time find each other quickly. These retries do not count toward
- * `retry_max`.
+ * Joins until an address has responded and the expected servers are known. A member that has found
+ * this agent first is not enough, because it may know no others. Rejects with code `unavailable` if
+ * the agent has met no member after `retry_max` attempts.
  */
-async function retryDuringFirstInterval(
-  { pool, retry, intervalMs, clock }: GossipJoinOptions,
-  signal: AbortSignal,
-): Promise<void> {
-  let left = intervalMs;
-  for (let attempt = 0; left > 0 && !signal.aborted && !pool.stopped; attempt++) {
-    const pauseMs = getBackoffMs(attempt, INITIAL_JOIN_BACKOFF_MS, left);
+async function joinUntilComplete(plan: GossipJoinOptions, signal: AbortSignal): Promise<void> {
+  const { pool, retry, intervalMs, maxAttempts, expectedServers, label, clock } = plan;
+  let attempts = 0;
+  let waitedMs = 0;
+  let hasMetMember = false;
+  for (let round = 0; !signal.aborted && !pool.stopped; round++) {
+    const result = await pool.join(retry);
+    if (signal.aborted) return;
+    hasMetMember ||= !isAlone(pool);
+    const hasServers = !lacksServer(pool) && countLiveServers(pool) >= expectedServers;
+    if (result.joined > 0 && hasServers) return logJoin(plan, result, true);
+    // Extra retries during the first interval let servers that start together find each other
+    // quickly. They are not logged, and do not count toward `retry_max`.
+    const leftMs = intervalMs - waitedMs;
+    if (round === 0 || leftMs <= 0) {
+      attempts++;
+      if (result.joined === 0 && !hasMetMember && maxAttempts > 0 && attempts >= maxAttempts)
+        throw new KvorumError(
+          "unavailable",
+          `Cannot join ${label} pool: ${maxAttempts} attempts failed, the last with ${formatJoinErrors(result.errors)}`,
+        );
+      logJoin(plan, result, false);
+    }
+    const pauseMs = leftMs > 0 ? getBackoffMs(round, INITIAL_JOIN_BACKOFF_MS, leftMs) : intervalMs;
     await sleepUnlessAborted(clock, pauseMs, signal);
-    left -= pauseMs;
-    if (!isAlone(pool)) return;
-    if (left > 0 && !signal.aborted) await pool.join(retry);
+    waitedMs += pauseMs;
   }
+}
+
+function logJoin(
+  { logger, label, intervalMs }: GossipJoinOptions,
+  { joined, errors }: JoinResult,
+  isComplete: boolean,
+): void {
+  if (isComplete) logger.info("Join completed", { pool: label, members: joined });
+  else if (joined === 0)
+    logger.warn("Join failed, will retry", {
+      pool: label,
+      afterMs: intervalMs,
+      error: formatJoinErrors(errors),
+    });
 }
 
 function isAlone(pool: GossipService): boolean {
@@ -257,9 +265,13 @@ function isAlone(pool: GossipService): boolean {
 
 /** Servers that left do not remember their clients, so the clients must find them again. */
 function lacksServer(pool: GossipService): boolean {
+  return isAlone(pool) || countLiveServers(pool) === 0;
+}
+
+function countLiveServers(pool: GossipService): number {
   const isLiveServer = (member: PoolMember): boolean =>
     member.status === "alive" && parseServerTags(member) !== undefined;
-  return isAlone(pool) || !pool.members().some(isLiveServer);
+  return pool.members().filter(isLiveServer).length;
 }
 
 function formatJoinErrors(errors: JoinResult["errors"]): string {

@@ -94,16 +94,19 @@ const withoutAgent = {
   },
 };
 
-/** Replaces the AWS SDK with a reference to its own file. */
-const withoutS3Sdk = {
-  name: "without-s3-sdk",
-  setup(builder) {
-    builder.onLoad({ filter: /\/destination\/s3-sdk\.ts$/ }, () => ({
-      contents: `import { createRequire } from "node:module";
-        export const { sdk } = createRequire(import.meta.url)("./${S3_SDK}");`,
-    }));
-  },
-};
+/** Replaces the AWS SDK with code that loads it from its own file. */
+function replaceS3Sdk(contents) {
+  return {
+    name: "without-s3-sdk",
+    setup(builder) {
+      builder.onLoad({ filter: /\/destination\/s3-sdk\.ts$/ }, () => ({ contents }));
+    },
+  };
+}
+const withoutS3Sdk = replaceS3Sdk(`import { createRequire } from "node:module";
+  export const { sdk } = createRequire(import.meta.url)("./${S3_SDK}");`);
+/** The agent's loader has opened the file at startup. */
+const withOpenedS3Sdk = replaceS3Sdk("export const { sdk } = __loadS3Sdk();");
 
 const options = {
   absWorkingDir: root,
@@ -147,7 +150,7 @@ const esmBanner = {
 const [agent, cli, quick, library, s3Sdk, worker, passwordWorker, ...helpers] = await Promise.all([
   buildAgentBundle({
     ...options,
-    plugins: [withoutS3Sdk, onlyCommands(["consul/agent", "migrate/check"])],
+    plugins: [withOpenedS3Sdk, onlyCommands(["consul/agent", "migrate/check"])],
   }),
   build({
     ...cliOptions,

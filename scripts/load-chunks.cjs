@@ -1,11 +1,11 @@
 // Runs the bundle of `kvorum agent`, whose chunks are compiled when they are first imported. The
-// bundle and its code cache stay open, so that an agent can still load chunks after an upgrade has
-// deleted its files. The build copies this file to dist/.
-const { openSync, readSync } = require("node:fs");
+// bundle, its code cache and the AWS SDK stay open, so that an agent can still load them after an
+// upgrade has deleted its files. The build copies this file to dist/.
+const { openSync, readFileSync, readSync } = require("node:fs");
 const { join } = require("node:path");
 const { setImmediate: yieldToEventLoop } = require("node:timers/promises");
 const { pathToFileURL } = require("node:url");
-const { Script } = require("node:vm");
+const { compileFunction, Script } = require("node:vm");
 const { getCachePath } = require("./load.cjs");
 
 /** Upper bound for the length of the index line of a bundle or a code cache. */
@@ -22,6 +22,7 @@ function openChunks(name, onCompiled = () => undefined) {
   const url = pathToFileURL(filename).href;
   const bundle = openIndexed(filename);
   const cache = openCache(filename);
+  const loadS3Sdk = openModule(join(__dirname, "s3-sdk.cjs"));
   const chunks = [];
 
   function evaluate(id) {
@@ -31,7 +32,7 @@ function openChunks(name, onCompiled = () => undefined) {
       cachedData: cache?.read(id),
     });
     onCompiled(id, script);
-    chunks[id] = script.runInThisContext()(require, url, importChunk, importChunkNow);
+    chunks[id] = script.runInThisContext()(require, url, importChunk, importChunkNow, loadS3Sdk);
   }
 
   /** Adds the chunks that `id` needs and that have not run yet, each after its imports. */
@@ -79,6 +80,18 @@ function openIndexed(path) {
     return index[id].compressed ? require("node:zlib").inflateSync(bytes) : bytes;
   };
   return { index, read };
+}
+
+/** Opens a CommonJS file. Returns a function, to be called once, that returns its exports. */
+function openModule(filename) {
+  const fd = openSync(filename, "r");
+  return () => {
+    const loaded = { exports: {} };
+    const source = readFileSync(fd).toString();
+    const run = compileFunction(source, ["module", "exports", "require"], { filename });
+    run(loaded, loaded.exports, require);
+    return loaded.exports;
+  };
 }
 
 function openCache(bundle) {

@@ -33,3 +33,31 @@ it("`backup verify` exits with 2 for another hash, and with 1 for a gap", async 
   rmSync(list("log")[0] ?? "");
   assert.match(await verify(), /^1 .*missing or damaged/s);
 });
+
+it("`backup verify` starts again if its snapshot expires meanwhile", async (t) => {
+  const { state, settings, control, serveTerm, write, passInterval } = await createStore(t);
+  settings.retain = 1;
+  await serveTerm("a");
+  const keyFile = join(settings.directory, "key");
+  writeFileSync(keyFile, control.master.export().toString("base64"));
+  let expiries = 1;
+  const checkpoint = async () => {
+    const server = { Name: "s1", Hash: combineHashes(runAllSteps(hashTables(state.tables))) };
+    const report = { Epoch: state.epoch, Index: state.lastIndex, Servers: [server] };
+    if (expiries-- > 0) {
+      write("b");
+      await passInterval();
+    }
+    return report;
+  };
+  const backup = { location: settings.directory, isContinuous: true };
+  await using agent = createServer(async ({ method }, response) =>
+    response.end(JSON.stringify(method === "GET" ? backup : await checkpoint())),
+  );
+  await once(agent.listen(0, "127.0.0.1"), "listening");
+  const env = { CONSUL_HTTP_ADDR: `127.0.0.1:${(agent.address() as AddressInfo).port}` };
+  const verify = () => kvorum(["backup", "verify", `-key-file=${keyFile}`], { env });
+  assert.match((await verify()).out, /^Rebuilt 2 keys.*matches the cluster/s);
+  expiries = Number.POSITIVE_INFINITY;
+  assert.match((await verify()).err, /Raise backup.retain/);
+});

@@ -23,6 +23,7 @@ x-server: &server
     AWS_SESSION_TOKEN:
     AWS_REGION:
     AWS_ENDPOINT_URL:
+    AWS_S3_FORCE_PATH_STYLE:
   healthcheck:
     test: [CMD, curl, --silent, --fail-with-body, --noproxy, "*", "http://127.0.0.1:8500/readyz"]
     interval: 3s

@@ -507,6 +507,8 @@ export const RECOGNIZED_SENTENCES = {
     "Start all servers, and restart those that differ one at a time, which reloads their files. Then compare again: {command}",
   "backup-diverged":
     "The store lacks acknowledged writes that its backup has, as after a start from old disks. That backup is now in {text}. Build a snapshot from it if you need them, and then move it away",
+  "backup-foreign":
+    "Another cluster has saved backups of epoch {name} to {text}. Stop one of the clusters or change its backup.directory, and then run `kvorum backup init --directory`",
   "backup-lost":
     "Earlier backups have disappeared from {text}. To accept the loss, run `kvorum backup init --directory` on the leader",
   "disk-low":

@@ -1,10 +1,4 @@
-import {
-  CLUSTER_ID_TAG,
-  EPOCH_TAG,
-  KVORUM_ROLE_TAG,
-  type PoolMember,
-  toSerfStatusCode,
-} from "../../cluster/gossip/index.ts";
+import { HIDDEN_TAGS, type PoolMember, toSerfStatusCode } from "../../cluster/gossip/index.ts";
 import type { AgentMember } from "../../model/index.ts";
 
 /** Converts a pool member to the format of Consul's `agent/members` API. */
@@ -21,9 +15,7 @@ export function toAgentMember({
     name,
     address: ip,
     port,
-    tags: Object.fromEntries(
-      [...tags].filter(([tag]) => ![CLUSTER_ID_TAG, EPOCH_TAG, KVORUM_ROLE_TAG].includes(tag)),
-    ),
+    tags: Object.fromEntries([...tags].filter(([tag]) => !HIDDEN_TAGS.includes(tag))),
     status: toSerfStatusCode(status),
     protocolMin: protocol.min,
     protocolMax: protocol.max,

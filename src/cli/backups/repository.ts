@@ -18,7 +18,7 @@ export const backupInitCommand: DockerCommand = {
 Run it once, on one node. All nodes must reach the same repository, so a directory has to be on a
 shared file system.
 
-A backup.directory needs this command only after it has lost its marker or its backups.`,
+A backup.directory needs this command only if "kvorum status" asks for it.`,
   flags: [
     { name: "directory", kind: "bool", help: "Accept this server's backup.directory as it is now" },
   ],

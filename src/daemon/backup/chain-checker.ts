@@ -11,6 +11,7 @@ import { DIVERGED_PREFIX, selectByIndex } from "./names.ts";
 import {
   type BackupObject,
   type EpochListing,
+  ignoreDiskError,
   listEpoch,
   readFrames,
   verifySnapshot,
@@ -85,7 +86,7 @@ export class ChainChecker {
     const { platform, destination } = this.#options;
     const { snapshots, logs } = await listEpoch(this.#options, epoch);
     const log = logs.at(-1);
-    const frame = log && (await readFrames(log)).frames.at(-1);
+    const frame = log && (await readFrames(log).catch(ignoreDiskError))?.frames.at(-1);
     if (frame === undefined || !(await this.#differsFromStore(frame, epoch))) return;
     const directory = `${DIVERGED_PREFIX}${epoch}-${frame.last}`;
     platform.log.logger

@@ -1,10 +1,11 @@
 import { join } from "node:path";
 import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { ignoreNotFound, KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import type { Destination } from "./destination/interfaces.ts";
+import { getForeignNotePrefix } from "./foreign-writers.ts";
 import { DIVERGED_PREFIX, parseBackupName } from "./names.ts";
-import { type EpochListing, readObject } from "./objects.ts";
+import { type EpochListing, listBackups, readObject } from "./objects.ts";
 import type { BackupOptions } from "./options.ts";
 
 /** The file in the data directory that holds the record, with one field on each line. */
@@ -13,30 +14,33 @@ const FAILURE_SOURCE = "lost";
 
 /** The state of the destination when this server last checked it. */
 interface DestinationRecord {
-  /** The marker's content. It is empty unless the operator has initialized the destination. */
+  /** The marker's content, which identifies a directory. Empty for a bucket. */
   readonly markerId: string;
   /** The name of the newest snapshot, or an empty string. */
   readonly snapshot: string;
 }
 
-/** Writes a marker with a new ID, which makes the servers accept the destination as it is. */
+/** Makes the servers accept the destination as it is. */
 export async function initializeDestination(
   destination: Destination,
   datacenter: string,
   markerId: string,
 ): Promise<void> {
+  // Servers of 0.6.0 need the marker in a bucket too.
   await destination.put(getMarkerName(datacenter), [Buffer.from(markerId)]);
   await destination.delete(getLossNoteName(datacenter));
+  for (const name of await destination.list())
+    if (name.startsWith(getForeignNotePrefix(datacenter))) await destination.delete(name);
 }
 
-/** Detects a destination that has lost its marker or its snapshots. See README.md. */
+/** Refuses a share that is not mounted, and reports lost snapshots. See README.md. */
 export class DestinationGuard {
   readonly #options: BackupOptions;
   #record: DestinationRecord | undefined;
 
-  /** Returns the marker's ID. Creates the marker on first use, and later rejects without one. */
-  readonly requireMarker: () => Promise<string> = coalesceConcurrentCalls(() =>
-    this.#checkMarker(),
+  /** Returns the marker's ID. Rejects if an empty directory is in the place of a known one. */
+  readonly requireMounted: () => Promise<string> = coalesceConcurrentCalls(() =>
+    this.#checkMounted(),
   );
 
   constructor(options: BackupOptions) {
@@ -65,23 +69,43 @@ export class DestinationGuard {
     await this.#saveRecord({ markerId, snapshot: listing.snapshots.at(-1)?.name ?? "" });
   }
 
-  async #checkMarker(): Promise<string> {
-    const { destination, datacenter } = this.#options;
-    const name = getMarkerName(datacenter);
+  async #checkMounted(): Promise<string> {
+    const { destination, datacenter, share } = this.#options;
     this.#record ??= await this.#loadRecord();
-    const marker = await readObject(destination, name);
-    if (marker === undefined && this.#record !== undefined)
+    if (!destination.canBeUnmounted) return "";
+    const marker = await readObject(destination, getMarkerName(datacenter));
+    if (marker === undefined) await this.#refuseEmptyDirectory();
+    // Version 0.6.0 writes markers without an ID.
+    const markerId = marker?.toString().trim() || (await this.#writeMarker());
+    if (this.#record === undefined) await this.#saveRecord({ markerId, snapshot: "" });
+    share?.announceMarker(markerId);
+    return markerId;
+  }
+
+  /** Rejects if a directory without a marker has no backups either, and is known not to be new. */
+  async #refuseEmptyDirectory(): Promise<void> {
+    const { destination, share } = this.#options;
+    const backups = (await listBackups(destination).catch(ignoreNotFound)) ?? [];
+    if (backups.length > 0) return;
+    const reason =
+      this.#record === undefined ? await share?.explainMissingShare() : "it has lost its marker";
+    if (reason !== undefined)
       throw new KvorumError(
         "not-found",
-        `"${destination.location}" has lost its marker. Mount it, or run \`kvorum backup init --directory\``,
+        `"${destination.location}" has no backups, and ${reason}. Mount it, or run \`kvorum backup init --directory\``,
       );
-    if (marker === undefined)
-      await destination.put(name, []).catch(async (error: unknown) => {
-        // Another server may have created it at the same moment.
-        if ((await readObject(destination, name)) === undefined) throw error;
-      });
-    const markerId = marker?.toString().trim() ?? "";
-    if (this.#record === undefined) await this.#saveRecord({ markerId, snapshot: "" });
+  }
+
+  /** Writes a marker without accepting any loss, and returns its ID. */
+  async #writeMarker(): Promise<string> {
+    const { destination, datacenter, serverId } = this.#options;
+    const name = getMarkerName(datacenter);
+    const markerId = this.#record?.markerId || serverId;
+    await destination.put(name, [Buffer.from(markerId)]).catch(async (error: unknown) => {
+      // Another server may have created it at the same moment.
+      if ((await readObject(destination, name)) === undefined) throw error;
+    });
+    await this.#saveRecord({ markerId, snapshot: this.#record?.snapshot ?? "" });
     return markerId;
   }
 
@@ -91,16 +115,25 @@ export class DestinationGuard {
     if (dataDir === "") return undefined;
     const content = await platform.files.read(join(dataDir, RECORD_FILE));
     const [location, snapshot = "", markerId = ""] = content?.toString().split("\n") ?? [];
-    return location === destination.location ? { markerId, snapshot } : undefined;
+    const isSame = location === destination.location || location === formatLocation(destination);
+    return isSame ? { markerId, snapshot } : undefined;
   }
 
   async #saveRecord({ markerId, snapshot }: DestinationRecord): Promise<void> {
     const { platform, dataDir, destination } = this.#options;
     if (markerId === this.#record?.markerId && snapshot === this.#record.snapshot) return;
-    const content = Buffer.from(`${destination.location}\n${snapshot}\n${markerId}\n`);
+    const content = Buffer.from(`${formatLocation(destination)}\n${snapshot}\n${markerId}\n`);
     if (dataDir !== "") await platform.files.replace(join(dataDir, RECORD_FILE), content);
     this.#record = { markerId, snapshot };
   }
+}
+
+/**
+ * Returns the location for the record. After a rollback, version 0.6.0 would demand a marker in a
+ * bucket that it recognizes. The added slash makes it create one instead.
+ */
+function formatLocation({ location, canBeUnmounted }: Destination): string {
+  return canBeUnmounted ? location : `${location}/`;
 }
 
 function isSnapshotLost(name: string, { epoch, names, snapshots }: EpochListing): boolean {

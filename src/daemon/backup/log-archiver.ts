@@ -12,7 +12,7 @@ import {
 } from "./limits.ts";
 import { type CommandBatch, type LogSource, LogTail } from "./log-tail.ts";
 import { formatBackupName, selectByIndex } from "./names.ts";
-import { listEpoch, readFrames } from "./objects.ts";
+import { ignoreDiskError, listEpoch, readFrames } from "./objects.ts";
 import type { BackupOptions } from "./options.ts";
 import type { BackupScheduler } from "./scheduler.ts";
 
@@ -84,7 +84,7 @@ export class LogArchiver {
     const epoch = getEpoch();
     if (epoch === undefined) return;
     if (epoch === "") throw new KvorumError("unavailable", "it starts once the store has an epoch");
-    await guard.requireMarker();
+    await guard.requireMounted();
     await chain.compareWithStore(epoch);
     const ends = await this.#findEnds(epoch);
     if (state.epoch !== epoch) return;
@@ -113,7 +113,8 @@ export class LogArchiver {
     if (snapshot === undefined) return [];
     if (log === undefined) return [snapshot.index];
     let end = log.index;
-    for (const { after, last } of (await readFrames(log)).frames) if (after === end) end = last;
+    const scan = await readFrames(log).catch(ignoreDiskError);
+    for (const { after, last } of scan?.frames ?? []) if (after === end) end = last;
     return [end, snapshot.index];
   }
 
@@ -122,7 +123,7 @@ export class LogArchiver {
     if (tail.isIdle) return;
     // Take only the batches that wait now, so that the run ends under a stream of writes.
     for (let remaining = tail.waitingBatches; remaining > 0; ) {
-      await this.#options.guard.requireMarker();
+      await this.#options.guard.requireMounted();
       const batches = tail.dequeue(LOG_OBJECT_TARGET_BYTES);
       remaining -= batches.length;
       await this.#put(tail.epoch, batches);

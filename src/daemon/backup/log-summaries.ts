@@ -1,6 +1,6 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { type FrameRange, scanFrames } from "./frames.ts";
-import { type BackupObject, readObject } from "./objects.ts";
+import { type BackupObject, ignoreDiskError, readObject } from "./objects.ts";
 
 export interface LogSummary {
   /** The ranges of the intact frames, with adjacent ones joined. */
@@ -46,7 +46,7 @@ export class LogSummaryCache {
   ): Promise<CachedLogSummary> {
     const cached = this.#summaries.get(name);
     if (cached !== undefined && this.#clock.now() - cached.readAt < maxAgeMs) return cached;
-    const content = await readObject(destination, name);
+    const content = await readObject(destination, name).catch(ignoreDiskError);
     const summary = { ...summarizeLog(content ?? Buffer.alloc(0)), readAt: this.#clock.now() };
     if (content !== undefined) this.#summaries.set(name, summary);
     return summary;

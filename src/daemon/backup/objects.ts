@@ -1,6 +1,6 @@
 // Lists and reads the snapshots and logs of a destination.
 import { decryptBackup, type MasterKey } from "../../cluster/storage/index.ts";
-import { ignoreNotFound } from "../../lib/util/errors.ts";
+import { ignoreNotFound, KvorumError } from "../../lib/util/errors.ts";
 import { inspectArchive } from "../../server/snapshot-archive/index.ts";
 import type { Destination } from "./destination/interfaces.ts";
 import { type FrameScan, scanFrames } from "./frames.ts";
@@ -59,6 +59,12 @@ function toBackupObjects(
 /** Returns the intact frames of a log object, or none if it was deleted after it was listed. */
 export async function readFrames({ destination, name }: BackupObject): Promise<FrameScan> {
   return scanFrames((await readObject(destination, name)) ?? Buffer.alloc(0));
+}
+
+/** Lets the leader treat a file that the disk cannot read like a damaged one. Rethrows others. */
+export function ignoreDiskError(error: unknown): undefined {
+  if (error instanceof KvorumError && error.code === "disk") return undefined;
+  throw error;
 }
 
 /** Reads a snapshot, and rejects if it is damaged or needs another key. */

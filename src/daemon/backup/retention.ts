@@ -54,11 +54,12 @@ export class BackupRetention {
   }
 
   /** Deletes the files of interrupted writes. The caller must not be saving a snapshot. */
-  async removePartialFiles({ names }: EpochListing): Promise<void> {
+  async removePartialFiles({ names, epoch }: EpochListing): Promise<void> {
     const { destination, datacenter, platform } = this.#options;
     for (const name of names.filter((one) => one.endsWith(PARTIAL_SUFFIX))) {
       const parsed = parseBackupName(name.slice(0, -PARTIAL_SUFFIX.length));
-      if (parsed?.datacenter !== datacenter) continue;
+      // Another cluster may be writing the files of another epoch.
+      if (parsed?.datacenter !== datacenter || parsed.epoch !== epoch) continue;
       if (parsed.kind === "snap" || platform.clock.wall() - parsed.savedAt > ABANDONED_LOG_AGE_MS)
         await destination.delete(name);
     }

@@ -11,6 +11,7 @@ import { Backoff } from "../../lib/util/async/backoff.ts";
 import { ignoreOperationalError } from "../../lib/util/errors.ts";
 import type { ChainChecker } from "./chain-checker.ts";
 import type { DestinationGuard } from "./destination-guard.ts";
+import { ForeignWriterDetector } from "./foreign-writers.ts";
 import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS, BACKUP_TIMEOUT_MS } from "./limits.ts";
 import { LogCompactor } from "./log-compaction.ts";
 import { formatBackupName } from "./names.ts";
@@ -29,6 +30,7 @@ export class BackupScheduler {
   readonly #chain: ChainChecker | undefined;
   readonly #compactor: LogCompactor | undefined;
   readonly #retention: BackupRetention;
+  readonly #foreignWriters: ForeignWriterDetector;
   readonly #job: Job;
   readonly #logger: Logger;
   readonly #age: Gauge;
@@ -52,6 +54,7 @@ export class BackupScheduler {
     this.#chain = chain;
     this.#compactor = chain && new LogCompactor(options, chain.summaries);
     this.#retention = new BackupRetention(options);
+    this.#foreignWriters = new ForeignWriterDetector(options);
     this.#job = jobs.add({
       name: "scheduled backup",
       problem: "backup-failing",
@@ -142,10 +145,11 @@ export class BackupScheduler {
   }
 
   async #inspectDestination(epoch: string): Promise<EpochListing> {
-    const markerId = await this.#guard.requireMarker();
+    const markerId = await this.#guard.requireMounted();
     if (this.#options.isLeader()) await this.#chain?.compareWithStore(epoch);
     const listing = await listEpoch(this.#options, epoch);
     await this.#guard.checkSnapshots(markerId, listing);
+    await this.#foreignWriters.check(listing);
     return listing;
   }
 

@@ -148,7 +148,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       requestLimiter,
     });
     own.tokens = node.tokens;
-    await startBackups(options, { server, raft, hub, scope });
+    await startBackups(options, { server, raft, hub, lan, scope });
     autoConfigServer?.begin(node.backend, pools?.lan);
     node.opened(
       await startAgentComponents(node, options, scope, { reads: server.local, relay, security }),

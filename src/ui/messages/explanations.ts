@@ -756,6 +756,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "В хранилище нет подтверждённых записей, которые есть в резервной копии, как после запуска со старых дисков. Эта копия теперь в {text}. Если записи нужны, соберите из неё снимок, а затем уберите её",
     zh: "存储缺少备份中已确认的写入，例如从旧磁盘启动之后。该备份现位于 {text}。如需这些写入，请用它生成快照，然后将其移走",
   },
+  "backup-foreign": {
+    ru: "Другой кластер сохранил резервные копии эпохи {name} в {text}. Остановите один из кластеров или измените его backup.directory, а затем выполните `kvorum backup init --directory`",
+    zh: "另一个集群已将纪元 {name} 的备份保存到 {text}。请停止其中一个集群或更改其 backup.directory，然后运行 `kvorum backup init --directory`",
+  },
   "backup-lost": {
     ru: "Из {text} исчезли прежние резервные копии. Чтобы принять это, выполните `kvorum backup init --directory` на лидере",
     zh: "{text} 中较早的备份已消失。如需接受，请在领导者上运行 `kvorum backup init --directory`",

@@ -12,6 +12,17 @@ export const EPOCH_TAG = "epoch";
 /** A hidden tag that is `server` on Kvorum's servers, and `relay` on its migrating clients. */
 export const KVORUM_ROLE_TAG = "kvorum";
 
+/** Digests of the path and the marker of a server's backup directory. */
+export const BACKUP_DIRECTORY_TAG = "backup";
+
+/** The tags that member listings omit. */
+export const HIDDEN_TAGS: readonly string[] = [
+  BACKUP_DIRECTORY_TAG,
+  CLUSTER_ID_TAG,
+  EPOCH_TAG,
+  KVORUM_ROLE_TAG,
+];
+
 /** Values that every agent advertises in its gossip tags. */
 export interface AgentTags {
   readonly datacenter: string;

@@ -18,6 +18,7 @@ const runningOperations = new WeakMap<FileSystem, Map<string, RunningOperations>
 export class DirectoryDestination implements Destination {
   readonly location: string;
   readonly minPollIntervalMs = 0;
+  readonly canBeUnmounted = true;
   readonly #options: DestinationOptions;
   readonly #files: FileSystem;
   readonly #running: RunningOperations;

@@ -8,6 +8,8 @@ export interface Destination {
   readonly location: string;
   /** The minimum time between routine checks, for a destination that charges for requests. */
   readonly minPollIntervalMs: number;
+  /** Whether an empty directory can take its place. */
+  readonly canBeUnmounted: boolean;
   /** Stores an object durably and atomically. Stores nothing if `content` throws. */
   put(name: string, content: ObjectContent): Promise<void>;
   /** Streams an object. Throws an error with code `not-found` if it does not exist. */

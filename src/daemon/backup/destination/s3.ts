@@ -13,7 +13,7 @@ import type { S3Location } from "../../config/index.ts";
 import { S3_PART_BYTES, S3_POLL_INTERVAL_MS } from "../limits.ts";
 import { runWithDeadline } from "./deadline.ts";
 import type { Destination, DestinationOptions, ObjectContent } from "./interfaces.ts";
-import { createS3Client } from "./s3-client.ts";
+import { S3ClientCache } from "./s3-client.ts";
 import { sdk } from "./s3-sdk.ts";
 
 const NOT_FOUND_ERRORS = ["NoSuchKey", "NoSuchBucket"];
@@ -34,17 +34,18 @@ type S3Request<T> = (client: S3Client, options: { abortSignal: AbortSignal }) =>
 export class S3Destination implements Destination {
   readonly location: string;
   readonly minPollIntervalMs: number = S3_POLL_INTERVAL_MS;
+  readonly canBeUnmounted = false;
   readonly #bucket: string;
   readonly #prefix: string;
   readonly #options: DestinationOptions;
-  /** Created on first use, so that an invalid variable fails the backup and not the server. */
-  #client: S3Client | undefined;
+  readonly #clients: S3ClientCache;
 
   constructor({ bucket, prefix }: S3Location, options: DestinationOptions) {
     this.location = `s3://${bucket}/${prefix}`.slice(0, -1);
     this.#bucket = bucket;
     this.#prefix = prefix;
     this.#options = options;
+    this.#clients = new S3ClientCache(options);
   }
 
   async put(name: string, content: ObjectContent): Promise<void> {
@@ -150,8 +151,7 @@ export class S3Destination implements Destination {
     return runWithDeadline(this.#options, this.location, async ({ signal, extend }) => {
       extend(uploadBytes);
       try {
-        this.#client ??= await createS3Client(this.#options);
-        return await send(this.#client, { abortSignal: signal });
+        return await send(await this.#clients.get(), { abortSignal: signal });
       } catch (cause) {
         crashOnBug(cause);
         const isMissing = cause instanceof Error && NOT_FOUND_ERRORS.includes(cause.name);
@@ -160,6 +160,9 @@ export class S3Destination implements Destination {
         const message = `Cannot access "${this.location}": ${reason}`;
         throw new KvorumError(isMissing ? "not-found" : "unavailable", message, { cause });
       }
+    }).catch((error: unknown) => {
+      this.#clients.invalidate();
+      throw error;
     });
   }
 }

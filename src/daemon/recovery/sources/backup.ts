@@ -9,6 +9,7 @@ import {
   DIVERGED_PREFIX,
   decodeFrame,
   type Frame,
+  type FrameScan,
   readFrames,
   selectByIndex,
 } from "../../backup/index.ts";
@@ -112,7 +113,22 @@ async function openSource(
     },
   });
   const newestIndex = objects.reduce((newest, { index }) => Math.max(newest, index), 0);
-  const end = await findEnd(selectLogsAfter(logs, newestIndex), masters);
+  const damage: string[] = [];
+  /** Reads a log for its commands after an index. Skips an unreadable one that is not needed. */
+  const readLog = (log: BackupObject, stateIndex: number): Promise<FrameScan> =>
+    readFrames(log).catch((error: unknown) => {
+      const isUnreadable =
+        error instanceof KvorumError && (error.code === "disk" || error.code === "unavailable");
+      if (!isUnreadable || !isSuperseded(log, objects, stateIndex)) throw error;
+      const text = `"${log.path}": ${error.message}`;
+      if (!damage.includes(text)) damage.push(text);
+      return { frames: [], endsWithDamage: false };
+    });
+  const end = await findEnd(
+    selectLogsAfter(logs, newestIndex),
+    (log) => readLog(log, newestIndex),
+    masters,
+  );
   return {
     kind: "backup",
     epoch: configuration.epoch ?? "",
@@ -123,7 +139,7 @@ async function openSource(
       end.timeMs,
       newestIndex - ahead >= summary.index ? summary.lastWriteMs : 0,
     ),
-    damage: [],
+    damage,
     snapshots: selectByIndex(objects, "snap").map((object) => ({
       ...LOG_START,
       index: asLogIndex(object.index - ahead),
@@ -135,7 +151,7 @@ async function openSource(
     listLogs: (index) =>
       selectLogsAfter(logs, index + ahead).map((object) => ({
         after: object.index - ahead,
-        read: async () => (await readFrames(object)).frames.map(toLogFrame),
+        read: async () => (await readLog(object, index + ahead)).frames.map(toLogFrame),
       })),
   };
 }
@@ -147,15 +163,27 @@ function selectLogsAfter(logs: readonly BackupObject[], stateIndex: number): Bac
   );
 }
 
+/** Reports whether a later snapshot or log takes over from `log` at or before an index. */
+function isSuperseded(
+  log: BackupObject,
+  objects: readonly BackupObject[],
+  stateIndex: number,
+): boolean {
+  return objects.some(
+    ({ index, savedAt }) => savedAt > log.savedAt && index > log.index && index <= stateIndex,
+  );
+}
+
 /** Returns the last index of the state that the logs prove to exist, and their last write's time. */
 async function findEnd(
   logs: readonly BackupObject[],
+  readLog: (log: BackupObject) => Promise<FrameScan>,
   masters: readonly MasterKey[],
 ): Promise<{ readonly index: number; readonly timeMs: number }> {
   let index = 0;
   let timeMs = 0;
   for (const log of logs) {
-    const { frames, endsWithDamage } = await readFrames(log);
+    const { frames, endsWithDamage } = await readLog(log);
     const last = frames.at(-1);
     index = Math.max(index, (last?.last ?? log.index) + (endsWithDamage ? 1 : 0));
     // An older object may need another key. The trace reports that if it needs the object.

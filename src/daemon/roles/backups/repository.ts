@@ -55,7 +55,10 @@ export function createBackupStore(
 }
 
 export interface RepositorySchedulerOptions
-  extends Omit<BackupOptions, "dataDir" | "destination" | "getEpoch" | "saveSnapshot"> {
+  extends Omit<
+    BackupOptions,
+    "dataDir" | "destination" | "getEpoch" | "saveSnapshot" | "serverId"
+  > {
   readonly saveSnapshot: () => Promise<AsyncIterable<Uint8Array>>;
   readonly nodeName: string;
   readonly repository: Pick<
@@ -64,6 +67,8 @@ export interface RepositorySchedulerOptions
   >;
   /** Returns `undefined` until the first leader has created the cluster. */
   readonly getClusterId: () => string | undefined;
+  /** Returns the epoch of the log if the cluster has been recovered, which keeps its ID. */
+  readonly getRecoveryEpoch?: () => string | undefined;
 }
 
 /**
@@ -215,15 +220,18 @@ export class RepositoryScheduler {
   ): Promise<number> {
     const { platform, settings, repository, datacenter, nodeName } = this.#options;
     const now = platform.clock.wall();
+    // A new or recovered cluster has its own series, so it never expires the snapshots of the
+    // cluster that it replaces, which may still be running.
+    const epoch = this.#options.getRecoveryEpoch?.();
+    const ownSeries = epoch === undefined ? clusterId : `${clusterId}.${epoch}`;
     // A snapshot from a clock that ran ahead would delay the next one until that date.
     const newest = backups.findLast(
       ({ kind, series, time }) =>
-        kind === "cluster" && series === clusterId && time < now + settings.intervalMs,
+        kind === "cluster" && series === ownSeries && time < now + settings.intervalMs,
     );
     this.#newestAt = newest?.time ?? this.#newestAt;
     if (newest !== undefined && now - newest.time < settings.intervalMs) return newest.time;
-    // A new cluster has its own series, so it never expires the snapshots that it is to restore.
-    const owner = { name: datacenter, node: nodeName, clusterId, series: clusterId };
+    const owner = { name: datacenter, node: nodeName, clusterId, series: ownSeries };
     const description = {
       ...owner,
       kind: "cluster" as const,

@@ -1,4 +1,5 @@
 import { env } from "node:process";
+import type { GossipService } from "../../../cluster/gossip/index.ts";
 import type { RaftNode } from "../../../cluster/raft/index.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { generateUuid, type Server, type StateEventPublisher } from "../../../server/index.ts";
@@ -8,6 +9,7 @@ interface BackupSources {
   readonly server: Server;
   readonly raft: RaftNode;
   readonly hub: StateEventPublisher;
+  readonly lan: GossipService | undefined;
   readonly scope: Scope;
 }
 
@@ -16,7 +18,7 @@ export async function startBackups(
   { config, platform, encryption }: NodeOptions,
   components: BackupSources,
 ): Promise<void> {
-  const { server, raft, hub, scope } = components;
+  const { server, raft, hub, lan, scope } = components;
   const common = {
     settings: config.backup,
     datacenter: config.datacenter,
@@ -27,9 +29,12 @@ export async function startBackups(
   };
   if (config.backup.directory !== "") {
     const { runBackups } = await import("../../backup/index.ts");
+    const { createShareEvidence } = await import("./share-evidence.ts");
     const options = {
       ...common,
       env,
+      serverId: raft.status().id,
+      share: createShareEvidence(config.backup.directory, platform.files, lan),
       saveSnapshot: () => server.saveBackup(),
       dataDir: config.dataDir,
       getSnapshotBytes: () => raft.estimateSnapshotBytes(),
@@ -49,6 +54,10 @@ export async function startBackups(
       nodeName: config.nodeName,
       repository: openRepository(config, platform),
       getClusterId: () => hub.state.workloads.cluster().value?.id,
+      getRecoveryEpoch: () => {
+        const { epoch, lineage } = raft.status().configuration;
+        return lineage === undefined ? undefined : epoch;
+      },
     });
     scope.spawn("repository backups", (signal) => scheduler.run(signal));
   }

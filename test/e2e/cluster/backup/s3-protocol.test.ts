@@ -1,6 +1,7 @@
 // Responses that a healthy S3 server does not give, and the sources of credentials. One local mock
 // is both the S3 endpoint and the metadata service.
 import assert from "node:assert/strict";
+import dns from "node:dns";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type ServerResponse } from "node:http";
@@ -128,6 +129,40 @@ inNamespace("the S3 protocol", { file: import.meta.url, tools: [] }, () => {
     await destination.delete("name");
     assert.match(requests.join("\n"), /^DELETE .*Credential=saved.*$/);
   });
+
+  it("reads rotated credentials after a failure, and keeps its connection", async (t) => {
+    const sockets = new Set<unknown>();
+    const respond = (response: ServerResponse, request: string): void => {
+      sockets.add(response.socket);
+      response.writeHead(request.includes("Credential=new") ? 204 : 403).end();
+    };
+    const { destination, profiles } = await startMock(t, respond, {});
+    writeFileSync(profiles, "[default]\naws_access_key_id=old\naws_secret_access_key=secret\n");
+    await assert.rejects(destination.delete("name"), { code: "unavailable" });
+    writeFileSync(profiles, "[default]\naws_access_key_id=new\naws_secret_access_key=secret\n");
+    await destination.delete("name");
+    assert.equal(sockets.size, 1);
+  });
+
+  for (const [value, expected] of [
+    ["", /^s3\.test:\d+\/bucket\/p\/name/],
+    ["False", /^bucket\.s3\.test:\d+\/p\/name/],
+    ["virtual", /must be true or false/],
+  ] as const)
+    it(`addresses the bucket as AWS_S3_FORCE_PATH_STYLE="${value}" asks`, async (t) => {
+      let target = "";
+      const { destination, env, url } = await startMock(t, (response) => {
+        target = `${response.req.headers.host}${response.req.url}`;
+        response.end();
+      });
+      const { lookup } = dns;
+      t.mock.method(dns, "lookup", (_host: string, options: dns.LookupOptions, done: () => void) =>
+        lookup("127.0.0.1", options, done),
+      );
+      env["AWS_ENDPOINT_URL"] = url.replace("127.0.0.1", "s3.test");
+      env["AWS_S3_FORCE_PATH_STYLE"] = value;
+      assert.match(await destination.delete("name").then(() => target, String), expected);
+    });
 
   for (const source of ["instance", "container", "web identity"] as const)
     it(`uses the credentials of the ${source} if they are configured`, async (t) => {

@@ -66,6 +66,29 @@ inNamespace("backups in S3", { file: import.meta.url, tools: [MINIO] }, () => {
       await cluster.leader();
     });
 
+    it("continues after its oldest objects have expired, and after all have gone", async () => {
+      const backup = { directory: "s3://backups/expiry", continuous: true, interval: "3s" };
+      await using cluster = await Cluster.form({ servers: 1, config: { backup } });
+      const server = await cluster.leader();
+      const bucket = await open(backup.directory);
+      const countSnapshots = async () =>
+        (await bucket.list()).filter((name) => name.endsWith(".snap")).length;
+      await until("a snapshot", countSnapshots);
+      const oldest = await bucket.list();
+      assert.doesNotMatch(oldest.join(), /marker/);
+      await until("newer snapshots", async () => (await countSnapshots()) > oldest.length);
+      for (const name of oldest) await bucket.delete(name);
+      const remaining = await countSnapshots();
+      await until("another snapshot", async () => (await countSnapshots()) > remaining);
+      await waitForBackupProblems(server, /^$/);
+
+      await server.stop();
+      for (const name of await bucket.list()) await bucket.delete(name);
+      server.start();
+      await waitForBackupProblems(server, /have disappeared/);
+      assert.match(await runCommand(server, ["backup", "verify"]), /matches.*\nexit 0/);
+    });
+
     it("keeps every write through a hung bucket, a stop and an election", async () => {
       const backup = { directory: "s3://backups/store", continuous: true };
       await using cluster = await Cluster.form({ servers: 3, config: { backup } });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { it, type TestContext } from "node:test";
 import { Cluster } from "../../../support/cluster.ts";
@@ -43,6 +43,30 @@ inNamespace("backups on a share", { file: import.meta.url, tools: ["bindfs"] }, 
     await waitForBackupProblems(server, /did not respond in time/);
     assert.ok(await server.api.put("key", "value"));
     assert.equal(await server.stop(), 0);
+  });
+
+  it("keeps a server with a new data directory from replacing a missing share", async (t) => {
+    const root = createTempDirectory("share");
+    t.after(() => removeDirectory(root));
+    const directory = join(root, "backups");
+    const backup = { directory, interval: "1s" };
+    await using cluster = await Cluster.form({ servers: 3, config: { backup } });
+    const [replaced = assert.fail()] = await cluster.followers();
+    const leader = await cluster.leader();
+    await until("every server has recorded a snapshot", () =>
+      cluster.servers.every(({ dataDirectory }) =>
+        readFileSync(join(dataDirectory, "backup-destination")).includes(".snap"),
+      ),
+    );
+    await replaced.stop();
+    removeDirectory(replaced.dataDirectory);
+    // A read-only mount keeps an upload that has already begun from adding a file.
+    shell(`mount -t tmpfs -o ro tmpfs '${directory}'`);
+    replaced.start([`-retry-join=${leader.address}`]);
+    await until("a refusal", () => replaced.process.log().includes("other servers share"));
+    shell(`umount -l '${directory}'`);
+    await cluster.waitForVoters();
+    await waitForBackupProblems(leader, /^$/);
   });
 
   it("writes nothing under an unmounted share after a restart, until it is accepted", async (t) => {

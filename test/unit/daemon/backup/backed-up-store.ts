@@ -13,6 +13,7 @@ import {
 } from "../../../../src/daemon/backup/index.ts";
 import { type BackupPoint, buildFromBackups } from "../../../../src/daemon/recovery/index.ts";
 import { type Clock, JobSupervisor } from "../../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asLogIndex } from "../../../../src/lib/util/ids.ts";
 import { Listeners } from "../../../../src/lib/util/listeners.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -38,12 +39,17 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
     term: 0,
     onSnapshot: () => {},
     master,
+    unreadablePath: "",
     disk: Promise.resolve(),
   };
   const time = () => control.now;
   const after: Clock["after"] = (ms, run) => fixture.platform.clock.after(ms / 100, run);
   const files: typeof fixture.platform.files = Object.create(fixture.platform.files);
   files.size = (path) => control.disk.then(() => fixture.platform.files.size(path));
+  files.readAt = async (path, offset, length) => {
+    if (path === control.unreadablePath) throw new KvorumError("disk", "EIO");
+    return fixture.platform.files.readAt(path, offset, length);
+  };
   const state = new StateStore({ pause: async () => {} });
   const log: RaftLogEntry[] = [];
   const applied = new Listeners<void>();
@@ -59,6 +65,7 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
     destination: await openDestination(directory, { platform: { ...fixture.platform, files } }),
     settings: { directory, intervalMs: HOUR_MS, retain: 2 },
     datacenter: "dc1",
+    serverId: "s1",
     dataDir: "",
     platform: { ...fixture.platform, files, clock, jobs },
     failures: new Map(),
@@ -137,7 +144,9 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
       listKeys(
         (
           await buildFromBackups({
-            destinations: [await openDestination(from, fixture)],
+            destinations: [
+              await openDestination(from, { platform: { ...fixture.platform, files } }),
+            ],
             masters: [control.master],
             epoch,
             at,

@@ -89,18 +89,49 @@ describe("the guard of a backup destination", () => {
       const guard = new DestinationGuard(options);
       for (const name of [formatName("snap", 5), formatName("snap", index, { savedAt })]) {
         objects.set(name, Buffer.alloc(0));
-        await guard.checkSnapshots(await guard.requireMarker(), await list());
+        await guard.checkSnapshots(await guard.requireMounted(), await list());
         objects.delete(name);
       }
       assert.equal(options.failures.size > 0, isLost);
-      assert.equal(await guard.requireMarker(), "id");
+      assert.equal(await guard.requireMounted(), "id");
     });
+
+  it("continues without a warning if only the marker has expired", async (t) => {
+    const { store, directory, restart } = await createSite(t);
+    await store.lead("a");
+    const marker = join(directory, ".kvorum-dc1.marker");
+    rmSync(marker);
+    assert.deepEqual(await restart("leader"), []);
+    assert.ok(existsSync(marker));
+    store.write("b");
+    await store.untilSaved();
+    assert.equal(await store.build(), "ab");
+  });
+
+  it("reports a loss, and continues, if only logs remain", async (t) => {
+    const { store, directory, restart } = await createSite(t);
+    await store.serveTerm("a");
+    for (const path of [...store.list("snap"), join(directory, ".kvorum-dc1.marker")]) rmSync(path);
+    assert.deepEqual(await restart("leader"), ["backup-lost"]);
+    assert.equal(await store.build(), "a");
+  });
+
+  it("reports an emptied bucket, and needs no marker there", async () => {
+    const { objects, options, list } = createMemoryBackups(2, false);
+    const guard = new DestinationGuard(options);
+    objects.set(formatName("snap", 5), Buffer.alloc(0));
+    await guard.checkSnapshots(await guard.requireMounted(), await list());
+    assert.equal(objects.size, 1);
+    objects.clear();
+    await guard.checkSnapshots(await guard.requireMounted(), await list());
+    assert.equal(options.failures.get("lost")?.Code, "backup-lost");
+  });
 
   it("notices a marker that is lost before the first snapshot", async () => {
     const { objects, options } = createMemoryBackups();
     const guard = new DestinationGuard(options);
-    await guard.requireMarker();
+    await guard.requireMounted();
     objects.clear();
-    await assert.rejects(guard.requireMarker(), /lost its marker/);
+    await assert.rejects(guard.requireMounted(), /lost its marker/);
   });
 });

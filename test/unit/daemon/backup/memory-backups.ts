@@ -33,12 +33,13 @@ export async function encodeLog(after: number, last: number): Promise<Buffer> {
 }
 
 /** Returns the options of a leader whose destination is the map `objects`. */
-export function createMemoryBackups(retain = 2) {
+export function createMemoryBackups(retain = 2, canBeUnmounted = true) {
   const objects = new Map<string, Buffer>();
   const clock = new ManualClock();
   const destination: Destination = {
     location: "memory",
     minPollIntervalMs: 0,
+    canBeUnmounted,
     list: async () => [...objects.keys()].sort(),
     delete: async (name) => void objects.delete(name),
     put: async (name, content) => void objects.set(name, Buffer.concat(content as Buffer[])),
@@ -51,6 +52,7 @@ export function createMemoryBackups(retain = 2) {
   const options = {
     destination,
     datacenter: "dc1",
+    serverId: "s1",
     dataDir: "",
     settings: { intervalMs: 1_000, retain },
     platform: { clock, log: { logger: createWarningLog() } },

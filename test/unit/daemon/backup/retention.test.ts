@@ -53,9 +53,13 @@ describe("the retention of backups", () => {
     );
   });
 
-  it("keeps the partial files of a running write and of another datacenter", async () => {
+  it("keeps the partial files of a running write and of another datacenter or epoch", async () => {
     const { objects, clock, options, list } = createMemoryBackups();
-    const kept = [formatName("log", 2), formatName("snap", 1, { datacenter: "dc2" })];
+    const kept = [
+      formatName("log", 2),
+      formatName("snap", 1, { datacenter: "dc2" }),
+      formatName("snap", 1, { epoch: "f".repeat(12) }),
+    ];
     for (const name of [...kept, formatName("log", 1), formatName("snap", 2)])
       objects.set(name + PARTIAL_SUFFIX, EMPTY);
     clock.advanceTo(2 + ABANDONED_LOG_AGE_MS);

@@ -17,6 +17,7 @@ import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/membership/rej
 import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import type { StoredBackup } from "../../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { kvorum } from "../../cli/support.ts";
 
@@ -53,6 +54,7 @@ function createFixture(t: TestContext) {
       destination: new DirectoryDestination(directory, { platform }),
       settings: { intervalMs: HOUR_MS, retain: 2 },
       datacenter: "dc1",
+      serverId: "s1",
       dataDir: root,
       getEpoch: () => "",
       platform,
@@ -206,6 +208,7 @@ describe("the repository's scheduler", () => {
   const createScheduler = (
     t: TestContext,
     repository: Partial<RepositorySchedulerOptions["repository"]>,
+    changes: Partial<RepositorySchedulerOptions> = {},
   ) => {
     const { platform, state } = createFixture(t);
     const failures = new Map();
@@ -226,9 +229,32 @@ describe("the repository's scheduler", () => {
       getClusterId: () => "cluster",
       saveSnapshot: async () => stream(ARCHIVE),
       getMasterKey: () => undefined,
+      ...changes,
     });
     return { scheduler, state, failures };
   };
+
+  it("expires only its own snapshots after a recovery", async (t) => {
+    const stored: StoredBackup[] = [];
+    const removed: string[] = [];
+    for (const [hour, epoch] of [undefined, "c.1.a", "c.1.a"].entries()) {
+      const { scheduler, state } = createScheduler(
+        t,
+        {
+          list: async () => [...stored],
+          save: async (description): Promise<string> => {
+            stored.push({ ...description, id: `${hour}`, time: state.now });
+            return `${hour}`;
+          },
+          remove: async (ids) => void removed.push(...ids),
+        },
+        { settings: { intervalMs: HOUR_MS, retain: 1 }, getRecoveryEpoch: () => epoch },
+      );
+      state.now += hour * HOUR_MS;
+      await scheduler.check(t.signal);
+    }
+    assert.deepEqual(removed, ["1"]);
+  });
 
   it("retries soon after the first failure, and backs off to once a minute", async (t) => {
     const attempts: number[] = [];

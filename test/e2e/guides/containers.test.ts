@@ -77,7 +77,7 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
 
   async function runStep(step: CommandStep): Promise<void> {
     const check = async (): Promise<void> => {
-      const output = await run(step.command);
+      const output = await run(step.flags.includes("fails") ? `! ${step.command}` : step.command);
       assert(matchesOutput(step, output), `${step.command} printed:\n${output}`);
     };
     try {

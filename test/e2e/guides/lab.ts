@@ -61,13 +61,17 @@ export class Lab implements AsyncDisposable {
 
   /**
    * Writes a page's files and runs its commands. Rejects at the first unexpected result. A function
-   * in `afterSection` runs when the commands between its heading and the next are done.
+   * in `afterSection` runs when the commands between its heading and the next are done. The
+   * test stops before the heading `endTitle`.
    */
   async follow(
     path: string,
     afterSection: Readonly<Record<string, () => Promise<void>>> = {},
+    endTitle?: string,
   ): Promise<void> {
-    const sections = parseSections(readProjectFile(path)).filter(({ steps }) => steps.length > 0);
+    const all = parseSections(readProjectFile(path));
+    const end = all.findIndex(({ title }) => title === endTitle);
+    const sections = (end === -1 ? all : all.slice(0, end)).filter(({ steps }) => steps.length > 0);
     assert.notEqual(sections.length, 0, `${path} has no commands`);
     const titles = sections.map(({ title }) => title);
     for (const title of Object.keys(afterSection))

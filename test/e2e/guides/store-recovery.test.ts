@@ -136,7 +136,7 @@ it("a cluster from `kvorum init` recovers from three incidents as written in the
   await using drill = new Drill();
   const { lab } = drill;
   await drill.boot();
-  await lab.follow("docs/guides/store-recovery.md", {
+  const checks = {
     Prepare: () => drill.startClients(),
     "Incident 1: all disks are damaged": () => drill.checkRefusal(lab.machines),
     "Combine the disks": () => drill.checkAgreement({ voters: 3, epochs: 2 }),
@@ -144,5 +144,6 @@ it("a cluster from `kvorum init` recovers from three incidents as written in the
     "The lost servers return": () => drill.checkAgreement({ voters: 3, epochs: 3 }),
     "Incident 3: all disks are lost": () => drill.replaceMachines(),
     "Restore the backup": () => drill.checkRestore(t),
-  });
+  };
+  await lab.follow("docs/guides/store-recovery.md", checks, "A restore drill");
 });

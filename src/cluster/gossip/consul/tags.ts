@@ -15,10 +15,14 @@ export const KVORUM_ROLE_TAG = "kvorum";
 /** Digests of the path and the marker of a server's backup directory. */
 export const BACKUP_DIRECTORY_TAG = "backup";
 
+/** Marks a dev agent that has tried its join addresses, and may start a cluster. */
+export const DEV_CANDIDATE_TAG = "dev";
+
 /** The tags that member listings omit. */
 export const HIDDEN_TAGS: readonly string[] = [
   BACKUP_DIRECTORY_TAG,
   CLUSTER_ID_TAG,
+  DEV_CANDIDATE_TAG,
   EPOCH_TAG,
   KVORUM_ROLE_TAG,
 ];

@@ -1,11 +1,12 @@
 // Implements `bootstrap` and `-dev`, with which one server starts a cluster by itself.
-import type { GossipService } from "../../../cluster/gossip/index.ts";
+import { DEV_CANDIDATE_TAG, type GossipService } from "../../../cluster/gossip/index.ts";
 import { createEpoch, type RaftNode } from "../../../cluster/raft/index.ts";
 import type { RpcTransport } from "../../../cluster/rpc/index.ts";
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { ignoreOperationalError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { NodeOptions } from "../options.ts";
+import { setTag } from "../self-reports.ts";
 import type { ServerHistory } from "./server-history.ts";
 
 const RETRY_INTERVAL_MS = 1_000;
@@ -37,6 +38,7 @@ export async function bootstrapAlone(options: NodeOptions, parts: BootstrapParts
     return bootstrap();
   parts.scope.spawn("bootstrap", async (signal) => {
     await waitUnlessAborted(lan?.join(addresses), signal);
+    if (config.devMode && lan !== undefined && !signal.aborted) setTag(lan, DEV_CANDIDATE_TAG, "1");
     let logged = "";
     for (; !signal.aborted; await sleepUnlessAborted(platform.clock, RETRY_INTERVAL_MS, signal)) {
       const servers = (await listServersThatMayHaveData(config.devMode, parts)).join(", ");
@@ -73,8 +75,12 @@ async function listServersThatMayHaveData(
       // Wait for a live member that does not respond. Skip an address that is only configured,
       // because its server may never have run.
       if (stats === undefined) return lan === undefined ? [] : peer.name;
-      // A dev agent joins any server that it finds.
-      return stats.empty && stats.condition === undefined && !isDev ? [] : peer.name;
+      if (!stats.empty || stats.condition !== undefined) return peer.name;
+      // A dev agent joins any server that it finds. Among dev agents that all wait, the one with the
+      // first name starts the cluster.
+      const isLaterCandidate =
+        lan?.member(peer.name)?.tags.has(DEV_CANDIDATE_TAG) === true && peer.name > lan.name;
+      return isDev && !isLaterCandidate ? peer.name : [];
     }),
   );
   return [...answers.flat(), ...history.listAbsentPeers()];

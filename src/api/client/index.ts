@@ -1,4 +1,5 @@
 export { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
+export { LOCK_FLAGS } from "../../lib/util/net/lock-flags.ts";
 export { type Endpoint, parseEndpoint } from "./address.ts";
 export * from "./arguments.ts";
 export { runBlockingQuery } from "./blocking.ts";
@@ -47,7 +48,6 @@ export {
 export { acquireLock } from "./lock/acquire.ts";
 export { LockBusyError } from "./lock/distributed-lock.ts";
 export type { HeldLock } from "./lock/held-lock.ts";
-export { LOCK_FLAGS } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
 export { loadClock, type MonotonicClock, sleepUnlessAborted } from "./sleep.ts";
 export { parseArrayInBatches } from "./split-array.ts";

@@ -3,12 +3,12 @@ import { existsSync, readdirSync, statSync, symlinkSync, writeFileSync } from "n
 import { join } from "node:path";
 import { after, before, describe, it, mock } from "node:test";
 import { HistoryClient, Client as HttpClient } from "../../../src/api/client/index.ts";
-import { SEMAPHORE_FLAGS } from "../../../src/api/client/lock/semaphore.ts";
 import { AdvisingClient } from "../../../src/cli/advising-client.ts";
 import { validateTreeKey } from "../../../src/cli/keys/tree.ts";
 import { type Agent, type Client, loadConfig, startAgent } from "../../../src/index.ts";
 import { BadRequestError } from "../../../src/lib/util/errors.ts";
 import { asJsonObject } from "../../../src/lib/util/json.ts";
+import { SEMAPHORE_FLAGS } from "../../../src/lib/util/net/lock-flags.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum, type Outcome, ScriptedAgent } from "./support.ts";
 

@@ -1,3 +1,4 @@
+import { LOCK_FLAGS } from "../../../lib/util/net/lock-flags.ts";
 import type { Indexed, KvPair } from "../kv.ts";
 import {
   type Acquisition,
@@ -9,11 +10,6 @@ import {
 } from "./distributed-lock.ts";
 import type { Blocking, LockApi } from "./lock-api.ts";
 
-/**
- * Flags value that marks a key as a lock. It matches Consul's, so that both clients can share a
- * lock.
- */
-export const LOCK_FLAGS = 0x2ddccbc058a50c18n;
 /** The pause after another contender has taken and released the lock between two requests. */
 const LOST_RACE_RETRY_MS = 100;
 

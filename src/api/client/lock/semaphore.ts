@@ -1,5 +1,6 @@
 import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
+import { SEMAPHORE_FLAGS } from "../../../lib/util/net/lock-flags.ts";
 import type { Indexed, KvPair } from "../kv.ts";
 import {
   type Acquisition,
@@ -10,9 +11,6 @@ import {
   LockConflictError,
 } from "./distributed-lock.ts";
 import type { Blocking, LockApi } from "./lock-api.ts";
-
-/** Flags value that marks a key as part of a semaphore. Matches Consul. */
-export const SEMAPHORE_FLAGS = 0xe0f69a2baa414de0n;
 
 /** The contents of the `PREFIX/.lock` key. */
 interface SemaphoreState {

@@ -13,7 +13,7 @@ import {
   type StoredEntry,
   splitIntoBatches,
 } from "../../../../src/api/client/key-plan.ts";
-import { SEMAPHORE_FLAGS } from "../../../../src/api/client/lock/semaphore.ts";
+import { SEMAPHORE_FLAGS } from "../../../../src/lib/util/net/lock-flags.ts";
 
 const PRUNE_ALL = { prunes: () => true };
 const ONE_KEY = { keys: 1, bytes: 100 };

@@ -93,8 +93,8 @@ async function runAll(): Promise<void> {
 
 async function shrinkSeed(): Promise<void> {
   const seed = readNumber("seed");
-  if (seed === undefined || values.world !== "agents")
-    throw new Error(`--shrink needs --seed, and the world "agents"\n${USAGE}`);
+  if (seed === undefined || values.world === "raft")
+    throw new Error(`--shrink needs --seed, and the world "agents" or "store"\n${USAGE}`);
   let summary = `seed ${seed} passes, so there is nothing to shrink`;
   for await (const { run, failure } of shrinkRun(describeRun(seed), runSeed)) {
     process.exitCode = 1;

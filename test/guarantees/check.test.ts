@@ -10,6 +10,8 @@ const STALE = { mode: "stale" } as const;
 const DNS = { view: "dns", key: "k", mode: "stale" } as const;
 const UNKNOWN = { outcome: "unknown" } as const;
 const FALSE = { outcome: "false" } as const;
+const LOSSLESS = { isRecovery: true, isLossless: true } as const;
+const MOVED = { entries: [{ key: "k", value: "1", modifyIndex: 2 }] } as const;
 const DENIED = { outcome: "denied" } as const;
 
 /** Writes two versions of a key, and shows both on one agent. */
@@ -39,16 +41,31 @@ const EXAMPLES: Record<RuleName, { readonly rejects: Examples; readonly accepts:
       "a value that was never written": (h) => h.read({ k: 1 }),
       "a value that is written later": (h) => h.read({ k: 1 }).set("k", 1),
       "the value of a refused write": (h) => h.set("k", 1, { outcome: "quota" }).read({ k: 1 }),
-      "a write that was applied twice": (h) =>
-        h
-          .set("k", 1)
-          .read({ k: 1 })
-          .read({}, { entries: [{ key: "k", value: "1", modifyIndex: 2 }] }),
+      "a write that was applied twice": (h) => h.set("k", 1).read({ k: 1 }).read({}, MOVED),
+      "another index after a restore": (h) =>
+        h.set("k", 1).read({ k: 1 }).restore().read({}, MOVED),
     },
-    accepts: { "the value of an unanswered write": (h) => h.set("k", 1, UNKNOWN).read({ k: 1 }) },
+    accepts: {
+      "another index after a recovery": (h) =>
+        h.set("k", 1).read({ k: 1 }).restore({ isRecovery: true }).read({}, MOVED),
+      "the value of an unanswered write": (h) => h.set("k", 1, UNKNOWN).read({ k: 1 }),
+    },
+  },
+  "writes/once": {
+    rejects: {
+      "a repeat that is applied": (h) => h.repeat(1).repeat(1).repeat(2),
+      "the same after a lossless recovery": (h) => h.repeat(1).restore(LOSSLESS).repeat(2),
+      "two applications after a restore": (h) => h.repeat(1).restore().repeat(2).repeat(3),
+    },
+    accepts: {
+      "a repeat with the first result": (h) => h.repeat(1).repeat(1),
+      "a new write after the window": (h) => h.repeat(1).wait(1_000).repeat(2),
+      "a new write after a restore": (h) => h.repeat(1).restore().repeat(2),
+    },
   },
   "writes/linearizable": {
     rejects: {
+      "a write that a lossless recovery drops": (h) => h.set("k", 1).restore(LOSSLESS).read({}),
       "a lost write": (h) => h.set("k", 1).read({}),
       "an outdated default read": (h) => showTwoVersions(h).read({ k: 1 }),
       "a key that survives the delete of its prefix": (h) =>
@@ -175,11 +192,16 @@ const EXAMPLES: Record<RuleName, { readonly rejects: Examples; readonly accepts:
   "locks/linearizable": {
     rejects: {
       "two holders": (h) => holdLock(h).session("B", "acquire"),
+      "two new holders after a restore": (h) => holdLock(h.restore()).session("B", "acquire"),
+      "two holders across a lossless recovery": (h) =>
+        holdLock(h).restore(LOSSLESS).session("B", "acquire"),
       "a release by another session": (h) => holdLock(h).session("B", "release"),
       "a handover within a renewed TTL": (h) =>
         holdLock(h).wait(900).session("A", "renew").wait(900).session("B", "acquire"),
     },
     accepts: {
+      "a lock that a restore has freed": (h) =>
+        holdLock(h).restore().session("C", "create").session("C", "acquire"),
       "a refused rival": (h) => holdLock(h).session("B", "acquire", FALSE),
       "a handover after the TTL": (h) => holdLock(h).wait(1_000).session("B", "acquire"),
     },

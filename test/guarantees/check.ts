@@ -1,5 +1,6 @@
 import type { Conditions, History } from "./history.ts";
 import { checkFirstSessions, checkNewTokensWork, checkNonGrowingCalls } from "./rules/admission.ts";
+import { checkKeyedWritesApplyOnce } from "./rules/keyed-writes.ts";
 import { checkKeysAreLinearizable } from "./rules/linearizability.ts";
 import {
   checkCommandsAreExclusive,
@@ -24,6 +25,7 @@ const RULES = {
   "writes/values": checkValuesWereWritten,
   "writes/linearizable": checkKeysAreLinearizable,
   "writes/atomic": checkListsAreSnapshots,
+  "writes/once": checkKeyedWritesApplyOnce,
   "watches/entry-indexes": checkIndexesCoverEntries,
   "watches/indexes": checkLeaderIndexes,
   "watches/wake": checkWatchersWake,

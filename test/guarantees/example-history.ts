@@ -6,6 +6,7 @@ import {
   type Entry,
   History,
   type Read,
+  type Restore,
   type SessionCall,
 } from "./history.ts";
 
@@ -44,6 +45,14 @@ export class ExampleHistory {
 
   delete(prefix: string, options?: Partial<Call>): this {
     return this.#write([{ verb: "delete-tree", key: prefix }], options);
+  }
+
+  /** Sends the same keyed write again, which the servers remember for a second. */
+  repeat(index: number): this {
+    const { keyedWrites } = this.history;
+    keyedWrites[0] ??= { key: "k", rememberedUntilMs: this.#nowMs + 1_000, reports: [] };
+    keyedWrites[0].reports.push({ ...this.#call(), index });
+    return this;
   }
 
   /** Lists all keys. */
@@ -108,8 +117,8 @@ export class ExampleHistory {
     return this;
   }
 
-  restore(): this {
-    const restore = { ...this.#call(), savedMs: this.#savedMs, isCertain: true };
+  restore(options?: Partial<Restore>): this {
+    const restore = { ...this.#call(), savedMs: this.#savedMs, isCertain: true, ...options };
     return this.#assume({ restores: [...this.conditions.restores, restore] });
   }
 

@@ -102,10 +102,25 @@ export interface NonGrowingCall extends Call {
   readonly wasFull: boolean;
 }
 
-/** A restore, which took effect within its period if `isCertain`, and otherwise may have. */
-interface Restore extends Period {
+/** A write that its client repeats with one `Idempotency-Key`. No other write uses its key. */
+export interface KeyedWrite {
+  readonly key: string;
+  /** The time until which the servers must recognize a repeat. */
+  readonly rememberedUntilMs: number;
+  /** The write's index according to each successful attempt, and to each read between them. */
+  readonly reports: (Call & { readonly index: number })[];
+}
+
+/**
+ * A restore or a recovery, which took effect within its period if `isCertain`, and otherwise may
+ * have.
+ */
+export interface Restore extends Period {
   readonly savedMs: number;
   readonly isCertain: boolean;
+  readonly isRecovery?: boolean;
+  /** Set for a recovery that must keep every acknowledged write. */
+  readonly isLossless?: boolean;
 }
 
 /** What the clients did and saw. */
@@ -113,6 +128,7 @@ export class History {
   /** Every HTTP request, including those of the other lists. */
   readonly calls: Call[] = [];
   readonly writes: Write[] = [];
+  readonly keyedWrites: KeyedWrite[] = [];
   readonly reads: Read[] = [];
   readonly watchEnds: WatchEnd[] = [];
   readonly sessions: Session[] = [];

@@ -2,6 +2,7 @@ import type { SeedRun } from "./run-seed.ts";
 
 const STORM_MS = 20_000;
 const SMALL = "small-logs small-pages small-batches small-buffers slow-ticks";
+const CLIENTS = "slow-clients long-locks expiry";
 const LOSSY = "message-loss duplicates reordering resets";
 
 /** The choices, faults and features of each run that CI makes, by file in `test/e2e/sim`. */
@@ -45,6 +46,12 @@ const RUNS = {
     "volumes restores crashes",
     "backups blackouts",
   ],
+  recoveries: [
+    `${CLIENTS} prefix-quota renames late-repeats forced-recovery rewind rising-latency`,
+    `${CLIENTS} held-upgrade restores shared-backup offline-rewind rising-sync-times`,
+    `${CLIENTS} expiring-backups drill lost-disks rising-loss rising-starvation`,
+    `${CLIENTS} acls shared-backup lost-quorum isolated-operator rising-sync-errors`,
+  ],
 } as const;
 
 export type RunGroup = keyof typeof RUNS;
@@ -52,7 +59,7 @@ export const RUN_GROUPS = Object.keys(RUNS) as readonly RunGroup[];
 
 export function listRuns(group: RunGroup): readonly SeedRun[] {
   return RUNS[group].map((names, at) => ({
-    world: "agents",
+    world: group === "recoveries" ? "store" : "agents",
     seed: 100 * RUN_GROUPS.indexOf(group) + at + 1,
     stormMs: STORM_MS,
     exactly: names.split(" "),

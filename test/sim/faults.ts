@@ -47,6 +47,7 @@ export class FaultInjector {
   readonly #missing = new Map<string, FaultAttempt>();
   #pending = 0;
   #active = false;
+  #isSuspended = false;
 
   constructor(parts: {
     readonly scheduler: Scheduler;
@@ -67,6 +68,10 @@ export class FaultInjector {
   /** The number of attempts that have not finished. */
   get pending(): number {
     return this.#pending;
+  }
+
+  get isSuspended(): boolean {
+    return this.#isSuspended;
   }
 
   begin(): void {
@@ -136,7 +141,7 @@ export class FaultInjector {
     if (meanMs <= 0) return;
     this.#scheduler.scheduleGlobal(this.#random.exponential(meanMs), () => {
       if (!this.#active) return;
-      inject();
+      if (!this.#isSuspended) inject();
       this.every(meanMs, inject);
     });
   }
@@ -144,6 +149,20 @@ export class FaultInjector {
   /** Stops injecting faults, repairs the active ones and starts all stopped servers. */
   end(): void {
     this.#active = false;
+    this.#repairAll();
+  }
+
+  /** Repairs the active faults, and injects no others until `resume`. */
+  suspend(): void {
+    this.#isSuspended = true;
+    this.#repairAll();
+  }
+
+  resume(): void {
+    this.#isSuspended = false;
+  }
+
+  #repairAll(): void {
     for (const repair of [...this.#repairs]) repair();
     for (const target of this.#targets) target.start();
   }

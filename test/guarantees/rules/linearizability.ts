@@ -130,7 +130,7 @@ function toKeyCall(change: Change): KeyCall {
 }
 
 function listRestores(evidence: Evidence, key: string): readonly Interval<KeyCall>[] {
-  return evidence.conditions.restores.map(({ fromMs, toMs, savedMs, isCertain }) => {
+  return evidence.rewinds.map(({ fromMs, toMs, savedMs, isCertain }) => {
     const earlier = evidence.writes.filter((write) => write.fromMs < savedMs);
     const values = earlier
       .flatMap(({ changes }) => changes)

@@ -1,6 +1,6 @@
 import { checkLinearizable, type Interval } from "../../sim/checkers/linearizable.ts";
 import { LOCK, type LockCall } from "../../sim/checkers/lock.ts";
-import type { Period, Session, SessionCall } from "../history.ts";
+import type { History, Period, Session, SessionCall } from "../history.ts";
 import { toInterval } from "./linearizability.ts";
 import {
   describeCall,
@@ -41,14 +41,30 @@ export function* checkLocksAreKept(evidence: Evidence): Findings {
   }
 }
 
-/** Checks that the calls on each lock have a sequential order, up to the first restore. */
-export function* checkLocksAreLinearizable({ history, conditions }: Evidence): Findings {
-  const untilMs = Math.min(...conditions.restores.map(({ fromMs }) => fromMs));
-  for (const sessions of groupBy(history.sessions, ({ key }) => key)) {
+/** Checks that the calls on each lock have a sequential order, before and after each rewind. */
+export function* checkLocksAreLinearizable({ history, rewinds }: Evidence): Findings {
+  for (const fromMs of new Set([0, ...rewinds.map(({ toMs }) => toMs)])) {
+    const later = rewinds.filter(({ toMs }) => toMs > fromMs);
+    yield* checkLocksBetween(history, fromMs, Math.min(...later.map((rewind) => rewind.fromMs)));
+  }
+}
+
+/** Checks the sessions that began in a period. `checkHandovers` relates them to earlier ones. */
+function* checkLocksBetween(history: History, fromMs: number, untilMs: number): Findings {
+  const earlier = history.sessions.filter((session) => getCreatedMs(session) < fromMs);
+  const earlierIds = new Set(earlier.map(({ id }) => id));
+  const current = history.sessions.filter(
+    (session) => !earlierIds.has(session.id) && getCreatedMs(session) < untilMs,
+  );
+  for (const sessions of groupBy(current, ({ key }) => key)) {
     const key = sessions[0]?.key;
     const reads = history.holderReads
-      .filter((read) => read.key === key && isOk(read) && read.toMs < untilMs)
-      .map((read) => toInterval<LockCall>({ kind: "get", holder: read.holder }, read));
+      .filter((read) => read.key === key && isOk(read))
+      .filter((read) => read.fromMs >= fromMs && read.toMs < untilMs)
+      .map((read) => {
+        const holder = earlierIds.has(read.holder) ? "" : read.holder;
+        return toInterval<LockCall>({ kind: "get", holder }, read);
+      });
     const calls = sessions.flatMap((session) => [...listLockCalls(session, untilMs)]);
     const verdict = checkLinearizable(LOCK, [...reads, ...calls]);
     // Many unknown calls can exhaust the search. `checkHandovers` does not depend on it.
@@ -94,7 +110,7 @@ export function* checkHandovers(evidence: Evidence): Findings {
 
 /** Returns the period after a successful acquire in which no rival can get the lock. */
 function getReservation(
-  { conditions }: Evidence,
+  { rewinds }: Evidence,
   session: Session,
   grant: SessionCall,
   rivals: readonly Session[],
@@ -103,7 +119,7 @@ function getReservation(
     const later = listCalls(session, verb).filter((call) => getSettledMs(call) > grant.fromMs);
     return Math.min(...later.map(({ fromMs }) => fromMs));
   };
-  const restores = conditions.restores.filter(({ toMs }) => toMs > grant.fromMs);
+  const restores = rewinds.filter(({ toMs }) => toMs > grant.fromMs);
   const restoredMs = Math.min(...restores.map(({ fromMs }) => fromMs));
   const endedMs = Math.min(getFirstMs("destroy"), getExpiryMs(session, restoredMs), restoredMs);
   // A restore can return the lock to an earlier holder, which may then use or release it.
@@ -126,7 +142,7 @@ function mayResumeLock(session: Session, savedMs: number, restoredMs: number): b
 /** Checks that a session lasts for its TTL, and gets no lock after it was destroyed. */
 export function* checkSessionLifetimes(evidence: Evidence): Findings {
   for (const session of evidence.history.sessions) {
-    const createdMs = session.calls[0]?.fromMs ?? 0;
+    const createdMs = getCreatedMs(session);
     for (const call of session.calls) {
       if (evidence.mayHaveRestored(createdMs, call.toMs)) break;
       const destroys = listCalls(session, "destroy").filter(({ toMs }) => toMs <= call.fromMs);
@@ -137,6 +153,10 @@ export function* checkSessionLifetimes(evidence: Evidence): Findings {
       yield isEarly ? `a session ended before its TTL (${describeCall(call)})` : undefined;
     }
   }
+}
+
+function getCreatedMs({ calls }: Session): number {
+  return calls[0]?.fromMs ?? 0;
 }
 
 /** Returns the session's calls with a verb that may have taken effect. */

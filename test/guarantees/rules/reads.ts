@@ -7,6 +7,7 @@ import {
   formatResult,
   groupBy,
   isDelete,
+  overlaps,
   readsKey,
 } from "./rule.ts";
 
@@ -25,6 +26,10 @@ function findEntryProblem(evidence: Evidence, read: Read, entry: Entry): string 
   if (write.fromMs >= read.toMs) return "was written later";
   const index = evidence.indexes.get(write);
   if (entry.modifyIndex === undefined || entry.modifyIndex === index) return undefined;
+  // A recovery can keep the attempt that a deposed leader had stored, and lose the agent's repeat.
+  const period = { fromMs: write.fromMs, toMs: read.toMs };
+  if (evidence.rewinds.some((rewind) => rewind.isRecovery && overlaps(rewind, period)))
+    return undefined;
   return `has the modify indexes ${index} and ${entry.modifyIndex}`;
 }
 
@@ -32,7 +37,7 @@ function findEntryProblem(evidence: Evidence, read: Read, entry: Entry): string 
 export function* checkListsAreSnapshots(evidence: Evidence): Findings {
   for (const read of evidence.reads) {
     if (read.view !== "prefix" || read.entries.length === 0) continue;
-    const missing = findMissingWrite(evidence, read, getNewestIndex(evidence, read));
+    const missing = findMissingWrite(evidence, read, read);
     yield missing && `a ${describeRead(read)}, without ${missing}`;
   }
 }
@@ -54,7 +59,7 @@ export function* checkAgentsMoveForward(evidence: Evidence, isDns: boolean): Fin
       for (const list of read.view === "dns" ? [advances, dnsAdvances] : [advances])
         if (index > (list.at(-1)?.index ?? 0)) list.push({ read, index });
       if (floor === undefined || (read.view === "dns") !== isDns) continue;
-      const missing = findMissingWrite(evidence, read, floor.index);
+      const missing = findMissingWrite(evidence, read, floor.read);
       yield missing &&
         `a ${describeRead(floor.read)}, and then a ${describeRead(read)}, without ${missing}`;
     }
@@ -66,8 +71,12 @@ function getNewestIndex(evidence: Evidence, read: Read): number {
   return Math.max(0, ...indexes);
 }
 
-/** Describes a write up to `upToIndex` that a read lacks, and that nothing can have undone. */
-function findMissingWrite(evidence: Evidence, read: Read, upToIndex: number): string | undefined {
+/** Describes a write up to the newest of `floor` that `read` lacks, and that nothing has undone. */
+function findMissingWrite(evidence: Evidence, read: Read, floor: Read): string | undefined {
+  const upToIndex = getNewestIndex(evidence, floor);
+  const newest = evidence
+    .listSources(floor)
+    .find((write) => evidence.indexes.get(write) === upToIndex);
   const getIndex = (write: Write | undefined): number =>
     (write && evidence.indexes.get(write)) ?? Number.POSITIVE_INFINITY;
   for (const [key, writes] of evidence.writesByKey) {
@@ -78,6 +87,8 @@ function findMissingWrite(evidence: Evidence, read: Read, upToIndex: number): st
       (write) => getIndex(write) > shownIndex && getIndex(write) <= upToIndex,
     );
     if (missing === undefined || evidence.mayHaveRestored(missing.fromMs, read.toMs)) continue;
+    // A write of a later epoch can have a lower index.
+    if (newest !== undefined && evidence.mayHaveRestored(newest.fromMs, missing.toMs)) continue;
     const mayBeDeleted =
       entry === undefined &&
       evidence.mayHaveChanged(

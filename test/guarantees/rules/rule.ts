@@ -1,4 +1,14 @@
-import type { Call, Change, Conditions, History, Period, Query, Read, Write } from "../history.ts";
+import type {
+  Call,
+  Change,
+  Conditions,
+  History,
+  Period,
+  Query,
+  Read,
+  Restore,
+  Write,
+} from "../history.ts";
 
 /** Yields once for each case that it examines: a violation, or `undefined` if the case is right. */
 export type Rule = (evidence: Evidence) => Findings;
@@ -8,6 +18,8 @@ export type Findings = Iterable<string | undefined>;
 export class Evidence {
   readonly history: History;
   readonly conditions: Conditions;
+  /** The restores and recoveries that may have undone writes. */
+  readonly rewinds: readonly Restore[];
   /** The successful reads, in the order of their responses. */
   readonly reads: readonly Read[];
   /** The writes that may have taken effect. */
@@ -22,6 +34,7 @@ export class Evidence {
   constructor(history: History, conditions: Conditions) {
     this.history = history;
     this.conditions = conditions;
+    this.rewinds = conditions.restores.filter(({ isLossless }) => !isLossless);
     this.reads = history.reads.filter(isOk).sort((a, b) => a.toMs - b.toMs);
     this.writes = history.writes.filter(mayHaveApplied);
     for (const write of this.writes)
@@ -55,6 +68,10 @@ export class Evidence {
   }
 
   mayHaveRestored(fromMs: number, toMs: number): boolean {
+    return this.rewinds.some((rewind) => overlaps(rewind, { fromMs, toMs }));
+  }
+
+  mayHaveBegunEpoch(fromMs: number, toMs: number): boolean {
     return this.conditions.restores.some((restore) => overlaps(restore, { fromMs, toMs }));
   }
 

@@ -69,7 +69,7 @@ function isNeedlessReturn(evidence: Evidence, read: Read): boolean {
   if (read.toMs - read.fromMs >= waitMs - TIMER_TOLERANCE_MS) return false;
   if (formatResult(read) !== formatResult(previous)) return false;
   const sinceMs = evidence.getFreshnessMs(previous);
-  if (evidence.mayHaveRestored(sinceMs, read.toMs)) return false;
+  if (evidence.mayHaveBegunEpoch(sinceMs, read.toMs)) return false;
   if (read.index === previous.index) return true;
   const isOwnData = (change: Change): boolean =>
     readsKey(read, change.key) || changesKey(change, read.key);

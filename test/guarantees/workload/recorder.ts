@@ -19,6 +19,12 @@ export interface Caller {
   readonly token?: Token | undefined;
 }
 
+interface SendOptions {
+  readonly body?: unknown;
+  readonly headers?: AgentRequest["headers"];
+  readonly waitMs?: number | undefined;
+}
+
 export interface Exchange {
   readonly call: Call;
   /** Set only if the outcome is `ok`. */
@@ -43,7 +49,7 @@ export class Recorder {
     { client, agent = this.pickAgent(), token }: Caller,
     method: AgentRequest["method"],
     path: string,
-    { body, waitMs = 0 }: { readonly body?: unknown; readonly waitMs?: number | undefined } = {},
+    { body, headers = {}, waitMs = 0 }: SendOptions = {},
   ): Promise<Exchange> {
     const { target } = this;
     const start = { client, agent: agent.name, fromMs: target.now() };
@@ -53,6 +59,7 @@ export class Recorder {
       method,
       path,
       body: text,
+      headers,
       token: token?.secret ?? target.getManagementToken(),
       timeoutMs: REQUEST_TIMEOUT_MS + waitMs,
     });

@@ -1,6 +1,6 @@
 import type { Session, SessionCall } from "../history.ts";
 import { EXTERNAL_NODE } from "./data-client.ts";
-import { parseBody, type Recorder } from "./recorder.ts";
+import { type Caller, parseBody, type Recorder } from "./recorder.ts";
 import type { TargetAgent } from "./target.ts";
 
 /** The servers' `session_ttl_min` must allow it. */
@@ -15,6 +15,9 @@ const STEPS = ["acquire", "acquire", "acquire", "renew", "renew", "release"] as 
 const ENDINGS = [[], ["destroy"], ["destroy", "acquire"], ["release", "destroy"]] as const;
 /** Keeps a session for longer than it could last without renewals, which is twice its TTL. */
 const KEEPALIVE: readonly "renew"[] = Array(6).fill("renew");
+const LONG_TTL_MS = 10_000;
+const LONG_DELAYS_MS = [15_000, 60_000] as const;
+const CONTESTED_LOCKS = 2;
 const JOIN_POLL_MS = 50;
 const JOIN_TIMEOUT_MS = 30_000;
 const MEMBER_ALIVE = 1;
@@ -27,18 +30,11 @@ interface Member {
 /** Creates a session, and uses it for random calls on one lock. */
 export async function contendWithSession(recorder: Recorder, client: string): Promise<void> {
   const { random } = recorder.target;
-  const lock = random.pick(SESSION_LOCKS);
-  const body = {
-    Node: EXTERNAL_NODE.Node,
-    Checks: [],
-    TTL: `${SESSION_TTL_MS}ms`,
-    LockDelay: `${lock.lockDelayMs}ms`,
-  };
-  const created = await recorder.send({ client }, "PUT", "/v1/session/create", { body });
-  const id = parseBody<{ ID: string }>(created.response)?.ID;
+  const lock = { ...random.pick(SESSION_LOCKS), ttlMs: SESSION_TTL_MS };
+  const { id, call: created } = await createSession(recorder, { client }, lock);
   if (id === undefined) return;
-  const calls: SessionCall[] = [{ ...created.call, verb: "create" }];
-  const session: Session = { ...lock, id, ttlMs: SESSION_TTL_MS, calls };
+  const calls = [created];
+  const session: Session = { ...lock, id, calls };
   recorder.history.sessions.push(session);
   const steps = Array.from({ length: 1 + random.int(6) }, () => random.pick(STEPS));
   const isLongLived = random.chance(0.1);
@@ -51,6 +47,50 @@ export async function contendWithSession(recorder: Recorder, client: string): Pr
     await (isLongLived ? recorder.target.sleep(SESSION_TTL_MS / 2) : recorder.pause(2));
   }
   await readHolder(recorder, client, lock.key);
+}
+
+/**
+ * Takes a new lock with a long delay in each round, and tries those of the previous rounds. A
+ * restore or a recovery therefore always meets locks and delays that have just begun.
+ */
+export async function contendForLongLocks(recorder: Recorder, signal: AbortSignal): Promise<void> {
+  const { random } = recorder.target;
+  const heldKeys: string[] = [];
+  let rounds = 0;
+  await recorder.repeat(signal, 3, async () => {
+    const caller = { client: `long-session-${++rounds}`, agent: recorder.pickAgent() };
+    const newKey = `sessions/long-${rounds}`;
+    const timing = { ttlMs: LONG_TTL_MS, lockDelayMs: random.pick(LONG_DELAYS_MS) };
+    const { id, call: created } = await createSession(recorder, caller, timing);
+    if (id === undefined) return;
+    const callLists: SessionCall[][] = [];
+    for (const key of [...heldKeys.slice(-CONTESTED_LOCKS), newKey]) {
+      const { call } = await recorder.send(caller, "PUT", `/v1/kv/${key}?acquire=${id}`);
+      const calls: SessionCall[] = [created, { ...call, verb: "acquire" }];
+      callLists.push(calls);
+      recorder.history.sessions.push({ id, key, ...timing, calls });
+      if (call.outcome === "unknown") return;
+      if (call.outcome === "ok" && key === newKey) heldKeys.push(key);
+    }
+    if (random.chance(0.5)) return;
+    const { call } = await recorder.send(caller, "PUT", `/v1/session/destroy/${id}`);
+    for (const calls of callLists) calls.push({ ...call, verb: "destroy" });
+  });
+}
+
+async function createSession(
+  recorder: Recorder,
+  caller: Caller,
+  { ttlMs, lockDelayMs }: Pick<Session, "ttlMs" | "lockDelayMs">,
+): Promise<{ readonly id: string | undefined; readonly call: SessionCall }> {
+  const body = {
+    Node: EXTERNAL_NODE.Node,
+    Checks: [],
+    TTL: `${ttlMs}ms`,
+    LockDelay: `${lockDelayMs}ms`,
+  };
+  const { call, response } = await recorder.send(caller, "PUT", "/v1/session/create", { body });
+  return { id: parseBody<{ ID: string }>(response)?.ID, call: { ...call, verb: "create" } };
 }
 
 async function readHolder(recorder: Recorder, client: string, key: string): Promise<void> {

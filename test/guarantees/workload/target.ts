@@ -4,6 +4,7 @@ export interface AgentRequest {
   readonly method: "GET" | "PUT" | "DELETE";
   readonly path: string;
   readonly body: string | undefined;
+  readonly headers: Readonly<Record<string, string>>;
   readonly token: string;
   readonly timeoutMs: number;
 }

@@ -1,6 +1,7 @@
 import type { Change, Query } from "../history.ts";
 import { DataClient, SERVICE } from "./data-client.ts";
 import { Filler } from "./filler.ts";
+import { runKeyedWrites } from "./keyed-writer.ts";
 import { type Caller, parseBody, type Recorder, type Token } from "./recorder.ts";
 import { contendWithSession, SESSION_LOCKS } from "./sessions.ts";
 import type { TargetAgent } from "./target.ts";
@@ -84,6 +85,7 @@ export class Workload {
       recorder.repeat(signal, 8, () => contendWithSession(recorder, `session-${++this.#sessions}`)),
       recorder.repeat(signal, 1, () => this.#readRepeatedly(recorder.pickAgent())),
       this.#hasAcls() && recorder.repeat(signal, 10, () => this.#useNewToken()),
+      runKeyedWrites(recorder, signal),
       this.#filler?.run(signal),
       ...this.#watchers.map((watcher) => watcher.run(signal)),
     ]);

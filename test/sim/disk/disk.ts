@@ -23,6 +23,8 @@ export class SimDisk {
   weather: FaultProfile;
   /** Additional latency of each sync while the disk is slow. */
   slowMs = 0;
+  /** The fraction of syncs that fail with EIO. */
+  syncErrorRate = 0;
   full = false;
   /** Whether synced data was damaged. Only then may a server report corruption. */
   isDamaged = false;
@@ -52,7 +54,10 @@ export class SimDisk {
         }
         this.onOperation?.(kind, path);
         try {
-          if (process.alive) resolve(operate());
+          if (!process.alive) return;
+          if (kind === "sync" && this.syncErrorRate > 0 && random.chance(this.syncErrorRate))
+            throw createSystemError(path, "EIO");
+          resolve(operate());
         } catch (error) {
           reject(error);
         }

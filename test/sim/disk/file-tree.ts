@@ -43,7 +43,8 @@ export class FileTree {
 
   find(path: string): Inode | undefined {
     let inode: Inode | undefined = this.#root;
-    for (const name of path.slice(this.#mountPoint.length).split("/"))
+    // The first name is a mount point, of which a shared disk has several.
+    for (const name of path.split("/").slice(2))
       if (name !== "") inode = isDirectory(inode) ? inode.entries.get(name) : undefined;
     return inode;
   }

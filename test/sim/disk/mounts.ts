@@ -12,8 +12,9 @@ export interface Mount {
 export class MountTable {
   readonly #mounts = new Map<string, Mount>();
 
-  attach(mount: Mount): void {
-    this.#mounts.set(mount.disk.mountPoint, mount);
+  /** Mounts a disk. Processes that share one each need a mount point of their own. */
+  attach(mount: Mount, mountPoint = mount.disk.mountPoint): void {
+    this.#mounts.set(mountPoint, mount);
   }
 
   /** Returns the mount that holds a path. Throws `ENOENT` for a path outside of all disks. */

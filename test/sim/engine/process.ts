@@ -24,6 +24,8 @@ export class SimProcess implements Clock, EventOwner {
   #alive = true;
   #isStalled = false;
   #held: SimEvent[] = [];
+  /** The sum of the backward steps of the wall clock. */
+  wallSetbackMs = 0;
   #wallOffsetMs = 0;
   #clock = { rate: 1, sinceMs: 0, readAs: 0 };
   readonly #onDeath: (() => void)[] = [];
@@ -63,6 +65,7 @@ export class SimProcess implements Clock, EventOwner {
 
   stepWall(byMs: number): void {
     this.#wallOffsetMs += byMs;
+    this.wallSetbackMs += Math.max(0, -byMs);
   }
 
   after(ms: number, run: () => void): Disposable {

@@ -17,7 +17,6 @@ import type { ChangeMirror } from "../../support/change-mirror.ts";
 import type { EpochInvariants } from "../checkers/epoch-rules.ts";
 import { StorageLedger } from "../checkers/storage-ledger.ts";
 import { SimDisk } from "../disk/disk.ts";
-import type { MountTable } from "../disk/mounts.ts";
 import { createProcessFiles } from "../disk/process-files.ts";
 import { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
@@ -36,6 +35,7 @@ import type {
   World,
   WorldAgent,
 } from "./interfaces.ts";
+import { observeStamps } from "./leader-stamps.ts";
 import { observeMachine } from "./observed-machine.ts";
 import { sendDnsQuery, sendHttpRequest } from "./requests.ts";
 import { buildSettings, listInterfaces, loadSettings, PORTS } from "./settings.ts";
@@ -51,7 +51,6 @@ export interface WorldInternals extends World {
   readonly sockets: SocketNetwork;
   readonly rules: EpochInvariants;
   readonly ledgers: Map<NodeId, StorageLedger>;
-  readonly mounts: MountTable;
   readonly features: ReadonlyMap<string, FeatureRun>;
   spawn(name: string, work: Promise<unknown>): void;
   recordFault(kind: FaultRecord["kind"], targets: readonly WorldAgent[]): () => void;
@@ -76,6 +75,8 @@ export class SimAgent implements WorldAgent, FaultTarget {
   run: Run | undefined;
   /** The log version of the installed build, if it is an older one. Applies from the next start. */
   logVersion: number | undefined;
+  /** The hooks that apply to this machine. */
+  features: ReadonlyMap<string, FeatureRun>;
   readonly #world: WorldInternals;
   readonly #number: number;
   readonly #random: SimRandom;
@@ -88,6 +89,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
     this.#world = world;
     this.#number = number;
     this.#random = random;
+    this.features = world.features;
     this.name = name;
     this.host = `10.0.0.${number}`;
     this.httpAddress = `${this.host}:${PORTS.http}`;
@@ -214,14 +216,14 @@ export class SimAgent implements WorldAgent, FaultTarget {
   }
 
   #exit(run: Run, powerLoss: boolean): void {
-    const { scheduler, internet, features } = this.#world;
+    const { scheduler, internet } = this.#world;
     scheduler.trace(`${this.name} is down`);
     run.process.kill();
     run.endedMs = scheduler.now;
     if (powerLoss) internet.links.powerOff(this.host);
     internet.closeAll(this.host);
     this.run = undefined;
-    for (const feature of features.values()) feature.onExit?.(run, powerLoss);
+    for (const feature of this.features.values()) feature.onExit?.(run, powerLoss);
   }
 
   /** Runs the process to its end, and starts the next one as a service manager would. */
@@ -265,12 +267,12 @@ export class SimAgent implements WorldAgent, FaultTarget {
 
   #readConfig(override: ConfigOverride | undefined): Promise<RuntimeConfig> {
     const own = { ...buildSettings(this.#world, this), node_id: this.id };
-    const added = [...this.#world.features.values()].map((each) => each.settings?.(this) ?? {});
+    const added = [...this.features.values()].map((each) => each.settings?.(this) ?? {});
     return loadSettings(this, [own, ...added], override);
   }
 
   #createPlatform(run: Run): AgentPlatform {
-    const { scheduler, internet, features } = this.#world;
+    const { scheduler, internet } = this.#world;
     const { process, signalListeners } = run;
     let platform = {
       ...createHostServices(this.name),
@@ -288,7 +290,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
         },
       },
     } as AgentPlatform;
-    for (const feature of features.values())
+    for (const feature of this.features.values())
       platform = { ...platform, ...feature.extendPlatform?.(run, platform) };
     return platform;
   }
@@ -299,11 +301,13 @@ export class SimAgent implements WorldAgent, FaultTarget {
     const storage = await openNodeStorage(options);
     const ledger = ledgers.get(storage.id) ?? new StorageLedger(scheduler, this.disk);
     ledgers.set(storage.id, ledger);
-    return { ...storage, raft: ledger.observe(storage.raft, process, rules) };
+    const raft = ledger.observe(storage.raft, process, rules);
+    const log = observeStamps(raft.log, scheduler, process, () => this.server?.raft);
+    return { ...storage, raft: { ...raft, log } };
   }
 
   #createMachine(run: Run, hub: StateEventPublisher, logVersion: number | undefined): StateMachine {
-    const { scheduler, rules, features } = this.#world;
+    const { scheduler, rules } = this.#world;
     return observeMachine(hub.state, run.process, () => rules.of(this.id), {
       beforeCommand: (index, data) => {
         if (logVersion !== undefined && getEntryLogVersion(data) > logVersion)
@@ -314,7 +318,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
       },
       afterBatch: () => {
         this.#observeRaft();
-        for (const feature of features.values()) feature.onApplied?.(this, hub.state);
+        for (const feature of this.features.values()) feature.onApplied?.(this, hub.state);
       },
     });
   }

@@ -103,8 +103,9 @@ export function defineScenario(
   };
 }
 
-/** Returns whether a restore may have taken effect after the given time. */
-export function mayBeRestoredSince({ restores }: World, ms: number): boolean {
+/** Returns whether a restore or a recovery may have taken effect after the given time. */
+export function mayBeRestoredSince({ restores, recoveries }: World, ms: number): boolean {
+  if (recoveries.some(({ toMs }) => toMs >= ms)) return true;
   return restores.some(
     ({ outcome, toMs }) => outcome === "unknown" || (outcome === "ok" && toMs >= ms),
   );

@@ -6,6 +6,8 @@ import { externalChecksFeature } from "./discovery/external-checks.ts";
 import { lastAnswersFeature } from "./discovery/last-answers.ts";
 import { localAgentFeature } from "./discovery/local-agent.ts";
 import { registrationsFeature } from "./discovery/services.ts";
+import { RECOVERY_FEATURES } from "./incidents/features.ts";
+import { expiringBackupsFeature, sharedBackupFeature } from "./incidents/shared-backup.ts";
 import type { Feature } from "./interfaces.ts";
 import { accessFeature } from "./operations/access.ts";
 import { departuresFeature } from "./operations/departures.ts";
@@ -23,10 +25,12 @@ import { DISASTER_FEATURES } from "./storage/disasters.ts";
 import { encryptionFeature, keyRotationsFeature } from "./storage/encryption.ts";
 import { verificationsFeature } from "./storage/verifications.ts";
 import { expiryFeature } from "./store/expiry.ts";
-import { storeFeature } from "./store/feature.ts";
+import { STORE_VARIATIONS, storeFeature } from "./store/feature.ts";
+import { heldUpgradeFeature } from "./store/held-upgrade.ts";
 import { historyFeature } from "./store/key-history.ts";
 import { mirrorsFeature } from "./store/mirrors.ts";
 import { prefixQuotaFeature } from "./store/prefix-quota.ts";
+import { renamesFeature } from "./store/renames.ts";
 import { volumesFeature } from "./volumes/feature.ts";
 import { FRONT_END_FEATURES } from "./workloads/feature.ts";
 
@@ -45,6 +49,7 @@ export const FEATURES: readonly Feature[] = [
   engineFeature,
   engineFaultsFeature,
   storeFeature,
+  ...STORE_VARIATIONS,
   mirrorsFeature,
   expiryFeature,
   volumesFeature,
@@ -67,5 +72,11 @@ export const FEATURES: readonly Feature[] = [
   archiveFeature,
   consulImportFeature,
   prefixQuotaFeature,
+  renamesFeature,
+  sharedBackupFeature,
+  expiringBackupsFeature,
+  ...RECOVERY_FEATURES,
+  // The hold is set last, so that a rewind can return to a time before it.
+  heldUpgradeFeature,
   ...DISASTER_FEATURES,
 ];

@@ -4,8 +4,10 @@ import type { AgentProcessOptions } from "../../../src/daemon/lifecycle/start.ts
 import type { RunningClient, RunningServer } from "../../../src/daemon/roles/index.ts";
 import type { JsonValue } from "../../../src/lib/util/json.ts";
 import type { StateStore } from "../../../src/server/state/index.ts";
+import type { Restore } from "../../guarantees/history.ts";
 import type { ChangeMirror } from "../../support/change-mirror.ts";
 import type { SimDisk } from "../disk/disk.ts";
+import type { MountTable } from "../disk/mounts.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
@@ -78,6 +80,8 @@ export interface FeatureRun {
   setUp?(): Promise<void>;
   /** Runs during the faults. `signal` aborts shortly after they end, and the world then waits. */
   run?(signal: AbortSignal): Promise<void>;
+  /** Causes and resolves an incident while the clients work. The random faults rest meanwhile. */
+  causeIncident?(): Promise<void>;
   /** Describes what has not converged yet. Polled each virtual second, for a limited time. */
   findDivergence?(): string | undefined | Promise<string | undefined>;
   /** Runs the final checks on the converged cluster, one feature at a time. */
@@ -167,6 +171,7 @@ export interface FaultRecord {
     | "slow-disk"
     | "full-disk"
     | "hung-disk"
+    | "degradation"
     | "transfer"
     | "leave"
     | "force-leave"
@@ -208,6 +213,11 @@ export interface World {
   readonly managementToken: string;
   readonly faults: readonly FaultRecord[];
   readonly restores: readonly RestoreRecord[];
+  /** The recoveries that an operator has run, or is running, while the clients worked. */
+  readonly recoveries: Restore[];
+  readonly mounts: MountTable;
+  /** Whether a feature's incident is in progress, during which others must inject no fault. */
+  readonly isInIncident: boolean;
   /** When the faults ended, or `undefined` until then. */
   readonly calmSinceMs: number | undefined;
   /** Returns whether a choice or a feature is on. */
@@ -222,6 +232,8 @@ export interface World {
   partition(side: readonly WorldAgent[], others: readonly WorldAgent[]): Disposable;
   /** Attempts a fault at random intervals. The faults last until it has happened. Call in `run`. */
   repeatFault(name: string, meanMs: number, attempt: FaultAttempt): void;
+  /** Adds a stopped machine that has no route to the cluster. Only `hooks` apply to it. */
+  addOutsider(name: string, hooks: FeatureRun): WorldAgent;
   /** Declares that an operator intervenes, after which Raft's invariants hold within each epoch. */
   allowNewEpochs(): void;
   /** Returns a platform for offline commands on the disks of stopped agents. */

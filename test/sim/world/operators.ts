@@ -2,12 +2,14 @@ import type { SimRandom } from "../engine/random.ts";
 import type { FaultAttempt, FaultInjector } from "../faults.ts";
 import { simulateCall } from "../simulate-call.ts";
 import type { SimAgent, WorldInternals } from "./agent.ts";
+import { DEGRADATIONS, degradeMachine } from "./degradations.ts";
 import type { SavedSnapshot } from "./interfaces.ts";
 
 const SERVER_PARTITION_EVERY_MS = 10_000;
 const NODE_OUTAGE_EVERY_MS = 12_000;
 const MEMBERSHIP_CHANGE_EVERY_MS = 20_000;
 const SAVE_OR_RESTORE_EVERY_MS = 6_000;
+const DEGRADATION_EVERY_MS = 20_000;
 const ACTION_TIMEOUT_MS = 20_000;
 
 interface SwarmNode {
@@ -42,6 +44,10 @@ export class Operators {
     this.#every("restores", SAVE_OR_RESTORE_EVERY_MS, () => this.#saveOrRestore());
     this.#every("server-partitions", SERVER_PARTITION_EVERY_MS, () => this.#isolateServer());
     this.#every("node-outages", NODE_OUTAGE_EVERY_MS, () => this.#isolateNode());
+    for (const degradation of DEGRADATIONS)
+      this.#every(degradation.name, DEGRADATION_EVERY_MS, () =>
+        degradeMachine(this.#world, this.#random, degradation),
+      );
     for (const agent of agents.filter(({ logVersion }) => logVersion !== undefined))
       this.#faults.repairAfter(this.#random.between(0, plan.stormMs), () => this.#upgrade(agent));
   }

@@ -2,7 +2,9 @@ import { PREVIOUS_RELEASE } from "../../../src/model/index.ts";
 import { SimRandom } from "../engine/random.ts";
 import { FAULTS, type FaultProfile, generateFaultProfile, NO_FAULTS } from "../fault-profile.ts";
 import { SMALL_LIMITS } from "../small-limits.ts";
+import { DEGRADATIONS } from "./degradations.ts";
 import type { Feature, WorldPlan } from "./interfaces.ts";
+import { STORE_WORLD_SHARES, STORE_WORLD_SIZE, type WorldSize } from "./store-world.ts";
 
 type Choice = Pick<Feature, "name" | "share" | "requires" | "excludes" | "minServers">;
 
@@ -30,15 +32,23 @@ const CHOICES: readonly Choice[] = [
   { name: "demotions", share: 0.8, requires: ["membership-changes", "swarm"] },
   { name: "server-partitions", share: 0.4, requires: ["faults"], minServers: 2 },
   { name: "node-outages", share: 0.25, requires: ["faults"] },
+  ...DEGRADATIONS.map(({ name }) => ({ name, share: 0, requires: ["faults"] })),
 ];
 
 /** The time allowed for convergence, which includes gossip's and anti-entropy's full syncs. */
 const CONVERGES_WITHIN_MS = 300_000;
 const KIB = 1024;
-const DEFAULT_STORM_MS = 30_000;
+const DEFAULT_SIZE: WorldSize = {
+  servers: [3, 3, 3, 3, 3, 3, 3, 3, 1, 2, 4, 5],
+  clients: [1, 2, 2],
+  quotasKiB: [256, 512],
+  stormMs: 30_000,
+};
 
 export interface PlanOptions {
   readonly seed: number;
+  /** With `store`, the sizes and shares of `store-world.ts` apply. */
+  readonly world?: string;
   readonly servers?: number | undefined;
   readonly clients?: number | undefined;
   readonly stormMs?: number | undefined;
@@ -65,10 +75,14 @@ function listForced(options: PlanOptions, all: readonly Choice[]): Set<string> {
   return forced;
 }
 
+function getSize({ world }: PlanOptions): WorldSize {
+  return world === "store" ? STORE_WORLD_SIZE : DEFAULT_SIZE;
+}
+
 function countServers(options: PlanOptions, all: readonly Choice[]): number {
   const forced = listForced(options, all);
   const needs = all.map(({ name, minServers = 1 }) => (forced.has(name) ? minServers : 1));
-  const drawn = new SimRandom(options.seed, "servers").pick([3, 3, 3, 3, 3, 3, 3, 3, 1, 2, 4, 5]);
+  const drawn = new SimRandom(options.seed, "servers").pick(getSize(options).servers);
   return options.servers ?? Math.max(drawn, ...needs);
 }
 
@@ -81,11 +95,14 @@ export function chooseFeatures(options: PlanOptions, features: readonly Feature[
   const servers = countServers(options, all);
   const excluded = all.flatMap(({ name, excludes = [] }) => (forced.has(name) ? excludes : []));
   const without = [...(options.without ?? []), ...excluded];
-  const unknown = [...forced, ...without].find((name) => !names.includes(name));
+  const unknown = [...forced, ...without, ...Object.keys(STORE_WORLD_SHARES)].find(
+    (name) => !names.includes(name),
+  );
   if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${names.join(", ")}`);
   const chosen = new Set<string>();
   for (const choice of all) {
-    const { name, share, requires = [], excludes = [], minServers = 1 } = choice;
+    const { name, requires = [], excludes = [], minServers = 1 } = choice;
+    const share = options.world === "store" ? (STORE_WORLD_SHARES[name] ?? 0) : choice.share;
     if (servers < minServers || excludes.some((other) => chosen.has(other))) continue;
     if (without.includes(name) || !requires.every((required) => chosen.has(required))) continue;
     const isEligible = !exactly && (!featureNames || CHOICES.includes(choice));
@@ -100,10 +117,11 @@ export function createPlan(options: PlanOptions, features: readonly Feature[]): 
   const { seed } = options;
   const random = new SimRandom(seed, "plan");
   const workloads = chosen.has("workloads");
-  const clients = random.pick([1, 2, 2]);
+  const size = getSize(options);
+  const clients = random.pick(size.clients);
   // The workloads of both features, with their history and events, do not fit in the smaller quota.
-  const minQuotaKiB = chosen.has("volumes") && chosen.has("front-ends") ? 512 : 256;
-  const quotaBytes = random.pick([minQuotaKiB, 512]) * KIB * (workloads ? 4 : 1);
+  const minQuotaKiB = chosen.has("volumes") && chosen.has("front-ends") ? 512 : 0;
+  const quotaBytes = Math.max(minQuotaKiB, random.pick(size.quotasKiB)) * KIB * (workloads ? 4 : 1);
   return {
     seed,
     servers: countServers(options, listChoices(features)),
@@ -117,7 +135,7 @@ export function createPlan(options: PlanOptions, features: readonly Feature[]): 
     restores: chosen.has("restores"),
     membershipChanges: chosen.has("membership-changes"),
     faults: chosen.has("faults") ? chooseFaults(seed, chosen) : NO_FAULTS,
-    stormMs: options.stormMs ?? DEFAULT_STORM_MS,
+    stormMs: options.stormMs ?? size.stormMs,
     convergesWithinMs: options.convergesWithinMs ?? CONVERGES_WITHIN_MS,
   };
 }

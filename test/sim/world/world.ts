@@ -1,6 +1,8 @@
+import assert from "node:assert/strict";
 import { setMaxListeners } from "node:events";
 import type { NodeId } from "../../../src/lib/util/ids.ts";
 import { generateUuid } from "../../../src/server/index.ts";
+import type { Restore } from "../../guarantees/history.ts";
 import { EpochInvariants } from "../checkers/epoch-rules.ts";
 import type { StorageLedger } from "../checkers/storage-ledger.ts";
 import type { MountTable } from "../disk/mounts.ts";
@@ -70,10 +72,13 @@ export class AgentWorld implements World {
   readonly managementToken: string;
   readonly faults: FaultRecord[] = [];
   readonly restores: RestoreRecord[] = [];
+  readonly recoveries: Restore[] = [];
   calmSinceMs: number | undefined;
   readonly #random: SimRandom;
   readonly #injector: FaultInjector;
   readonly #partitions = new Set<Disposable>();
+  /** The agents and the outsiders, in the order of their numbers. */
+  readonly #machines: SimAgent[] = [];
 
   constructor({ scheduler, sockets, mounts, readFixture }: Sandbox, options: PlanOptions) {
     const random = new SimRandom(options.seed, "world");
@@ -116,6 +121,10 @@ export class AgentWorld implements World {
   /** The agents that run as servers now. */
   get servers(): readonly SimAgent[] {
     return this.agents.filter(({ server }) => server !== undefined);
+  }
+
+  get isInIncident(): boolean {
+    return this.#injector.isSuspended;
   }
 
   /** Runs all phases. Rejects with a `SimFailure` if an invariant is violated. */
@@ -165,9 +174,25 @@ export class AgentWorld implements World {
 
   /** Adds a stopped machine. It is a server if one of the initial servers has the same name. */
   addAgent(name: string): SimAgent {
-    const agent = new SimAgent(this, name, this.agents.length + 1, this.#random.fork(name));
+    const agent = this.#addMachine(name);
     this.agents.push(agent);
     return agent;
+  }
+
+  addOutsider(name: string, hooks: FeatureRun): SimAgent {
+    const outsider = this.#addMachine(name);
+    outsider.features = new Map([[name, hooks]]);
+    for (const { host } of this.agents) {
+      this.internet.links.cut(host, outsider.host);
+      this.internet.links.cut(outsider.host, host);
+    }
+    return outsider;
+  }
+
+  #addMachine(name: string): SimAgent {
+    const machine = new SimAgent(this, name, this.#machines.length + 1, this.#random.fork(name));
+    this.#machines.push(machine);
+    return machine;
   }
 
   getAgent(index: number): SimAgent {
@@ -280,7 +305,7 @@ export class AgentWorld implements World {
     return new EpochInvariants({
       scheduler,
       ledgers: this.ledgers,
-      idOf: ({ number }) => this.getAgent(number - 1).id,
+      idOf: ({ number }) => (this.#machines[number - 1] ?? assert.fail("Unknown machine")).id,
       commandsDiffer: false,
     });
   }
@@ -296,16 +321,14 @@ export class AgentWorld implements World {
     const working = [...this.features].map(([name, feature]) =>
       feature.run?.(clients.signal).catch((error: unknown) => scheduler.failWith(name, error)),
     );
-    await scheduler.sleep(plan.stormMs);
+    await this.#runIncidents();
     const missing = await this.#injector.injectMissing(MISSING_FAULTS_WITHIN_MS);
     if (missing.length > 0) scheduler.fail("chosen faults", `${missing.join(", ")} never happened`);
     this.#injector.end();
     for (const partition of this.#partitions) partition[Symbol.dispose]();
     this.internet.links.weather = NO_FAULTS;
     for (const { disk } of this.agents) disk.weather = NO_FAULTS;
-    const isCalm = (): boolean =>
-      this.#injector.pending === 0 && !this.agents.some(({ process }) => process?.stalled);
-    await this.until(isCalm, PHASE_TIMEOUT_MS);
+    await this.#waitForFaultsToEnd();
     this.calmSinceMs = scheduler.now;
     scheduler.trace("the faults have ended");
     await scheduler.sleep(CALM_MS);
@@ -314,13 +337,38 @@ export class AgentWorld implements World {
     for (const agent of this.agents) agent.start();
   }
 
+  /** Lets the random faults run for their time, and interrupts them for each incident. */
+  async #runIncidents(): Promise<void> {
+    const { scheduler } = this;
+    const waiting = new Map([...this.features].filter(([, { causeIncident }]) => causeIncident));
+    const gapMs = this.plan.stormMs / (waiting.size + 1);
+    await scheduler.sleep(gapMs);
+    while (waiting.size > 0) {
+      const [name, feature] = this.#random.pick([...waiting]);
+      waiting.delete(name);
+      this.#injector.suspend();
+      for (const partition of this.#partitions) partition[Symbol.dispose]();
+      await this.#waitForFaultsToEnd();
+      scheduler.trace(`incident: ${name}`);
+      await feature.causeIncident?.().catch((error: unknown) => scheduler.failWith(name, error));
+      this.#injector.resume();
+      await scheduler.sleep(gapMs);
+    }
+  }
+
+  async #waitForFaultsToEnd(): Promise<void> {
+    const isCalm = (): boolean =>
+      this.#injector.pending === 0 && !this.agents.some(({ process }) => process?.stalled);
+    await this.until(isCalm, PHASE_TIMEOUT_MS);
+  }
+
   async #converge(): Promise<void> {
     const { scheduler } = this;
     const deadline = scheduler.now + this.plan.convergesWithinMs;
     if (!(await this.until(() => this.leader() !== undefined, RAFT_CONVERGES_WITHIN_MS)))
       scheduler.fail("convergence", "there is no leader");
     for (let stablePolls = 0; stablePolls < STABLE_POLLS; ) {
-      const { committedUpTo } = this.rules;
+      const { committedUpTo } = this.rules.of((this.leader() ?? this.getAgent(0)).id);
       await scheduler.sleep(1_000);
       const divergence = await this.#findDivergence(committedUpTo);
       stablePolls = divergence === undefined ? stablePolls + 1 : 0;

@@ -10,8 +10,12 @@ export function toTargetAgent(agent: ServerProcess): TargetAgent {
   return {
     name: agent.name,
     getRun: () => agent.process.pid,
-    async send({ method, path, body, token, timeoutMs }) {
-      const options = { headers: { "X-Consul-Token": token }, timeoutMs, body: body ?? "" };
+    async send({ method, path, body, headers, token, timeoutMs }) {
+      const options = {
+        headers: { ...headers, "X-Consul-Token": token },
+        timeoutMs,
+        body: body ?? "",
+      };
       try {
         const response = await agent.api.request(method, path, options);
         return { ...response, text: response.body.toString() };

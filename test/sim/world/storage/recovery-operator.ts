@@ -3,6 +3,7 @@ import {
   askAgent,
   type Outcome,
   type RecoveryRequest,
+  type Reporter,
 } from "../../../../src/daemon/recovery/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { World, WorldAgent } from "../interfaces.ts";
@@ -12,24 +13,23 @@ export interface RecoverResult {
   readonly output: string;
 }
 
-/** Runs the command on a server whose agent is running. */
+export type RecoverCommand = (request: RecoveryRequest, reporter: Reporter) => Promise<Outcome>;
+
+/** Runs the command on a server. By default, its agent must be running. */
 export async function runRecover(
   world: World,
   agent: WorldAgent,
   flags: Partial<RecoveryRequest> = {},
+  command: RecoverCommand = (...args) =>
+    askAgent(world.createOperatorPlatform([agent]), agent.disk.dataDir, ...args),
 ): Promise<RecoverResult> {
   world.allowNewEpochs();
   const lines: unknown[] = [];
   const request = { from: [], keep: "", isConfirmed: false, isForced: false, ...flags };
-  const outcome = await askAgent(
-    world.createOperatorPlatform([agent]),
-    agent.disk.dataDir,
-    request,
-    {
-      print: (...items) => lines.push(...items.flat()),
-      onProgress: async () => {},
-    },
-  ).catch((error: unknown) => {
+  const outcome = await command(request, {
+    print: (...items) => lines.push(...items.flat()),
+    onProgress: async () => {},
+  }).catch((error: unknown) => {
     if (!(error instanceof KvorumError)) throw error;
     lines.push(error.message);
     return "failed" as const;

@@ -15,7 +15,6 @@ const PREFIX = "expiring/";
 export const expiryFeature: Feature = {
   name: "expiry",
   share: 0.4,
-  excludes: ["quota"],
   create(world, random) {
     const { scheduler } = world;
     const lastWrites = new Map<string, { sentAt: number; lifetimeMs: number }>();
@@ -31,8 +30,8 @@ export const expiryFeature: Feature = {
       lastWrites.set(key, { sentAt: scheduler.now, lifetimeMs });
       const created = await put(0);
       await scheduler.sleep(random.pick([400, 1_000, 2_100]));
-      // A restore may undo a renewal.
-      if (created.text !== "true" || world.plan.restores) return;
+      // A restore or a recovery may undo a renewal.
+      if (created.text !== "true" || world.plan.restores || world.has("recoveries")) return;
       const sentAt = scheduler.now;
       const renewed = await put(created.headers["x-kvorum-index"]);
       if (renewed.text === "true") lastWrites.set(key, { sentAt, lifetimeMs });
@@ -54,8 +53,13 @@ export const expiryFeature: Feature = {
       onApplied(_agent, { tables }) {
         const { server, run } = world.leader() ?? {};
         if (server !== undefined && run !== undefined) {
-          const { term } = server.raft.status();
-          leaderClocks.record({ term, rate: run.process.clockRate, fromMs: scheduler.now });
+          const { term, configuration } = server.raft.status();
+          leaderClocks.record({
+            epoch: configuration.epoch,
+            term,
+            rate: run.process.clockRate,
+            fromMs: scheduler.now,
+          });
         }
         const { rows } = tables.kv;
         for (const key of previousKeys.get(tables) ?? [])
@@ -79,6 +83,8 @@ async function checkHealthyCluster(world: World, random: SimRandom): Promise<voi
   const keys = ["a", "b", "c"].map((name) => PREFIX + name);
   const ops = keys.map((Key) => ({ KV: { Verb: "set", Key, ExpiresAfter: "10s" } }));
   const written = await api.send("PUT", "txn", ops);
+  // Other features can leave a small store full.
+  if (written.status === 507 && world.has("quota")) return;
   const dueAt = world.scheduler.now + 10_000 / (world.has("clock-rates") ? MIN_CLOCK_RATE : 1);
   const index = Number(written.headers["x-kvorum-index"]);
   assert.equal(select(written.json(), "Results.0.KV.ModifyIndex"), index);

@@ -5,8 +5,13 @@ import {
   type RuleName,
 } from "../../../guarantees/check.ts";
 import type { Conditions, Period } from "../../../guarantees/history.ts";
+import { repeatUntilForgotten } from "../../../guarantees/workload/keyed-writer.ts";
 import { Recorder } from "../../../guarantees/workload/recorder.ts";
-import { createFirstSession, SESSION_TTL_MS } from "../../../guarantees/workload/sessions.ts";
+import {
+  contendForLongLocks,
+  createFirstSession,
+  SESSION_TTL_MS,
+} from "../../../guarantees/workload/sessions.ts";
 import type { TargetAgent } from "../../../guarantees/workload/target.ts";
 import { Workload } from "../../../guarantees/workload/workload.ts";
 import type { SimRandom } from "../../engine/random.ts";
@@ -18,10 +23,12 @@ const WAKE_WITHIN_MS = 500;
 /** How long elections, failure detection and hung connections can outlast a fault. */
 const AFTERMATH_MS = 60_000;
 const PACES_MS = [100, 200, 200, 400] as const;
+const SLOW_PACES_MS = [600, 800, 1_000] as const;
 
 /** The choices that a rule needs for its cases, and those that leave it none. */
 const NEEDS: Partial<Record<RuleName, { requires?: string[]; excludes?: string[] }>> = {
-  "locks/kept": { excludes: ["faults", "restores"] },
+  "locks/kept": { excludes: ["faults", "restores", "recoveries"] },
+  "writes/once": { excludes: ["old-version"] },
   "new/tokens": { requires: ["acls"] },
   "quota/non-growing": { requires: ["quota"] },
 };
@@ -36,13 +43,20 @@ const CASE_COUNTERS = new Map<string, (cases: number) => void>(
 /** Runs the clients of test/guarantees, and checks their history. */
 export const storeFeature: Feature = { name: "store", share: 0.7, create: createStoreRun };
 
+/** Variations of the clients, which `storeFeature` carries out. */
+export const STORE_VARIATIONS: readonly Feature[] = [
+  "slow-clients",
+  "long-locks",
+  "late-repeats",
+].map((name) => ({ name, share: 0, requires: ["store"], create: () => ({}) }));
+
 function createStoreRun(world: World, random: SimRandom): FeatureRun {
   const { scheduler } = world;
   const recorder = new Recorder({
     agents: world.agents.map(toTargetAgent),
     random,
     quotaBytes: world.plan.quotaBytes,
-    paceMs: random.pick(PACES_MS),
+    paceMs: random.pick(world.has("slow-clients") ? SLOW_PACES_MS : PACES_MS),
     getManagementToken: () => world.managementToken,
     now: () => scheduler.now,
     sleep: (ms) => scheduler.sleep(ms),
@@ -61,11 +75,13 @@ function createStoreRun(world: World, random: SimRandom): FeatureRun {
     async run(signal) {
       stormFromMs = scheduler.now;
       const locking = runLockCommands(world, recorder, lockUser, signal);
-      await Promise.all([workload.run(signal), locking]);
+      const contending = world.has("long-locks") && contendForLongLocks(recorder, signal);
+      await Promise.all([workload.run(signal), locking, contending]);
     },
     async check() {
       const storm = { fromMs: stormFromMs, toMs: scheduler.now };
       await workload.finish(WAKE_WITHIN_MS);
+      if (world.has("late-repeats")) await repeatUntilForgotten(recorder);
       const results = checkGuarantees(recorder.history, getConditions(world, storm));
       scheduler.trace(`cases of the guarantees: ${formatCaseCounts(results)}`);
       for (const { rule, cases } of results) CASE_COUNTERS.get(rule)?.(cases);
@@ -97,7 +113,7 @@ function toTargetAgent(agent: WorldAgent): TargetAgent {
 
 /** `storm` lasts from the first possible fault until the cluster has converged. */
 function getConditions(world: World, storm: Period): Conditions {
-  const restores = world.restores
+  const snapshotRestores = world.restores
     .filter(({ outcome }) => outcome !== "refused")
     .map(({ fromMs, toMs, snapshot, outcome }) => ({
       fromMs,
@@ -105,6 +121,7 @@ function getConditions(world: World, storm: Period): Conditions {
       savedMs: snapshot.toMs,
       isCertain: outcome === "ok",
     }));
+  const restores = [...snapshotRestores, ...world.recoveries];
   const faults = world.faults.filter(({ kind }) => kind !== "clock-jump");
   const disturbances = world.plan.faults.lossRate > 0 ? [storm] : [...faults, ...restores];
   return {

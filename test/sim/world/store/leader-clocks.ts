@@ -2,6 +2,8 @@
 const TOLERATED_DRIFT = 0.005;
 
 interface Tenure {
+  /** Terms are ordered only within one epoch of the log. */
+  readonly epoch?: string | undefined;
   readonly term: number;
   readonly rate: number;
   readonly fromMs: number;
@@ -12,7 +14,9 @@ export class LeaderClocks {
   readonly #tenures: Tenure[] = [];
 
   record(tenure: Tenure): void {
-    if (tenure.term > (this.#tenures.at(-1)?.term ?? 0)) this.#tenures.push(tenure);
+    const last = this.#tenures.at(-1);
+    if (last === undefined || tenure.epoch !== last.epoch || tenure.term > last.term)
+      this.#tenures.push(tenure);
   }
 
   /**

@@ -110,7 +110,8 @@ class Contender {
     const { random } = this.#recorder.target;
     const wait = (ms: number): Promise<unknown> => sleepUnlessAborted(realClock, ms, signal);
     await wait(random.between(0, 3_000));
-    if (world.has("faults") && world.calmSinceMs === undefined && random.chance(0.15)) {
+    const allowsFault = world.calmSinceMs === undefined && !world.isInIncident;
+    if (world.has("faults") && allowsFault && random.chance(0.15)) {
       using _cut = world.partition([this.#agent], world.agents);
       await wait(ISOLATION_MS);
     } else if (random.chance(0.5)) {

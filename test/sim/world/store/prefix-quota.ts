@@ -32,7 +32,8 @@ function createPrefixQuotaRun(world: World, random: SimRandom): FeatureRun {
   const { scheduler } = world;
   const inFlight = new Set<WriteInFlight>();
   /** The newest state that any server has reached. */
-  let latest = { index: 0, bytes: 0, atMs: 0 };
+  let latest = { epoch: "", index: 0, bytes: 0, atMs: 0 };
+  const epochs = new Set<string>();
   let peakBytes = 0;
   const pickKey = (): string => `${PREFIX}${random.int(12)}`;
   const send = (value: string): Promise<HttpResult> => {
@@ -70,13 +71,16 @@ function createPrefixQuotaRun(world: World, random: SimRandom): FeatureRun {
   return {
     settings: () => ({ limits: { kv_prefix_quota_bytes: { [PREFIX]: QUOTA_BYTES } } }),
     onApplied(agent, state) {
-      if (state.lastIndex <= latest.index) return;
+      // A recovery can continue at a lower index.
+      const isNewEpoch = !epochs.has(state.epoch);
+      if (isNewEpoch) epochs.add(state.epoch);
+      else if (state.epoch !== latest.epoch || state.lastIndex <= latest.index) return;
       const bytes = state.tables.kv.rows.bytesUnder(PREFIX);
       // An excess may remain, or return in a snapshot. Only disturbed writes may add to it
       // (limits.md#limits-for-one-application).
       const earlierBytes = mayBeRestoredSince(world, latest.atMs) ? peakBytes : latest.bytes;
       const excessBytes = bytes - Math.max(QUOTA_BYTES, earlierBytes);
-      latest = { index: state.lastIndex, bytes, atMs: scheduler.now };
+      latest = { epoch: state.epoch, index: state.lastIndex, bytes, atMs: scheduler.now };
       peakBytes = Math.max(peakBytes, bytes);
       if (bytes > 0.75 * QUOTA_BYTES) countNearLimit();
       if (excessBytes <= 0) return;

@@ -22,7 +22,7 @@ import { createServerConfig, TestCluster } from "../../cluster.ts";
 export type Sample = (server: SampleServer) => object | Promise<object>;
 
 /** A method's samples, each named by its command, and by a variant if several have that command. */
-export type MethodSamples = {
+type MethodSamples = {
   readonly [Name in CommandType | `${CommandType} (${string})`]?: Sample;
 };
 export type SampleTable = { readonly [M in MethodsWith<{ hasReceipt: true }>]?: MethodSamples };

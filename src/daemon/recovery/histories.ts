@@ -130,3 +130,11 @@ export function listUnseenMajority({ sources }: Survey, { configuration }: Histo
   );
   return unseen.length > voters.length / 2 ? unseen.map(({ id, name }) => name || id).sort() : [];
 }
+
+/** Returns the histories that a recovery of `chosen` would replace, and that may have a leader. */
+export function listPossiblyLive(survey: Survey, chosen: History): History[] {
+  const rivals = listContenders(groupHistories(survey.sources)).filter(
+    ({ epoch }) => epoch !== chosen.epoch && isSameCluster(epoch, chosen.epoch),
+  );
+  return [chosen, ...rivals].filter((history) => listUnseenMajority(survey, history).length > 0);
+}

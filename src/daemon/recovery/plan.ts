@@ -16,7 +16,7 @@ import {
   isSettledBy,
   judgeSource,
   listContenders,
-  listUnseenMajority,
+  listPossiblyLive,
   toHistory,
 } from "./histories.ts";
 import type { Source, Survey } from "./sources/source.ts";
@@ -31,7 +31,7 @@ export interface PlanOptions extends Pick<TraceOptions, "onProgress"> {
   readonly isForced: boolean;
   /** Whether the result is only saved to a file. */
   readonly isExport?: boolean;
-  readonly isBackupGrowing?: (history: History) => Promise<boolean>;
+  readonly isBackupGrowing?: (sources: readonly Source[]) => Promise<boolean>;
 }
 
 export interface InstallPlan {
@@ -80,8 +80,8 @@ async function findLeaderEvidence(
     ({ leaderId }) => leaderId && !servers.some(({ log }) => log?.nodeId === leaderId),
   );
   if (follower !== undefined) return `${follower.name} is receiving messages from it`;
-  const mayHaveLeader = listUnseenMajority(survey, history).length > 0;
-  const isGrowing = mayHaveLeader && (await options.isBackupGrowing?.(history));
+  const watched = listPossiblyLive(survey, history).flatMap(({ sources }) => sources);
+  const isGrowing = watched.length > 0 && (await options.isBackupGrowing?.(watched));
   return isGrowing ? "it is still writing to the backup" : undefined;
 }
 

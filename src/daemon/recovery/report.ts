@@ -8,6 +8,7 @@ import {
   type History,
   judgeSource,
   listContenders,
+  listPossiblyLive,
   listUnseenMajority,
 } from "./histories.ts";
 import type { InstallPlan, Plan, PlanOptions } from "./plan.ts";
@@ -134,6 +135,7 @@ async function describePlan(survey: Survey, plan: Plan, reporter: Reporter): Pro
       return [
         "Nothing was changed, because each of these may have writes that the others lack. Choose one:",
         ...(await describeChoices(plan.choices, reporter)),
+        ...plan.choices.flatMap(describeServers),
         "The files of the others are kept, and -out can save them as a snapshot.",
       ];
     case "continue":
@@ -173,10 +175,22 @@ export async function describeChoices(
   return lines;
 }
 
+/** Says which servers a history had, which tells a cluster from a copy of it. */
+function describeServers(history: History): string[] {
+  const names = history.configuration.servers.map(({ name, address }) => `${name} (${address})`);
+  return names.length === 0
+    ? []
+    : [`${findKeepName(history)} is from the cluster of ${names.sort().join(", ")}.`];
+}
+
+function formatKeepFlag(history: History): string {
+  return `-keep=${findKeepName(history)}`;
+}
+
 /** Names a history by its leader, or else by its source with the latest write. */
-function formatKeepFlag({ sources }: History): string {
+function findKeepName({ sources }: History): string | undefined {
   const [latest] = sources.toSorted((a, b) => b.lastWriteMs - a.lastWriteMs);
-  return `-keep=${(sources.find(({ condition }) => condition === "leader") ?? latest)?.name}`;
+  return (sources.find(({ condition }) => condition === "leader") ?? latest)?.name;
 }
 
 /** Points to the earlier histories of this cluster whose writes it does not all have. */
@@ -205,7 +219,10 @@ function describeInstall(survey: Survey, plan: InstallPlan): string[] {
     history.configuration.servers.some((server) => server.name === name),
   );
   const names = absent.map(({ name }) => name).join(" or ");
-  const majority = listUnseenMajority(survey, history).join(", ");
+  const unseen = listPossiblyLive(survey, history).flatMap((each) =>
+    listUnseenMajority(survey, each),
+  );
+  const majority = [...new Set(unseen)].sort().join(", ");
   const caution = [
     `First check the network, and make sure that these servers are off: ${majority}.`,
     "They could still be serving clients. A recovery would stop them, and leave out their writes.",

@@ -170,7 +170,7 @@ export async function recoverStoppedServer(
   const plan = await planRecovery(survey, {
     ...request,
     onProgress: reporter.onProgress,
-    isBackupGrowing: (history) => isBackupGrowing(options.access, request.from, history.sources),
+    isBackupGrowing: (sources) => isBackupGrowing(options.access, request.from, sources),
   });
   await printPlan(reporter, survey, plan, request);
   const outcome = findReasonToStop(plan, request);

@@ -67,7 +67,7 @@ export async function runRecovery(
     const plan = await planRecovery(survey, {
       ...request,
       onProgress,
-      isBackupGrowing: ({ sources }) =>
+      isBackupGrowing: (sources) =>
         isBackupGrowing(getLocationAccess(server), request.from, sources),
     });
     const outcome = findReasonToStop(plan, request);

@@ -387,6 +387,15 @@ describe("a recovery on a server that sees no other", () => {
     return { stop: findReasonToStop(planned, request), output: lines.join("\n") };
   }
 
+  it("needs force to replace a live cluster with another timeline", async () => {
+    const production = { ...backup("production", "a1 b1"), configuration };
+    const planned = await plan([own, production, inEpoch("c.1.x", backup("drill", "x1"))], {
+      keep: "drill",
+      isBackupGrowing: async (sources) => sources.includes(production),
+    });
+    assert.ok(planned.kind === "install" && planned.leaderEvidence !== undefined);
+  });
+
   it("first says to check the network", async () => {
     const { stop, output } = await run(own, false);
     assert.equal(stop, undefined);

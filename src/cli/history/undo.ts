@@ -2,9 +2,9 @@ import {
   type Client,
   type HistoryClient,
   KvClient,
+  type RecentChange,
   type RestorePlan,
   StatusError,
-  type UndoPlan,
 } from "../../api/client/index.ts";
 import { ignoreOperationalError } from "../../lib/util/errors.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
@@ -17,12 +17,16 @@ import { formatChangeList } from "./change-list.ts";
 import { withHistory } from "./common.ts";
 import { SavedPlan } from "./saved-plan.ts";
 
+/** A name covers the folder of that name, and also the key if that has a history. */
 interface UndoTarget {
-  /** A folder with its final slash, or one key. */
-  readonly name: string;
-  readonly recurse: boolean;
-  /** For one key, the ID of its latest change. */
+  /** The folder, with its final slash. */
+  readonly folder: string;
+  /** Set if the change to undo may have written the key. */
+  readonly key?: string;
+  /** With `key`, the ID of the change to undo by default. */
   readonly latestChange?: string;
+  /** Why the user must name a change. */
+  readonly refusal?: string;
 }
 
 export const kvUndoCommand: Command = {
@@ -42,62 +46,110 @@ export const kvUndoCommand: Command = {
   run: (flags, terminal) =>
     withHistory(flags, terminal, async (history, name, client) => {
       const context = { flags, terminal };
-      const target = await resolveTarget(client, history, name);
-      const listChanges = () => history.listChanges(target.name, { recurse: target.recurse });
+      const listChanges = () => listChangesOfName(history, name);
       if (flags.bool("list")) {
         terminal.print(formatChangeList(await listChanges()));
         return 0;
       }
+      const refuse = async (reason: string): Promise<number> => {
+        const changes = await listChanges().catch(ignoreOperationalError);
+        if (changes?.length) terminal.error(formatChangeList(changes));
+        return failCommand(terminal, `Error: ${reason}`);
+      };
       const saved = new SavedPlan("undo", client, context);
       try {
-        const plan = (await saved.load()) ?? (await planUndo(history, target, context));
+        let plan = await saved.load();
+        if (plan === undefined) {
+          const target = await resolveTarget(client, history, name, context);
+          if (target.refusal !== undefined) return await refuse(target.refusal);
+          plan = await planUndo(history, target, context);
+        }
         return await runPlan(plan, { ...context, command: "undo", history, saved });
       } catch (error) {
         if (!(error instanceof StatusError && error.status === 409)) throw error;
-        const changes = await listChanges().catch(ignoreOperationalError);
-        if (changes?.length) terminal.error(formatChangeList(changes));
-        return failCommand(terminal, `Error: ${error.body}`);
+        return refuse(error.body);
       }
     }),
 };
 
-/** Takes a name for a folder, unless only a key of that name is known. */
+async function listChangesOfKey(
+  history: HistoryClient,
+  name: string,
+): Promise<readonly RecentChange[]> {
+  if (toFolderPrefix(name) === name) return [];
+  // A token for the folder may not cover the key, and an older agent cannot list changes.
+  return (await history.listChanges(name, { recurse: false }).catch(ignoreOperationalError)) ?? [];
+}
+
+/** Lists the changes of the key and of the folder that have a name, newest first. */
+async function listChangesOfName(
+  history: HistoryClient,
+  name: string,
+): Promise<readonly RecentChange[]> {
+  const ofKey = await listChangesOfKey(history, name);
+  const ofFolder = await history.listChanges(toFolderPrefix(name));
+  if (ofKey.length === 0) return ofFolder;
+  const byId = new Map(ofFolder.map((change) => [change.id, change]));
+  for (const change of ofKey)
+    byId.set(change.id, { ...change, count: change.count + (byId.get(change.id)?.count ?? 0) });
+  return [...byId.values()].sort((a, b) => b.index - a.index);
+}
+
+/** Finds out whether the change to undo wrote the key of a name, or only its folder. */
 async function resolveTarget(
   client: Client,
   history: HistoryClient,
   name: string,
+  { flags }: CommandContext,
 ): Promise<UndoTarget> {
-  const folder = { name: toFolderPrefix(name), recurse: true };
-  if (folder.name === name) return folder;
-  // A token for the folder may not cover the key, and an older agent cannot list changes.
-  const query = { recurse: false, limit: 1 };
-  const [latest] = (await history.listChanges(name, query).catch(ignoreOperationalError)) ?? [];
-  if (latest === undefined) return folder;
-  const changes = await history.listChanges(folder.name, { limit: 1 });
-  const { value: keys } = await new KvClient(client).keys(folder.name, "/");
-  const isFolder = changes.length > 0 || keys.length > 0;
-  return isFolder ? folder : { name, recurse: false, latestChange: latest.id };
+  const folder = toFolderPrefix(name);
+  const [ofKey] = await listChangesOfKey(history, name);
+  if (ofKey === undefined) return { folder };
+  const latestChange = (ofKey.isUnfinished && ofKey.reverts) || ofKey.id;
+  const withKey = { folder, key: name, latestChange };
+  const [ofFolder] = await history.listChanges(folder, { limit: 1 });
+  const { value: keys } = await new KvClient(client).keys(folder, "/");
+  if (ofFolder === undefined && keys.length === 0) return withKey;
+  if (flags.has("change")) {
+    const versions = await history.versions(name);
+    const writes = versions.filter(({ action }) => action !== "start");
+    const ids = writes.flatMap(({ index, changeId }) => [String(index), changeId]);
+    return ids.includes(flags.string("change")) ? withKey : { folder };
+  }
+  if (ofFolder !== undefined && ofFolder.index > ofKey.index) return { folder };
+  if (ofFolder?.id === ofKey.id && ["bulk", "delete-tree"].includes(ofKey.kind)) return withKey;
+  const refusal = `Nothing was undone, because "${name}" is both a key and a folder, and the key has the latest change. To revert that, add -change=${ofKey.id}. For the folder alone, name ${folder}`;
+  return { folder, refusal: escapeToSingleLine(refusal) };
 }
 
 /** Plans an undo, and prints which change it reverts. */
 async function planUndo(
   history: HistoryClient,
-  { name: prefix, recurse, latestChange }: UndoTarget,
+  { folder, key, latestChange }: UndoTarget,
   { flags, terminal }: CommandContext,
 ): Promise<RestorePlan> {
+  const prefix = key ?? folder;
   const change = flags.has("change") ? flags.string("change") : latestChange;
   const plan = await history.planUndo(prefix, { change });
   const { index, time, writer } = plan.reverts;
   const details = [`index ${index}`, time, writer && `token ${writer}`].filter(Boolean);
   terminal.print(`Change to undo: ${details.join(", ")}`);
-  if (!recurse) {
-    const changes = plan.changes.filter(({ key }) => key === prefix);
-    const purged = plan.purged.filter(({ keyBytes }) => keyBytes.toString() === prefix);
-    return { ...plan, changes, purged };
-  }
   // Only a change that is not a bulk write can be a recursive delete. Its ID is its index.
   const isBulkWrite = plan.reverts.id !== String(index);
-  if (isBulkWrite) await warnOfUnfinishedChange(history, plan, terminal);
+  const query = { recurse: key === undefined };
+  const recent = isBulkWrite
+    ? await history.listChanges(prefix, query).catch(ignoreOperationalError)
+    : [];
+  const undone = recent?.find(({ id }) => id === plan.reverts.id)?.reverts;
+  if (undone !== undefined)
+    terminal.error(`This change is itself an undo, so reverting it applies ${undone} again`);
+  if (key !== undefined) {
+    const isCovered = (name: string): boolean => name === key || name.startsWith(folder);
+    const changes = plan.changes.filter((each) => isCovered(each.key));
+    const purged = plan.purged.filter(({ keyBytes }) => isCovered(keyBytes.toString()));
+    return { ...plan, changes, purged };
+  }
+  warnOfUnfinishedChange(recent ?? [], index, terminal);
   const versions = isBulkWrite ? [] : await history.versions(prefix, { recurse: true });
   const deletion = versions.find((row) => row.index === index && row.action === "delete-tree");
   if (deletion !== undefined && !deletion.key.startsWith(prefix)) {
@@ -112,13 +164,12 @@ async function planUndo(
 }
 
 /** Warns if an undo returns to the state that an interrupted bulk write left. */
-async function warnOfUnfinishedChange(
-  history: HistoryClient,
-  { prefix, reverts }: UndoPlan,
+function warnOfUnfinishedChange(
+  changes: readonly RecentChange[],
+  undoneIndex: number,
   terminal: Terminal,
-): Promise<void> {
-  const changes = await history.listChanges(prefix).catch(ignoreOperationalError);
-  const previous = changes?.find(({ kind, index }) => kind === "bulk" && index < reverts.index);
+): void {
+  const previous = changes.find(({ kind, index }) => kind === "bulk" && index < undoneIndex);
   if (previous?.isUnfinished)
     terminal.error(
       `Warning: the previous bulk write is unfinished. To revert it too, undo -change=${previous.id} next`,

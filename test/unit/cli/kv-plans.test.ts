@@ -652,6 +652,31 @@ describe("kv apply, import, restore and undo [slow]", () => {
     assert.equal(await print("get -recurse git/"), "git/host:db1\ngit/password:one\n");
   });
 
+  it("skips no newer write of a key whose name is also a folder", async () => {
+    await apply("both/", "db: {host: a, port: 1}");
+    await print("put both/db oops");
+    const { code, err } = await run("undo -yes both/db");
+    assert.equal(code, 1);
+    assert.match(err, /both a key and a folder/);
+    assert.match(await print("undo -list both/db"), /set .*both\/db\n.*bulk/);
+    await print(`undo -yes ${/-change=\d+/.exec(err)?.[0]} both/db`);
+    assert.equal(await print("get -recurse both/"), "both/db/host:a\nboth/db/port:1\n");
+  });
+
+  it("brings back a key that an apply replaced with a folder", async () => {
+    await apply("swap/", "db: 1\ndb2: 1");
+    await apply("swap/", "db: {host: a}\ndb2: 2");
+    await print("undo -yes swap/db");
+    assert.equal(await print("get -recurse swap/"), "swap/db:1\nswap/db2:2\n");
+  });
+
+  it("says when the change to undo is an earlier undo", async () => {
+    await apply("redo/", "a: 1");
+    assert.equal((await run("undo -yes redo/")).err, "");
+    for (const name of ["redo/", "redo/a"])
+      assert.match((await run(`undo -dry-run ${name}`)).err, /is itself an undo.* c\w{12} again/);
+  });
+
   it("undoes the latest change of one key, unless its name is also a folder", async () => {
     await apply("one/", "db: 1\ndb2: 1");
     const change = await apply("one/", "db: 2\ndb2: 2");

@@ -9,7 +9,7 @@ import {
   type JsonValue,
 } from "../../lib/util/json.ts";
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
-import { runBlockingQuery } from "./blocking.ts";
+import { type BlockingQueryEndpoint, runBlockingQuery } from "./blocking.ts";
 import { Client, type Query } from "./client.ts";
 import { createDenialError, isHiddenResult, isRefusal } from "./denial.ts";
 import {
@@ -19,6 +19,7 @@ import {
   StatusError,
   TransportError,
 } from "./errors.ts";
+import { HiddenKeyCheck, HiddenNodeCheck, type HiddenRowCheck } from "./hidden-rows.ts";
 import type { ServerEvent } from "./server-events.ts";
 import { sleepUnlessAborted } from "./sleep.ts";
 import { SILENCE_TIMEOUT_MS, StreamConnection } from "./stream-connection.ts";
@@ -59,6 +60,8 @@ export interface FeedRequest {
   readonly stream?: boolean | undefined;
   /** Receives listings at full speed, for a consumer that may be slow. */
   readonly readsAhead?: boolean;
+  /** Returns the keys that ACLs must not hide. A listing that hides one gets no `synced`. */
+  readonly getRequiredKeys?: (() => readonly string[]) | undefined;
   /** Receives each error that is retried, and each `denial`. */
   readonly onError: (error: KvorumError) => void;
 }
@@ -88,13 +91,14 @@ const BLOCKING_LIMITS = {
  * A consumer that is denied before it has any data starts with an empty listing.
  */
 export class ChangeFeed {
-  /** Set while the token may read none of the data. */
+  /** Set while the token may read none of the data, or has lost a required part of it. */
   denial: KvorumError | undefined;
   /** Whether the consumer has data. From then on, all failures are retried. */
   hasStarted = false;
   readonly #client: Client;
   readonly #request: FeedRequest;
   readonly #canStream: boolean;
+  readonly #hiddenRows: HiddenRowCheck | undefined;
   /** Where a stream resumes, or `undefined` if it must list first. */
   #position: ChangePosition | undefined;
   /** The token for which the position is valid. */
@@ -111,6 +115,9 @@ export class ChangeFeed {
     this.#position = index === "0" ? undefined : { index, epoch };
     this.#token = Client.getOptions(client).token;
     this.#canStream = stream && !query["near"] && !query["filter"];
+    if (request.kind === "service") this.#hiddenRows = new HiddenNodeCheck();
+    else if (request.getRequiredKeys)
+      this.#hiddenRows = new HiddenKeyCheck(request.getRequiredKeys);
   }
 
   /**
@@ -190,12 +197,14 @@ export class ChangeFeed {
       if (event === undefined) continue;
       this.#hasEvents = true;
       if (signal.aborted) break;
+      const denial = data["MissingPermission"]
+        ? createDenialError(asString(data["MissingPermission"]))
+        : this.#hiddenRows && (await this.#findHiddenRows([event], signal));
       if (event.type === "reset") {
         reset = event;
         this.#position = undefined;
         this.denial = undefined;
-      } else if (event.type === "synced" && data["MissingPermission"]) {
-        const denial = createDenialError(asString(data["MissingPermission"]));
+      } else if (denial !== undefined) {
         yield* this.#reportDenial(denial, [{ type: "reset", reason: "start" }, event]);
       } else if (this.denial !== undefined) {
         // The consumer has missed changes, so it needs a new listing.
@@ -209,6 +218,40 @@ export class ChangeFeed {
       }
     }
     if (this.#hasEvents) throw new TransportError("The stream has ended", { cause: signal.reason });
+  }
+
+  /** Records events. Returns a denial if they complete a listing in which ACLs hide known rows. */
+  async #findHiddenRows(
+    events: readonly JsonEvent[],
+    signal: AbortSignal,
+  ): Promise<KvorumError | undefined> {
+    const check = this.#hiddenRows;
+    if (check === undefined) return undefined;
+    for (const event of events) {
+      if (event.type === "reset") check.startListing();
+      if (event.type === "list") for (const row of event.entries) check.addRow(row);
+      if (event.type === "change")
+        for (const change of event.changes) check.addRow(asJsonObject(change)["Entry"]);
+      if (event.type !== "synced") continue;
+      const { dc, stale } = this.#request.query;
+      const options = { query: { dc, stale }, signal, timeoutMs: SILENCE_TIMEOUT_MS };
+      return check.findDenial(this.#client, options, event.index);
+    }
+    return undefined;
+  }
+
+  /** Runs a blocking query. Rejects with a denial if ACLs hide all rows, or known ones. */
+  async #query(
+    endpoint: BlockingQueryEndpoint,
+    options: { index: string | undefined; signal: AbortSignal; timeoutMs: number },
+  ): Promise<{ readonly value: JsonValue; readonly index: string }> {
+    const result = await runBlockingQuery(this.#client, endpoint, options);
+    const listing = toListing(asList(result.value), result.index);
+    const denial = await this.#findHiddenRows(listing, options.signal);
+    if (denial !== undefined) throw denial;
+    // The permission may be newer than the empty result.
+    const mayBeOutdated = this.denial !== undefined && result.mayBeHidden;
+    return mayBeOutdated ? runBlockingQuery(this.#client, endpoint, options) : result;
   }
 
   /** Reports a denial, and yields `emptyListing` if the consumer has no data yet. */
@@ -253,7 +296,7 @@ export class ChangeFeed {
     let reportedDenial: string | undefined;
     while (!end.aborted || !this.#canStream) {
       const options = { index: previous, signal, timeoutMs };
-      const result = await runBlockingQuery(this.#client, endpoint, options).catch(returnDenial);
+      const result = await this.#query(endpoint, options).catch(returnDenial);
       if (result instanceof KvorumError) {
         if (result.detail !== reportedDenial) yield* this.#reportDenial(result, toListing([], "0"));
         reportedDenial = result.detail;

@@ -285,11 +285,18 @@ export class Client implements Disposable {
       Client.warnIfListIsHidden(this, message.headers);
       return;
     }
+    const { headers } = message;
+    let needsValidation = path.startsWith("/v1/kv/");
     try {
-      yield* message as AsyncIterable<Buffer>;
+      for await (const chunk of message as AsyncIterable<Buffer>) {
+        if (needsValidation && !isKvAnswer({ status, headers, body: chunk })) break;
+        needsValidation = false;
+        yield chunk;
+      }
     } catch (error) {
       throw this.#wrapError(error, { method, path, options }, this.#responders.get(message));
     }
+    if (needsValidation) validateAgentAnswer({ status, headers, body: Buffer.alloc(0) });
   }
 
   /**
@@ -433,6 +440,14 @@ export function validateAgentAnswer(response: Answer): void {
     `A response with status ${response.status} has no X-Consul-Index, so it is not an agent's. Check the address, and any proxy in between`,
     { cause: createStatusError(response) },
   );
+}
+
+/**
+ * Reports whether a read of keys has an index, or begins like a list with rows. Such rows need no
+ * index, because a proxy that drops the header does not invent them.
+ */
+export function isKvAnswer({ headers, body }: Answer): boolean {
+  return headers["x-consul-index"] !== undefined || /^\s*\[(?!\s*\])/.test(body.toString());
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   type CallOptions,
   Client,
   createStatusError,
+  isKvAnswer,
   type Query,
   validateAgentAnswer,
 } from "./client.ts";
@@ -300,11 +301,17 @@ export function validateKey(key: string): void {
     throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
 }
 
-/** Returns whether a write met its condition, and its index or "0". Throws `StatusError`. */
+/** Returns whether a write met its condition, and its index or "0". Throws a client error. */
 export function parseWriteResponse(response: Answer): Indexed<boolean> {
   if (response.status !== 200) throw createStatusError(response);
   const index = String(response.headers["x-kvorum-index"] ?? "0");
-  return { value: response.body.toString().includes("true"), index };
+  const result = response.body.toString().trim();
+  if (result !== "true" && result !== "false")
+    throw new TransportError(
+      "The response to a write is neither true nor false, so it is not an agent's. Check the address, and any proxy in between",
+      { cause: createStatusError(response) },
+    );
+  return { value: result === "true", index };
 }
 
 /** Returns the rows of a read, or none after an agent's 404. Throws a client error otherwise. */
@@ -315,6 +322,7 @@ export function parseKvResponse(response: Answer): Indexed<readonly JsonValue[]>
     return { value: [], index: newest };
   }
   if (response.status !== 200) throw createStatusError(response);
+  if (!isKvAnswer(response)) validateAgentAnswer(response);
   const value = parseSingleJsonValue(response.body.toString("utf8"));
   return { value: isJsonArray(value) ? value : [], index: newest };
 }

@@ -56,7 +56,7 @@ export type ServiceEvent = ChangeEvent<ServiceHealth, ServiceChange>;
 /** Creates the feed of a key prefix or a service. */
 export function createFeed(
   client: Client,
-  subject: Pick<FeedRequest, "kind" | "name" | "readsAhead">,
+  subject: Pick<FeedRequest, "kind" | "name" | "readsAhead" | "getRequiredKeys">,
   options: KeyChangeOptions,
 ): ChangeFeed {
   warnOfUnknownFields("A watch", options, subject.kind === "kv" ? KEY_OPTIONS : OPTIONS);

@@ -74,15 +74,21 @@ export function openMirrorCache(
   return options.cacheFile ? new MirrorCache(options.cacheFile, { prefix, datacenter }) : undefined;
 }
 
+interface MirrorSetup {
+  readonly cache?: MirrorCache | undefined;
+  readonly saved: MirrorCopy | undefined;
+  /** Returns the keys that ACLs must not hide. */
+  readonly getRequiredKeys?: () => readonly string[];
+  /** Selects the failures after which the mirror starts from `saved`. */
+  readonly isOutage?: (error: unknown) => boolean;
+}
+
 /** Starts a mirror that writes to `cache`, and starts from `saved` if it cannot read the store. */
 export async function startMirror(
   client: Client,
   prefix: string,
   options: MirrorOptions,
-  {
-    cache,
-    saved,
-  }: { readonly cache?: MirrorCache | undefined; readonly saved: MirrorCopy | undefined },
+  { cache, saved, getRequiredKeys, isOutage = isTransient }: MirrorSetup,
 ): Promise<Mirror> {
   const { onChange: _onChange, onReset: _onReset, cacheFile: _cacheFile, ...rest } = options;
   const onError = (error: KvorumError): void => {
@@ -90,9 +96,11 @@ export async function startMirror(
     runCallback(options.onError, error);
   };
   const feedOptions = { ...rest, onError, index: undefined };
-  const feed = createFeed(client, { kind: "kv", name: prefix }, feedOptions);
+  const feed = createFeed(client, { kind: "kv", name: prefix, getRequiredKeys }, feedOptions);
   const mirror = new KeyMirror(feed, options, cache);
-  await (saved ? mirror.connectOrAdopt(saved, options.signal) : mirror.connect(options.signal));
+  await (saved
+    ? mirror.connectOrAdopt(saved, isOutage, options.signal)
+    : mirror.connect(options.signal));
   return mirror;
 }
 
@@ -173,13 +181,17 @@ class KeyMirror implements Mirror {
   }
 
   /** Like `connect`, but shows a saved copy for as long as an outage or a denial lasts. */
-  async connectOrAdopt(saved: MirrorCopy, signal: AbortSignal | undefined): Promise<void> {
+  async connectOrAdopt(
+    saved: MirrorCopy,
+    isOutage: (error: unknown) => boolean,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const timeout = createTimeoutSignal(CACHED_START_TIMEOUT_MS);
     try {
       await this.connect(combineSignals(signal, timeout));
       if (this.#feed.denial !== undefined) this.#adopt(saved);
     } catch (cause) {
-      if (signal?.aborted || !isTransient(cause)) throw cause;
+      if (signal?.aborted || !isOutage(cause)) throw cause;
       const message = `The mirror shows its saved copy: ${getErrorMessage(cause)}`;
       this.error = new KvorumError("unavailable", message, { cause });
       this.#adopt(saved);

@@ -78,7 +78,7 @@ export class LockApi {
 
   /** Deletes a key. Returns false if a condition was not met. */
   async delete(key: string, query: Query = {}): Promise<boolean> {
-    return (await this.send("DELETE", buildKvUrlPath(key), { query })).includes("true");
+    return parseWriteResponse(await this.#call("DELETE", buildKvUrlPath(key), { query })).value;
   }
 
   /** Sends a request and returns the body. Throws `StatusError` unless the status is 200. */

@@ -104,6 +104,9 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
 
   async #start(): Promise<void> {
     const { head, source, format } = this.#options;
+    // The position may be another token's, as it is when a proxy starts to drop the token.
+    if (this.#index !== 0 && head.missingPermission !== undefined)
+      this.#reset = { reason: "permissions", page: head };
     // The servers also validate an index that is not behind, because it may be another cluster's.
     do await this.#sendPage(this.#index === 0 ? head : await source.read(this.#position));
     while (!this.#isInterrupted && this.#index < head.index);

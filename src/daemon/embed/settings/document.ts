@@ -1,8 +1,8 @@
 // The store keeps every scalar as text, so `8080` can be a port or a password. The schema decides:
-// it first gets the text, and gets the value as JSON only where it has rejected the text.
-import { isUtf8 } from "node:buffer";
+// it gets the second reading of a value only where it has rejected the first.
 import { isCoordinationKey, type KvPair, LOCK_FLAGS } from "../../../api/client/index.ts";
 import { type ListStyle, type NestedValue, nestKeys } from "../../../lib/util/nest-keys.ts";
+import { type ReadingChooser, readValue } from "./readings.ts";
 import {
   type Issue,
   runSchema,
@@ -11,16 +11,18 @@ import {
   type Validation,
 } from "./schema.ts";
 
-/** Nests the entries under a prefix, without the keys of locks and the markers of folders. */
+/** Returns false for the keys of locks and the markers of folders. */
+export function isSetting(entry: KvPair): boolean {
+  if (isCoordinationKey(entry) || entry.flags === LOCK_FLAGS) return false;
+  return !entry.key.endsWith("/") || entry.value.length > 0;
+}
+
 export function nestEntries(
   prefix: string,
   entries: readonly KvPair[],
   lists: ListStyle,
 ): NestedValue {
-  const values = entries
-    .filter((entry) => !isCoordinationKey(entry) && entry.flags !== LOCK_FLAGS)
-    .filter(({ key, value }) => !key.endsWith("/") || value.length > 0)
-    .map(({ key, value }) => [key.slice(prefix.length), value] as const);
+  const values = entries.map(({ key, value }) => [key.slice(prefix.length), value] as const);
   return nestKeys(new Map(values), lists);
 }
 
@@ -32,12 +34,14 @@ export async function validateTree<T>(
   const rejected = new Map<string, readonly Issue[]>();
   for (;;) {
     const ambiguousPaths = new Set<string>();
-    const document = mapLeaves(tree, "", (bytes, path) => {
-      const readings = listReadings(bytes);
-      if (rejected.has(path)) return readings.at(-1);
-      if (readings.length > 1) ambiguousPaths.add(path);
-      return readings[0];
-    });
+    const choose: ReadingChooser = (path, { first, second, forFunction = first }) => {
+      if (schema["~standard"] === undefined) return forFunction;
+      if (second === undefined) return first;
+      if (rejected.has(path)) return second;
+      ambiguousPaths.add(path);
+      return first;
+    };
+    const document = mapLeaves(tree, "", (bytes, path) => readValue(bytes, path, choose));
     const result = await runSchema(schema, document as SettingsDocument);
     if ("value" in result) return result;
     const retried = result.issues.filter(({ path }) => path !== "" && ambiguousPaths.has(path));
@@ -65,23 +69,4 @@ function mapLeaves(
     mapLeaves(child, path === "" ? String(name) : `${path}/${name}`, read);
   if (Array.isArray(node)) return node.map(mapChild);
   return Object.fromEntries([...node].map(([name, child]) => [name, mapChild(child, name)]));
-}
-
-/** Returns the one or two values that stored bytes can stand for, with the default first. */
-function listReadings(bytes: Buffer): readonly unknown[] {
-  if (!isUtf8(bytes)) return [Buffer.from(bytes)];
-  const text = bytes.toString();
-  const parsed = tryParseJson(/^(true|false|null)$/i.test(text) ? text.toLowerCase() : text);
-  if (Array.isArray(parsed)) return [parsed, text];
-  const isRounded = Number.isInteger(parsed) && !Number.isSafeInteger(parsed);
-  return parsed === undefined || isRounded ? [text] : [text, parsed];
-}
-
-function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
 }

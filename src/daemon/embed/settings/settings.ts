@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Client } from "../../../api/client/index.ts";
+import { type Client, isRefusal, isTransient } from "../../../api/client/index.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import {
@@ -12,7 +12,7 @@ import { runCallback } from "../callbacks.ts";
 import { type Mirror, type MirrorOptions, openMirrorCache, startMirror } from "../mirror.ts";
 import type { MirrorCache, MirrorCopy } from "../mirror-cache.ts";
 import { createErrorReporter } from "../watch.ts";
-import { nestEntries, validateTree } from "./document.ts";
+import { isSetting, nestEntries, validateTree } from "./document.ts";
 import { isSettingsSchema, type SettingsSchema } from "./schema.ts";
 
 export interface SettingsOptions<T>
@@ -59,7 +59,9 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
   readonly #refresh = coalesceConcurrentCalls(() => this.#readMirror());
   #mirror: Mirror | undefined;
   #cache: MirrorCache | undefined;
-  #valid: { readonly tree: NestedValue; readonly value: T } | undefined;
+  #valid:
+    | { readonly tree: NestedValue; readonly keys: readonly string[]; readonly value: T }
+    | undefined;
   #invalid: KvorumError | undefined;
   /** Set from the end of the start until the disposal. */
   #report: ((error: KvorumError) => void) | undefined;
@@ -88,7 +90,11 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
     const refresh = (): void => void this.#refresh();
     const onError = (error: KvorumError): void => this.#report?.(error);
     const mirrorOptions = { ...options, onChange: refresh, onReset: refresh, onError };
-    this.#mirror = await startMirror(client, this.#prefix, mirrorOptions, { saved });
+    this.#mirror = await startMirror(client, this.#prefix, mirrorOptions, {
+      saved,
+      getRequiredKeys: () => this.#valid?.keys ?? [],
+      isOutage: (error) => isTransient(error) || isRefusal(error),
+    });
     // The empty copy of a denied start could pass as the schema's defaults.
     if (this.#mirror.error === undefined) await this.#refresh();
     const { error } = this;
@@ -121,7 +127,8 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
 
   /** Makes a copy the current settings and saves it, or records why it is invalid. */
   async #accept(copy: MirrorCopy): Promise<void> {
-    const tree = nestEntries(this.#prefix, copy.entries, this.#options.lists ?? "json");
+    const entries = copy.entries.filter(isSetting);
+    const tree = nestEntries(this.#prefix, entries, this.#options.lists ?? "json");
     if (!isDeepStrictEqual(tree, this.#valid?.tree)) {
       const result = await validateTree(tree, this.#schema);
       if ("issues" in result) {
@@ -135,7 +142,7 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
         );
         return;
       }
-      this.#valid = { tree, value: result.value };
+      this.#valid = { tree, keys: entries.map(({ key }) => key), value: result.value };
       this.#cache?.saveSoon(() => copy);
     }
     this.#invalid = undefined;

@@ -8,6 +8,7 @@ import { asJsonObject, asString } from "../../../../src/lib/util/json.ts";
 import { forwardTo, startProxy } from "../../../support/agent-proxy.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
+import { kvorum } from "../../cli/support.ts";
 
 const token = "0f0f0f0f-0000-4000-8000-000000000001";
 const waitFor = (condition: () => boolean) => until(String(condition), condition, undefined, 5);
@@ -132,6 +133,60 @@ describe("the library under adverse conditions [slow]", () => {
       assert.deepEqual(onChange.mock.calls.at(-1)?.arguments, [[{ op: "delete", key: name }]]);
     });
 
+    it(`tells a hidden node from a deregistered instance, ${how}`, async () => {
+      const name = `nodes-${stream}`;
+      const allow = (node: string) =>
+        `service "${name}" { policy = "read" }\nnode "${node}" { policy = "read" }`;
+      let port = 0;
+      const register = (Node: string) =>
+        admin.catalog.register({
+          Node,
+          Address: "127.0.0.1",
+          Service: { Service: name, Port: ++port },
+        });
+      for (const node of ["n1", "never-visible"]) await register(node);
+      const reader = await createToken(name, allow("n1"));
+      using client = agent.client({ token: reader.secret });
+      await using resolver = await client.resolve(name, { stream });
+      await reader.setRules(allow("n2"));
+      await register("never-visible");
+      await waitFor(() => resolver.error !== undefined || resolver.instances.length === 0);
+      assert.match(String(resolver.error), /node "n1": read/);
+      assert.equal(resolver.instances.length, 1);
+
+      await admin.catalog.deregister({ Node: "n1", ServiceID: name });
+      await reader.setRules(allow("n1"));
+      await waitFor(() => resolver.error === undefined && resolver.instances.length === 0);
+    });
+
+    it(`tells a hidden setting from a deleted one, ${how}`, async () => {
+      const name = `settings-${stream}`;
+      const deny = (key: string) => `key_prefix "${name}/${key}" { policy = "deny" }\n`;
+      const rules = `key_prefix "${name}/" { policy = "read" }\n${deny("secret")}`;
+      for (const key of ["host", "rate", "secret"]) await admin.kv.put(`${name}/${key}`, "1");
+      const reader = await createToken(name, rules);
+      using client = agent.client({ token: reader.secret });
+      const options = { stream, cacheFile: join(directory, name), onError: () => undefined };
+      const start = () => client.mirrorSettings(name, (all) => Object.keys(all).join(), options);
+      {
+        await using settings = await start();
+        await reader.setRules(rules + deny("rate"));
+        await admin.kv.put(`${name}/secret`, "2");
+        await waitFor(() => settings.error !== undefined || settings.value === "host");
+        assert.deepEqual(
+          [settings.value, settings.error?.code],
+          ["host,rate", "permission-denied"],
+        );
+      }
+      await using restarted = await start();
+      assert.equal(restarted.value, "host,rate");
+      assert.match(String(restarted.error), /rate": read/);
+
+      await admin.kv.delete(`${name}/rate`);
+      await reader.setRules(rules);
+      await waitFor(() => restarted.error === undefined && restarted.value === "host");
+    });
+
     it(`reports the differences after a restore, ${how}`, async () => {
       await using other = await startAgent();
       using client = other.client();
@@ -173,14 +228,57 @@ describe("the library under adverse conditions [slow]", () => {
       await mirror[Symbol.asyncDispose]();
       await using restarted = await client.mirror("key", { cacheFile });
       assert.deepEqual([mirror.size, restarted.size], [1, 1]);
-      if (status === 404) {
-        await assert.rejects(client.kv.get("key"), /not an agent/);
-        await assert.rejects(client.kv.streamList("key").next(), /not an agent/);
-      }
+      await assert.rejects(client.kv.get("key"), /not an agent/);
+      await assert.rejects(client.kv.streamList("key").next(), /not an agent/);
+      const exported = await kvorum(["kv", "export", `-http-addr=${address}`]);
+      assert.deepEqual([exported.code, exported.out], [1, ""]);
       await admin.kv.put("key", body);
       switchTo(forwardTo(agent));
       assert.equal(String((await next).value?.value), body);
     });
+
+  it("reports a denial when a proxy drops the token of a resumed stream", async (t) => {
+    const { address, switchTo } = await startProxy(t, forwardTo(agent));
+    using client = new Client({ address, token });
+    await using mirror = await client.mirror("key");
+    switchTo((request, response) => {
+      delete request.headers["x-consul-token"];
+      forwardTo(agent)(request, response);
+    });
+    await waitFor(() => mirror.error !== undefined);
+    await admin.kv.put("key", "missed");
+    await waitFor(() => mirror.error?.code !== "unavailable");
+    assert.deepEqual([mirror.size, mirror.error?.code], [1, "permission-denied"]);
+    switchTo(forwardTo(agent));
+    await waitFor(() => String(mirror.get("key")?.value) === "missed");
+  });
+
+  it("rejects tryLock when a proxy answers the write with a page", async (t) => {
+    const { address } = await startProxy(t, (request, response) =>
+      request.url?.includes("acquire=")
+        ? response.end("<html>")
+        : forwardTo(agent)(request, response),
+    );
+    using client = new Client({ address, token });
+    await assert.rejects(client.tryLock("job"), /not an agent/);
+  });
+
+  it("starts settings from their file after a proxy's 403", async (t) => {
+    const { address, switchTo } = await startProxy(t, (_, response) =>
+      response.writeHead(403).end(),
+    );
+    using client = new Client({ address, token });
+    const options = { cacheFile: join(directory, "refused"), onError: () => undefined };
+    const start = (reader: Client) => reader.mirrorSettings("refused", ({ a }) => a, options);
+    await assert.rejects(start(client), { status: 403 });
+    await admin.kv.put("refused/a", "1");
+    await (await start(admin))[Symbol.asyncDispose]();
+    await using settings = await start(client);
+    assert.equal(settings.value, "1");
+    assert.match(String(settings.error), /403/);
+    switchTo(forwardTo(agent));
+    await waitFor(() => settings.error === undefined);
+  });
 
   it("hides the deleted entries that the token may not read", async () => {
     const reader = await createToken("some", 'key "mixed/open" { policy = "read" }');

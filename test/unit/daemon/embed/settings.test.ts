@@ -51,6 +51,27 @@ describe("typed settings [slow]", () => {
     ]);
   });
 
+  const SPELLINGS: readonly (readonly [string, z.ZodType, unknown])[] = [
+    ["[1234567890123456789]", z.array(z.coerce.bigint()), [1234567890123456789n]],
+    ["[1.10, 'a\"1.0']", z.array(z.coerce.string()), ["1.10", 'a"1.0']],
+    ["[1.10, 1e21, .5, ~]", z.array(z.number().nullable()), [1.1, 1e21, 0.5, null]],
+    ["[{pin: 1234}]", z.array(z.object({ pin: z.string() })), [{ pin: "1234" }]],
+    ["[null, 'null']", z.array(z.string().nullable()), [null, "null"]],
+    ["null", z.string().nullable(), null],
+    ["'null'", z.string(), "null"],
+    ["~", z.number().nullable(), null],
+    ["", z.number().nullable(), null],
+    ["''", z.string().nullable(), ""],
+    [".5", z.number(), 0.5],
+    ["0x1F", z.number(), 31],
+  ];
+  for (const [yaml, value, expected] of SPELLINGS)
+    it(`read the YAML "value: ${yaml}" without loss`, async () => {
+      await kvorum("kv apply -yes yaml -", `value: ${yaml}`);
+      await using settings = await connect().mirrorSettings("yaml", z.object({ value }));
+      assert.deepEqual(settings.value, { value: expected });
+    });
+
   it("reject a start that is invalid or denied", async () => {
     using client = connect();
     await client.kv.put("start/limit", "500");

@@ -143,16 +143,10 @@ async function planUndo(
   const undone = recent?.find(({ id }) => id === plan.reverts.id)?.reverts;
   if (undone !== undefined)
     terminal.error(`This change is itself an undo, so reverting it applies ${undone} again`);
-  if (key !== undefined) {
-    const isCovered = (name: string): boolean => name === key || name.startsWith(folder);
-    const changes = plan.changes.filter((each) => isCovered(each.key));
-    const purged = plan.purged.filter(({ keyBytes }) => isCovered(keyBytes.toString()));
-    return { ...plan, changes, purged };
-  }
   warnOfUnfinishedChange(recent ?? [], index, terminal);
-  const versions = isBulkWrite ? [] : await history.versions(prefix, { recurse: true });
+  const versions = isBulkWrite ? [] : await history.versions(prefix, query);
   const deletion = versions.find((row) => row.index === index && row.action === "delete-tree");
-  if (deletion !== undefined && !deletion.key.startsWith(prefix)) {
+  if (deletion !== undefined && !deletion.key.startsWith(folder)) {
     const parent = deletion.key.replace(/[^/]*$/, "") || "/";
     terminal.error(
       escapeToSingleLine(
@@ -160,7 +154,11 @@ async function planUndo(
       ),
     );
   }
-  return plan;
+  if (key === undefined) return plan;
+  const isCovered = (name: string): boolean => name === key || name.startsWith(folder);
+  const changes = plan.changes.filter((each) => isCovered(each.key));
+  const purged = plan.purged.filter(({ keyBytes }) => isCovered(keyBytes.toString()));
+  return { ...plan, changes, purged };
 }
 
 /** Warns if an undo returns to the state that an interrupted bulk write left. */

@@ -11,6 +11,8 @@ export class FastPathHeaders {
   readonly bodyBytes: number;
   /** True if `Accept-Encoding` allows gzip. */
   readonly acceptsGzip: boolean;
+  /** True for `Connection: close`. */
+  readonly closes: boolean;
   readonly #names: readonly string[];
   readonly #values: readonly string[];
 
@@ -25,6 +27,7 @@ export class FastPathHeaders {
     this.#values = values;
     this.bodyBytes = bodyBytes;
     this.acceptsGzip = acceptsGzip(this.get("accept-encoding"));
+    this.closes = this.get("connection").toLowerCase() === "close";
   }
 
   /** Parses a header block. Returns `undefined` if node:http should handle the request. */
@@ -127,7 +130,7 @@ function isSupportedHeader(name: string, value: string): boolean {
     case "content-length":
       return /^[0-9]{1,9}$/.test(value);
     case "connection":
-      return value.toLowerCase() === "keep-alive";
+      return /^(?:keep-alive|close)$/i.test(value);
     case "host":
       return value !== "" && isValidHostHeader(value);
     default:

@@ -131,6 +131,7 @@ class FastExchange implements Exchange, RequestTransportInfo {
     const format = {
       pretty: query.has("pretty") || routeContext.config.alwaysPretty,
       zip: request.headers.acceptsGzip,
+      closes: request.headers.closes,
     };
     dispatchBufferedApiRequest(route, call, routeContext, this.#context.gate, (response) => {
       this.#cancellations = undefined;

@@ -19,6 +19,8 @@ export interface EncodedResponse {
 export interface ResponseFormat {
   readonly pretty: boolean;
   readonly zip: boolean;
+  /** Whether the connection closes after the response. */
+  readonly closes: boolean;
 }
 
 /** A promise while a large body is being compressed, or `undefined` for a streaming body. */
@@ -30,6 +32,8 @@ type EncodeResult = EncodedResponse | Promise<EncodedResponse> | undefined;
  */
 export class ResponseEncoder {
   readonly #extraHeaders: string;
+  /** Empty if the configuration sets `Connection`, because node:http then adds none. */
+  readonly #closeHeader: string;
   readonly #date: HttpDate;
   #last:
     | {
@@ -42,6 +46,7 @@ export class ResponseEncoder {
 
   constructor({ routeContext, responseOptions }: HttpContext) {
     this.#extraHeaders = formatHeaderLines(responseOptions.extraHeaders);
+    this.#closeHeader = /^connection:/im.test(this.#extraHeaders) ? "" : "Connection: close\r\n";
     this.#date = new HttpDate(routeContext.platform.clock);
   }
 
@@ -49,16 +54,17 @@ export class ResponseEncoder {
   write(response: RouteResponse, format: ResponseFormat): EncodeResult {
     const date = this.#date.text;
     const last = this.#last;
-    const { pretty, zip } = format;
+    const { pretty, zip, closes } = format;
     if (
       last?.date === date &&
       last.format.pretty === pretty &&
       last.format.zip === zip &&
+      last.format.closes === closes &&
       isSameResponse(last.response, response)
     )
       return last.encoded;
     const text = formatBody(response, pretty);
-    const encoded = this.#encode(response, text, zip);
+    const encoded = this.#encode(response, text, format);
     const isLong =
       (typeof text === "string" || text instanceof Uint8Array) &&
       text.length > KV_LIST_CACHE_MAX_BYTES;
@@ -68,29 +74,38 @@ export class ResponseEncoder {
   }
 
   /** Returns the status line and headers of a response whose body follows in chunks. */
-  formatChunkedHead(response: RouteResponse, { zip }: ResponseFormat): string {
-    return this.#formatHead(response, undefined, zip ? "gzip" : "");
+  formatChunkedHead(response: RouteResponse, format: ResponseFormat): string {
+    return this.#formatHead(response, undefined, format);
   }
 
-  #encode(response: RouteResponse, text: RouteResponse["body"], zip: boolean): EncodeResult {
-    if (text === undefined) return { head: this.#formatHead(response, 0, ""), body: undefined };
+  #encode(
+    response: RouteResponse,
+    text: RouteResponse["body"],
+    format: ResponseFormat,
+  ): EncodeResult {
+    if (text === undefined)
+      return { head: this.#formatHead(response, 0, { ...format, zip: false }), body: undefined };
     if (typeof text !== "string" && !(text instanceof Uint8Array)) return undefined;
-    if (zip) return this.#encodeGzipped(response, text);
+    if (format.zip) return this.#encodeGzipped(response, text, format);
     if (text instanceof Uint8Array)
-      return { head: this.#formatHead(response, text.length, ""), body: text };
+      return { head: this.#formatHead(response, text.length, format), body: text };
     const bytes = Buffer.byteLength(text);
     if (bytes !== text.length)
-      return { head: this.#formatHead(response, bytes, ""), body: Buffer.from(text) };
-    const head = this.#formatHead(response, bytes, "") + text;
+      return { head: this.#formatHead(response, bytes, format), body: Buffer.from(text) };
+    const head = this.#formatHead(response, bytes, format) + text;
     return {
       head: bytes > MAX_STRING_RESPONSE_BYTES ? Buffer.from(head, "latin1") : head,
       body: undefined,
     };
   }
 
-  #encodeGzipped(response: RouteResponse, text: string | Uint8Array): EncodeResult {
+  #encodeGzipped(
+    response: RouteResponse,
+    text: string | Uint8Array,
+    format: ResponseFormat,
+  ): EncodeResult {
     const written = (body: Uint8Array | undefined): EncodedResponse => ({
-      head: this.#formatHead(response, body?.length ?? 0, "gzip"),
+      head: this.#formatHead(response, body?.length ?? 0, format),
       body,
     });
     if (text.length === 0) return written(undefined);
@@ -98,15 +113,16 @@ export class ResponseEncoder {
     return zipped instanceof Promise ? zipped.then(written) : written(zipped);
   }
 
-  #formatHead(response: RouteResponse, bytes: number | undefined, encoding: string): string {
+  #formatHead(response: RouteResponse, bytes: number | undefined, format: ResponseFormat): string {
     let head = `HTTP/1.1 ${response.status} ${STATUS_CODES[response.status] ?? "Unknown"}\r\n`;
-    if (encoding !== "") head += `Content-Encoding: ${encoding}\r\n`;
+    if (format.zip) head += "Content-Encoding: gzip\r\n";
     if (response.contentType !== "") head += `Content-Type: ${response.contentType}\r\n`;
     head += "Vary: Accept-Encoding\r\n";
     head += formatHeaderLines(response.headers) + this.#extraHeaders;
+    const connection = format.closes ? this.#closeHeader : "";
     if (bytes === undefined)
-      return `${head}Date: ${this.#date.text}\r\nTransfer-Encoding: chunked\r\n\r\n`;
-    return `${head}Content-Length: ${bytes}\r\nDate: ${this.#date.text}\r\n\r\n`;
+      return `${head}Date: ${this.#date.text}\r\n${connection}Transfer-Encoding: chunked\r\n\r\n`;
+    return `${head}Content-Length: ${bytes}\r\nDate: ${this.#date.text}\r\n${connection}\r\n`;
   }
 }
 

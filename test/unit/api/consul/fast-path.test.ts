@@ -106,7 +106,7 @@ describe("the fast path", () => {
       const length = body === "" ? "" : `Content-Length: ${body.length}\r\n`;
       const request = (headers: string): string =>
         `${method} ${target} HTTP/1.1\r\nHost: x\r\n${headers}${length}\r\n${body}`;
-      for (const requested of ["", "Accept-Encoding: gzip\r\n"]) {
+      for (const requested of ["", "Accept-Encoding: gzip\r\n", "Connection: close\r\n"]) {
         const [plain, odd] = await Promise.all([
           sendRaw(port, request(requested)),
           sendRaw(port, request(`${requested}TE: trailers\r\n`)),
@@ -302,7 +302,7 @@ describe("parseFastPathRequest", () => {
     ["a bare line feed", plain.replace("Host: x\r\n", "Host: x\n")],
     ["a control character in a header", plain.replace("Host: x", "Host: x\u0001")],
     ["a non-ASCII byte", plain.replace("Host: x", "Host: \u00fc")],
-    ["Connection: close", plain.replace("Host: x", "Host: x\r\nConnection: close")],
+    ["two connection options", plain.replace("Host: x", "Host: x\r\nConnection: close, TE")],
     ["an upgrade", plain.replace("Host: x", "Host: x\r\nUpgrade: h2c")],
     ["Expect: 100-continue", plain.replace("Host: x", "Host: x\r\nExpect: 100-continue")],
     ["two spaces in the request line", plain.replace("GET ", "GET  ")],

@@ -21,9 +21,10 @@ import { CALL_FORMS, type ResponseForm } from "./compact/calls.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
 import type { RpcMetrics } from "./metrics.ts";
-import { encodeWholeReply, OutgoingPages } from "./pages.ts";
+import { PLAIN_PAGES } from "./page-codec.ts";
+import { encodeWholeReply, OutgoingPages, type PageSupport } from "./pages.ts";
 import { encodeError } from "./remote-error.ts";
-import { ReplyWriter } from "./replies.ts";
+import { isStateRead, ReplyWriter } from "./replies.ts";
 import { ReplyPacer } from "./reply-pacer.ts";
 import { decodeRequest, decodeStreamRequest, isRpcMethodName } from "./requests.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
@@ -93,11 +94,8 @@ export class IncomingCalls {
     this.#unconfirmedEnds += 1;
   }
 
-  /**
-   * Runs a call. `name` is a method or the number of a compact form. `readsPages` is true if the peer
-   * can receive a reply in pages.
-   */
-  call(id: number, name: unknown, fields: unknown, readsPages: boolean): void {
+  /** Runs a call. `name` is a method or the number of a compact form. */
+  call(id: number, name: unknown, fields: unknown, support: PageSupport): void {
     const form = typeof name === "number" ? CALL_FORMS[name] : undefined;
     const method = form?.method ?? name;
     const request =
@@ -147,8 +145,8 @@ export class IncomingCalls {
           this.#fail(id, new KvorumError("unavailable", "Server is closing"));
         } else
           runInBackground(
-            readsPages
-              ? this.#respondInPages(id, value as object, more)
+            support !== "none"
+              ? this.#respondInPages(id, value as object, more, support)
               : this.#respondWhole({ id, method }, value as object, more),
             (error) => this.#fail(id, error),
           );
@@ -171,11 +169,19 @@ export class IncomingCalls {
     else budget.defer(() => this.#respond(id, value));
   }
 
-  async #respondInPages(id: number, response: object, more: PageStream<unknown>): Promise<void> {
+  async #respondInPages(
+    id: number,
+    response: object,
+    more: PageStream<unknown>,
+    support: PageSupport,
+  ): Promise<void> {
     using _ = more;
     const { outbox, clock } = this.#options;
-    const reply = encodeMessage([id, { ...response, more: undefined }, true], "Answer");
-    const out = new OutgoingPages(more);
+    const { encode } = this.#running.get(id)?.form?.pages ?? PLAIN_PAGES;
+    const isPacked = support === "packed" && isStateRead(response);
+    const first = isPacked ? { value: undefined, firstPage: encode(response.value) } : undefined;
+    const reply = encodeMessage([id, { ...response, ...first, more: undefined }, true], "Answer");
+    const out = new OutgoingPages(more, isPacked ? encode : encodeMsgpack);
     this.#downloads.set(id, out);
     await outbox.sendInOrder(FRAME_KIND.reply, reply);
     let end: readonly unknown[] = [id];

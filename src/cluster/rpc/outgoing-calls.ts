@@ -1,7 +1,9 @@
 import { type Clock, deferListStep } from "../../lib/platform/index.ts";
+import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { IdTable } from "../../lib/util/collections/id-table.ts";
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
+import { PagePool } from "../../lib/util/page-pool.ts";
 import {
   getCaller,
   isPagedMethod,
@@ -12,6 +14,7 @@ import { CALL_FORMS, type ResponseForm } from "./compact/calls.ts";
 import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
+import { PLAIN_PAGES } from "./page-codec.ts";
 import { PageTurns } from "./page-turns.ts";
 import { IncomingPages } from "./pages.ts";
 import { decodeError } from "./remote-error.ts";
@@ -47,6 +50,7 @@ export class OutgoingCalls {
   readonly #clock: Clock;
   readonly #pages = new Map<number, IncomingPages>();
   readonly #turns: PageTurns;
+  readonly #pool = new PagePool<Uint8Array>((a, b) => Buffer.compare(a, b) === 0);
   readonly #calls = new IdTable<PendingCall>();
   readonly #downloads = new Map<number, Download>();
   readonly #uploads = new Map<number, OutgoingStream>();
@@ -85,8 +89,8 @@ export class OutgoingCalls {
       const form = formNumber < 0 ? undefined : CALL_FORMS[formNumber];
       const fields: unknown[] =
         form === undefined ? [id, method, request] : [id, formNumber, form.packRequest(request)];
-      // The fourth field tells the server that it may reply in pages. Older servers ignore it.
-      if (isPaged) fields.push(true);
+      // These fields allow a reply in pages, and in packed pages. Older servers ignore them.
+      if (isPaged) fields.push(true, true);
       const body = encodeMessage(fields, "Request");
       const deadline = this.#deadlines.add(options.timeoutMs, () =>
         this.#abort(id, new KvorumError("timeout", "rpc call timed out")),
@@ -165,12 +169,15 @@ export class OutgoingCalls {
     const call = this.#take(id);
     if (call === undefined && hasMore) this.#cancel(id);
     else if (call === undefined) this.#downloads.get(id)?.resolve(value);
-    else
-      call.resolve(
-        hasMore
-          ? { ...(value as object), more: this.#expectPages(id, call) }
-          : this.#unpack(call, value),
+    else if (!hasMore) call.resolve(this.#unpack(call, value));
+    else {
+      const more = this.#expectPages(id, call);
+      settleCall(
+        call,
+        asPromise(() => this.#startPages(call, value, more)),
+        more,
       );
+    }
   }
 
   /** Handles a reply by decoding it in a later tick. Returns false if no call waits for it. */
@@ -179,13 +186,10 @@ export class OutgoingCalls {
     if (call === undefined) return false;
     // The following pages can arrive before the reply is decoded.
     const more = hasMore ? this.#expectPages(id, call) : undefined;
-    deferListStep(this.#clock, () => this.#unpack(call, decode())).then(
-      (value) => call.resolve(more === undefined ? value : { ...(value as object), more }),
-      (error: Error) => {
-        more?.[Symbol.dispose]();
-        call.reject(error);
-      },
+    const response = deferListStep(this.#clock, () =>
+      more === undefined ? this.#unpack(call, decode()) : this.#startPages(call, decode(), more),
     );
+    settleCall(call, response, more);
     return true;
   }
 
@@ -234,13 +238,20 @@ export class OutgoingCalls {
     this.#uploads.clear();
   }
 
-  /** Returns the response to a call. The first page of a large one is never compact. */
+  /** Returns the response to a call whose reply has no pages. */
   #unpack({ form }: PendingCall, fields: unknown): unknown {
     if (form === undefined || !Array.isArray(fields)) return fields;
     if (this.#lastUnpacked?.fields === fields) return this.#lastUnpacked.response;
     const response = form.unpack(fields);
     this.#lastUnpacked = { fields, response };
     return response;
+  }
+
+  /** Returns the response to a call whose reply has pages. Calls share the pages that are equal. */
+  #startPages({ method, form }: PendingCall, reply: unknown, more: IncomingPages): object {
+    const name = form === undefined ? method : `compact ${method}`;
+    const intern = this.#pool.open(name, (form?.pages ?? PLAIN_PAGES).decode);
+    return more.toResponse(reply, (bytes) => intern(bytes, bytes.length));
   }
 
   #expectPages(id: number, { method, caller = "" }: PendingCall): IncomingPages {
@@ -289,6 +300,14 @@ export class OutgoingCalls {
     this.#pages.delete(id);
     if (!this.#closed) this.#outbox.urgent(FRAME_KIND.cancel, encodeMsgpack([id]));
   }
+}
+
+/** Passes a response to its caller, and abandons its pages if it cannot be decoded. */
+function settleCall(call: PendingCall, response: Promise<unknown>, more?: IncomingPages): void {
+  response.then(call.resolve, (error: Error) => {
+    more?.[Symbol.dispose]();
+    call.reject(error);
+  });
 }
 
 /** Returns why a new call cannot be sent now, or `undefined` if it can. */

@@ -10,14 +10,22 @@ import {
 } from "../../model/index.ts";
 import { encodeMessage, FRAME_KIND } from "./frames.ts";
 import { MAX_RPC_MESSAGE_BYTES, PAGE_WINDOW } from "./limits.ts";
+import type { PageCodec } from "./page-codec.ts";
 import type { PageRunner } from "./page-turns.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
+
+/**
+ * How a caller can receive a large reply. With `packed`, a read's first page is encoded like the
+ * others, in the field `firstPage`, and all pages are compact if the call is.
+ */
+export type PageSupport = "none" | "plain" | "packed";
 
 /** The pages that follow a reply. A page is decoded, and replaced, only when the caller asks. */
 export class IncomingPages implements PageStream<unknown> {
   readonly #clock: Clock;
   readonly #runInTurn: PageRunner;
   readonly #peer: { readonly grant: () => void; readonly abandon: () => void };
+  #decode: (bytes: Uint8Array) => unknown = decodeMsgpack;
   readonly #encoded: Uint8Array[] = [];
   #ended = false;
   #error: Error | undefined;
@@ -31,6 +39,14 @@ export class IncomingPages implements PageStream<unknown> {
     this.#clock = clock;
     this.#runInTurn = runInTurn;
     this.#peer = peer;
+  }
+
+  /** Returns the response that `reply` starts. `decodePacked` decodes the pages of a packed one. */
+  toResponse(reply: unknown, decodePacked: (bytes: Uint8Array) => unknown): object {
+    const { firstPage, ...response } = reply as { readonly firstPage?: Uint8Array };
+    if (firstPage === undefined) return { ...response, more: this };
+    this.#decode = decodePacked;
+    return { ...response, value: decodePacked(firstPage), more: this };
   }
 
   /** Buffers a page. Throws an error with code `too-large` if the sender exceeded the window. */
@@ -58,7 +74,7 @@ export class IncomingPages implements PageStream<unknown> {
     if (!this.#ended) this.#peer.grant();
     // Prioritize older lists here too, because pages queue up on this agent if it decodes them more
     // slowly than the server sends them.
-    return this.#runInTurn(() => runPageStep(this.#clock, () => decodeMsgpack(page)));
+    return this.#runInTurn(() => runPageStep(this.#clock, () => this.#decode(page)));
   }
 
   [Symbol.dispose](): void {
@@ -70,12 +86,14 @@ export class IncomingPages implements PageStream<unknown> {
 /** Sends the pages that follow a reply, never more than the receiver has room for. */
 export class OutgoingPages {
   readonly #pages: PageStream<unknown>;
+  readonly #encode: PageCodec["encode"];
   #credit = PAGE_WINDOW;
   #aborted = false;
   #wake: (() => void) | undefined;
 
-  constructor(pages: PageStream<unknown>) {
+  constructor(pages: PageStream<unknown>, encode: PageCodec["encode"]) {
     this.#pages = pages;
+    this.#encode = encode;
   }
 
   granted(pages: number): void {
@@ -106,7 +124,7 @@ export class OutgoingPages {
 
   /** Sends one page. Its encoded form can be collected as soon as this returns. */
   async #send(id: number, page: unknown, outbox: RpcSendQueue, clock: Clock): Promise<void> {
-    const body = await runPageStep(clock, () => encodeMessage([id, encodeMsgpack(page)], "Answer"));
+    const body = await runPageStep(clock, () => encodeMessage([id, this.#encode(page)], "Answer"));
     // Keep the queue short, because forwarded writes and their replies wait in it too.
     while (outbox.isBacklogged) await outbox.waitForProgress();
     if (this.#aborted) throw new CancelledError();

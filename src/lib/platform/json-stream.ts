@@ -21,13 +21,14 @@ export interface JsonListFormat<Row> {
   readonly open?: string;
   readonly close?: string | (() => string);
   /**
-   * Set if many streams receive the same page objects. Each page is then encoded and compressed
-   * once per `writeRow` function, and the result lives as long as the page.
+   * Set if many streams receive the same page objects. A page that recurs then keeps its encoded
+   * and compressed forms, for each `writeRow` function.
    */
   readonly sharesPages?: boolean;
 }
 
-const sharedChunks = new WeakMap<object, WeakMap<object, Buffer>>();
+/** `null` marks a page that was encoded only once. See `memoizeRecurring` for the reason. */
+const sharedChunks = new WeakMap<object, WeakMap<object, Buffer | null>>();
 /** The compressed form of each shared chunk, or `undefined` until a client asks for it. */
 const sharedBlocks = new WeakMap<Buffer, Promise<Buffer> | undefined>();
 
@@ -67,7 +68,7 @@ function encodePage<Row>(
   { writeRow, sharesPages }: JsonListFormat<Row>,
 ): Buffer {
   const known = sharedChunks.get(writeRow)?.get(page);
-  if (known !== undefined) return known;
+  if (known !== undefined && known !== null) return known;
   let text = "";
   for (const row of page) {
     const json = writeRow(row);
@@ -75,8 +76,9 @@ function encodePage<Row>(
   }
   const chunk = Buffer.from(text);
   if (sharesPages === true) {
-    sharedChunks.set(writeRow, (sharedChunks.get(writeRow) ?? new WeakMap()).set(page, chunk));
-    sharedBlocks.set(chunk, undefined);
+    const chunks = sharedChunks.get(writeRow) ?? new WeakMap();
+    sharedChunks.set(writeRow, chunks.set(page, known === null ? chunk : null));
+    if (known === null) sharedBlocks.set(chunk, undefined);
   }
   return chunk;
 }

@@ -19,22 +19,26 @@ interface ReadCall {
 interface CacheEntry {
   readonly found: IndexedResult<unknown>;
   readonly watch: WatchSet;
+  readonly isPage: boolean;
   /** The estimated size of the entry, including the encodings that live as long as it does. */
   readonly bytes: number;
 }
 
 /**
  * Caches read results and pages so that identical requests share one lookup and one serialized
- * response. The cache is cleared by any command that may change more than KV data.
+ * response. Any command that may change more than KV data invalidates the results. A page belongs
+ * to a frozen view, so it stays valid for the large reads that are still running.
  */
 export class CatalogReadCache {
   readonly #state: StateStore;
+  readonly #hasOpenLists: () => boolean;
   readonly #entries = new Map<string, CacheEntry>();
   #bytes = 0;
   #generation = -1;
   #catalogIndex = -1;
 
-  constructor(state: StateStore) {
+  constructor(state: StateStore, hasOpenLists: () => boolean = () => false) {
+    this.#hasOpenLists = hasOpenLists;
     this.#state = state;
   }
 
@@ -46,27 +50,28 @@ export class CatalogReadCache {
     if (!RPC_METHODS[method].isCachedOnServer) return read;
     const key = `${method} ${JSON.stringify({ ...V8_SPREAD_WORKAROUND, ...request, options: { filter: options.filter } })}`;
     return (watch, page) => {
-      if (page !== undefined && !this.#isCurrent(page.view)) return read(watch, page);
-      const entry = this.#getOrLoad(page === undefined ? key : `${key} ${page.from}`, read, page);
+      const entry = this.#getOrLoad(page === undefined ? key : getPageKey(key, page), read, page);
       watch?.join(entry.watch);
       // The cast is safe because the cache key includes the method.
       return entry.found as IndexedResult<T>;
     };
   }
 
-  /** Returns true if the catalog has not changed since the view was frozen. */
-  #isCurrent({ generation, catalogIndex }: StateStore): boolean {
-    return generation === this.#state.generation && catalogIndex === this.#state.catalogIndex;
+  #dropOutdated(): void {
+    const { generation, catalogIndex } = this.#state;
+    if (generation === this.#generation && catalogIndex === this.#catalogIndex) return;
+    this.#generation = generation;
+    this.#catalogIndex = catalogIndex;
+    const keepsPages = this.#hasOpenLists();
+    for (const [key, { isPage, bytes }] of this.#entries) {
+      if (isPage && keepsPages) continue;
+      this.#entries.delete(key);
+      this.#bytes -= bytes;
+    }
   }
 
   #getOrLoad(key: string, read: StateRead<unknown>, page: PagePosition | undefined): CacheEntry {
-    const { generation, catalogIndex } = this.#state;
-    if (generation !== this.#generation || catalogIndex !== this.#catalogIndex) {
-      this.#entries.clear();
-      this.#bytes = 0;
-      this.#generation = generation;
-      this.#catalogIndex = catalogIndex;
-    }
+    this.#dropOutdated();
     const cached = this.#entries.get(key);
     if (cached !== undefined) return cached;
     const watch = new WatchSet();
@@ -74,7 +79,8 @@ export class CatalogReadCache {
     const found = read(page === undefined ? watch : undefined, page);
     // Count the cache key toward the size limit, because it contains the filter expression, which
     // can be large.
-    const entry = { found, watch, bytes: 2 * key.length + estimateSizeBySampling(found.value) };
+    const bytes = 2 * key.length + estimateSizeBySampling(found.value);
+    const entry = { found, watch, bytes, isPage: page !== undefined };
     if (entry.bytes > MAX_READ_CACHE_BYTES) return entry;
     this.#evict(entry.bytes);
     this.#entries.set(key, entry);
@@ -94,4 +100,8 @@ export class CatalogReadCache {
       this.#bytes -= oldest.bytes;
     }
   }
+}
+
+function getPageKey(requestKey: string, { view, from }: PagePosition): string {
+  return `${requestKey} ${view.generation} ${view.catalogIndex} ${from}`;
 }

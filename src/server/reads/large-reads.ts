@@ -1,3 +1,4 @@
+import type { PageInterner } from "../../lib/util/page-pool.ts";
 import { prependPages } from "../../lib/util/page-stream.ts";
 import {
   acceptsPages,
@@ -17,6 +18,7 @@ export interface LargeRead<T> {
   readonly method: PagedReadName;
   readonly request: MethodRequest<PagedReadName>;
   readonly read: StateRead<T>;
+  readonly intern: PageInterner<unknown>;
   readonly onCancel: CancelCallbackRegistrar;
   readonly toResponse: (result: IndexedResult<T>) => ReadResponse<T>;
 }
@@ -71,7 +73,7 @@ export function watchRetainedMemory(state: StateStore): () => boolean {
 
 /** Fills in `head`, and then yields the pages that have rows. */
 function* producePages<T>(
-  { method, request, read }: LargeRead<T>,
+  { method, request, read, intern }: LargeRead<T>,
   state: StateStore,
   head: Head<T>,
 ): Generator<T | undefined> {
@@ -97,8 +99,9 @@ function* producePages<T>(
   if (acceptsPages(request)) head.penultimateKey = yield* findPenultimateKey(request, readValues());
   const { countRows } = getPageFormat(method);
   for (const page of assemblePages(method, readValues(), { request, view })) {
-    const hasRows = page !== undefined && countRows(page) > 0;
-    if (!hasRows && page !== undefined) head.empty ??= page;
-    yield hasRows ? page : undefined;
+    const rows = page === undefined ? 0 : countRows(page);
+    if (rows === 0 && page !== undefined) head.empty ??= page;
+    // The caller's ACLs have already filtered the page.
+    yield rows > 0 ? (intern(page, rows) as T) : undefined;
   }
 }

@@ -34,6 +34,10 @@ export class ReadStreamLimiter {
     this.#turns = new PageTurns(options.clock);
   }
 
+  get hasOpenLists(): boolean {
+    return this.#lists.load.running > 0;
+  }
+
   /**
    * Returns a stream of the pages that `produce` yields (see `streamPages`). Its first page waits
    * for a permit. `retainsTooMuch` reports whether the stream keeps too much old state in memory.

@@ -27,9 +27,9 @@ export class ReaderFactory {
   readonly #filters = new FilterCache();
   readonly #shared: CatalogReadCache;
 
-  constructor(deps: Pick<ServerContext, "state" | "access">) {
+  constructor(deps: Pick<ServerContext, "state" | "access">, hasOpenLists: () => boolean) {
     this.#deps = deps;
-    this.#shared = new CatalogReadCache(deps.state);
+    this.#shared = new CatalogReadCache(deps.state, hasOpenLists);
   }
 
   /**

@@ -10,6 +10,7 @@ import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { type MaybeAsync, SyncFuture } from "../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex } from "../../lib/util/ids.ts";
+import { hasSameRows, PagePool } from "../../lib/util/page-pool.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import {
   getCaller,
@@ -83,6 +84,7 @@ export class ReadRouter {
   readonly #readers: ReaderFactory;
   readonly #lists: FairQueue;
   readonly #floor: ReadFloor;
+  readonly #pages = new PagePool<unknown>(hasSameRows);
   #lastResponse: Response | undefined;
 
   constructor(context: ServerContext, options: ReadRouterOptions) {
@@ -90,7 +92,7 @@ export class ReadRouter {
     this.#context = context;
     this.#deps = options;
     this.#clock = context.platform.clock;
-    this.#readers = new ReaderFactory(context);
+    this.#readers = new ReaderFactory(context, () => options.streams.hasOpenLists);
     this.#lists = new FairQueue("lists", this.#clock);
     this.#floor = new ReadFloor(context.rpc.self.datacenter, options.readFloors);
   }
@@ -193,7 +195,10 @@ export class ReadRouter {
     if (options.minAppliedIndex !== undefined)
       raft.announceCommit(state.toLogIndex(result.dataIndex ?? getReportedIndex(result)));
     if (result.next === undefined) return this.#toResponse(result);
-    const large = { method, request, read: read.reader, onCancel, toResponse: this.#toResponse };
+    const name = `${method} ${getSubject(request as object)}`;
+    const intern = this.#pages.open(name, (page) => page);
+    const toResponse = this.#toResponse;
+    const large = { method, request, read: read.reader, intern, onCancel, toResponse };
     // The cast is safe because only paged methods set `next`.
     return readLargeList(large as LargeRead<unknown>, state, this.#deps.streams);
   }

@@ -56,11 +56,13 @@ const KEY_NAMES: KeyListFormat<ByteString> = {
   getKey: (key) => key,
   writeRow: quoteJsonBytes,
   writeWhole: writeKvKeyList,
+  sharesPages: true,
   maxWholeRows: MAX_WHOLE_KEY_LIST_ROWS,
 };
 const ENTRIES_WITH_EXPIRY: KeyListFormat<KvEntry> = {
   getKey: ({ key }) => key,
   writeRow: writeEntryWithExpiry,
+  sharesPages: true,
 };
 /**
  * Headers that prevent browsers from rendering a raw KV value as a web page with the agent's
@@ -162,6 +164,7 @@ function createEntriesFormat(prefix: ByteString): KeyListFormat<KvEntry> {
     getKey: ({ key }) => key,
     writeRow: writeKvEntry,
     writeWhole: (entries) => lists.write(prefix, entries),
+    sharesPages: true,
     maxWholeRows: MAX_WHOLE_KEY_LIST_ROWS,
   };
 }

@@ -11,6 +11,7 @@ import type {
   WriteOptions,
 } from "../../../model/index.ts";
 import { WRITER_KINDS } from "../../../model/index.ts";
+import { createPageCodec, type PageCodec } from "../page-codec.ts";
 import type { Packed } from "./form.ts";
 import {
   packEntry,
@@ -27,6 +28,8 @@ type Unchecked<T> = Readonly<Record<keyof T, unknown>>;
 export interface ResponseForm {
   pack(response: unknown): Packed;
   unpack(fields: Packed): unknown;
+  /** The form of the pages of a large list. */
+  readonly pages?: PageCodec;
 }
 
 export interface CallForm {
@@ -122,10 +125,9 @@ function defineRead<T, P>(pack: (value: T) => P, unpack: (fields: P) => T): Resp
 }
 
 function defineList<T, P>(pack: (row: T) => P, unpack: (fields: P) => T): ResponseForm {
-  return defineRead(
-    (rows: readonly T[]) => rows.map(pack),
-    (rows) => rows.map(unpack),
-  );
+  const packRows = (rows: readonly T[]): readonly P[] => rows.map(pack);
+  const unpackRows = (rows: readonly P[]): readonly T[] => rows.map(unpack);
+  return { ...defineRead(packRows, unpackRows), pages: createPageCodec(packRows, unpackRows) };
 }
 
 function packReadOptions(options: ReadOptions): Packed {

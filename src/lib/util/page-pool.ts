@@ -1,0 +1,66 @@
+import { LruCache } from "./collections/lru-cache.ts";
+
+/** A page is about 256 KiB, and keeps its encodings alive. */
+const MAX_POOLED_PAGES = 64;
+/** Only the start of a longer list is pooled, because its end would evict the start. */
+const MAX_POOLED_PAGES_PER_LIST = MAX_POOLED_PAGES / 2;
+
+interface PooledPage<Source> {
+  readonly source: Source;
+  readonly page: unknown;
+}
+
+/** Returns the next page of a list. Pages of different `size` do not evict each other. */
+export type PageInterner<Source> = (source: Source, size: number) => unknown;
+
+/**
+ * Interns the pages of large lists: readers of equal pages get the same object, and so share its
+ * encodings. A reader only ever gets a page that equals its own, so the pool needs no invalidation
+ * and knows nothing about permissions.
+ */
+export class PagePool<Source> {
+  readonly #isEqual: (a: Source, b: Source) => boolean;
+  /** Only open lists hold the pages strongly, so an idle agent retains none. */
+  #pages: WeakRef<LruCache<string, PooledPage<Source>>> | undefined;
+
+  constructor(isEqual: (a: Source, b: Source) => boolean) {
+    this.#isEqual = isEqual;
+  }
+
+  /** Starts one read of a list. `toPage` must be the same pure function for each use of `name`. */
+  open(name: string, toPage: (source: Source) => unknown): PageInterner<Source> {
+    const pages = this.#pages?.deref() ?? new LruCache(MAX_POOLED_PAGES);
+    this.#pages = new WeakRef(pages);
+    let count = 0;
+    return (source, size) => {
+      if (++count > MAX_POOLED_PAGES_PER_LIST) return toPage(source);
+      const key = `${count} ${size} ${name}`;
+      const known = pages.get(key);
+      if (known !== undefined && this.#isEqual(known.source, source)) return known.page;
+      const page = toPage(source);
+      pages.set(key, { source, page });
+      return page;
+    };
+  }
+}
+
+/**
+ * Compares arrays and plain objects down to `depth` levels, and everything else by identity. The
+ * default reaches the stored rows in a page of joined rows.
+ */
+export function hasSameRows(a: unknown, b: unknown, depth = 3): boolean {
+  if (a === b) return true;
+  if (depth === 0) return false;
+  if (Array.isArray(a) && Array.isArray(b))
+    return a.length === b.length && a.every((row, at) => hasSameRows(row, b[at], depth - 1));
+  if (!isObjectLiteral(a) || !isObjectLiteral(b)) return false;
+  const names = Object.keys(a);
+  return (
+    hasSameRows(names, Object.keys(b), 1) &&
+    names.every((name) => hasSameRows(a[name], b[name], depth - 1))
+  );
+}
+
+function isObjectLiteral(value: unknown): value is Readonly<Record<string, unknown>> {
+  return value instanceof Object && Object.getPrototypeOf(value) === Object.prototype;
+}

@@ -71,17 +71,20 @@ export function fitsInFrame(bodyBytes: number): boolean {
 
 /**
  * Encodes one part of a message that is too large for a frame. `id` distinguishes interleaved
- * messages. The first part's bytes start with the frame kind.
+ * messages. The first part starts with the message's frame kind: `kind`, or else its first byte.
  */
 export function encodeFragmentFrame(part: {
   readonly id: number;
+  readonly kind?: number | undefined;
   readonly last: boolean;
   readonly bytes: Uint8Array;
 }): Buffer {
-  const frame = allocateFrame(FRAME_KIND.part, partHeaderBytes + part.bytes.byteLength);
+  const prefixBytes = partHeaderBytes + (part.kind === undefined ? 0 : 1);
+  const frame = allocateFrame(FRAME_KIND.part, prefixBytes + part.bytes.byteLength);
   frame.writeUInt32BE(part.id, headerBytes);
   frame[headerBytes + 4] = part.last ? 1 : 0;
-  frame.set(part.bytes, headerBytes + partHeaderBytes);
+  if (part.kind !== undefined) frame[headerBytes + partHeaderBytes] = part.kind;
+  frame.set(part.bytes, headerBytes + prefixBytes);
   return frame;
 }
 

@@ -3,8 +3,11 @@ import { encodeFragmentFrame, encodeFrame, fitsInFrame } from "./frames.ts";
 import { MAX_FRAME_BYTES, MAX_PAGE_BACKLOG_BYTES } from "./limits.ts";
 
 const PART_BYTES = MAX_FRAME_BYTES - 16;
-/** Small frames queued in the same tick are coalesced up to this size, to save system calls. */
-const COALESCE_BYTES = 64 * 1024;
+/**
+ * Small frames queued in the same tick are coalesced up to this size, to save system calls. A full
+ * part reaches it alone, and so is not copied again.
+ */
+const COALESCE_BYTES = PART_BYTES;
 /**
  * Raft frames are written in batches of about this size, with a turn for calls after each. A server
  * that is catching up keeps its connection full, and still needs replies to the calls it forwards.
@@ -13,10 +16,9 @@ const URGENT_BATCH_BYTES = 1024 * 1024;
 
 interface BulkMessage {
   readonly id: number;
-  /**
-   * If `whole` is true, a complete frame. Otherwise, the frame kind and body of a message that must
-   * be split into parts.
-   */
+  /** The frame kind of a message in parts, until its first part has been encoded. */
+  kind?: number | undefined;
+  /** If `whole` is true, a complete frame. Otherwise, a body that must be split into parts. */
   bytes: Buffer;
   readonly whole: boolean;
   offset: number;
@@ -68,16 +70,17 @@ export class RpcSendQueue {
   urgent(kind: number, body: Uint8Array): void {
     if (fitsInFrame(body.byteLength)) this.#pushUrgent(encodeFrame(kind, body));
     else {
-      const whole = { id: this.#partId(), bytes: withKind(kind, body), whole: false, offset: 0 };
+      const whole = { id: this.#partId(), kind, bytes: toBuffer(body), whole: false, offset: 0 };
       while (whole.offset < whole.bytes.byteLength) this.#pushUrgent(encodeNextPart(whole));
     }
     this.#schedule();
   }
 
+  /** Queues a request or response. The caller must not modify `body` afterwards. */
   bulk(kind: number, body: Uint8Array, onSent?: () => void): void {
     const whole = fitsInFrame(body.byteLength);
-    const bytes = whole ? encodeFrame(kind, body) : withKind(kind, body);
-    this.#bulk.push({ id: whole ? 0 : this.#partId(), bytes, whole, offset: 0, onSent });
+    const bytes = whole ? encodeFrame(kind, body) : toBuffer(body);
+    this.#bulk.push({ id: whole ? 0 : this.#partId(), kind, bytes, whole, offset: 0, onSent });
     this.#bulkBytes += bytes.byteLength;
     if (!this.#isBatching) this.#schedule();
   }
@@ -223,20 +226,19 @@ export class RpcSendQueue {
   }
 }
 
-function withKind(kind: number, body: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(body.byteLength + 1);
-  bytes[0] = kind;
-  bytes.set(body, 1);
-  return bytes;
+function toBuffer(body: Uint8Array): Buffer {
+  return Buffer.from(body.buffer, body.byteOffset, body.byteLength);
 }
 
 function encodeNextPart(message: BulkMessage): Buffer {
   const end = Math.min(message.bytes.byteLength, message.offset + PART_BYTES);
   const part = encodeFragmentFrame({
     id: message.id,
+    kind: message.kind,
     last: end === message.bytes.byteLength && (message.rest?.length ?? 0) === 0,
     bytes: message.bytes.subarray(message.offset, end),
   });
+  message.kind = undefined;
   message.offset = end;
   return part;
 }

@@ -5,8 +5,10 @@ const MAX_POOLED_PAGES = 64;
 /** Only the start of a longer list is pooled, because its end would evict the start. */
 const MAX_POOLED_PAGES_PER_LIST = MAX_POOLED_PAGES / 2;
 
-interface PooledPage<Source> {
+interface PooledPage<Source extends object> {
   readonly source: Source;
+  /** The objects that are known to equal `source`. */
+  readonly aliases: WeakSet<Source>;
   readonly page: unknown;
 }
 
@@ -18,7 +20,7 @@ export type PageInterner<Source> = (source: Source, size: number) => unknown;
  * encodings. A reader only ever gets a page that equals its own, so the pool needs no invalidation
  * and knows nothing about permissions.
  */
-export class PagePool<Source> {
+export class PagePool<Source extends object> {
   readonly #isEqual: (a: Source, b: Source) => boolean;
   /** Only open lists hold the pages strongly, so an idle agent retains none. */
   #pages: WeakRef<LruCache<string, PooledPage<Source>>> | undefined;
@@ -29,16 +31,21 @@ export class PagePool<Source> {
 
   /** Starts one read of a list. `toPage` must be the same pure function for each use of `name`. */
   open(name: string, toPage: (source: Source) => unknown): PageInterner<Source> {
-    const pages = this.#pages?.deref() ?? new LruCache(MAX_POOLED_PAGES);
+    const pages =
+      this.#pages?.deref() ?? new LruCache<string, PooledPage<Source>>(MAX_POOLED_PAGES);
     this.#pages = new WeakRef(pages);
     let count = 0;
     return (source, size) => {
       if (++count > MAX_POOLED_PAGES_PER_LIST) return toPage(source);
       const key = `${count} ${size} ${name}`;
       const known = pages.get(key);
-      if (known !== undefined && this.#isEqual(known.source, source)) return known.page;
+      if (known?.aliases.has(source)) return known.page;
+      if (known !== undefined && this.#isEqual(known.source, source)) {
+        known.aliases.add(source);
+        return known.page;
+      }
       const page = toPage(source);
-      pages.set(key, { source, page });
+      pages.set(key, { source, aliases: new WeakSet(), page });
       return page;
     };
   }

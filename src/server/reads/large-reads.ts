@@ -18,7 +18,7 @@ export interface LargeRead<T> {
   readonly method: PagedReadName;
   readonly request: MethodRequest<PagedReadName>;
   readonly read: StateRead<T>;
-  readonly intern: PageInterner<unknown>;
+  readonly intern: PageInterner<object>;
   readonly onCancel: CancelCallbackRegistrar;
   readonly toResponse: (result: IndexedResult<T>) => ReadResponse<T>;
 }
@@ -102,6 +102,6 @@ function* producePages<T>(
     const rows = page === undefined ? 0 : countRows(page);
     if (rows === 0 && page !== undefined) head.empty ??= page;
     // The caller's ACLs have already filtered the page.
-    yield rows > 0 ? (intern(page, rows) as T) : undefined;
+    yield rows > 0 ? (intern(page as object, rows) as T) : undefined;
   }
 }

@@ -1,25 +1,18 @@
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { FilterCache } from "../../model/filter/index.ts";
-import { isPagedMethod, type MethodRequest, type ReadOptions } from "../../model/index.ts";
+import {
+  isPagedMethod,
+  type MethodRequest,
+  type ReadOptions,
+  RPC_METHODS,
+} from "../../model/index.ts";
 import type { AuthorizationContext } from "../access/authorization.ts";
 import type { ServerContext } from "../context.ts";
 import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "../endpoints/reads.ts";
 import { compileFilterAndPagination, supportsFilterOrPagination } from "../endpoints/select.ts";
-import {
-  type IndexedResult,
-  type PagePosition,
-  PageScan,
-  type StateRead,
-  type WatchSet,
-} from "../state/index.ts";
+import { PageScan, type StateRead } from "../state/index.ts";
 import { CatalogReadCache } from "./catalog-read-cache.ts";
-
-/** A read before ACLs filter its result. `requester` is set if ACLs are enabled. */
-type UnguardedRead<T> = (
-  watch?: WatchSet,
-  page?: PagePosition,
-  requester?: AuthorizationContext,
-) => IndexedResult<T>;
+import { shareVisiblePages, type UnguardedRead } from "./visible-pages.ts";
 
 /** Combines a method's handler with ACLs, filters, pagination and the catalog read cache. */
 export class ReaderFactory {
@@ -82,11 +75,10 @@ export class ReaderFactory {
         options.filter === ""
           ? found
           : this.#shared.share({ method, request, options: { ...options, filter: "" } }, found);
-      return access.guard(
-        method,
-        request,
-        this.#shared.share({ method, request, options }, select(all)),
-      );
+      const selected = this.#shared.share({ method, request, options }, select(all));
+      return RPC_METHODS[method].isCachedOnServer && access.appliesTo(request)
+        ? shareVisiblePages(selected, (read) => access.guard(method, request, read))
+        : access.guard(method, request, selected);
     }
     const { nodeMeta } = request as MethodRequest<"Health.Instances">;
     const all = this.#shared.share(

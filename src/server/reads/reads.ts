@@ -84,7 +84,7 @@ export class ReadRouter {
   readonly #readers: ReaderFactory;
   readonly #lists: FairQueue;
   readonly #floor: ReadFloor;
-  readonly #pages = new PagePool<unknown>(hasSameRows);
+  readonly #pages = new PagePool<object>(hasSameRows);
   #lastResponse: Response | undefined;
 
   constructor(context: ServerContext, options: ReadRouterOptions) {

@@ -133,8 +133,13 @@ export function listUnseenMajority({ sources }: Survey, { configuration }: Histo
 
 /** Returns the histories that a recovery of `chosen` would replace, and that may have a leader. */
 export function listPossiblyLive(survey: Survey, chosen: History): History[] {
-  const rivals = listContenders(groupHistories(survey.sources)).filter(
-    ({ epoch }) => epoch !== chosen.epoch && isSameCluster(epoch, chosen.epoch),
+  const histories = groupHistories(survey.sources);
+  const contenders = listContenders(histories);
+  // After a fork, `chosen` has only some of its epoch's sources.
+  const isReplaced = (history: History): boolean =>
+    history.epoch === chosen.epoch ||
+    (contenders.includes(history) && isSameCluster(history.epoch, chosen.epoch));
+  return histories.filter(
+    (history) => isReplaced(history) && listUnseenMajority(survey, history).length > 0,
   );
-  return [chosen, ...rivals].filter((history) => listUnseenMajority(survey, history).length > 0);
 }

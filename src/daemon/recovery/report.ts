@@ -222,7 +222,10 @@ function describeInstall(survey: Survey, plan: InstallPlan): string[] {
   const unseen = listPossiblyLive(survey, history).flatMap((each) =>
     listUnseenMajority(survey, each),
   );
-  const majority = [...new Set(unseen)].sort().join(", ");
+  // A server with a new disk has the name of the voter that it replaces.
+  const describe = (name: string): string =>
+    survey.sources.some((source) => source.name === name) ? `the previous ${name}` : name;
+  const majority = [...new Set(unseen)].sort().map(describe).join(", ");
   const caution = [
     `First check the network, and make sure that these servers are off: ${majority}.`,
     "They could still be serving clients. A recovery would stop them, and leave out their writes.",

@@ -396,6 +396,15 @@ describe("a recovery on a server that sees no other", () => {
     assert.ok(planned.kind === "install" && planned.leaderEvidence !== undefined);
   });
 
+  it("needs force to keep its own side of a fork while the other side grows", async () => {
+    const other = backup("other", "x1 y1");
+    const planned = await plan([own, other], {
+      keep: "s1",
+      isBackupGrowing: async (sources) => sources.includes(other),
+    });
+    assert.ok(planned.kind === "install" && planned.leaderEvidence !== undefined);
+  });
+
   it("first says to check the network", async () => {
     const { stop, output } = await run(own, false);
     assert.equal(stop, undefined);

@@ -8,6 +8,7 @@ import { ResourceClient } from "../../../../src/api/kubernetes/client.ts";
 import type { RunningServer } from "../../../../src/daemon/roles/index.ts";
 import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { PagePool } from "../../../../src/lib/util/page-pool.ts";
 import { collectPages } from "../../../../src/lib/util/page-stream.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { getMorePages, type MethodRequest } from "../../../../src/model/index.ts";
@@ -67,6 +68,12 @@ describe("a large list of workloads, read through a follower [slow]", () => {
   };
 
   before(async () => {
+    // Each request must do all of its work, instead of reusing the pages of an earlier test.
+    mock.method(
+      PagePool.prototype,
+      "open",
+      (_: string, toPage: (source: object) => unknown) => toPage,
+    );
     // The leader serves requests, but runs no controller that would change the rows.
     cluster = await TestCluster.start(2, undefined, {
       orchestrator: (context) => {

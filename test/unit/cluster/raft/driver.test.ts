@@ -325,7 +325,10 @@ describe("startRaft, failures", () => {
 });
 
 describe("a server with committed entries that an old disk has made the others lose", () => {
-  for (const [end, writes] of [["a crash", ["x", "y"]], ["a stop", ["x"]]] as const)
+  for (const [end, writes] of [
+    ["a crash", ["x", "y"]],
+    ["a stop", ["x"]],
+  ] as const)
     it(`keeps them after ${end}`, async () => {
       const { world, leader, others } = await startThreeServers();
       const [reverted = "", behind = ""] = others;

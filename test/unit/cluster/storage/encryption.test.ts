@@ -4,7 +4,13 @@ import { once } from "node:events";
 import { copyFile, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { DataEncryption, openDataDirectory, openLevelDbStorage, readDataKeys } from "../../../../src/cluster/storage/index.ts";
+import {
+  DataEncryption,
+  openDataDirectory,
+  openLevelDbStorage,
+  readDataKeys,
+} from "../../../../src/cluster/storage/index.ts";
+import { setAside } from "../../../../src/cluster/storage/set-aside.ts";
 import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
 import type { FileSystem } from "../../../../src/lib/platform/index.ts";
 import { asLogIndex } from "../../../../src/lib/util/ids.ts";
@@ -18,7 +24,6 @@ import {
   StorageFixture,
   saveSnapshot,
 } from "./fixture.ts";
-import { setAside } from "../../../../src/cluster/storage/set-aside.ts";
 
 const MARKER = "plain-text-marker";
 const TOKENS = "acl-tokens.json";

@@ -201,7 +201,11 @@ describe("the mark for new writes", () => {
   it("includes the entries that a leader without a lease has yet to apply", async () => {
     const leader = new Leader();
     leader.raft.readBarrier = async () => leader.set("k");
-    assert.deepEqual(await readWriteMark(leader.context), { epoch: EPOCH, index: 2, minEpochAgeMs: 5 });
+    assert.deepEqual(await readWriteMark(leader.context), {
+      epoch: EPOCH,
+      index: 2,
+      minEpochAgeMs: 5,
+    });
   });
 
   it("is withheld while a server runs the previous release", async () => {

@@ -51,12 +51,12 @@ describe("the passes of CI", () => {
     assert.deepEqual(planned.flatMap((job) => job.files).sort(), added.toSorted());
   });
 
-  it("give npm run ok every unit test and simulation, including the slow ones", () => {
+  it("give npm run ok every slow test, and the simulation of the combined mechanisms", () => {
     assert.match(JSON.parse(readProjectFile("package.json")).scripts.ok, /test -- --pass unit$/);
     const slowJobs = planPass(files, "unit").filter(({ suite }) => suite === "e2e");
     assert.deepEqual(
       slowJobs.flatMap((job) => job.files).sort(),
-      files.filter((file) => !isE2eFile(file) || file.startsWith("test/e2e/sim/")),
+      files.filter((file) => !isE2eFile(file) || file.includes("sim/seeds-recoveries")),
     );
   });
 

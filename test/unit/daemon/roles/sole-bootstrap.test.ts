@@ -49,7 +49,14 @@ async function startsCluster(scenario: Scenario): Promise<boolean> {
         return peer;
       },
     },
-    lan: hasGossip ? { join } : undefined,
+    lan: hasGossip
+      ? {
+          join,
+          member: () => undefined,
+          localMember: () => ({ tags: new Map() }),
+          setTags: () => {},
+        }
+      : undefined,
     history: {
       listAbsentPeers: () => absentVoters,
       listPeers: () => (isPeerKnown ? [{ name: "peer" }] : []),

@@ -62,8 +62,8 @@ describe("the end of a session", () => {
   });
 
   it("by a restore delays the locks that it loses, for at most a minute", () => {
-    for (const [lockDelayNs, events] of [
-      [90e9, [{ kind: "lock-freed", key: "b", delayNs: 60e9 }]],
+    for (const [lockDelayNs, delays] of [
+      [90e9, [{ key: "b", delayNs: 60e9 }]],
       [0, []],
     ] as const) {
       const steps = listLocksLostInRestore(
@@ -72,7 +72,7 @@ describe("the end of a session", () => {
       );
       assert.deepEqual(
         Array.from({ length: 4 }, () => steps.next().value),
-        [1, 1, 1, events],
+        [1, 1, 1, delays],
       );
     }
   });

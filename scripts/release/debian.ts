@@ -96,8 +96,8 @@ Architecture: ${debianArchitecture}
 Maintainer: ${maintainer()}
 Installed-Size: ${kilobytes}
 Depends: libc6 (>= ${neededLibc()}), libgcc-s1, libstdc++6, passwd
-Recommends: iproute2, iptables, conntrack
-Suggests: docker.io, restic, wireguard-tools
+Recommends: iproute2, iptables, conntrack, wireguard-tools
+Suggests: docker.io, restic
 Section: net
 Priority: optional
 Description: replicated key-value store, service discovery and orchestrator

@@ -1,5 +1,9 @@
 import { join } from "node:path";
-import { listNodeUsage, listServiceUsage, listTaskUsage } from "../../src/server/usage/latest.ts";
+import {
+  listNodeUsage,
+  listServiceUsage,
+  listTaskUsage,
+} from "../../src/server/workloads/usage/latest.ts";
 import { buildBusyboxArchive } from "../../test/e2e/docker/daemon.ts";
 import { Host } from "../../test/e2e/docker/host.ts";
 import { Network } from "../../test/support/network.ts";

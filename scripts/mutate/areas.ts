@@ -48,6 +48,7 @@ export const AREAS: readonly Area[] = [
       "server/locks/",
       "server/quota/",
       "server/upgrade/",
+      "server/workloads/",
     ],
     tests: ["server/", "api/consul/changes"],
   },
@@ -58,7 +59,7 @@ export const AREAS: readonly Area[] = [
   },
   {
     name: "restore",
-    sources: ["server/state/restore/", "server/state/legacy/"],
+    sources: ["server/state/restore/", "server/state/workloads/restore/"],
     tests: [
       "server/state/restore-",
       "server/state/snapshot",

@@ -13,7 +13,6 @@ import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
 import type { BootstrapVoteTracker } from "./bootstrap-votes.ts";
 import type { Journal } from "./event-log/index.ts";
-import { buildServiceLabel } from "./history/task-writers.ts";
 import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
 import type { LeadershipTracker } from "./leadership.ts";
 import type { LoadTracker } from "./load/tracker.ts";
@@ -34,8 +33,9 @@ import {
   encodeCommand,
   type StateStore,
 } from "./state/index.ts";
-import type { UsageStore } from "./usage/store.ts";
 import type { ReplicaVerifier } from "./verification/replica-verifier.ts";
+import { buildServiceLabel } from "./workloads/task-writers.ts";
+import type { UsageStore } from "./workloads/usage/store.ts";
 import { checkClaimResult, createClaim } from "./writes/claims.ts";
 
 /** Dependencies shared by a server's endpoints and leader loops. */

@@ -3,9 +3,9 @@ import { filterInSteps } from "../lib/util/steps.ts";
 import { PROBLEM_CODES } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 import type { LeaderDeps } from "./endpoints/table.ts";
-import type { OrchestratorService } from "./orchestrator-service.ts";
 import { listClusterProblems } from "./overview/overview.ts";
 import { getLocalEvidence, listStoreProblems } from "./overview/store-health.ts";
+import type { OrchestratorService } from "./workloads/orchestrator-service.ts";
 
 /**
  * Registers the gauges that the alert rules use. Dispose of the returned handle to unregister the

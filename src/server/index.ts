@@ -1,14 +1,3 @@
-export type {
-  KubernetesAuthority,
-  KubernetesCaller,
-} from "./access/kubernetes/authority.ts";
-export {
-  deriveSessionSuffix,
-  findApprovedKeyAccess,
-  generateTaskKey,
-  KEY_APPROVAL_ANNOTATION,
-  signKeyApproval,
-} from "./access/task-signatures.ts";
 export type { ServerAclSettings } from "./access/tokens.ts";
 export type { AuthMethodService, LoginIdentity } from "./auth-method-service.ts";
 export { CommandTimers } from "./command-timers.ts";
@@ -24,7 +13,6 @@ export type {
   SuspectedMember,
 } from "./interfaces.ts";
 export { DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
-export type * from "./orchestrator-service.ts";
 export { getStoreRequirements } from "./quota/capacity.ts";
 export { ReadFloor, type ReadFloors } from "./reads/read-floor.ts";
 export { WRITE_OVERDUE_MS } from "./replication-monitor.ts";
@@ -32,6 +20,17 @@ export { createServer, type Server } from "./server.ts";
 export { StateEventPublisher } from "./state-events.ts";
 export { generateUuid } from "./uuid.ts";
 export { combineHashes, hashTables } from "./verification/table-hashes.ts";
+export type {
+  KubernetesAuthority,
+  KubernetesCaller,
+} from "./workloads/access/kubernetes/authority.ts";
+export {
+  deriveSessionSuffix,
+  findApprovedKeyAccess,
+  generateTaskKey,
+  KEY_APPROVAL_ANNOTATION,
+  signKeyApproval,
+} from "./workloads/access/task-signatures.ts";
 export {
   ACTIVATION_TABLES,
   areWorkloadsActive,
@@ -39,5 +38,6 @@ export {
   deriveNodeId,
   isOrchestratorInUse,
   PREVIEW_NODE_VERSION,
-} from "./workload-activation.ts";
+} from "./workloads/activation.ts";
+export type * from "./workloads/orchestrator-service.ts";
 export { repeatWrites } from "./writes/repeater.ts";

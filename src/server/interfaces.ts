@@ -15,9 +15,9 @@ import type {
 import type { ServerAclSettings } from "./access/tokens.ts";
 import type { AuthMethodService, AutoConfigAuthRules } from "./auth-method-service.ts";
 import type { Member } from "./member.ts";
-import type { OrchestratorFactory } from "./orchestrator-service.ts";
 import type { ReadFloors } from "./reads/read-floor.ts";
 import type { StateEventPublisher } from "./state-events.ts";
+import type { OrchestratorFactory } from "./workloads/orchestrator-service.ts";
 
 export type { Member } from "./member.ts";
 

@@ -2,8 +2,8 @@ import type { Scope } from "../lib/util/scope.ts";
 import type { ServerContext } from "./context.ts";
 import type { NotificationOptions } from "./interfaces.ts";
 import type { Notifier } from "./notify/notifier.ts";
-import type { OrchestratorService } from "./orchestrator-service.ts";
 import { WatchSet } from "./state/index.ts";
+import type { OrchestratorService } from "./workloads/orchestrator-service.ts";
 
 /** Loads the code in `notify/` only when the cluster has a receiver or a request needs it. */
 export class OnDemandNotifier {

@@ -30,7 +30,6 @@ import {
   suggestRecovery,
 } from "../model/index.ts";
 import { AclEnforcer } from "./access/access.ts";
-import type { KubernetesAuthority } from "./access/kubernetes/authority.ts";
 import { startPolicyPrecompiler } from "./access/policy-precompiler.ts";
 import { TokenSynchronizer } from "./access/token-sync.ts";
 import { ACL_DISABLED_SETTINGS } from "./access/tokens.ts";
@@ -89,9 +88,10 @@ import { findRelay, relayWhileInContact } from "./relay.ts";
 import { ReplicationMonitor } from "./replication-monitor.ts";
 import { RestoreFence } from "./restore-fence.ts";
 import { isUpgradeHeld } from "./upgrade/hold.ts";
-import { UsageStore } from "./usage/store.ts";
 import { registerUsageMetrics } from "./usage-metrics.ts";
 import { ReplicaVerifier } from "./verification/replica-verifier.ts";
+import type { KubernetesAuthority } from "./workloads/access/kubernetes/authority.ts";
+import { UsageStore } from "./workloads/usage/store.ts";
 import { WriteDrainer } from "./write-drainer.ts";
 import { mayHaveRivals } from "./writes/claims.ts";
 import { repeatWrites } from "./writes/repeater.ts";

@@ -22,7 +22,7 @@ export const SMALL_LIMITS: Readonly<Record<string, LimitValues>> = {
     "server/state/limits.ts": { MAX_WHOLE_READ_BYTES: [256, 2_048], READ_PAGE_BYTES: [128, 256] },
     "server/endpoints/assemble.ts": { ROWS_PER_NODE_PART: [1, 3] },
     "server/endpoints/changes.ts": { MAX_VISITED_ROWS: [1, 8], MAX_EVENT_OPS: [2, 16] },
-    "server/endpoints/orchestrator.ts": { ROWS_PER_PAGE: [1, 3] },
+    "server/workloads/endpoints/orchestrator.ts": { ROWS_PER_PAGE: [1, 3] },
     "api/consul/limits.ts": {
       MAX_WHOLE_LIST_ROWS: [1, 4],
       MAX_WHOLE_KEY_LIST_ROWS: [1, 4],

@@ -16,7 +16,7 @@ import {
   API_AUDIENCE,
   type ResourceAttributes,
   TOKEN_ISSUER,
-} from "../../server/service-accounts/index.ts";
+} from "../../server/workloads/service-accounts/index.ts";
 import { type AdmittedRequest, catchUp, requireAccess } from "./authenticate.ts";
 import { readObjectBody } from "./body.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";

@@ -1,5 +1,5 @@
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
-import type { AccessAttributes, UserInfo } from "../../server/service-accounts/index.ts";
+import type { AccessAttributes, UserInfo } from "../../server/workloads/service-accounts/index.ts";
 import { parseBoolQueryParam } from "./request.ts";
 import { createPathNotFoundError, decodeSegment, isInsideNamespace } from "./route.ts";
 import { splitFieldSelector } from "./selection.ts";

@@ -5,7 +5,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { ANONYMOUS_SECRET } from "../../model/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { KubernetesCaller } from "../../server/index.ts";
-import { type AccessAttributes, buildUser } from "../../server/service-accounts/index.ts";
+import { type AccessAttributes, buildUser } from "../../server/workloads/service-accounts/index.ts";
 import { createDeniedError, getAccessAttributes } from "./attributes.ts";
 import { ResourceClient } from "./client.ts";
 import { type Impersonation, parseImpersonation } from "./impersonation.ts";

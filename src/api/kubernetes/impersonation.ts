@@ -5,7 +5,7 @@ import {
   parseAccountName,
   type ResourceAttributes,
   type UserInfo,
-} from "../../server/service-accounts/index.ts";
+} from "../../server/workloads/service-accounts/index.ts";
 import { decodeSegment } from "./route.ts";
 
 /** The identity that a request asks to assume, and the permissions that the caller needs for it. */

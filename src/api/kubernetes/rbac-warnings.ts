@@ -1,5 +1,5 @@
 import type { KubernetesAuthority } from "../../server/index.ts";
-import { type Binding, formatAccountName } from "../../server/service-accounts/index.ts";
+import { type Binding, formatAccountName } from "../../server/workloads/service-accounts/index.ts";
 
 /** Returns a warning for each account that gets less from a ClusterRoleBinding than it seems to. */
 export function listRbacWarnings(

@@ -15,7 +15,7 @@ import {
   API_AUDIENCE,
   issueToken,
   type ObjectIdentity,
-} from "../../server/service-accounts/index.ts";
+} from "../../server/workloads/service-accounts/index.ts";
 import type { ResourceClient } from "./client.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 

@@ -3,7 +3,7 @@ import {
   type ClusterRole,
   type PolicyRule,
   RBAC_GROUP,
-} from "../../server/service-accounts/index.ts";
+} from "../../server/workloads/service-accounts/index.ts";
 import { withMetadata } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";

@@ -15,7 +15,7 @@ import {
   getSigningKey,
   isSecretTokenOf,
   issueSecretToken,
-} from "../../server/service-accounts/index.ts";
+} from "../../server/workloads/service-accounts/index.ts";
 import { deleteIfAdmitted } from "./admitted-deletions.ts";
 import { recordWarning } from "./events.ts";
 import { isTerminating, withAnnotation } from "./objects.ts";

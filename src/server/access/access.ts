@@ -19,6 +19,11 @@ import type {
   StateStore,
   WatchSet,
 } from "../state/index.ts";
+import type { KubernetesAuthority } from "../workloads/access/kubernetes/authority.ts";
+import { TenantIndex } from "../workloads/access/kubernetes/tenants.ts";
+import { canRunHostAccessPods, getObjectWritePrivileges } from "../workloads/access/resources.ts";
+import { resolveStreamRule } from "../workloads/access/streams.ts";
+import { TaskTokenResolver } from "../workloads/access/task-token-resolver.ts";
 import {
   type AuthorizationContext,
   type MethodAclChecks,
@@ -26,12 +31,7 @@ import {
   requirePermission,
 } from "./authorization.ts";
 import { createDelegatedAuthorizer, decodeDelegation, isDelegation } from "./delegation.ts";
-import type { KubernetesAuthority } from "./kubernetes/authority.ts";
-import { TenantIndex } from "./kubernetes/tenants.ts";
 import { METHOD_ACL_CHECKS } from "./method-checks.ts";
-import { canRunHostAccessPods, getObjectWritePrivileges } from "./resources.ts";
-import { resolveStreamRule } from "./streams.ts";
-import { TaskTokenResolver } from "./task-token-resolver.ts";
 import { type ServerAclSettings, TokenResolver } from "./tokens.ts";
 import { findDeniedOps } from "./transactions.ts";
 import { wereRowsFilteredOut } from "./visible.ts";
@@ -217,7 +217,7 @@ export class AclEnforcer {
 
   /** Returns the access control of the Kubernetes API, which is loaded on the first call. */
   async loadKubernetes(): Promise<KubernetesAuthority> {
-    const { KubernetesAuthority } = await import("./kubernetes/authority.ts");
+    const { KubernetesAuthority } = await import("../workloads/access/kubernetes/authority.ts");
     const { tokens } = this;
     const options = { tokens, tenants: this.#tenants, state: this.#state, wall: this.#wall };
     this.#kubernetes ??= new KubernetesAuthority(options);

@@ -11,7 +11,21 @@ import {
   USER_EVENT_PREFIX,
 } from "../../model/index.ts";
 import { buildControlMethodTable, type EngineRequest } from "../../model/workload/index.ts";
-import { APPLICATION_ACL_CHECKS } from "./applications.ts";
+import { APPLICATION_ACL_CHECKS } from "../workloads/access/applications.ts";
+import { filterObjectSummaries } from "../workloads/access/object-summaries.ts";
+import { canRunHostAccessPods, RESOURCE_ACL_CHECKS } from "../workloads/access/resources.ts";
+import { filterServiceLocks } from "../workloads/access/service-locks.ts";
+import { checkStreamAccess } from "../workloads/access/streams.ts";
+import { canDiscoverWorkloads, isDiscoveryRequest } from "../workloads/access/task-socket.ts";
+import { USAGE_ACL_CHECKS } from "../workloads/access/usage.ts";
+import {
+  BACKUP_ACL_CHECKS,
+  checkTransferAccess,
+  checkTransferCancel,
+  checkTransferStart,
+  checkWorkloadListAccess,
+  filterVolumeList,
+} from "../workloads/access/volumes.ts";
 import {
   type AuthorizationContext,
   type MethodAclChecks,
@@ -20,14 +34,8 @@ import {
 } from "./authorization.ts";
 import { createKeyNameFilter } from "./key-names.ts";
 import { filterLeaderProblems } from "./leader-problems.ts";
-import { filterObjectSummaries } from "./object-summaries.ts";
 import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
-import { canRunHostAccessPods, RESOURCE_ACL_CHECKS } from "./resources.ts";
-import { filterServiceLocks } from "./service-locks.ts";
-import { checkStreamAccess } from "./streams.ts";
-import { canDiscoverWorkloads, isDiscoveryRequest } from "./task-socket.ts";
 import { authorizeKvWrite, filterTxnResults } from "./transactions.ts";
-import { USAGE_ACL_CHECKS } from "./usage.ts";
 import {
   canReadNode,
   canReadService,
@@ -42,14 +50,6 @@ import {
   redactJoinTokens,
   redactTokenSecrets,
 } from "./visible.ts";
-import {
-  BACKUP_ACL_CHECKS,
-  checkTransferAccess,
-  checkTransferCancel,
-  checkTransferStart,
-  checkWorkloadListAccess,
-  filterVolumeList,
-} from "./volumes.ts";
 
 const OPEN = {};
 /** Requires no permission, but rejects a token that has expired and is not deleted yet. */

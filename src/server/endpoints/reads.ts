@@ -25,7 +25,6 @@ import {
 import { type AuthorizationContext, createUnknownTokenError } from "../access/authorization.ts";
 import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "../access/grants.ts";
 import { createKeyNameFilter, type KeyListing } from "../access/key-names.ts";
-import { issueTaskToken } from "../access/task-signatures.ts";
 import { sortByNetworkDistance } from "../reads/near.ts";
 import {
   type AclFilteredKeyRange,
@@ -34,16 +33,17 @@ import {
   type StateStore,
   type WatchSet,
 } from "../state/index.ts";
-import { areWorkloadsActive, readWorkloadsActive } from "../workload-activation.ts";
+import { issueTaskToken } from "../workloads/access/task-signatures.ts";
+import { areWorkloadsActive, readWorkloadsActive } from "../workloads/activation.ts";
+import { readKubernetesEnabled, readNodePods } from "../workloads/endpoints/kubelet.ts";
+import { readNamespace } from "../workloads/endpoints/namespace.ts";
+import { readJoinTokenVersion } from "../workloads/endpoints/node-tokens.ts";
+import { readResourceChanges, readResources } from "../workloads/endpoints/resources.ts";
 import { readAcl, readSelfToken } from "./acl/read.ts";
 import { readChanges } from "./changes.ts";
-import { readKubernetesEnabled, readNodePods } from "./kubelet.ts";
-import { readNamespace } from "./namespace.ts";
-import { readJoinTokenVersion } from "./node-tokens.ts";
 import { checkQueryId } from "./query.ts";
 import { createQueryNotFoundError, findQueryResults, resolveQuery } from "./query-resolve.ts";
 import { normalizeTxn } from "./registration.ts";
-import { readResourceChanges, readResources } from "./resources.ts";
 
 const MESH_KINDS = [
   "api-gateway",

@@ -38,7 +38,7 @@ import {
 import { inspectSnapshot, measureSnapshot, type StateSnapshot } from "../state/index.ts";
 import { includeUpgradeHold } from "../upgrade/hold.ts";
 import { generateUuid } from "../uuid.ts";
-import { describeRestoreLosses } from "./restore-losses.ts";
+import { describeRestoreLosses } from "../workloads/endpoints/restore-losses.ts";
 
 interface SnapshotDeps {
   readonly context: ServerContext;

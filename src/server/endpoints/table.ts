@@ -29,12 +29,18 @@ import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import { readClusterLoad } from "../load/report.ts";
 import type { OnDemandNotifier } from "../notifications.ts";
-import type { OrchestratorMethod, OrchestratorService } from "../orchestrator-service.ts";
 import { listLeaderProblems } from "../overview/leader-problems.ts";
 import { readClusterOverview } from "../overview/overview.ts";
-import { readNodeUsageHistory, readServiceUsageHistory } from "../usage/history.ts";
-import { listNodeUsage, listServiceUsage, listTaskUsage } from "../usage/latest.ts";
 import type { VerificationCoordinator } from "../verification/coordinator.ts";
+import { authorizeKubeletRequest, locateKubelet } from "../workloads/endpoints/kubelet.ts";
+import { validateAdmission, validateNodeReport } from "../workloads/endpoints/node-input.ts";
+import { attachNodeToken, renewNodeToken } from "../workloads/endpoints/node-tokens.ts";
+import { callOrchestrator, type OrchestratorDeps } from "../workloads/endpoints/orchestrator.ts";
+import { announceKubernetesServer, enableKubernetes } from "../workloads/endpoints/resources.ts";
+import { requestSamples, revealsJoinToken } from "../workloads/endpoints/store-only.ts";
+import type { OrchestratorMethod, OrchestratorService } from "../workloads/orchestrator-service.ts";
+import { readNodeUsageHistory, readServiceUsageHistory } from "../workloads/usage/history.ts";
+import { listNodeUsage, listServiceUsage, listTaskUsage } from "../workloads/usage/latest.ts";
 import { readWriteMark } from "../writes/run-once.ts";
 import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
@@ -49,10 +55,7 @@ import {
   updateCoordinate,
 } from "./catalog.ts";
 import { applyConfigEntry, deleteConfigEntry } from "./config-entries.ts";
-import { authorizeKubeletRequest, locateKubelet } from "./kubelet.ts";
 import { applyKv, applyTxn } from "./kv.ts";
-import { validateAdmission, validateNodeReport } from "./node-input.ts";
-import { attachNodeToken, renewNodeToken } from "./node-tokens.ts";
 import {
   addPeer,
   fetchRaftServerStates,
@@ -62,13 +65,10 @@ import {
   traceEntry,
   transferLeader,
 } from "./operator.ts";
-import { callOrchestrator, type OrchestratorDeps } from "./orchestrator.ts";
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
-import { announceKubernetesServer, enableKubernetes } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
-import { requestSamples, revealsJoinToken } from "./store-only.ts";
 
 /**
  * Methods that the receiving server handles without forwarding. `Query.Execute` is composed of
@@ -208,7 +208,10 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "Kubernetes.Enable": ({ context }, request) => enableKubernetes(context, request),
   "Kubernetes.Announce": ({ context }, request) => announceKubernetesServer(context, request),
   "Kubernetes.TaskTokens": async ({ context }, request) =>
-    (await import("../access/kubernetes/task-tokens.ts")).issueTaskTokens(context, request),
+    (await import("../workloads/access/kubernetes/task-tokens.ts")).issueTaskTokens(
+      context,
+      request,
+    ),
   "Kubelet.Authorize": ({ context }, request) => authorizeKubeletRequest(context, request),
   "Kubelet.Locate": ({ context }, request) => locateKubelet(context, request),
   "History.Versions": listVersions,

@@ -24,15 +24,15 @@ import {
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { splitBySize } from "../endpoints/assemble.ts";
-import type { OrchestratorDeps } from "../endpoints/orchestrator.ts";
 import { watchRetainedMemory } from "../reads/large-reads.ts";
 import { openUndoLog, type StateStore, type UndoRecord } from "../state/index.ts";
 import { endsUpgradeHold } from "../upgrade/hold.ts";
 import { generateUuid } from "../uuid.ts";
+import type { OrchestratorDeps } from "../workloads/endpoints/orchestrator.ts";
+import { findVisibleServiceName } from "../workloads/task-writers.ts";
 import { buildChangeLabel, parseWriter } from "./change-label.ts";
 import { ChangeScan } from "./change-scan.ts";
 import { createHiddenValuesError, createTooOldError, findRetainedBelow } from "./errors.ts";
-import { findVisibleServiceName } from "./task-writers.ts";
 import { UndoReader } from "./undo.ts";
 
 /** A client whose clock is slightly ahead of the leader's can still ask for its present. */

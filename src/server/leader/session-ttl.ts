@@ -5,7 +5,7 @@ import type { Scope } from "../../lib/util/scope.ts";
 import { SAFE_TO_REPEAT, type Session } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { MAX_SESSION_DESTROYS_IN_FLIGHT, SESSION_TTL_MULTIPLIER } from "../limits.ts";
-import { TaskSessions } from "./task-sessions.ts";
+import { TaskSessions } from "../workloads/task-sessions.ts";
 
 /**
  * Attempts to destroy an expired session, and the initial retry delay, which doubles each time.

@@ -3,8 +3,8 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { ReceiverRow, ReportedProblem } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-import type { OrchestratorService } from "../orchestrator-service.ts";
 import { listClusterProblems } from "../overview/overview.ts";
+import type { OrchestratorService } from "../workloads/orchestrator-service.ts";
 import { CourierPool } from "./couriers.ts";
 import {
   MAX_SCAN_INTERVAL_MS,

@@ -15,8 +15,8 @@ import type {
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { NotificationOptions } from "../interfaces.ts";
-import type { OrchestratorService } from "../orchestrator-service.ts";
 import { listClusterProblems } from "../overview/overview.ts";
+import type { OrchestratorService } from "../workloads/orchestrator-service.ts";
 import { notifyAsLeader } from "./leader.ts";
 import { MAX_RECEIVERS, MAX_SILENCES } from "./limits.ts";
 import { reportQuorumLoss } from "./quorum.ts";

@@ -11,8 +11,8 @@ import {
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "../limits.ts";
-import type { OrchestratorService } from "../orchestrator-service.ts";
 import { listQuotaProblems } from "../quota/problems.ts";
+import type { OrchestratorService } from "../workloads/orchestrator-service.ts";
 import { listOwnJobProblems } from "./job-problems.ts";
 import { listLocalProblems, listReportedProblems } from "./local-problems.ts";
 import { surveyServers } from "./server-survey.ts";

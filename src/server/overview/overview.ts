@@ -26,15 +26,16 @@ import {
   toProblemText,
 } from "../../model/index.ts";
 import { filterLeaderProblems } from "../access/leader-problems.ts";
-import { canReadSomeNamespace } from "../access/volumes.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import { listHistoryProblems } from "../history/problems.ts";
 import { MAX_OVERVIEW_ITEMS, MAX_OVERVIEW_NODES, MAX_PROBLEM_EFFECTS } from "../limits.ts";
-import type { OrchestratorService, WorkloadSummary } from "../orchestrator-service.ts";
 import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import type { StateStore } from "../state/index.ts";
 import { readUpgradeStatus } from "../upgrade/status.ts";
+import { canReadSomeNamespace } from "../workloads/access/volumes.ts";
+import type { OrchestratorService, WorkloadSummary } from "../workloads/orchestrator-service.ts";
+import { selectTenantWorkloads } from "../workloads/tenant-overview.ts";
 import { listCheckProblems } from "./check-problems.ts";
 import { omitJobsDuringOutages } from "./job-problems.ts";
 import { fetchClusterReport, listLeaderProblems } from "./leader-problems.ts";
@@ -48,7 +49,6 @@ import {
   listStoreProblems,
   type StoreEvidence,
 } from "./store-health.ts";
-import { selectTenantWorkloads } from "./tenant-overview.ts";
 import { createRunningCheckTest, isEsmCheck, isExternalNode } from "./unchecked-nodes.ts";
 import { visitRows } from "./visit-rows.ts";
 

@@ -25,11 +25,11 @@ import {
   measureKvEntry,
   type RowGrowth,
 } from "../state/index.ts";
+import { TenantShare } from "../workloads/tenant-share.ts";
 import { DiskLimit } from "./disk-limit.ts";
 import { type Charge, QuotaLedger, type Reservation, type SizeLimit } from "./ledger.ts";
 import { MEMORY_LIMIT_ID, MemoryLimit, type StoreQuotaOptions } from "./memory-limit.ts";
 import { PrefixLimit } from "./prefix-limit.ts";
-import { TenantShare } from "./tenant-share.ts";
 
 /** How long after a lock the writes beside it count as a part of the election. */
 const TAKEOVER_WINDOW_MS = 60_000;

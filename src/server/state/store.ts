@@ -59,14 +59,14 @@ import { recordInstanceChanges } from "./tables/instance-changes.ts";
 import { KvReader } from "./tables/kv-reader.ts";
 import { NotificationReader } from "./tables/notification-reader.ts";
 import { QueryReader } from "./tables/queries.ts";
-import { ResourceReader } from "./tables/resource-reader.ts";
 import { DELAY_OF_ALL_LOCKS, listLocksLostInRestore, SessionReader } from "./tables/sessions.ts";
 import { StateTables } from "./tables/tables.ts";
-import { WorkloadReader } from "./tables/workload-reader.ts";
 import { WATCH_TOPICS } from "./topics.ts";
 import { WriteTx } from "./tx.ts";
 import { isReadOnlyOp, runTxn } from "./txn.ts";
 import { WatchHub, type WatchSet } from "./watch.ts";
+import { ResourceReader } from "./workloads/resource-reader.ts";
+import { WorkloadReader } from "./workloads/workload-reader.ts";
 import { readStamp, skipStamp, type WriteStamp } from "./write-stamp.ts";
 
 /** Is called before and after each command is applied. It must not change the state or throw. */

@@ -8,7 +8,7 @@ import {
 } from "../../../src/model/workload/index.ts";
 import { handleControlRequest } from "../../../src/orchestrator/control/index.ts";
 import { buildNodeStatus, omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
-import { listTaskEvents } from "../../../src/server/state/objects/journal-events.ts";
+import { listTaskEvents } from "../../../src/server/state/workloads/journal-events.ts";
 import { ApiSwarm } from "./control/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
 import { readConditions, summarize } from "./support/views.ts";

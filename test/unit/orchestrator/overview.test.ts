@@ -24,7 +24,7 @@ import {
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { isRoutable } from "../../../src/orchestrator/routing/routing-backends.ts";
 import type { WorkloadSummary } from "../../../src/server/index.ts";
-import { selectTenantWorkloads } from "../../../src/server/overview/tenant-overview.ts";
+import { selectTenantWorkloads } from "../../../src/server/workloads/tenant-overview.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./kubernetes/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
 import type { FakeSwarm } from "./support/fake-swarm.ts";

@@ -13,7 +13,7 @@ import {
 import { handleControlRequest, listRows } from "../../../src/orchestrator/control/index.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { resolveStreamTarget } from "../../../src/orchestrator/streams/target.ts";
-import { readNamespace } from "../../../src/server/endpoints/namespace.ts";
+import { readNamespace } from "../../../src/server/workloads/endpoints/namespace.ts";
 import { bind, VolumeSwarm } from "./support/volume-swarm.ts";
 
 const WEB = { project: "shop", replicas: 2, order: "start-first" } as const;

@@ -5,7 +5,7 @@ import { translateUploadedProject } from "../../../src/api/compose/upload.ts";
 import type { ApplyRequest } from "../../../src/model/workload/index.ts";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
-import { readNamespace } from "../../../src/server/endpoints/namespace.ts";
+import { readNamespace } from "../../../src/server/workloads/endpoints/namespace.ts";
 import { VolumeSwarm } from "./support/volume-swarm.ts";
 
 const ON_H1 = { image: "app:1", deploy: { placement: { constraints: ["node.hostname==h1"] } } };

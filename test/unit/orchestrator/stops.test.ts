@@ -22,7 +22,7 @@ import {
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { removeExpiredServices } from "../../../src/orchestrator/service-expiry.ts";
 import { checkStop, type StoppingRequest } from "../../../src/orchestrator/stops/requests.ts";
-import { readNamespace } from "../../../src/server/endpoints/namespace.ts";
+import { readNamespace } from "../../../src/server/workloads/endpoints/namespace.ts";
 import { bind, UNKNOWN_IMAGE, VolumeSwarm, volume } from "./support/volume-swarm.ts";
 
 const db = { image: "db:1", volumes: ["pg:/data"] };

@@ -4,7 +4,7 @@ import { ANONYMOUS_VOLUMES_LABEL } from "../../../src/model/workload/index.ts";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
 import { findVolume } from "../../../src/orchestrator/control/volumes/references.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
-import { describeRestoreLosses } from "../../../src/server/endpoints/restore-losses.ts";
+import { describeRestoreLosses } from "../../../src/server/workloads/endpoints/restore-losses.ts";
 import {
   bind,
   buildClaimContainer,

@@ -13,11 +13,11 @@ import { filterLeaderProblems } from "../../../src/server/access/leader-problems
 import type { ServerContext } from "../../../src/server/context.ts";
 import { MAX_PROBLEM_EFFECTS } from "../../../src/server/limits.ts";
 import { listSightings } from "../../../src/server/notify/sightings.ts";
-import type { OrchestratorService } from "../../../src/server/orchestrator-service.ts";
 import { listLeaderProblems } from "../../../src/server/overview/leader-problems.ts";
 import { listClusterProblems, readClusterOverview } from "../../../src/server/overview/overview.ts";
 import { ProblemStartTracker } from "../../../src/server/overview/problem-starts.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
+import type { OrchestratorService } from "../../../src/server/workloads/orchestrator-service.ts";
 import { until } from "../../support/until.ts";
 import { TestCluster, WRITE } from "./cluster.ts";
 import { StoreHarness } from "./state/harness.ts";

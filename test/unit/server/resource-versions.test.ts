@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { WorkloadChange } from "../../../src/model/workload/index.ts";
-import { writeWithDistinctVersions } from "../../../src/server/orchestrator.ts";
+import { writeWithDistinctVersions } from "../../../src/server/workloads/orchestrator.ts";
 
 function remove(id: string): WorkloadChange {
   return { table: id.includes("/") ? "resources" : "tasks", seen: 1, delete: id };

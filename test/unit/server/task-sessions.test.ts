@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { TaskSessions } from "../../../src/server/leader/task-sessions.ts";
+import { TaskSessions } from "../../../src/server/workloads/task-sessions.ts";
 import type { FakeSwarm } from "../orchestrator/support/fake-swarm.ts";
 import { createSwarm, evict } from "../orchestrator/support/workloads.ts";
 

@@ -14,13 +14,13 @@ import {
   NAMESPACE_HOSTS_ANNOTATION,
 } from "../../../model/kubernetes/index.ts";
 import { getNestedField } from "../../../model/kubernetes/schema/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import {
   findEscalation,
   findGrantingBinding,
   listBoundRules,
   type UserInfo,
-} from "../../../server/service-accounts/index.ts";
-import type { WorkloadStateView } from "../../../server/state/index.ts";
+} from "../../../server/workloads/service-accounts/index.ts";
 import { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "../../plan/index.ts";
 import { addsDestination, allowsAnyAddress, markAnyAddress } from "../network/address-trust.ts";
 import { withAnnotation, withoutAnnotation } from "../objects.ts";

@@ -19,7 +19,7 @@ import {
   type UnstructuredObject,
 } from "../../../model/kubernetes/schema/index.ts";
 import { generateUuid } from "../../../server/index.ts";
-import type { UserInfo } from "../../../server/service-accounts/index.ts";
+import type { UserInfo } from "../../../server/workloads/service-accounts/index.ts";
 import { withMetadata } from "../objects.ts";
 import { callWebhook, WebhookCallError, type WebhookContext } from "./client.ts";
 import {

@@ -7,7 +7,6 @@ import type {
   TxnOp,
 } from "../../../model/index.ts";
 import type { CommandBodies, CommandType } from "../commands.ts";
-import { findRowNamespace } from "../objects/namespaces.ts";
 import type { ObjectChange } from "../objects/write.ts";
 import { measureKvEntry, measureObjectRow } from "../size.ts";
 import type { CatalogCheckInput } from "../tables/checks.ts";
@@ -17,6 +16,7 @@ import { type CatalogServiceInput, findService } from "../tables/services.ts";
 import type { Table } from "../tables/table.ts";
 import type { StateTables } from "../tables/tables.ts";
 import { isReadOnlyOp } from "../txn.ts";
+import { findRowNamespace } from "../workloads/namespaces.ts";
 
 /** A row that a command stores, and what it adds to the size of the state. */
 export interface RowGrowth {

@@ -20,9 +20,9 @@ import {
 } from "../../../model/workload/index.ts";
 import { type CommandDefinition, defineCommand } from "../command.ts";
 import type { CommandOutcome } from "../outcome.ts";
-import { applyPlan, type PlanEntry, planEntrySchema } from "./plan.ts";
+import { applyPlan, type PlanEntry, planEntrySchema } from "../workloads/plan.ts";
+import { applyTaskStatusReports, type ReportBatch } from "../workloads/task-reports.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
-import { applyTaskStatusReports, type ReportBatch } from "./task-reports.ts";
 import { applyObjectBatch, createChangeSchema, type ObjectBatch } from "./write.ts";
 
 /**

@@ -1,9 +1,9 @@
 import { integerSchema, stringSchema, validateListedFields } from "../../../lib/util/schema.ts";
 import type { ConfigEntryRow, ServerLossRow } from "../../../model/index.ts";
+import { WORKLOAD_TABLE_DEFINITIONS } from "../workloads/tables.ts";
 import { ACL_TABLES } from "./acl.ts";
 import { NOTIFICATION_TABLES } from "./notifications.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
-import { WORKLOAD_TABLE_DEFINITIONS } from "./workloads.ts";
 
 /** All object tables, in snapshot order. */
 export const OBJECT_TABLES: { readonly [T in ObjectTableName]: ObjectTable<ObjectRows[T]> } = {

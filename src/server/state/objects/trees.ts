@@ -4,10 +4,10 @@ import { decodeMsgpack, encodeMsgpack } from "../../../lib/util/encoding/msgpack
 import { measureIndexEntry, measureObjectRow } from "../size.ts";
 import type { SnapshotChunkWriter } from "../snapshot-writer.ts";
 import { createRowWriter, type SnapshotTable } from "../tables/table.ts";
-import { AssignmentHistory } from "./assignment-history.ts";
-import { findRowNamespace } from "./namespaces.ts";
+import { AssignmentHistory } from "../workloads/assignment-history.ts";
+import { findRowNamespace } from "../workloads/namespaces.ts";
+import { ResourceHistory } from "../workloads/resource-history.ts";
 import { decodeObjectRecord } from "./record.ts";
-import { ResourceHistory } from "./resource-history.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
 import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "./tables.ts";
 

@@ -25,10 +25,10 @@ import {
 import { REPLAY_RULES } from "../replay-rules.ts";
 import { WATCH_TOPICS } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
+import { getReassignedNodeIds, isTaskAssigned, listVolumeNodeIds } from "../workloads/tables.ts";
 import { decodeObjectRow } from "./record.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { getObjectTable, listRowsByIndexGroup, type ObjectTableStore } from "./trees.ts";
-import { getReassignedNodeIds, isTaskAssigned, listVolumeNodeIds } from "./workloads.ts";
 
 export type ObjectChange = TableChange<ObjectRows>;
 type Row = ObjectRows[ObjectTableName];

@@ -7,7 +7,6 @@ import { markTombstonesRestored } from "../tables/catalog-tombstones.ts";
 import { fenceExpiryClock } from "../tables/kv-expiry.ts";
 import type { SnapshotTable } from "../tables/table.ts";
 import type { StateTables } from "../tables/tables.ts";
-import { listRows, type Restore, type RestoreOptions } from "./context.ts";
 import {
   CLUSTER_FIELDS,
   type FieldSources,
@@ -15,10 +14,17 @@ import {
   NODE_FIELDS,
   SERVICE_FIELDS,
   VOLUME_FIELDS,
-} from "./fields.ts";
-import { mergeCluster, mergeNetworks, mergeNodes, mergeTasks, mergeTokens } from "./membership.ts";
-import { mergeServices } from "./slots.ts";
-import { mergeVolumes } from "./volumes.ts";
+} from "../workloads/restore/fields.ts";
+import {
+  mergeCluster,
+  mergeNetworks,
+  mergeNodes,
+  mergeTasks,
+  mergeTokens,
+} from "../workloads/restore/membership.ts";
+import { mergeServices } from "../workloads/restore/slots.ts";
+import { mergeVolumes } from "../workloads/restore/volumes.ts";
+import { listRows, type Restore, type RestoreOptions } from "./context.ts";
 
 type Merge = (restore: Restore) => Steps;
 

@@ -11,7 +11,7 @@ import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { listBackupStatuses } from "../../../../src/orchestrator/queries/backup-status.ts";
 import { VolumeTransferManager } from "../../../../src/orchestrator/transfers/manager.ts";
 import type { AuthorizationContext } from "../../../../src/server/access/authorization.ts";
-import { BACKUP_ACL_CHECKS } from "../../../../src/server/access/volumes.ts";
+import { BACKUP_ACL_CHECKS } from "../../../../src/server/workloads/access/volumes.ts";
 import {
   bind,
   buildStatefulSet,

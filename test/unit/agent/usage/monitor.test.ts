@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { USAGE_METHODS } from "../../../../src/model/index.ts";
-import { readNodeUsageHistory } from "../../../../src/server/usage/history.ts";
+import { readNodeUsageHistory } from "../../../../src/server/workloads/usage/history.ts";
 import {
   listNodeUsage,
   listServiceUsage,
   listTaskUsage,
-} from "../../../../src/server/usage/latest.ts";
+} from "../../../../src/server/workloads/usage/latest.ts";
 import { TASK_BYTES, TASK_CORES, UsageWorld } from "./world.ts";
 
 const MINUTE_MS = 60_000;

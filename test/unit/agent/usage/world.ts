@@ -14,8 +14,8 @@ import {
   USAGE_METHODS,
 } from "../../../../src/model/index.ts";
 import type { Member } from "../../../../src/server/index.ts";
-import { readServiceUsageHistory } from "../../../../src/server/usage/history.ts";
-import { UsageStore } from "../../../../src/server/usage/store.ts";
+import { readServiceUsageHistory } from "../../../../src/server/workloads/usage/history.ts";
+import { UsageStore } from "../../../../src/server/workloads/usage/store.ts";
 import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
 
 export const TASK_CORES = 0.25;

@@ -6,7 +6,7 @@ import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
-import { checkToken } from "../../../../src/server/service-accounts/index.ts";
+import { checkToken } from "../../../../src/server/workloads/service-accounts/index.ts";
 import { buildPodSpec, type Reply, TestApi } from "../../../support/kubernetes-api.ts";
 import { until } from "../../../support/until.ts";
 import {

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { listWarnings } from "../../../../src/api/kubernetes/warnings.ts";
 import type { AnyKubeObject } from "../../../../src/model/kubernetes/index.ts";
 import { validateObject } from "../../../../src/orchestrator/kubernetes/registry/validation/index.ts";
-import { listServiceEvents } from "../../../../src/server/state/objects/journal-events.ts";
+import { listServiceEvents } from "../../../../src/server/state/workloads/journal-events.ts";
 import { until } from "../../../support/until.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "../kubernetes/support.ts";
 import { buildSample, runSeconds, startAutoscaler } from "./support.ts";

@@ -5,7 +5,7 @@ import { applyRequestSchema, unwrapControlResult } from "../../../../src/model/w
 import { handleControlRequest } from "../../../../src/orchestrator/control/index.ts";
 import { findByName } from "../../../../src/orchestrator/control/references.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
-import { readNamespace } from "../../../../src/server/endpoints/namespace.ts";
+import { readNamespace } from "../../../../src/server/workloads/endpoints/namespace.ts";
 import { ApiSwarm } from "./support.ts";
 
 const OWNER = { FrontEnd: "compose", Kind: "project", Name: "shop" };

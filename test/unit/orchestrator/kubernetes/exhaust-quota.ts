@@ -4,10 +4,10 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import { DATA_WRITE } from "../../../../src/model/index.ts";
 import type { WorkloadChange } from "../../../../src/model/workload/index.ts";
 import { listStepChanges } from "../../../../src/orchestrator/plan/index.ts";
-import { buildPlanEntry, commitWithinQuota } from "../../../../src/server/commit-plan.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import type { StoreQuotaOptions } from "../../../../src/server/quota/memory-limit.ts";
 import { StoreQuota } from "../../../../src/server/quota/quota.ts";
+import { buildPlanEntry, commitWithinQuota } from "../../../../src/server/workloads/commit-plan.ts";
 import type { KubeSwarm } from "./support.ts";
 
 /**

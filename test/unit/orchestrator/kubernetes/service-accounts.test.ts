@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { listTokenFiles, type TaskRow } from "../../../../src/model/workload/index.ts";
-import { issueTaskTokens } from "../../../../src/server/access/kubernetes/task-tokens.ts";
 import type { ServerContext } from "../../../../src/server/context.ts";
-import { checkToken, getSigningKey } from "../../../../src/server/service-accounts/index.ts";
+import { issueTaskTokens } from "../../../../src/server/workloads/access/kubernetes/task-tokens.ts";
+import {
+  checkToken,
+  getSigningKey,
+} from "../../../../src/server/workloads/service-accounts/index.ts";
 import { WRITE } from "../../server/cluster.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 

@@ -23,7 +23,6 @@ import {
   rollBackService,
 } from "../../../../src/orchestrator/plan/index.ts";
 import { StatusReportBatcher } from "../../../../src/orchestrator/reports.ts";
-import { buildPlanEntry } from "../../../../src/server/commit-plan.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import {
   encodeCommand,
@@ -31,6 +30,7 @@ import {
   WatchSet,
   type WorkloadStateView,
 } from "../../../../src/server/state/index.ts";
+import { buildPlanEntry } from "../../../../src/server/workloads/commit-plan.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { type Behaviour, FakeNode } from "./fake-node.ts";
 

@@ -5,7 +5,10 @@ import { LOG_VERSION } from "../../../../src/model/index.ts";
 import type { AnyKubeObject } from "../../../../src/model/kubernetes/index.ts";
 import { AclEnforcer } from "../../../../src/server/access/access.ts";
 import { readChanges } from "../../../../src/server/endpoints/changes.ts";
-import { readResourceChanges, readResources } from "../../../../src/server/endpoints/resources.ts";
+import {
+  readResourceChanges,
+  readResources,
+} from "../../../../src/server/workloads/endpoints/resources.ts";
 import { READ } from "../cluster.ts";
 import { key, SESSION, StoreHarness } from "../state/harness.ts";
 import { putPolicy, putToken } from "./acl-store.ts";

@@ -24,12 +24,12 @@ import {
   approveKeyAccess,
   listKeyAccessWarnings,
 } from "../../../../src/orchestrator/kubernetes/registry/key-approval.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import {
   findApprovedKeyAccess,
   findTokenTask,
   issueTaskToken,
-} from "../../../../src/server/access/task-signatures.ts";
-import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+} from "../../../../src/server/workloads/access/task-signatures.ts";
 import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
 
 const LABELS = { "kvorum.keys.read": "shop/" };

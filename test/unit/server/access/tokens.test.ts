@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { TenantIndex } from "../../../../src/server/access/kubernetes/tenants.ts";
 import { startPolicyPrecompiler } from "../../../../src/server/access/policy-precompiler.ts";
 import { ACL_DISABLED_SETTINGS, TokenResolver } from "../../../../src/server/access/tokens.ts";
 import type { StateStore } from "../../../../src/server/state/index.ts";
+import { TenantIndex } from "../../../../src/server/workloads/access/kubernetes/tenants.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { applyAclChanges, createAclStore, putPolicy, putToken } from "./acl-store.ts";
 

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { createAuthorizer, parseAclRules } from "../../../../src/model/acl/index.ts";
 import type { TransferRequest, VolumeRow } from "../../../../src/model/workload/index.ts";
 import type { AuthorizationContext } from "../../../../src/server/access/authorization.ts";
-import { checkTransferStart } from "../../../../src/server/access/volumes.ts";
+import { checkTransferStart } from "../../../../src/server/workloads/access/volumes.ts";
 import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
 
 const Owner = { FrontEnd: "kubernetes", Kind: "PersistentVolumeClaim", Name: "data" } as const;

@@ -16,7 +16,7 @@ import { getNestedField, toArrayOrEmpty } from "../../../../src/model/kubernetes
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { ObjectProblems } from "../../../../src/orchestrator/overview/object-problems.ts";
 import { ServiceTaskCounter } from "../../../../src/orchestrator/queries/task-counts.ts";
-import { readNamespace } from "../../../../src/server/endpoints/namespace.ts";
+import { readNamespace } from "../../../../src/server/workloads/endpoints/namespace.ts";
 import { CORE, TestApi } from "../../../support/kubernetes-api.ts";
 import { until } from "../../../support/until.ts";
 import { testOptions } from "../../api/consul/scripted-backend.ts";

@@ -4,7 +4,7 @@ import type { ContainerStatus, ServiceRow, TaskRow } from "../../../../src/model
 import {
   listServiceEvents,
   listTaskEvents,
-} from "../../../../src/server/state/objects/journal-events.ts";
+} from "../../../../src/server/state/workloads/journal-events.ts";
 import { task } from "../../agent/tasks/servers.ts";
 import { createSwarm, replicas } from "../../orchestrator/support/workloads.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ResourceChange } from "../../../../src/model/index.ts";
 import { MAX_RESOURCE_HISTORY } from "../../../../src/server/state/limits.ts";
-import { ResourceHistory } from "../../../../src/server/state/objects/resource-history.ts";
+import { ResourceHistory } from "../../../../src/server/state/workloads/resource-history.ts";
 
 function buildCreation(kind: "ConfigMap" | "Lease", index: number): ResourceChange {
   const metadata = { name: "a", uid: "1", creationTimestamp: "" };

@@ -2,7 +2,7 @@ import {
   type Binding,
   type ClusterRole,
   RBAC_GROUP,
-} from "../../../../server/service-accounts/index.ts";
+} from "../../../../server/workloads/service-accounts/index.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validateSelector } from "./common.ts";
 import { validateDnsSubdomain, validatePathSegment } from "./names.ts";

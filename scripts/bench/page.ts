@@ -1,5 +1,5 @@
 // Generates the tables in docs/reference/benchmarks.md and README.md. Each section has its own
-// markers in these files, so it can be measured without the others.
+// markers in the page, so it can be measured without the others.
 
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import {
   renderAvailabilityTable,
 } from "./availability/report.ts";
 import type { BenchContext } from "./contestants.ts";
-import { WORKLOADS } from "./deployed/workloads.ts";
+import { replaceFigures } from "./readme-table.ts";
 import { type BenchResult, SECTION_PEERS } from "./results.ts";
 import { describeRuns, renderTable } from "./runs.ts";
 
@@ -19,46 +19,29 @@ const PAGE_PATH = "docs/reference/benchmarks.md";
 const PUBLISHED_RUNS = 3;
 
 interface PageSection {
-  /**
-   * The rows that the README repeats. The list is fixed so that the selection cannot favor either
-   * program. Where a measurement has a better and a worse variant, both are listed.
-   */
-  readonly headlines?: readonly string[] | "all";
   /** Whether the section has no ratios and no rounds, and is therefore measured only once. */
   readonly runsOnce?: boolean;
   /** Whether the results depend on `--keys`. */
   readonly usesManyKeys?: boolean;
-  /** Text that precedes the table in both files. */
+  /** Text that precedes the table. */
   readonly summary?: string;
-  /** Text that follows the table on the benchmark page. */
+  /** Text that follows the table. */
   readonly method?: string;
   readonly render?: (rows: readonly BenchResult[]) => string;
 }
 
 const PAGE_SECTIONS: Readonly<Record<string, PageSection>> = {
-  deployed: {
-    headlines: [
-      ...WORKLOADS.map(({ name }) => name),
-      "Client agent's memory, after the load",
-      "Client agent's memory, 30 s later",
-    ],
-  },
-  start: {
-    headlines: [
-      "Dev agent startup, to the first response",
-      "Dev agent startup, to the first write",
-    ],
-  },
-  keys: { headlines: ["Three idle servers: memory", "Three idle servers: CPU"] },
+  deployed: {},
+  start: {},
+  keys: {},
   costs: {},
   dns: {},
   waiting: {},
   streams: { usesManyKeys: true },
   expiry: {},
   ingress: {},
-  mixed: { headlines: "all" },
+  mixed: {},
   availability: {
-    headlines: "all",
     runsOnce: true,
     summary: AVAILABILITY_SUMMARY,
     method: AVAILABILITY_METHOD,
@@ -101,11 +84,10 @@ export class ResultsPage {
   /** Replaces a section's tables with the results of `combineRuns`. Throws if rows are missing. */
   write(name: string, rows: readonly BenchResult[]): void {
     const section = PAGE_SECTIONS[name] ?? {};
-    const { headlines = [], summary = "", method = "" } = section;
+    const { summary = "", method = "" } = section;
     const render = section.render ?? ((shown) => renderTable(shown, SECTION_PEERS[name]));
     const runCount = rows[0]?.ours.length;
     if (runCount === undefined) throw new Error(`Section ${name} has no results`);
-    const repeated = headlines === "all" ? rows : headlines.map((title) => findRow(rows, title));
 
     const source = `${this.#listVersions(name, rows)}: ${describeRuns(runCount)}`;
     const { rounds, seconds, manyKeys } = this.#settings;
@@ -118,8 +100,7 @@ export class ResultsPage {
     ].join("\n");
     const part = `bench:${name}`;
     replaceGenerated(PAGE_PATH, part, [conditions, wrap(summary), render(rows), wrap(method)]);
-    if (repeated.length > 0)
-      replaceGenerated("README.md", part, [wrap(summary), render(repeated), `${source}.`]);
+    updateReadme();
   }
 
   #listVersions(name: string, rows: readonly BenchResult[]): string {
@@ -131,10 +112,10 @@ export class ResultsPage {
   }
 }
 
-function findRow(rows: readonly BenchResult[], name: string): BenchResult {
-  const row = rows.find((each) => each.name === name);
-  if (row === undefined) throw new Error(`The README needs the measurement "${name}"`);
-  return row;
+function updateReadme(): void {
+  const readme = new URL("../../README.md", import.meta.url);
+  const page = readFileSync(new URL(`../../${PAGE_PATH}`, import.meta.url), "utf8");
+  writeFileSync(readme, replaceFigures(readFileSync(readme, "utf8"), page));
 }
 
 function describeMachine(): string {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
+import { replaceFigures } from "../../scripts/bench/readme-table.ts";
 import { cliPage } from "../../scripts/manual/cli-page.ts";
 import { libraryPage } from "../../scripts/manual/library-page.ts";
 import { formatOverloadTable } from "../../scripts/manual/overload-table.ts";
@@ -10,7 +11,7 @@ import { quotaTable } from "../../scripts/manual/quota-table.ts";
 import { settingsPage } from "../../scripts/manual/settings-page.ts";
 import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
 import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
-import { assertGeneratedBlock, assertGeneratedSection } from "./golden.ts";
+import { assertGeneratedBlock, assertGeneratedSection, assertGoldenFile } from "./golden.ts";
 
 describe("the manual", () => {
   it("documents every command in docs/reference/cli.md, matching its help text", async () =>
@@ -39,6 +40,11 @@ describe("the manual", () => {
 
   it("documents every queue level in docs/reference/limits.md", () =>
     assertGeneratedBlock("docs/reference/limits.md", "overload", formatOverloadTable()));
+
+  it("has the same figures in the README as on the benchmark page", () => {
+    const page = readProjectFile("docs/reference/benchmarks.md");
+    assertGoldenFile("README.md", replaceFigures(readProjectFile("README.md"), page));
+  });
 
   it("has no broken links", () => {
     assert.deepEqual(

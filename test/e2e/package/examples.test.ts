@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { readdirSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
@@ -51,6 +51,18 @@ describe("the examples", () => {
         .filter((name) => name.endsWith(".ts"))
         .sort(),
     );
+  });
+
+  it("include the program in the project's README, which prints what its comments show", async () => {
+    const [, code = ""] =
+      /^```ts\n(.*?)^```$/ms.exec(readProjectFile("README.md")) ?? assert.fail();
+    const file = join(directory, "readme.mts");
+    writeFileSync(file, code.replace("kvorum-client", join(ROOT, "src/index.ts")));
+    const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", file], {
+      cwd: ROOT,
+      env: { ...process.env, KVORUM_HTTP_ADDR: agent.httpAddress },
+    });
+    assert.deepEqual(stdout.trimEnd().split("\n"), code.match(/(?<=\/\/ Prints ).*/g));
   });
 
   it("watch a key", async () => {

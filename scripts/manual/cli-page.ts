@@ -1,3 +1,4 @@
+import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
 import {
   type CommandPage,
   commandPages,
@@ -5,67 +6,140 @@ import {
   SHARED_OPTIONS,
   toManualOption,
 } from "./commands.ts";
+import {
+  contains,
+  type Definition,
+  findShared,
+  formatDefinitions,
+  linkShared,
+  subtract,
+} from "./definitions.ts";
 import { parseHelpText } from "./help-text.ts";
-import { cell, table } from "./markdown.ts";
+import { cell, formatLabeledList, joinParagraphs, table } from "./markdown.ts";
+
+/** A top-level command, with its subcommands at every depth. */
+interface Family {
+  readonly root: CommandPage;
+  readonly subcommands: readonly CommandPage[];
+}
+
+/** Options that are described once, at the link `target`. */
+interface OptionSet {
+  readonly target: string;
+  readonly options: readonly Definition[];
+}
 
 /** Generates the Markdown command reference from the help text. */
 export async function cliPage(): Promise<string> {
   const { pages, missing } = await commandPages();
-  const top = pages.filter(({ name }) => !name.includes(" "));
-  const lines = [
+  const roots = pages.filter(({ name }) => !name.includes(" "));
+  const families = roots.map((root) => ({
+    root,
+    subcommands: pages.filter(({ name }) => name.startsWith(`${root.name} `)),
+  }));
+  const optionsByFamily = families.map(({ root, subcommands }) =>
+    [root, ...subcommands].flatMap(defineOptions),
+  );
+  const common = { target: "#common-options", options: findShared(optionsByFamily, 3) };
+  const contents = roots.map(({ name, synopsis }) => [`[\`${name}\`](#${name})`, cell(synopsis)]);
+  return joinParagraphs([
     "## Commands",
-    "",
-    ...table(
-      ["command", "what it does"],
-      [...top.map(({ name, synopsis }) => [`[\`${name}\`](#${anchor(name)})`, cell(synopsis)])],
+    table(["Command", "What it does"], contents).join("\n"),
+    formatLabeledList(
+      "These commands of Consul are not implemented, and exit with 1",
+      missing.map(([name]) => `\`${name}\``),
     ),
-    "",
-    `Commands of Consul that Kvorum does not have: ${missing.map(([name]) => `\`${name}\``).join(", ")}. Each says so, and ends with 1.`,
     ...SHARED_OPTIONS.flatMap(({ title, about, options }) => [
-      "",
       `## ${title}`,
-      "",
       about,
-      "",
-      ...optionTable(options.map((option) => toManualOption(option))),
+      formatDefinitions(options.map((option) => defineOption(toManualOption(option)))),
     ]),
-    ...pages.flatMap((page) => ["", ...section(page)]),
-  ];
-  return `${lines.join("\n")}\n`;
+    "## Common options",
+    "The commands that take one of these options link to it.",
+    formatDefinitions(common.options),
+    ...families.flatMap((family) => formatFamily(family, common)),
+  ]);
 }
 
-function section({ name, usage, help, options, shared }: CommandPage): readonly string[] {
-  const text = parseHelpText(help).flatMap((part) =>
-    part.kind === "text"
-      ? ["", part.text]
-      : ["", "```sh", ...part.lines.map((line) => line.replace(/^\$ /, "")), "```"],
+/** Formats a top-level command, then the options that its subcommands share, and then those. */
+function formatFamily({ root, subcommands }: Family, common: OptionSet): readonly string[] {
+  if (subcommands.length === 0)
+    return [...formatHelp(root), ...formatOptions(root, [common, findSettingFlags(root)])];
+
+  const leaves = subcommands.filter(
+    ({ name }) => !subcommands.some((other) => other.name.startsWith(`${name} `)),
   );
-  const also = shared.map((title) => `[${title.toLowerCase()}](#${anchor(title)})`).join(" and ");
+  const lists = leaves.map((leaf) => subtract(defineOptions(leaf), common.options));
+  const universal = findShared(lists, leaves.length);
+  const universalGroups = SHARED_OPTIONS.map(({ title }) => title).filter((title) =>
+    leaves.every(({ shared }) => shared.includes(title)),
+  );
+  const partial = { target: `#${root.name}`, options: subtract(findShared(lists, 2), universal) };
+  const omitUniversal = (page: CommandPage): CommandPage => ({
+    ...page,
+    options: page.options.filter((option) => !contains(universal, defineOption(option))),
+    shared: page.shared.filter((title) => !universalGroups.includes(title)),
+  });
+  return [
+    ...formatHelp(root),
+    formatLabeledList("All subcommands take", universalGroups.map(linkGroup)),
+    universal.length === 0 ? "" : "Options of all subcommands:",
+    formatDefinitions(universal),
+    partial.options.length === 0 ? "" : "Options of several subcommands:",
+    formatDefinitions(partial.options),
+    ...subcommands.flatMap((page) => [
+      ...formatHelp(page),
+      ...formatOptions(omitUniversal(page), [partial, common]),
+    ]),
+  ];
+}
+
+function formatHelp({ name, usage, help }: CommandPage): readonly string[] {
+  const paragraphs = parseHelpText(help).map((part) =>
+    part.kind === "text"
+      ? part.text
+      : ["```sh", ...part.lines.map((line) => line.replace(/^\$ /, "")), "```"].join("\n"),
+  );
+  const repeatsHeading = usage.replace(/ \[options\]| <subcommand>.*/gi, "") === name;
   return [
     `${name.includes(" ") ? "###" : "##"} ${name}`,
-    "",
-    `\`kvorum ${usage}\``,
-    ...text,
-    ...(options.length === 0 ? [] : ["", ...optionTable(options)]),
-    ...(also === "" ? [] : ["", `Takes the ${also} as well.`]),
+    repeatsHeading ? "" : `\`kvorum ${usage}\``,
+    ...paragraphs,
   ];
 }
 
-function optionTable(options: readonly Option[]): readonly string[] {
-  const shown = ({ names, value }: Option): string =>
-    names
-      .map(
-        (name, at) =>
-          `\`${name}${value !== "" && at === names.length - 1 ? ` ${cell(value)}` : ""}\``,
-      )
-      .join(", ");
-  return table(
-    ["option", "meaning"],
-    [...options.map((option) => [shown(option), cell(option.help)])],
-  );
+/** Describes a command's own options, and links to those in `sets`. */
+function formatOptions(page: CommandPage, sets: readonly OptionSet[]): readonly string[] {
+  const all = defineOptions(page);
+  const described = sets.flatMap(({ options }) => options);
+  const links = sets.flatMap(({ options, target }) => linkShared(all, options, target));
+  return [
+    formatDefinitions(subtract(all, described)),
+    formatLabeledList("Shared options", [...links, ...page.shared.map(linkGroup)]),
+  ];
 }
 
-/** Returns GitHub's link anchor for a heading. */
-function anchor(heading: string): string {
-  return heading.toLowerCase().replaceAll(" ", "-");
+/** Returns the flags whose help is already in the reference of settings. */
+function findSettingFlags({ options }: CommandPage): OptionSet {
+  const flags = options.filter(({ names, help }) =>
+    ALL_SETTINGS.some(
+      ({ flag, description, effect }) =>
+        effect === undefined && names.includes(`-${flag}`) && help === description,
+    ),
+  );
+  return { target: "configuration.md#settings", options: flags.map(defineOption) };
+}
+
+function defineOptions({ options }: CommandPage): readonly Definition[] {
+  return options.map(defineOption);
+}
+
+function defineOption({ names, value, help }: Option): Definition {
+  const syntax = `${names.join(", ")} ${value}`.trim();
+  return { name: names.at(-1) ?? "", text: `\`${syntax}\`: ${help}` };
+}
+
+function linkGroup(title: string): string {
+  const text = title.toLowerCase();
+  return `[${text}](#${text.replaceAll(" ", "-")})`;
 }

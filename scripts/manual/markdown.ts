@@ -10,3 +10,13 @@ export function table(
 ): readonly string[] {
   return [heads, heads.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`);
 }
+
+/** Joins the paragraphs that are not empty. */
+export function joinParagraphs(paragraphs: readonly string[]): string {
+  return `${paragraphs.filter(Boolean).join("\n\n")}\n`;
+}
+
+/** Returns a line such as `Label: a, b.`, or an empty string if there are no items. */
+export function formatLabeledList(label: string, items: readonly string[]): string {
+  return items.length === 0 ? "" : `${label}: ${items.join(", ")}.`;
+}

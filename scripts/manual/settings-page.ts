@@ -1,7 +1,6 @@
 import type { SettingValue } from "../../src/daemon/config/index.ts";
 import type { SettingDefinition } from "../../src/daemon/config/table/entry.ts";
 import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
-import { cell, table } from "./markdown.ts";
 
 /** Generates the Markdown reference of all settings. */
 export function settingsPage(): string {
@@ -12,7 +11,7 @@ export function settingsPage(): string {
     ...sections.flatMap((section) => [
       section === "" ? "## Settings" : `## ${section}`,
       "",
-      ...rows(used.filter(({ key }) => getSection(key) === section)),
+      ...used.filter(({ key }) => getSection(key) === section).map(formatSetting),
       "",
     ]),
     "## Settings without effect",
@@ -28,20 +27,14 @@ export function settingsPage(): string {
   return `${lines.join("\n")}\n`;
 }
 
-function rows(settings: readonly SettingDefinition[]): readonly string[] {
-  return table(
-    ["setting", "flag", "type", "default", "reload", "meaning"],
-    [
-      ...settings.map((setting) => [
-        `\`${setting.key}\``,
-        setting.flag === undefined ? "" : `\`-${setting.flag}\``,
-        setting.type,
-        formatDefaults(setting),
-        setting.reloads === true ? "yes" : "",
-        cell(setting.description),
-      ]),
-    ],
-  );
+function formatSetting(setting: SettingDefinition): string {
+  const flag = setting.flag === undefined ? "" : `, \`-${setting.flag}\``;
+  const notes = [
+    setting.type === "true or false" ? "boolean" : setting.type,
+    formatDefaults(setting),
+    setting.reloads === true ? "reloadable" : "",
+  ].filter(Boolean);
+  return `- \`${setting.key}\`${flag} (${notes.join("; ")}): ${setting.description}`;
 }
 
 function formatDefaults({
@@ -49,7 +42,7 @@ function formatDefaults({
   default: byDefault = zero,
   inDev = byDefault,
 }: SettingDefinition): string {
-  const always = byDefault === undefined ? [] : [`\`${formatValue(byDefault)}\``];
+  const always = byDefault === undefined ? [] : [`default \`${formatValue(byDefault)}\``];
   return [
     ...always,
     ...(inDev === undefined || inDev === byDefault

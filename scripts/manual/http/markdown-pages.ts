@@ -1,7 +1,9 @@
 // Generates the Markdown pages of the HTTP reference.
 import assert from "node:assert/strict";
-import type { Route, RouteParameter, RouteParameterKind } from "../../../src/api/consul/route.ts";
+import type { Route } from "../../../src/api/consul/route.ts";
 import { mapValues } from "../../../src/lib/util/objects.ts";
+import { type Definition, findShared, formatDefinitions } from "../definitions.ts";
+import { joinParagraphs } from "../markdown.ts";
 import { COMMON_STATUSES, HEADERS, IDEMPOTENCY_STATUSES } from "./common.ts";
 import { formatCommand, formatJson, type Recordings } from "./examples.ts";
 import {
@@ -16,27 +18,27 @@ import { CATALOG_VERBS, KV_VERBS } from "./pages/transactions.ts";
 import {
   formatRouteName,
   getResponseContent,
-  hasParameters,
   type Operation,
   PARAMETER_GROUPS,
   type Reference,
 } from "./reference.ts";
+import {
+  defineOwnParameters,
+  defineParameter,
+  formatDetails,
+  listOwnStatuses,
+} from "./route-details.ts";
 
-const PARAMETER_TYPES: Readonly<Record<RouteParameterKind, string>> = {
-  text: "string",
-  integer: "integer",
-  boolean: "boolean",
-  presence: "flag",
-  duration: "duration",
-};
+/** A parameter or status is described once if this many routes of a page or area have it. */
+const MIN_SHARING_ROUTES = 3;
 
 /** Returns the generated part of a page: a list of its routes, their details and their objects. */
 export function formatPage(page: Page, reference: Reference, recordings: Recordings): string {
   const operations = reference.operations.filter((operation) => operation.page === page);
-  const contents = operations.map(({ route }) => [
-    formatLink(formatRouteName(route)),
-    route.description,
-  ]);
+  if (page.isBrief) return formatBriefPage(page, operations, reference);
+  const contents = operations.map(({ route }) => `- ${formatLink(formatRouteName(route))}`);
+  const parameters = operations.map(({ route }) => defineOwnParameters(route));
+  const shared = findShared(parameters, MIN_SHARING_ROUTES);
   const requests = Object.keys(page.requests).flatMap((name) => {
     const request = reference.requests.get(name) ?? assert.fail(`No route accepts ${name}`);
     const base = reference.requests.get(request.object.base ?? "");
@@ -48,22 +50,41 @@ export function formatPage(page: Page, reference: Reference, recordings: Recordi
   ]);
   return joinParagraphs([
     "## Routes",
-    formatTable(["Route", "Purpose"], contents),
+    contents.join("\n"),
     "The [common rules](../http-api.md) cover types, tokens, filters and the errors of all routes.",
-    ...operations.flatMap((operation) => formatOperation(operation, recordings)),
+    ...formatShared(shared),
+    ...operations.flatMap((operation) => formatOperation(operation, shared, recordings)),
     "## Objects",
     ...requests,
     ...responses,
   ]);
 }
 
+function formatBriefPage(
+  page: Page,
+  operations: readonly Operation[],
+  { requests }: Reference,
+): string {
+  const routes = operations.map(
+    ({ route }) => `- \`${formatRouteName(route)}\`: ${route.description}`,
+  );
+  const objects = Object.entries({ ...page.requests, ...page.responses }).flatMap(
+    ([name, object]) => {
+      const fields =
+        requests.get(name)?.fields.map((field) => field.name) ?? Object.keys(object.fields);
+      return [`### ${name}`, `${object.description}. Fields: ${formatNames(fields)}.`];
+    },
+  );
+  return joinParagraphs(["## Routes", routes.join("\n"), "## Objects", ...objects]);
+}
+
 /** Returns the generated part of `other.md`, which groups the routes by their first segment. */
 export function formatOtherRoutes({ otherRoutes }: Reference): string {
   const areas = [...new Set(otherRoutes.map(getArea))].sort();
-  const sections = areas.flatMap((area) => [
-    `## ${area}`,
-    ...otherRoutes.filter((route) => getArea(route) === area).flatMap(formatOtherRoute),
-  ]);
+  const sections = areas.flatMap((area) => {
+    const routes = otherRoutes.filter((route) => getArea(route) === area);
+    return formatArea(area, routes);
+  });
   return joinParagraphs([areas.map(formatLink).join(",\n"), ...sections]);
 }
 
@@ -72,7 +93,7 @@ export function formatCommonBlocks(): Readonly<Record<string, string>> {
   const statuses = Object.entries({ ...COMMON_STATUSES, ...IDEMPOTENCY_STATUSES });
   const headers = Object.entries(HEADERS).map(([name, text]) => [`\`${name}\``, text]);
   return {
-    ...mapValues(PARAMETER_GROUPS, formatParameterTable),
+    ...mapValues(PARAMETER_GROUPS, (group) => formatDefinitions(group.map(defineParameter))),
     statuses: formatTable(["Status", "Meaning"], statuses),
     headers: formatTable(["Header", "Meaning"], headers),
   };
@@ -93,14 +114,15 @@ export function formatVerbBlocks(): Readonly<Record<string, string>> {
 
 function formatOperation(
   { page, route, text, requestSchema }: Operation,
+  shared: readonly Definition[],
   recordings: Recordings,
 ): readonly string[] {
   const bodyType = requestSchema === undefined ? "raw bytes" : formatType(requestSchema);
-  const statuses = Object.entries(route.responses).map(([status, meaning]) => [
-    status,
-    formatContent(getResponseContent(text, Number(status))),
-    meaning,
-  ]);
+  const statuses = listOwnStatuses(route).map(([status, meaning]) => {
+    const body = formatContent(getResponseContent(text, Number(status)));
+    const isOrdinaryError = Number(status) >= 400 && body === "plain text";
+    return defineStatus(status, isOrdinaryError ? meaning : `${meaning} (${body})`);
+  });
   return [
     `### ${formatRouteName(route)}`,
     `${route.description}. ${text.details ?? ""}`.trim(),
@@ -108,8 +130,7 @@ function formatOperation(
       formatExample(example, recordings[page.name]?.[example.title]),
     ),
     route.body === undefined ? "" : `**Body:** ${route.body.description} (${bodyType}).`,
-    ...formatParameters(route),
-    formatTable(["Status", "Body", "Meaning"], statuses),
+    ...formatDetails(route, [...defineOwnParameters(route), ...statuses], shared, "#routes"),
     text.headers === undefined
       ? ""
       : `**[Response headers](../http-api.md#response-headers):** ${formatNames(text.headers)}.`,
@@ -135,37 +156,37 @@ function formatContent(content: Content): string {
   return types.join(" or ") || "empty";
 }
 
-function formatOtherRoute(route: Route): readonly string[] {
-  return [
-    `### ${formatRouteName(route)}`,
-    `${route.description}.`,
-    route.body === undefined ? "" : `**Body:** ${route.body.description}.`,
-    ...formatParameters(route),
-    formatTable(["Status", "Meaning"], Object.entries(route.responses)),
-  ];
-}
-
-/** Formats a route's own parameters, and links to the shared ones. */
-function formatParameters(route: Route): readonly string[] {
-  const groups = Object.entries(PARAMETER_GROUPS).filter(([, group]) =>
-    hasParameters(route, group),
-  );
-  const shared = groups.flatMap(([, group]) => group);
-  const own = route.parameters.filter((parameter) => !shared.includes(parameter));
-  const links = groups.map(([name]) => `[${name.replace("-", " ")}](../http-api.md#${name})`);
-  return [
-    own.length === 0 ? "" : formatParameterTable(own),
-    links.length === 0 ? "" : `Accepts the ${links.join(" and the ")}.`,
-  ];
-}
-
-function formatParameterTable(parameters: readonly RouteParameter[]): string {
-  const rows = parameters.map(({ name, in: location, kind, usage, description }) => [
-    location === "query" ? `\`${name}\`` : `\`${name}\` (${location})`,
-    PARAMETER_TYPES[kind] + (usage === undefined ? "" : `, ${usage}`),
-    description,
+/** Formats an area of `other.md`. Routes with the same description share one entry. */
+function formatArea(area: string, routes: readonly Route[]): readonly string[] {
+  const shared = findShared(routes.map(defineDetails), MIN_SHARING_ROUTES);
+  const namesByText = new Map<string, readonly string[]>();
+  for (const route of routes) {
+    const text = joinParagraphs([
+      `${route.description}.`,
+      route.body === undefined ? "" : `**Body:** ${route.body.description}.`,
+      ...formatDetails(route, defineDetails(route), shared, `#${area}`),
+    ]).trimEnd();
+    namesByText.set(text, [...(namesByText.get(text) ?? []), formatRouteName(route)]);
+  }
+  const entries = [...namesByText].flatMap(([text, [name, ...others]]) => [
+    `### ${name}`,
+    text,
+    others.length === 0 ? "" : `The same applies to ${formatNames(others)}.`,
   ]);
-  return formatTable(["Parameter", "Type", "Meaning"], rows);
+  return [`## ${area}`, ...formatShared(shared), ...entries];
+}
+
+function formatShared(shared: readonly Definition[]): readonly string[] {
+  return shared.length === 0 ? [] : ["Several routes share these:", formatDefinitions(shared)];
+}
+
+function defineDetails(route: Route): readonly Definition[] {
+  const statuses = listOwnStatuses(route).map(([status, meaning]) => defineStatus(status, meaning));
+  return [...defineOwnParameters(route), ...statuses];
+}
+
+function defineStatus(status: string, meaning: string): Definition {
+  return { name: status, text: `**${status}:** ${meaning}` };
 }
 
 function getArea({ path }: Route): string {
@@ -179,8 +200,4 @@ function formatLink(heading: string): string {
     .replace(/[^\w -]/g, "")
     .replaceAll(" ", "-");
   return `[\`${heading}\`](#${anchor})`;
-}
-
-function joinParagraphs(paragraphs: readonly string[]): string {
-  return `${paragraphs.filter(Boolean).join("\n\n")}\n`;
 }

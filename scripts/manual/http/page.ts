@@ -4,6 +4,8 @@ import type { HeaderName } from "./common.ts";
 import { INTEGER, type Schema, STRING } from "./schema.ts";
 
 export interface Page {
+  /** If true, the page only names its routes and fields, and the OpenAPI file has the details. */
+  readonly isBrief?: boolean;
   /** The name of the Markdown file without its extension, and the OpenAPI tag. */
   readonly name: string;
   /** The keys have the form `GET /v1/kv/*key`. The examples run in this order, on a new agent. */

@@ -9,6 +9,7 @@ const MESH_GATEWAY = { text: "How to reach other datacenters", object: "MeshGate
 
 export const MESH_PAGE: Page = {
   name: "mesh",
+  isBrief: true,
   routes: {
     "GET /v1/catalog/connect/*service": {
       ...INSTANCE_LIST,

@@ -12,6 +12,9 @@ import {
   PURE_MODULES,
 } from "./modules.ts";
 
+/** This limit may only fall, so that the store stays readable without the orchestrator. */
+const MAX_MIXED_SERVER_FILES = 10;
+
 const sources = listProjectFiles().filter(
   (path) => path.startsWith("src/") && /\.tsx?$/.test(path),
 );
@@ -54,15 +57,14 @@ describe("imports", () => {
     assert.deepEqual(violations, []);
   });
 
-  // The list may only shrink, so that the store stays readable without the orchestrator.
-  it("bring workload types only into the listed files of the store", () => {
-    const importers = sources
-      .filter((path) => /^src\/(cluster|server|api\/dns|agent\/discovery)\//.test(path))
-      .filter((path) =>
-        listLocalImports(path).some((one) => /^src\/model\/(workload|kubernetes)\//.test(one)),
-      );
-    const listed = readProjectFile("test/architecture/workload-imports.txt").trim().split("\n");
-    assert.deepEqual(importers, listed);
+  it("bring no workload code into consensus, discovery or recovery", () => {
+    const store = /^src\/(cluster|api\/dns|agent\/discovery|daemon\/recovery)\//;
+    assert.deepEqual(listWorkloadImporters(store), []);
+  });
+
+  it("bring the workload model into few files of the server outside its workloads directories", () => {
+    const importers = listWorkloadImporters(/^src\/server\/(?!(state\/)?workloads\/)/);
+    assert.ok(importers.length <= MAX_MIXED_SERVER_FILES, importers.join("\n"));
   });
 
   it("form no cycle between files, even when type-only imports are counted", () => {
@@ -105,6 +107,13 @@ function findForeignCode(path: string, source: string): readonly string[] {
   );
   const globals = source.match(/\b(Buffer|process)\.[a-z]\w*|\bsetImmediate\b/g) ?? [];
   return [...imports, ...globals].map((used) => `${path} uses ${used}`);
+}
+
+function listWorkloadImporters(directories: RegExp): readonly string[] {
+  const isWorkloadModel = (path: string) => /^src\/model\/(workload|kubernetes)\//.test(path);
+  return sources.filter(
+    (path) => directories.test(path) && listLocalImports(path).some(isWorkloadModel),
+  );
 }
 
 function listLocalImports(path: string): readonly string[] {

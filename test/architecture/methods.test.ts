@@ -24,7 +24,7 @@ const METHOD_SPECIFIC_STEPS = [
   'readers.ts "Health.Instances"',
   'removal-notifier.ts "Catalog.Deregister"',
   'removal-notifier.ts "Txn.Apply"',
-  'server.ts "Query.Execute"',
+  'dispatcher.ts "Query.Execute"',
 ];
 
 describe("the RPC method table", () => {

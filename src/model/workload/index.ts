@@ -26,6 +26,7 @@ export { generateSwarmId, isSwarmId } from "./ids.ts";
 export * from "./instances.ts";
 export * from "./key-access.ts";
 export * from "./logs.ts";
+export type { WorkloadMethodName } from "./methods.ts";
 export * from "./network/exposed-ports.ts";
 export * from "./network/ingress-annotations.ts";
 export * from "./network/network-options.ts";

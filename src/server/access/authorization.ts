@@ -68,3 +68,14 @@ export function requirePermission(allowed: boolean): void {
 export function createUnknownTokenError(): KvorumError {
   return new KvorumError("permission-denied", "ACL not found");
 }
+
+/** The checks of a method that any caller may use. */
+export const OPEN = {};
+export const requireGlobal = (
+  ...rule: Parameters<AuthorizationContext["authorizer"]["allowsGlobal"]>
+) => ({
+  authorize: ({ authorizer }: AuthorizationContext) =>
+    requirePermission(authorizer.allowsGlobal(...rule)),
+});
+export const operatorRead = requireGlobal("operator", "read");
+export const operatorWrite = requireGlobal("operator", "write");

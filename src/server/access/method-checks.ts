@@ -10,25 +10,15 @@ import {
   TASK_LOG_REQUEST_EVENT,
   USER_EVENT_PREFIX,
 } from "../../model/index.ts";
-import { buildControlMethodTable, type EngineRequest } from "../../model/workload/index.ts";
-import { APPLICATION_ACL_CHECKS } from "../workloads/access/applications.ts";
-import { filterObjectSummaries } from "../workloads/access/object-summaries.ts";
-import { canRunHostAccessPods, RESOURCE_ACL_CHECKS } from "../workloads/access/resources.ts";
-import { filterServiceLocks } from "../workloads/access/service-locks.ts";
-import { checkStreamAccess } from "../workloads/access/streams.ts";
-import { canDiscoverWorkloads, isDiscoveryRequest } from "../workloads/access/task-socket.ts";
-import { USAGE_ACL_CHECKS } from "../workloads/access/usage.ts";
-import {
-  BACKUP_ACL_CHECKS,
-  checkTransferAccess,
-  checkTransferCancel,
-  checkTransferStart,
-  checkWorkloadListAccess,
-  filterVolumeList,
-} from "../workloads/access/volumes.ts";
+import { WORKLOAD_ACL_CHECKS } from "../workloads/access/method-checks.ts";
+import { checkWorkloadListAccess } from "../workloads/access/volumes.ts";
 import {
   type AuthorizationContext,
   type MethodAclChecks,
+  OPEN,
+  operatorRead,
+  operatorWrite,
+  requireGlobal,
   requirePermission,
   throwPermissionDenied,
 } from "./authorization.ts";
@@ -47,26 +37,12 @@ import {
   filterReadableInstances,
   filterReadableNodes,
   filterVisibleRows,
-  redactJoinTokens,
   redactTokenSecrets,
 } from "./visible.ts";
 
-const OPEN = {};
 /** Requires no permission, but rejects a token that has expired and is not deleted yet. */
 const anyValidToken = { authorize: (): void => undefined };
-const requireGlobal = (
-  ...rule: Parameters<AuthorizationContext["authorizer"]["allowsGlobal"]>
-) => ({
-  authorize: ({ authorizer }: AuthorizationContext) =>
-    requirePermission(authorizer.allowsGlobal(...rule)),
-});
-const operatorRead = requireGlobal("operator", "read");
-const operatorWrite = requireGlobal("operator", "write");
 const aclWrite = requireGlobal("acl", "write");
-const workloadDiscovery = {
-  authorize: (requester: AuthorizationContext) =>
-    requirePermission(canDiscoverWorkloads(requester)),
-};
 const readsKey = {
   authorize: ({ authorizer }: AuthorizationContext, { key }: { readonly key: string }) =>
     requirePermission(authorizer.allows("key", key, "read")),
@@ -97,8 +73,6 @@ function authorizeHistoryChange({ authorizer }: AuthorizationContext, keys: KeyS
  * method, so omitting one is a compile error. `Status` methods need no token, as in Consul.
  */
 export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M> } = {
-  ...RESOURCE_ACL_CHECKS,
-  ...USAGE_ACL_CHECKS,
   "KV.Apply": {
     allowsTasks: true,
     authorize: (requester, { write }) => authorizeKvWrite(requester, write),
@@ -253,80 +227,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Acl.Introduce": OPEN, // authenticated by a signed token
   "Acl.Login": OPEN,
   "Acl.Logout": OPEN,
-  // The orchestrator performs an additional check: it applies the `host` ACL rule to the objects
-  // that it is about to write.
-  ...buildControlMethodTable(() => operatorWrite),
-  ...BACKUP_ACL_CHECKS,
-  "Backup.Begin": { authorize: checkKnownNode },
-  "Backup.Renew": { authorize: checkKnownNode },
-  "Backup.Finish": { authorize: checkKnownNode },
-  "Backup.BeginRecovery": { authorize: checkKnownNode },
-  "Backup.FinishRecovery": { authorize: checkKnownNode },
-  "Workload.List": operatorRead,
-  ...APPLICATION_ACL_CHECKS,
-  "Service.Describe": { ...operatorRead, filter: filterServiceLocks },
-  "Service.CountReplicas": operatorRead,
-  "Workload.Explain": operatorRead,
-  "Workload.ExplainPort": operatorRead,
-  "Cluster.Inventory": operatorRead,
-  "Project.List": operatorRead,
-  "Volume.List": { authorize: checkWorkloadListAccess, filter: filterVolumeList },
-  "Workload.Summarize": { authorize: checkWorkloadListAccess, filter: filterObjectSummaries },
-  "Network.Describe": workloadDiscovery,
-  "Network.List": workloadDiscovery,
-  "Swarm.Request": {
-    // The orchestrator checks the `host` rule once it has resolved the objects to write.
-    authorize: (requester, { request }) =>
-      requirePermission(
-        isDiscoveryRequest(request)
-          ? canDiscoverWorkloads(requester)
-          : requester.authorizer.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write"),
-      ),
-    filter: redactJoinTokens,
-  },
-  "Swarm.Report": { authorize: (requester, { report }) => checkSwarmNode(requester, report) },
-  "Swarm.Admit": OPEN, // authenticated by the join token
-  "Swarm.JoinVersion": { authorize: checkSwarmNode },
-  "Swarm.Authorities": OPEN, // the CA certificates are already public through the TLS handshake
-  "Swarm.Active": OPEN,
-  "Swarm.Restricted": OPEN,
-  "Swarm.RenewToken": { authorize: checkTokenRenewal },
-  "Swarm.Assignments": { authorize: checkSwarmNode, outlivesToken: true },
-  "Swarm.Networks": { authorize: checkSwarmNode },
-  "Swarm.Attach": { authorize: checkKnownNode },
-  "Swarm.NameAttached": { authorize: checkKnownNode },
-  "Swarm.Detach": { authorize: checkKnownNode },
-  "Swarm.TellLogs": { authorize: checkKnownNode },
-  "Swarm.TakeLogs": { ...operatorRead, waits: true },
-  "Stream.Open": { authorize: checkStreamAccess },
-  "Stream.Accept": { authorize: checkKnownNode },
-  // The stream's secret key authorizes these calls. The relay checks the token that opened it.
-  "Stream.Send": OPEN,
-  "Stream.Receive": OPEN,
-  "Stream.KeepAlive": OPEN,
-  "Stream.Close": OPEN,
-  "Transfer.Start": { authorize: checkTransferStart },
-  "Transfer.Get": { authorize: checkTransferAccess },
-  "Transfer.Cancel": { authorize: checkTransferCancel },
-  "Transfer.Sync": { authorize: checkKnownNode },
-  "Delivery.Request": { authorize: checkKnownNode },
-  "Delivery.Authorize": {
-    authorize: ({ authorizer }) => requirePermission(canRunHostAccessPods(authorizer)),
-  },
-  "Delivery.Offer": { authorize: checkKnownNode },
-  "Delivery.Keep": { authorize: checkKnownNode },
-  "Swarm.Traffic": { authorize: checkKnownNode },
-  "Swarm.StaleNodes": { authorize: checkKnownNode },
-  "Swarm.Policies": { authorize: checkSwarmNode },
-  "Kubelet.Enabled": OPEN,
-  "Kubelet.Pods": { authorize: checkKnownNode },
-  "Kubelet.Authorize": { authorize: checkKnownNode },
-  "Kubelet.Locate": operatorRead,
-  "Kubernetes.TaskTokens": { authorize: checkKnownNode },
-  "Swarm.Retire": { authorize: checkTaskOwner },
-  "Swarm.Services": operatorRead,
-  "Swarm.Tasks": operatorRead,
-  "Swarm.Nodes": operatorRead,
+  ...WORKLOAD_ACL_CHECKS,
   "Status.Leader": OPEN,
   "Status.LogVersion": OPEN,
   "Status.WriteMark": OPEN,
@@ -431,63 +332,6 @@ function checkQuery(
     if (each !== undefined && (each.name !== "" || each.template.type !== ""))
       requirePermission(authorizer.allows("query", each.name, "write"));
   }
-}
-
-/** Lets an agent renew the token issued to its own node. Other callers need ACL write access. */
-function checkTokenRenewal(
-  { authorizer, state }: AuthorizationContext,
-  { nodeId }: { readonly nodeId: string },
-): void {
-  const token = state.acl.get("aclTokens", authorizer.accessorId).value;
-  requirePermission(token?.swarmNode === nodeId || authorizer.allowsGlobal("acl", "write"));
-}
-
-/**
- * Returns true if the request needs only read access. Reading the unlock key requires write access.
- */
-function isSwarmRead({ method, path }: EngineRequest): boolean {
-  return (method === "GET" || method === "HEAD") && path !== "/swarm/unlockkey";
-}
-
-/**
- * Checks that the caller has access to the node that runs the task. The node ID in the request is
- * used only if the task is unknown.
- */
-function checkTaskOwner(
-  requester: AuthorizationContext,
-  { nodeId, taskId }: { readonly nodeId: string; readonly taskId: string },
-): void {
-  checkKnownNode(requester, {
-    nodeId: requester.state.workloads.view().tasks.get(taskId)?.nodeId ?? nodeId,
-  });
-}
-
-/**
- * Requires write access to the node, or `operator:write` if the node is unknown. This prevents a
- * fake node ID from bypassing authorization in methods that do not verify that the node exists.
- */
-function checkKnownNode(
-  { authorizer, state }: AuthorizationContext,
-  { nodeId }: { readonly nodeId: string },
-): void {
-  const name = state.workloads.view().nodes.get(nodeId)?.agentName;
-  requirePermission(
-    name === undefined
-      ? authorizer.allowsGlobal("operator", "write")
-      : authorizer.allows("node", name, "write"),
-  );
-}
-
-/**
- * Requires access to the agent's own node. Allows unknown node IDs, so that a removed node can find
- * out that it was removed.
- */
-function checkSwarmNode(
-  { authorizer, state }: AuthorizationContext,
-  { nodeId }: { readonly nodeId: string },
-): void {
-  const name = state.workloads.view().nodes.get(nodeId)?.agentName;
-  if (name !== undefined) requirePermission(authorizer.allows("node", name, "write"));
 }
 
 /** Reports whether the requester may access an entry. Unknown kinds require the `mesh` rule. */

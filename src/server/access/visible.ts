@@ -9,7 +9,6 @@ import type {
   ServiceInstance,
   ServiceWithNode,
 } from "../../model/index.ts";
-import type { EngineResponse } from "../../model/workload/index.ts";
 import type { AuthorizationContext } from "./authorization.ts";
 
 /**
@@ -148,26 +147,4 @@ export function redactTokenSecrets(
     ? valid
     : valid.map((token) => ({ ...token, secretId: "<hidden>" }));
   return { ...found, rows: { aclTokens } };
-}
-
-/**
- * Hides join tokens from callers without `operator:write`. The manager token also requires
- * `host:write`, because a manager can run any program on any node.
- */
-export function redactJoinTokens(
-  { authorizer }: AuthorizationContext,
-  response: EngineResponse,
-): EngineResponse {
-  const { body } = response;
-  if (typeof body !== "object" || body === null || !("JoinTokens" in body)) return response;
-  const isOperator = authorizer.allowsGlobal("operator", "write");
-  if (isOperator && authorizer.allowsGlobal("host", "write")) return response;
-  const { Worker } = body.JoinTokens as { readonly Worker: string };
-  return {
-    ...response,
-    body: {
-      ...body,
-      JoinTokens: { Worker: isOperator ? Worker : "<hidden>", Manager: "<hidden>" },
-    },
-  };
 }

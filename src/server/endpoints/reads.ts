@@ -8,20 +8,11 @@ import {
   type KeyRange,
   type MethodName,
   type MethodRequest,
-  type MethodResponse,
-  type MethodsWith,
-  type ReadResponse,
   type ResolvedTokenPermissions,
   type TxnOp,
   type TxnResponse,
   type TxnResult,
 } from "../../model/index.ts";
-import {
-  EMPTY_ASSIGNMENTS,
-  getTrustedCaCertificates,
-  STORE_TOKEN_VARIABLE,
-  withKeyAccessVariable,
-} from "../../model/workload/index.ts";
 import { type AuthorizationContext, createUnknownTokenError } from "../access/authorization.ts";
 import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "../access/grants.ts";
 import { createKeyNameFilter, type KeyListing } from "../access/key-names.ts";
@@ -33,17 +24,15 @@ import {
   type StateStore,
   type WatchSet,
 } from "../state/index.ts";
-import { issueTaskToken } from "../workloads/access/task-signatures.ts";
-import { areWorkloadsActive, readWorkloadsActive } from "../workloads/activation.ts";
-import { readKubernetesEnabled, readNodePods } from "../workloads/endpoints/kubelet.ts";
-import { readNamespace } from "../workloads/endpoints/namespace.ts";
-import { readJoinTokenVersion } from "../workloads/endpoints/node-tokens.ts";
-import { readResourceChanges, readResources } from "../workloads/endpoints/resources.ts";
+import { WORKLOAD_READ_HANDLERS } from "../workloads/endpoints/reads.ts";
 import { readAcl, readSelfToken } from "./acl/read.ts";
 import { readChanges } from "./changes.ts";
 import { checkQueryId } from "./query.ts";
 import { createQueryNotFoundError, findQueryResults, resolveQuery } from "./query-resolve.ts";
+import type { ReadHandler, ReadMethodName } from "./read-handler.ts";
 import { normalizeTxn } from "./registration.ts";
+
+export type { ReadMethodName, ReadMethodValue } from "./read-handler.ts";
 
 const MESH_KINDS = [
   "api-gateway",
@@ -54,28 +43,11 @@ const MESH_KINDS = [
   "terminating-gateway",
 ];
 
-/** The methods that read replicated state and return an index. */
-export type ReadMethodName = MethodsWith<{ by: "state" }>;
-export type ReadMethodValue<M extends ReadMethodName> =
-  MethodResponse<M> extends ReadResponse<infer V> ? V : never;
-/**
- * Evaluates one read method against local state. `requester` is set if ACLs are enabled, so that a
- * paginated read can skip the rows that the caller may not see. Every response is still filtered by
- * ACL afterward. `scan` limits a paged method to one page.
- */
-type Reader<M extends ReadMethodName> = (
-  state: StateStore,
-  request: MethodRequest<M>,
-  watch?: WatchSet,
-  scan?: PageScan,
-  requester?: AuthorizationContext,
-) => IndexedResult<ReadMethodValue<M>>;
-
 /**
  * The handlers that evaluate each read against local state. Consistency and blocking are handled in
  * `../reads/reads.ts`.
  */
-export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
+export const READ_HANDLERS: { readonly [M in ReadMethodName]: ReadHandler<M> } = {
   "KV.Get": (state, { key }, watch) => state.kv.get(key, watch),
   "KV.List": (state, { prefix, range }, watch, scan, requester) =>
     state.kv.list(prefix, watch, range && withAclFilter(requester, range, { prefix }), scan),
@@ -120,55 +92,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Acl.Read": readAcl,
   "Acl.Self": readSelfToken,
   "Acl.Resolve": readTokenPermissions,
-  "Swarm.Assignments": (state, { nodeId, changesOnly, held, options }, watch) => {
-    const sinceIndex = changesOnly === true ? options.minIndex : 0;
-    const found = state.workloads.assignments(nodeId, watch, sinceIndex, held);
-    // Return no assignments for a removed node. Requests with an unknown node ID pass the ACL
-    // check, and the node's tasks and secrets remain in the store for a short time.
-    if (found.value.node === undefined) return { ...found, value: EMPTY_ASSIGNMENTS };
-    const key = state.workloads.cluster().value?.taskKey;
-    if (key === undefined) return found;
-    const value = withKeyAccessVariable(found.value, STORE_TOKEN_VARIABLE, ({ id }) =>
-      issueTaskToken(key, id),
-    );
-    return { ...found, value };
-  },
-  "Swarm.Authorities": (state, _request, watch) => {
-    const { index, value: cluster } = state.workloads.cluster(watch);
-    return { index, value: cluster === undefined ? [] : getTrustedCaCertificates(cluster) };
-  },
-  "Kubernetes.Allowed": () => ({ index: 1, value: true }),
-  "Kubernetes.List": (state, request, _watch, scan) => readResources(state, request, scan),
-  "Kubernetes.Changes": readResourceChanges,
-  "Kubelet.Enabled": (state, _request, watch) => readKubernetesEnabled(state, watch),
-  "Kubelet.Pods": (state, { nodeId }) => readNodePods(state, nodeId),
-  "Swarm.Active": (state, _request, watch) => readWorkloadsActive(state, watch),
-  "Swarm.Restricted": (state, _request, watch) => {
-    const { index, value: cluster } = state.workloads.cluster(watch);
-    // If the cluster row does not exist yet, report administration as restricted, which is the
-    // default for a new cluster.
-    return { index, value: cluster === undefined || cluster.restricted === true };
-  },
-  "Swarm.JoinVersion": (state, { nodeId }, watch) => readJoinTokenVersion(state, nodeId, watch),
-  "Swarm.Networks": (state, { nodeId }, watch) => state.workloads.nodeNetworks(nodeId, watch),
-  "Workload.List": (state, { namespace }, watch, scan) =>
-    readNamespace(state, namespace, watch, scan),
-  "Swarm.Services": (state, { indexOnly }, watch, scan) =>
-    state.workloads.list("services", watch, indexOnly, scan),
-  "Swarm.Tasks": (state, { indexOnly }, watch, scan) =>
-    state.workloads.list("tasks", watch, indexOnly, scan),
-  "Swarm.Nodes": (state, { indexOnly }, watch, scan) => {
-    const nodes = state.workloads.list("nodes", watch, indexOnly, scan);
-    if (!indexOnly || areWorkloadsActive(state.workloads.view())) return nodes;
-    // A store-only cluster lists its members, whose changes the leader writes to the catalog.
-    const members = state.catalog.nodes({}, watch);
-    const failures = state.health.state("critical", {}, watch);
-    return { ...nodes, index: Math.max(nodes.index, members.index, failures.index) };
-  },
-  "Network.List": (state, _request, watch, scan) => {
-    const { index, value } = state.workloads.list("networks", watch, false, scan);
-    return { index, value: value.map(({ containers: _, ...network }) => network) };
-  },
+  ...WORKLOAD_READ_HANDLERS,
   "Query.Get": (state, { id }, watch) => {
     checkQueryId(id);
     const { index, value } = state.queries.get(id, watch);

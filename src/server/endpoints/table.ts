@@ -32,15 +32,9 @@ import type { OnDemandNotifier } from "../notifications.ts";
 import { listLeaderProblems } from "../overview/leader-problems.ts";
 import { readClusterOverview } from "../overview/overview.ts";
 import type { VerificationCoordinator } from "../verification/coordinator.ts";
-import { authorizeKubeletRequest, locateKubelet } from "../workloads/endpoints/kubelet.ts";
-import { validateAdmission, validateNodeReport } from "../workloads/endpoints/node-input.ts";
-import { attachNodeToken, renewNodeToken } from "../workloads/endpoints/node-tokens.ts";
 import { callOrchestrator, type OrchestratorDeps } from "../workloads/endpoints/orchestrator.ts";
-import { announceKubernetesServer, enableKubernetes } from "../workloads/endpoints/resources.ts";
-import { requestSamples, revealsJoinToken } from "../workloads/endpoints/store-only.ts";
+import { WORKLOAD_LEADER_HANDLERS } from "../workloads/endpoints/table.ts";
 import type { OrchestratorMethod, OrchestratorService } from "../workloads/orchestrator-service.ts";
-import { readNodeUsageHistory, readServiceUsageHistory } from "../workloads/usage/history.ts";
-import { listNodeUsage, listServiceUsage, listTaskUsage } from "../workloads/usage/latest.ts";
 import { readWriteMark } from "../writes/run-once.ts";
 import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
@@ -174,46 +168,7 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "Acl.Introduce": ({ context }, request, origin) => authorizeAutoConfig(context, origin, request),
   "Acl.Login": ({ context }, request, origin) => login(context, origin, request),
   "Acl.Logout": ({ context }, request, origin) => logout(context, origin, request),
-  "Backup.Authorize": ({ context }, { options }) => context.access.checkSnapshots(options.token),
-  "Swarm.Request": async (deps, request) => {
-    const response = await callOrchestrator(deps, "Swarm.Request", request);
-    if (revealsJoinToken(deps.context, response, request.options.token))
-      await deps.orchestrator?.activate?.();
-    return response;
-  },
-  "Swarm.Report": (deps, { report, options }) =>
-    callOrchestrator(deps, "Swarm.Report", { report: validateNodeReport(report), options }),
-  "Swarm.Admit": async (deps, request) => {
-    const { secret } = validateAdmission(request.admission);
-    const admitted = await callOrchestrator(deps, "Swarm.Admit", request);
-    return secret === "" ? admitted : attachNodeToken(deps.context, admitted);
-  },
-  "Swarm.RenewToken": ({ context }, request) => renewNodeToken(context, request),
-  // The ACL check and the activation are the whole effect.
-  "Delivery.Authorize": () => undefined,
-  "Usage.Report": ({ context }, request) => context.usage.record(request),
-  "Usage.Backfill": ({ context }, request) => context.usage.backfill(request),
-  "Usage.Describe": ({ context }, request) => context.usage.descriptions.record(request),
-  "Usage.Nodes": async ({ context, orchestrator }, { options }) => {
-    await requestSamples(context, orchestrator, options.token);
-    return listNodeUsage(context.usage);
-  },
-  "Usage.Services": ({ context }, { namespace }) => listServiceUsage(context.usage, namespace),
-  "Usage.Tasks": ({ context }, request) => listTaskUsage(context.usage, request),
-  "Usage.NodeHistory": async ({ context, orchestrator }, request) => {
-    await requestSamples(context, orchestrator, request.options.token);
-    return readNodeUsageHistory(context.usage, request);
-  },
-  "Usage.ServiceHistory": ({ context }, request) => readServiceUsageHistory(context.usage, request),
-  "Kubernetes.Enable": ({ context }, request) => enableKubernetes(context, request),
-  "Kubernetes.Announce": ({ context }, request) => announceKubernetesServer(context, request),
-  "Kubernetes.TaskTokens": async ({ context }, request) =>
-    (await import("../workloads/access/kubernetes/task-tokens.ts")).issueTaskTokens(
-      context,
-      request,
-    ),
-  "Kubelet.Authorize": ({ context }, request) => authorizeKubeletRequest(context, request),
-  "Kubelet.Locate": ({ context }, request) => locateKubelet(context, request),
+  ...WORKLOAD_LEADER_HANDLERS,
   "History.Versions": listVersions,
   "History.Entries": listEntries,
   "History.Changes": listKeyChanges,

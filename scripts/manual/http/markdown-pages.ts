@@ -7,12 +7,14 @@ import { joinParagraphs } from "../markdown.ts";
 import { COMMON_STATUSES, HEADERS, IDEMPOTENCY_STATUSES } from "./common.ts";
 import { formatCommand, formatJson, type Recordings } from "./examples.ts";
 import {
+  collectFields,
+  formatConfigTable,
+  formatFields,
   formatNames,
-  formatRequestObject,
-  formatResponseObject,
+  formatRequestNotes,
   formatTable,
   formatType,
-} from "./object-tables.ts";
+} from "./object-fields.ts";
 import type { Content, Example, Page } from "./page.ts";
 import { CATALOG_VERBS, KV_VERBS } from "./pages/transactions.ts";
 import {
@@ -39,14 +41,20 @@ export function formatPage(page: Page, reference: Reference, recordings: Recordi
   const contents = operations.map(({ route }) => `- ${formatLink(formatRouteName(route))}`);
   const parameters = operations.map(({ route }) => defineOwnParameters(route));
   const shared = findShared(parameters, MIN_SHARING_ROUTES);
+  const objects = collectFields(reference.requests);
   const requests = Object.keys(page.requests).flatMap((name) => {
     const request = reference.requests.get(name) ?? assert.fail(`No route accepts ${name}`);
-    const base = reference.requests.get(request.object.base ?? "");
-    return [`### ${name}`, ...formatRequestObject(request, base)];
+    const { config, description } = request.object;
+    const fields =
+      config === undefined
+        ? formatFields(name, objects)
+        : [formatConfigTable(request, reference.requests)];
+    return [`### ${name}`, `${description}.`, ...fields, formatRequestNotes(request)];
   });
   const responses = Object.entries(page.responses).flatMap(([name, object]) => [
     `### ${name}`,
-    ...formatResponseObject(object),
+    `${object.description}.`,
+    ...formatFields(name, objects),
   ]);
   return joinParagraphs([
     "## Routes",

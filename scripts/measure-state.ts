@@ -5,6 +5,7 @@ import { performance } from "node:perf_hooks";
 import type { ByteString } from "../src/lib/util/byte-string.ts";
 import { encodeCommand, StateStore } from "../src/server/state/index.ts";
 import { sampleCheck, sampleService } from "../test/support/samples.ts";
+import { hashState } from "../test/support/state-hash.ts";
 
 const KEYS = Number(process.argv[2] ?? 1_000_000);
 const VALUE_BYTES = 100;
@@ -154,4 +155,4 @@ const from = now();
 await copy.restore(() => Promise.resolve(chunks[at++] ?? new Uint8Array()), { index });
 printResult("restore", `${(now() - from).toFixed(0)} ms`);
 printResult("heap a key after it", `${Math.round((heapBytes() - before) / KEYS)} bytes`);
-printResult("the same state", String(copy.stateHash() === store.stateHash()));
+printResult("the same state", String(hashState(copy) === hashState(store)));

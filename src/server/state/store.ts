@@ -491,13 +491,6 @@ export class StateStore implements TableReadContext {
       this.#options.onEvents?.(delays.map((delay) => ({ kind: "lock-freed", ...delay })));
   }
 
-  /** Returns a hash of the entire state, for comparing stores in tests. */
-  stateHash(): string {
-    return hashChunks(
-      takeSnapshot(this.#tables, { index: 0, ahead: 0, staged: [], clusterVersion: 0 }).chunks(),
-    );
-  }
-
   async #reloadStaging(loader: SnapshotLoader): Promise<StagedRestore | undefined> {
     let staging: StagedRestore | undefined;
     for (const { id, bytes } of loader.staged) {
@@ -717,21 +710,4 @@ function getCommandDefinition<T extends TableCommandType>(
 /** Returns true for a rejection or a transaction with errors, whose changes must be rolled back. */
 function isFailure(result: CommandResult): boolean {
   return "errors" in result ? result.errors.length > 0 : result.kind === "refused";
-}
-
-/**
- * Returns a 64-bit hex hash made of two differently seeded 32-bit FNV-1a-style hashes. Not
- * cryptographic.
- */
-function hashChunks(chunks: Iterable<Uint8Array>): string {
-  let a = 0x811c9dc5;
-  let b = 0x9747b28c;
-  for (const chunk of chunks) {
-    for (const byte of chunk) {
-      a = Math.imul(a ^ byte, 0x01000193);
-      b = Math.imul(b ^ byte, 0x85ebca6b);
-      b ^= b >>> 13;
-    }
-  }
-  return [a, b].map((half) => (half >>> 0).toString(16).padStart(8, "0")).join("");
 }

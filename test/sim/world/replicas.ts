@@ -1,5 +1,6 @@
 import type { VerificationReport } from "../../../src/model/index.ts";
 import { LOG_VERSION } from "../../../src/model/index.ts";
+import { hashState } from "../../support/state-hash.ts";
 import type { World } from "./interfaces.ts";
 
 /** Describes a server that has not applied the log up to `index`, or has not caught up otherwise. */
@@ -23,7 +24,7 @@ export async function checkReplicasMatch(world: World): Promise<void> {
     // A state's own index counts entries without a command only if it came from a snapshot.
     const applied = world.agents.flatMap(({ server }) => server?.raft.status().appliedIndex ?? []);
     if (new Set(applied).size > 1) return false;
-    if (new Set(states.map((state) => state.stateHash())).size > 1)
+    if (new Set(states.map((state) => hashState(state))).size > 1)
       world.scheduler.fail("state-machine safety", `states differ at ${states[0]?.lastIndex}`);
     return true;
   };

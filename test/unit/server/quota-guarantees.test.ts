@@ -14,6 +14,7 @@ import type { StoreQuotaOptions } from "../../../src/server/quota/memory-limit.t
 import { listQuotaProblems } from "../../../src/server/quota/problems.ts";
 import { StoreQuota } from "../../../src/server/quota/quota.ts";
 import { buildQuotaRecord } from "../../../src/server/quota/records.ts";
+import { hashState } from "../../support/state-hash.ts";
 import { bytes, key, OTHER, StoreHarness, service } from "./state/harness.ts";
 
 const MIB = 2 ** 20;
@@ -108,7 +109,7 @@ describe("a write that does not grow a full store", () => {
     await using scope = new Scope();
     const { harness, write, txn } = setUp(scope);
     await setImmediate();
-    const hash = harness.store.stateHash();
+    const hash = hashState(harness.store);
     const failed = { kind: "done", value: false };
     assert.deepEqual(await write({ ...set("new", 9000), verb: "cas", index: 7 }), failed);
     assert.deepEqual(await write({ ...set("held", 9000), verb: "lock", session: OTHER }), failed);
@@ -116,7 +117,7 @@ describe("a write that does not grow a full store", () => {
     assert.deepEqual(unlocked, { kind: "refused", message: "missing session" });
     const { errors } = await txn(set("new", 9000), { verb: "check-not-exists", key: key("held") });
     assert.deepEqual(errors, [{ opIndex: 1, what: 'key "held" exists' }]);
-    assert.equal(harness.store.stateHash(), hash);
+    assert.equal(hashState(harness.store), hash);
   });
 
   it("reports no failed condition from a leader that has lost its quorum", async () => {

@@ -6,6 +6,7 @@ import { openDestination } from "../../../../src/daemon/backup/index.ts";
 import { parseBackupName } from "../../../../src/daemon/backup/names.ts";
 import { buildFromBackups } from "../../../../src/daemon/recovery/index.ts";
 import type { StateStore } from "../../../../src/server/state/index.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import { defineCases } from "../cases.ts";
 import type { Feature, World, WorldAgent } from "../interfaces.ts";
@@ -62,11 +63,7 @@ export async function checkRetainedStates(
   for (const state of [retained[0], random.pick(retained)]) {
     const { epoch, lastIndex: index } = state;
     const built = await buildFromBackups({ destinations, masters: [], epoch, at: { index } });
-    assert.equal(
-      built.state.freeze().stateHash(),
-      state.stateHash(),
-      `the state at index ${index}`,
-    );
+    assert.equal(hashState(built.state.freeze()), hashState(state), `the state at index ${index}`);
     countRestore();
   }
 }

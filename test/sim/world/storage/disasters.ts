@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { openDestination } from "../../../../src/daemon/backup/index.ts";
 import { buildFromBackups } from "../../../../src/daemon/recovery/index.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import type { Feature, FeatureRun, World, WorldAgent } from "../interfaces.ts";
 import { checkVerification, requestVerification } from "../replicas.ts";
@@ -147,7 +148,7 @@ const lostDisks = defineDisaster(
       epoch: expected.epoch,
       at: { index: expected.lastIndex },
     });
-    assert.equal(built.state.freeze().stateHash(), expected.stateHash());
+    assert.equal(hashState(built.state.freeze()), hashState(expected));
     // Each server has a backup directory of its own, which the recovery must find.
     const { outcome, output } = await followAdvice(world, random.pick(servers));
     assert.equal(outcome, "done", output);

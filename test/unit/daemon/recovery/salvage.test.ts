@@ -14,6 +14,7 @@ import { decodeSegment, encodeSegment } from "../../../../src/cluster/storage/re
 import { salvage } from "../../../../src/daemon/recovery/index.ts";
 import { asLogIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
 import { StateStore } from "../../../../src/server/state/index.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { findFile, flipBit, hashDirectory, zeroBlock } from "../../cluster/storage/file-damage.ts";
 import {
   batch,
@@ -161,7 +162,7 @@ describe("salvage [slow]", () => {
     const intact = await salvage(cluster);
     flipBit(cluster.find(0, /state\.bin$/));
     const { state, uncertain } = await salvage(cluster);
-    assert.equal(state.stateHash(), intact.state.stateHash());
+    assert.equal(hashState(state), hashState(intact.state));
     assert.match(uncertain.join(), /single wrong bits/);
   });
 
@@ -246,7 +247,7 @@ describe("salvage [slow]", () => {
         hasTables,
         isCompacted,
       });
-      const expected = (await salvage(cluster)).state.stateHash();
+      const expected = hashState((await salvage(cluster)).state);
       const patterns = [
         hasTables ? /\.ldb$/ : /\.log$/,
         ...(isCompacted ? [/state\.bin$/, /meta\.json$/] : []),
@@ -258,7 +259,7 @@ describe("salvage [slow]", () => {
         );
         (random(2) > 0 ? flipBit : zeroBlock)(path, random(100) / 100);
         const { state, missing, uncertain } = await salvage({ ...cluster, skipsGaps: round > 1 });
-        if (state.stateHash() === expected) continue;
+        if (hashState(state) === expected) continue;
         losses++;
         assert.ok(missing.length + uncertain.length > 0, `seed ${seed}`);
       }

@@ -10,6 +10,7 @@ import { ConsulStateConverter } from "../../../../src/server/consul-snapshot/ind
 import { streamArchiveState } from "../../../../src/server/snapshot-archive/index.ts";
 import { StateStore } from "../../../../src/server/state/index.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { encodeState } from "./records.ts";
 
 const packr = new Packr({ useRecords: false });
@@ -73,9 +74,9 @@ describe("converting a Consul snapshot", () => {
 
   it("produces the same state regardless of the input's chunk size", async () => {
     const bytes = await readFixtureState("catalog");
-    const expected = (await restore(bytes)).state.stateHash();
+    const expected = hashState((await restore(bytes)).state);
     for (const size of [1, 7, 1000])
-      assert.equal((await restore(bytes, size)).state.stateHash(), expected);
+      assert.equal(hashState((await restore(bytes, size)).state), expected);
   });
 
   it("skips and counts records of unknown types, peer clusters and other namespaces", async () => {

@@ -9,6 +9,7 @@ import {
   CATALOG_TOMBSTONE_LOW_WATERMARK,
   MAX_CATALOG_TOMBSTONES,
 } from "../../../../src/server/state/limits.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { assertDone, check, node, StoreHarness, service } from "./harness.ts";
 
 const WEB: CatalogRegistration = {
@@ -220,7 +221,7 @@ describe("catalog removal records", () => {
         index: harness.index,
       });
       copy.index = harness.index;
-      assert.equal(copy.store.stateHash(), harness.store.stateHash());
+      assert.equal(hashState(copy.store), hashState(harness.store));
       assert.deepEqual(
         sync(copy, WEB, { service: 0, checks: [0, 0] }),
         keeps ? { services: ["web"], checks: [] } : NOTHING,

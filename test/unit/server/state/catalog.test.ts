@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { hashState } from "../../../support/state-hash.ts";
 import { assertDone, check, node, StoreHarness, service } from "./harness.ts";
 
 const A = "aaaa1111-bbbb-2222-cccc-333344445555";
@@ -16,9 +17,9 @@ describe("catalog registration", () => {
       checks: [],
     };
     assertDone(bench.run("catalog.register", registration));
-    const hash = bench.store.stateHash();
+    const hash = hashState(bench.store);
     assertDone(bench.run("catalog.register", registration));
-    assert.equal(bench.store.stateHash(), hash);
+    assert.equal(hashState(bench.store), hash);
   });
 
   it("advances only the checks table's index when an unchanged check is re-registered, like Consul 1.8.7", () => {
@@ -96,7 +97,7 @@ describe("catalog registration", () => {
       const bench = new StoreHarness();
       bench.node("n1", { id });
       if (health !== undefined) bench.check("serfHealth", { status: health });
-      const before = bench.store.stateHash();
+      const before = hashState(bench.store);
       const outcome = bench.run("catalog.register", {
         node: node("N1", { id: B }),
         skipNodeUpdate: false,
@@ -107,7 +108,7 @@ describe("catalog registration", () => {
       else {
         const message = `failed inserting node: Error while renaming Node ID: "${B}": Node name N1 is reserved by node ${A} with name n1 (10.0.0.1)`;
         assert.deepEqual(outcome, { kind: "refused", message });
-        assert.equal(bench.store.stateHash(), before);
+        assert.equal(hashState(bench.store), before);
       }
     });
   }
@@ -138,7 +139,7 @@ describe("catalog registration", () => {
   ]) {
     it(`rejects ${say} with Consul's message and rolls back`, () => {
       const bench = new StoreHarness();
-      const before = bench.store.stateHash();
+      const before = hashState(bench.store);
       const input = {
         node: node("n1"),
         skipNodeUpdate: false,
@@ -147,7 +148,7 @@ describe("catalog registration", () => {
         ...registration,
       };
       assert.deepEqual(bench.run("catalog.register", input), { kind: "refused", ...refusal });
-      assert.equal(bench.store.stateHash(), before);
+      assert.equal(hashState(bench.store), before);
     });
   }
 

@@ -7,6 +7,7 @@ import { shareRoom } from "../../../../src/server/history/budget.ts";
 import { type AbsolutePoint, PastKeys } from "../../../../src/server/history/endpoints.ts";
 import { encodeCommand, getEntryLogVersion } from "../../../../src/server/state/index.ts";
 import { NO_STAMP, readStamp } from "../../../../src/server/state/write-stamp.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { assertDone, bytes, key, SESSION, StoreHarness } from "./harness.ts";
 
 const limits = { maxAgeMs: 1, maxBytes: 1 };
@@ -46,7 +47,7 @@ async function reload({ store, index }: StoreHarness): Promise<StoreHarness> {
   const chunks = [...store.snapshot().chunks()];
   const copy = Object.assign(new StoreHarness(), { index });
   await copy.store.restore(async () => chunks.shift() ?? new Uint8Array(0), { index });
-  assert.equal(copy.store.stateHash(), store.stateHash());
+  assert.equal(hashState(copy.store), hashState(store));
   return copy;
 }
 

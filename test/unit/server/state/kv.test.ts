@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvEntry } from "../../../../src/model/index.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { bytes, key, OTHER, SESSION, StoreHarness } from "./harness.ts";
 
 function entry(bench: StoreHarness, name: string): KvEntry {
@@ -144,7 +145,7 @@ describe("KV locks", () => {
   ] as const) {
     it(`rejects session "${session}"`, () => {
       const bench = withSessions(SESSION);
-      const before = bench.store.stateHash();
+      const before = hashState(bench.store);
       const outcome = bench.run("kv.write", {
         verb: "lock",
         key: key("l"),
@@ -153,7 +154,7 @@ describe("KV locks", () => {
         session,
       });
       assert.deepEqual(outcome, { kind: "refused", message });
-      assert.equal(bench.store.stateHash(), before);
+      assert.equal(hashState(bench.store), before);
     });
   }
 });

@@ -4,6 +4,7 @@ import type { TxnOp } from "../../../../src/model/index.ts";
 import type { STATE_MACHINE_COMMANDS } from "../../../../src/server/state/commands.ts";
 import { type Command, encodeCommand, WatchSet } from "../../../../src/server/state/index.ts";
 import { ROWS_PER_APPLY_PART } from "../../../../src/server/state/limits.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { bytes, check, key, node, SESSION, StoreHarness, service } from "./harness.ts";
 
 const ROWS = 3 * ROWS_PER_APPLY_PART;
@@ -90,7 +91,7 @@ const LONG_BODIES: {
 /** Applies a command in parts, and asserts that no part but the last has a visible effect. */
 function applyInParts(harness: StoreHarness, command: Command): { parts: number; result: unknown } {
   const { store } = harness;
-  const describeState = () => [store.stateHash(), store.lastIndex, store.catalogIndex];
+  const describeState = () => [hashState(store), store.lastIndex, store.catalogIndex];
   const before = describeState();
   const entry = encodeCommand(command);
   harness.index += 1;
@@ -107,10 +108,10 @@ describe("a command that changes many rows [slow]", () => {
     if (typeof body === "string") continue;
     it(`${type} runs in parts and becomes visible at once`, () => {
       const harness = createStore();
-      const hash = harness.store.stateHash();
+      const hash = hashState(harness.store);
       const { parts } = applyInParts(harness, { type, body } as Command);
       assert.ok(parts >= 2, `${parts} parts`);
-      assert.notEqual(harness.store.stateHash(), hash);
+      assert.notEqual(hashState(harness.store), hash);
       assert.equal(harness.store.lastIndex, harness.index);
     });
   }
@@ -139,7 +140,7 @@ describe("a command that changes many rows [slow]", () => {
 
   it("is rolled back, with every error reported, when its transaction fails", () => {
     const harness = createStore();
-    const hash = harness.store.stateHash();
+    const hash = hashState(harness.store);
     const events = harness.events.length;
     const missing: TxnOp = { kind: "kv", op: { verb: "get", key: key("missing") } };
     const { errors } = harness.run("txn", { ops: [missing, DELETE_NODE, missing] });
@@ -147,7 +148,7 @@ describe("a command that changes many rows [slow]", () => {
       errors.map(({ opIndex }) => opIndex),
       [0, 2],
     );
-    assert.equal(harness.store.stateHash(), hash);
+    assert.equal(hashState(harness.store), hash);
     assert.equal(harness.events.length, events);
   });
 
@@ -173,10 +174,10 @@ describe("a command that changes many rows [slow]", () => {
 
   it("does not visit the deleted locks when a KV transaction fails", () => {
     const harness = createStore();
-    const hash = harness.store.stateHash();
+    const hash = hashState(harness.store);
     const body = { ops: [DELETE_LOCKS, READ_LOCK] };
     assert.equal(applyInParts(harness, { type: "txn", body }).parts, 1);
-    assert.equal(harness.store.stateHash(), hash);
+    assert.equal(hashState(harness.store), hash);
     assert.equal(harness.store.tables.kv.by.session.size, ROWS);
   });
 
@@ -198,23 +199,23 @@ describe("a command that changes many rows [slow]", () => {
     });
     assert.ok(parts >= 2, `${parts} parts`);
     assert.equal(inParts.store.tables.services.rows.size, 0);
-    assert.equal(inParts.store.stateHash(), atOnce.store.stateHash());
+    assert.equal(hashState(inParts.store), hashState(atOnce.store));
   });
 
   it("is rolled back when a registration that renames a node is rejected", () => {
     const harness = createStore();
     harness.run("catalog.register", register("n1"));
-    const hash = harness.store.stateHash();
+    const hash = hashState(harness.store);
     const body = { ...register("n2"), checks: [check("of another node")] };
     const { result } = applyInParts(harness, { type: "catalog.register", body });
     assert.match(JSON.stringify(result), /"refused".*does not match node/);
-    assert.equal(harness.store.stateHash(), hash);
+    assert.equal(hashState(harness.store), hash);
   });
 
   it("is abandoned when a snapshot replaces the state", async () => {
     const harness = createStore();
     const { store } = harness;
-    const hash = store.stateHash();
+    const hash = hashState(store);
     const chunks = [...store.snapshot().chunks()];
     store.applyPart(
       ++harness.index,
@@ -223,7 +224,7 @@ describe("a command that changes many rows [slow]", () => {
     assert.equal(store.isApplying, true);
     await store.restore(async () => chunks.shift() ?? new Uint8Array(0), { index: harness.index });
     assert.equal(store.isApplying, false);
-    assert.equal(store.stateHash(), hash);
+    assert.equal(hashState(store), hash);
   });
 
   it("catalog.reap deletes removal records in parts", () => {

@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import type { PreparedQuery } from "../../../../src/model/index.ts";
 import type { CommandResults } from "../../../../src/server/state/index.ts";
 import { SAMPLE_AUTOPILOT, sampleQuery } from "../../../support/samples.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { assertDone, SESSION, StoreHarness } from "./harness.ts";
 
 const TEMPLATE = { type: "name_prefix_match", regexp: "", removeEmptyTags: false };
@@ -97,9 +98,9 @@ describe("prepared queries", () => {
       const bench = new StoreHarness();
       assertDone(put(bench, "q1", { name: "geo" }));
       assertDone(put(bench, "q2", { template: TEMPLATE }));
-      const before = bench.store.stateHash();
+      const before = hashState(bench.store);
       assert.deepEqual(put(bench, "q3", given), { kind: "refused", message });
-      assert.equal(bench.store.stateHash(), before);
+      assert.equal(hashState(bench.store), before);
     });
   }
 

@@ -14,6 +14,7 @@ import {
 } from "../../../../src/server/state/index.ts";
 import { Generation } from "../../../../src/server/state/receipts/pool.ts";
 import { leavesReceipt } from "../../../../src/server/state/receipts/table.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { bytes, key, SESSION, StoreHarness } from "./harness.ts";
 import { snapshotChunks } from "./versioned-states.ts";
 
@@ -125,7 +126,7 @@ describe("receipts", () => {
     replica.wait(1.5 * IDEMPOTENCY_WINDOW_MS);
     const copy = await replica.copy();
     for (const server of [replica, copy]) server.send("a", { kind: "key" });
-    assert.equal(copy.store.stateHash(), replica.store.stateHash());
+    assert.equal(hashState(copy.store), hashState(replica.store));
   });
 
   it("keep a key for its window, even if its generation closes right after it", () => {
@@ -259,6 +260,6 @@ describe("receipts", () => {
       if (outcome === "applied") assert.equal(++write.applied, 1, `step ${step}`);
       if (step % 37 === 0) restarted = await restarted.copy();
     }
-    assert.equal(restarted.store.stateHash(), replica.store.stateHash());
+    assert.equal(hashState(restarted.store), hashState(replica.store));
   });
 });

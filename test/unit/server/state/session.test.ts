@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { hashState } from "../../../support/state-hash.ts";
 import { assertDone, check, key, node, OTHER, SESSION, StoreHarness, service } from "./harness.ts";
 
 function setUp(): StoreHarness {
@@ -43,9 +44,9 @@ describe("sessions", () => {
   ]) {
     it(`rejects a session with ${title}`, () => {
       const store = setUp();
-      const before = store.store.stateHash();
+      const before = hashState(store.store);
       assert.deepEqual(store.session(given), { kind: "refused", message });
-      assert.equal(store.store.stateHash(), before);
+      assert.equal(hashState(store.store), before);
       assert.deepEqual(store.events, []);
     });
   }
@@ -68,12 +69,12 @@ describe("sessions", () => {
   it("ignores a duplicate create command", () => {
     const store = setUp();
     store.session();
-    const before = store.store.stateHash();
+    const before = hashState(store.store);
     assert.deepEqual(store.session({ name: "again", nodeChecks: ["up"] }), {
       kind: "done",
       value: SESSION,
     });
-    assert.equal(store.store.stateHash(), before);
+    assert.equal(hashState(store.store), before);
   });
 
   it("throws for a malformed ID and returns nothing for an unknown one", () => {

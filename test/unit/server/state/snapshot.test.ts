@@ -12,6 +12,7 @@ import { StateTables } from "../../../../src/server/state/tables/tables.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { SAMPLE_AUTOPILOT } from "../../../support/samples.ts";
 import { markSlowAfter } from "../../../support/slow.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { assertDone, bytes, check, key, node, StoreHarness, service, session } from "./harness.ts";
 
 /** Applies random writes and deletions to the tables. */
@@ -139,7 +140,7 @@ describe("state snapshots", () => {
       const randomInt = createSeededRandom(seed);
       const bench = new StoreHarness();
       scramble(bench, randomInt, 400);
-      const hash = bench.store.stateHash();
+      const hash = hashState(bench.store);
       const index = bench.index;
       const snapshot = bench.store.snapshot();
 
@@ -152,7 +153,7 @@ describe("state snapshots", () => {
       const copy = new StoreHarness();
       await copy.store.restore(reader(chunks, randomInt), { index });
 
-      assert.equal(copy.store.stateHash(), hash);
+      assert.equal(hashState(copy.store), hash);
       assert.equal(copy.store.lastIndex, index);
       const twin = new StoreHarness();
       await twin.store.restore(reader(chunks, randomInt), { index });
@@ -161,8 +162,8 @@ describe("state snapshots", () => {
       scramble(copy, createSeededRandom(seed + 100), 300);
       scramble(twin, createSeededRandom(seed + 100), 300);
       assert.equal(
-        copy.store.stateHash(),
-        twin.store.stateHash(),
+        hashState(copy.store),
+        hashState(twin.store),
         "both restored stores stay identical after further writes",
       );
     });
@@ -178,7 +179,7 @@ describe("state snapshots", () => {
     );
     restored.index = original.index;
     for (const bench of [original, restored]) scramble(bench, createSeededRandom(8), 500);
-    assert.equal(restored.store.stateHash(), original.store.stateHash());
+    assert.equal(hashState(restored.store), hashState(original.store));
   });
 
   it("are produced in 64 KiB chunks and stop when released", () => {
@@ -237,7 +238,7 @@ describe("state snapshots", () => {
     const bench = new StoreHarness();
     scramble(bench, createSeededRandom(3), 200);
     const whole = Buffer.concat([...bench.store.snapshot().chunks()]);
-    const hash = bench.store.stateHash();
+    const hash = hashState(bench.store);
     const newer = encodeRecord(HEADER_RECORD_TYPE, { format: 99, index: 1 });
     const corruptions: readonly (readonly [string, Buffer, RegExp])[] = [
       ["truncated inside a record", whole.subarray(0, whole.length - 3), /cut short/],
@@ -271,7 +272,7 @@ describe("state snapshots", () => {
         { code: "corrupt", message },
         title,
       );
-      assert.equal(bench.store.stateHash(), hash, title);
+      assert.equal(hashState(bench.store), hash, title);
     }
   });
 

@@ -7,6 +7,7 @@ import {
   StateStore,
   WatchSet,
 } from "../../../../src/server/state/index.ts";
+import { hashState } from "../../../support/state-hash.ts";
 
 const key = utf8ToByteString("k");
 
@@ -102,7 +103,7 @@ describe("a restore through the log", () => {
     const third = new Replica();
     await third.installSnapshotFrom(young);
     assert.equal(third.set("more"), young.set("more"));
-    assert.equal(third.state.stateHash(), young.state.stateHash());
+    assert.equal(hashState(third.state), hashState(young.state));
   });
 
   it("continues on a replica that installs a snapshot taken mid-restore", async () => {
@@ -133,7 +134,7 @@ describe("a restore through the log", () => {
         );
         assert.equal(replica.state.kv.get(key).value?.value, "kept");
       }
-      assert.equal(one.state.stateHash(), two.state.stateHash());
+      assert.equal(hashState(one.state), hashState(two.state));
     }
   });
 

@@ -5,6 +5,7 @@ import {
   type WorkloadChange,
 } from "../../../../src/model/workload/index.ts";
 import { StateStore, WatchSet } from "../../../../src/server/state/index.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { Fixture, PLACED, pause, secret, type TaskPut, task } from "./swarm-fixture.ts";
 
 describe("the orchestrator's tables", () => {
@@ -235,7 +236,7 @@ describe("the orchestrator's tables", () => {
     const chunks = [...store.snapshot().chunks()];
     const other = new StateStore({ pause });
     await other.restore(async () => chunks.shift() ?? new Uint8Array(0), { index: 1 });
-    assert.equal(other.stateHash(), store.stateHash());
+    assert.equal(hashState(other), hashState(store));
     const view = other.workloads.view();
     assert.equal(view.idOf("secrets", "db"), "a");
     assert.deepEqual(

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvReadOp, KvWriteOp, TxnOp } from "../../../../src/model/index.ts";
+import { hashState } from "../../../support/state-hash.ts";
 import { bytes, check, key, node, OTHER, SESSION, StoreHarness, service } from "./harness.ts";
 
 const kv = (op: KvWriteOp | KvReadOp): TxnOp => ({ kind: "kv", op });
@@ -61,7 +62,7 @@ describe("transactions", () => {
   it("rolls back on failure without wake-ups or events, and reports every error", () => {
     const bench = setUp();
     bench.events.length = 0;
-    const before = bench.store.stateHash();
+    const before = hashState(bench.store);
     let result: unknown;
     const woken = bench.wakes(
       (watch) => [
@@ -90,7 +91,7 @@ describe("transactions", () => {
         { opIndex: 4, what: 'unknown KV verb "nope"' },
       ],
     });
-    assert.equal(bench.store.stateHash(), before);
+    assert.equal(hashState(bench.store), before);
     assert.equal(woken, false);
     assert.deepEqual(bench.events, []);
     assert.equal(bench.set("a", "3"), true);
@@ -215,9 +216,9 @@ describe("transactions", () => {
   for (const [title, op, what] of failures) {
     it(`reports Consul's error for ${title}`, () => {
       const bench = setUp();
-      const before = bench.store.stateHash();
+      const before = hashState(bench.store);
       assert.deepEqual(runForErrors(bench, set("new", "x"), op), [`1: ${what}`]);
-      assert.equal(bench.store.stateHash(), before);
+      assert.equal(hashState(bench.store), before);
     });
   }
 
@@ -275,7 +276,7 @@ describe("transactions", () => {
 
   it("runs read-only transactions without changing the state", () => {
     const bench = setUp();
-    const before = bench.store.stateHash();
+    const before = hashState(bench.store);
     assert.deepEqual(
       bench.store.readTxn([
         get("a"),
@@ -286,7 +287,7 @@ describe("transactions", () => {
     assert.deepEqual(bench.store.readTxn([get("no")]).value.errors, [
       { opIndex: 0, what: `key "no" doesn't exist` },
     ]);
-    assert.equal(bench.store.stateHash(), before);
+    assert.equal(hashState(bench.store), before);
     assert.throws(() => bench.store.readTxn([set("a", "b")]), /read-only transaction/);
   });
 

@@ -54,3 +54,12 @@ export interface RpcBackend {
     onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]>;
 }
+
+/** Returns a wrapper that handles calls with `call`, and passes snapshots on to `backend`. */
+export function interceptCalls(backend: RpcBackend, call: RpcBackend["call"]): RpcBackend {
+  return {
+    call,
+    saveSnapshot: (request, onCancel) => backend.saveSnapshot(request, onCancel),
+    restoreSnapshot: (request, onCancel) => backend.restoreSnapshot(request, onCancel),
+  };
+}

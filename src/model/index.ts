@@ -3,7 +3,7 @@ export type * from "./acl-calls.ts";
 
 export * from "./advertised-addresses.ts";
 export type * from "./agent.ts";
-export type * from "./backend.ts";
+export { interceptCalls, type RpcBackend, type StreamingRpcMethods } from "./backend.ts";
 export { getCaller, SENDING_AGENT } from "./caller.ts";
 export type * from "./catalog.ts";
 export type * from "./changes.ts";

@@ -1,11 +1,11 @@
 import { FairQueue } from "../lib/platform/index.ts";
-import { memoizeByObject } from "../lib/util/memoize.ts";
 import { Scope } from "../lib/util/scope.ts";
 import type { ReadinessChecks, RpcBackend } from "../model/index.ts";
 import { AclEnforcer } from "./access/access.ts";
 import { startPolicyPrecompiler } from "./access/policy-precompiler.ts";
 import { ACL_DISABLED_SETTINGS } from "./access/tokens.ts";
 import { NOOP_AUTH_METHOD_SERVICE } from "./auth-method-service.ts";
+import { createServerBackends } from "./backends.ts";
 import { BootstrapVoteTracker } from "./bootstrap-votes.ts";
 import { ClusterBootstrapper } from "./bootstrapper.ts";
 import type { ServerContext } from "./context.ts";
@@ -40,7 +40,7 @@ import { BlockingQueryManager } from "./reads/blocking.ts";
 import { createLocalStateReader, type LocalStateReader } from "./reads/local-reads.ts";
 import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
-import { findRelay, relayWhileInContact } from "./relay.ts";
+import { findRelay } from "./relay.ts";
 import { ReplicationMonitor } from "./replication-monitor.ts";
 import { RestoreFence } from "./restore-fence.ts";
 import { isUpgradeHeld } from "./upgrade/hold.ts";
@@ -49,7 +49,6 @@ import { ReplicaVerifier } from "./verification/replica-verifier.ts";
 import type { KubernetesAuthority } from "./workloads/access/kubernetes/authority.ts";
 import { UsageStore } from "./workloads/usage/store.ts";
 import { WriteDrainer } from "./write-drainer.ts";
-import { repeatWrites } from "./writes/repeater.ts";
 
 /** A server, which handles each RPC method locally or forwards it to the leader. */
 export interface Server extends AsyncDisposable {
@@ -147,25 +146,12 @@ export function createServer(options: ServerOptions): Server {
   scope.defer(async () => {
     await Promise.all([drainer.drain(), rpc.drainStreams()]);
   });
-  const external = drainer.track(repeatWrites(dispatcher.backend("agent"), platform));
-  rpc.serve(
-    drainer.track(
-      relayWhileInContact(context, dispatcher.backend("server"), dispatcher.backend("agent")),
-    ),
-    memoizeByObject(({ name, datacenter }) =>
-      context.load.track(
-        external,
-        datacenter === settings.datacenter ? name : `${name}.${datacenter}`,
-      ),
-    ),
-  );
+  const backends = createServerBackends(context, dispatcher, drainer);
+  rpc.serve(backends.cluster, backends.getExternal);
   scope.use(new PeerDialer(context, options.joins));
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
-    backend: context.load.track(
-      repeatWrites(dispatcher.backend("local"), platform),
-      settings.nodeName,
-    ),
+    backend: backends.local,
     local: createLocalStateReader(context, reads, executions),
     members: () => context.members.members(),
     hasMismatch: () => context.verifier.condition?.kind === "mismatch",

@@ -87,7 +87,7 @@ export class RpcTransport implements AsyncDisposable {
     | { readonly message: unknown; readonly isCompact: boolean; readonly bytes: Uint8Array }
     | undefined;
   #handler: RpcBackend | undefined;
-  #externalHandler: ((peer: HelloMessage) => RpcBackend) | undefined;
+  #externalHandler: ((peer: RpcPeer) => RpcBackend) | undefined;
   #guard: PeerAuthorizer | undefined;
   #raft:
     | {
@@ -186,10 +186,13 @@ export class RpcTransport implements AsyncDisposable {
 
   /**
    * Starts serving calls. `handler` serves this cluster's servers, and `externalHandler` returns
-   * the backend for a client or another datacenter. Calls that arrive before this method is called
-   * fail with code `no-leader`.
+   * the backend for a client or another datacenter, to which it must apply `restrict`. Calls that
+   * arrive before this method is called fail with code `no-leader`.
    */
-  serve(handler: RpcBackend, externalHandler = (_peer: HelloMessage): RpcBackend => handler): void {
+  serve(
+    handler: RpcBackend,
+    externalHandler = (peer: RpcPeer) => this.restrict(handler, peer),
+  ): void {
     this.#handler = handler;
     this.#externalHandler = externalHandler;
   }
@@ -211,6 +214,12 @@ export class RpcTransport implements AsyncDisposable {
     this.#guard = guard;
   }
 
+  /** Limits a backend to the calls that the guard allows a client agent. */
+  restrict(backend: RpcBackend, peer: RpcPeer): RpcBackend {
+    if (this.#guard === undefined || peer.hello.purpose !== "client") return backend;
+    return this.#guard.restrict(backend, peer);
+  }
+
   /** Closes the connections to the matching peers. Calls in flight on them fail. */
   disconnect(matches: (peer: RpcPeer) => boolean, reason: string): void {
     for (const link of this.#links.all())
@@ -220,10 +229,7 @@ export class RpcTransport implements AsyncDisposable {
 
   #getHandler({ purpose, hello, peer }: RpcConnection): RpcBackend | undefined {
     if (purpose === "cluster") return this.#handler;
-    const backend = hello && this.#externalHandler?.(hello);
-    if (backend === undefined || this.#guard === undefined || hello?.purpose !== "client")
-      return backend;
-    return this.#guard.restrict(backend, { hello, certificate: peer });
+    return hello && this.#externalHandler?.({ hello, certificate: peer });
   }
 
   receive(

@@ -2,7 +2,12 @@ import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { listNetworks, sendSwarmRequest } from "../../api/docker/swarm/index.ts";
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { DEFAULT_READ_OPTIONS, LOCAL_WRITE, type RpcBackend } from "../../model/index.ts";
+import {
+  DEFAULT_READ_OPTIONS,
+  interceptCalls,
+  LOCAL_WRITE,
+  type RpcBackend,
+} from "../../model/index.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { listRows } from "../../orchestrator/index.ts";
 import { withDefaultToken } from "../roles/index.ts";
@@ -33,10 +38,9 @@ export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
     accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
     request: async (request, onCancel) => {
       const base = backend();
-      const cancellable: RpcBackend = {
-        ...base,
-        call: (method, body, own) => base.call(method, body, own ?? onCancel),
-      };
+      const cancellable = interceptCalls(base, (method, body, own) =>
+        base.call(method, body, own ?? onCancel),
+      );
       const response = await forwardToLeader(node, { backend: cancellable, request, token });
       // A malformed request is rejected before it reaches the leader, which normally checks
       // permissions. Check them here so that an unauthorized caller gets a permission error rather

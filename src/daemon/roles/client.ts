@@ -3,12 +3,10 @@ import { readEpochFile } from "../../cluster/storage/index.ts";
 import { RecurringTask } from "../../lib/platform/index.ts";
 import { KvorumError, NoLeaderError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { RpcBackend } from "../../model/index.ts";
-import { repeatWrites } from "../../server/index.ts";
 import { isRelaying } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
-import { createAgentTokenBackend } from "./access/default-token.ts";
 import { type AgentIdentity, AgentTlsManager } from "./agent-security.ts";
+import { type AgentBackends, openAgentBackends } from "./backends.ts";
 import { saveRenewedIdentity } from "./certificates/auto-config.ts";
 import { registerRpcCertificateMetrics } from "./certificates/certificate-metrics.ts";
 import { startAgentComponents } from "./components.ts";
@@ -20,7 +18,6 @@ import { leaveGossipPools } from "./membership/leave.ts";
 import { toLanPoolMember } from "./membership/member-source.ts";
 import { openGossipPools } from "./membership/pools.ts";
 import type { GossipPools, NodeOptions, RunningClient } from "./options.ts";
-import { openRelay } from "./relay.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RemoteBackend } from "./remote-backend.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
@@ -109,19 +106,18 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
         ),
     });
     scope.use(trackServers(pools, epochs, remote, options));
-    const repeating = repeatWrites(remote, platform);
-    const relay = await openRelay(options, scope, pools, repeating);
+    const backends = await openAgentBackends(options, { store: remote, live, pools, scope });
     const client = createRunningClient(options, {
       id,
       pools,
       servers,
-      backend: live.withRateLimit(relay?.backend ?? repeating),
+      backends,
       live,
       stopping,
       security,
       rpc,
     });
-    client.opened(await startAgentComponents(client, options, scope, { relay, security }));
+    client.opened(await startAgentComponents(client, options, scope, { backends, security }));
     stopping.checkpoint();
     if (config.tls.autoEncrypt)
       scope.spawn("certificate", (signal) =>
@@ -209,7 +205,7 @@ interface ClientDeps {
   readonly id: NodeId;
   readonly pools: GossipPools;
   readonly servers: ServerList;
-  readonly backend: RpcBackend;
+  readonly backends: AgentBackends;
   readonly live: ReloadableSettings;
   readonly stopping: ShutdownController;
   readonly security: AgentTlsManager;
@@ -218,13 +214,14 @@ interface ClientDeps {
 
 function createRunningClient(
   options: NodeOptions,
-  { id, pools, servers, backend, live, stopping, security, rpc }: ClientDeps,
+  { id, pools, servers, backends, live, stopping, security, rpc }: ClientDeps,
 ): RunningClient & AgentHandle {
   const depart = (): Promise<void> => leaveGossipPools(pools);
   return Object.assign(createAgentHandle(options, { id, live, security, stopping, depart }), {
-    backend,
-    ...createAgentTokenBackend(options.config, backend),
-    callers: buildCallerPolicy(options, backend),
+    backend: backends.common,
+    ownBackend: backends.own,
+    tokens: backends.tokens,
+    callers: buildCallerPolicy(options, backends.common),
     pools,
     knownServers: () => servers.size,
     requestIdentity: () => requestAgentCertificate(rpc, servers),

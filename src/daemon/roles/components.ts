@@ -15,20 +15,18 @@ import {
   type RpcBackend,
   SERVING_FAULT_TAG,
 } from "../../model/index.ts";
-import type { Relay } from "../migration/index.ts";
 import { applyDefaultToken } from "./access/default-token.ts";
-import { createAclBackends } from "./access/open.ts";
+import { openAgentAcls } from "./access/open.ts";
 import { createAgentApi } from "./agent-api.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
-import { ApiMetricsBackend } from "./api-metrics.ts";
 import { runAutoReload } from "./auto-reload.ts";
+import type { AgentBackends } from "./backends.ts";
 import { startDnsIfConfigured } from "./dns.ts";
 import { startHostMetrics } from "./host-metrics.ts";
 import { buildHttpConfig } from "./http-config.ts";
 import { getConfiguredCertificate, loadHttpsOptions } from "./https.ts";
 import { startKeyCheck } from "./jobs/key-check.ts";
 import { startLocalAgent } from "./local-agent.ts";
-import { CatalogRemovalNotifier } from "./membership/removal-notifier.ts";
 import type {
   HostAccessAuthorizer,
   NodeOptions,
@@ -65,18 +63,18 @@ export async function startAgentComponents(
   scope: Scope,
   {
     reads,
-    relay,
+    backends,
     security,
   }: {
     readonly security: AgentTlsManager;
     readonly reads?: DnsLocalStateReader;
-    readonly relay: Relay | undefined;
+    readonly backends: AgentBackends;
   },
 ): Promise<AgentComponents> {
   const { config, platform } = options;
   const { pools, tokens } = agent;
-  const backends = await createAclBackends({ backend: agent.backend, tokens, config, platform });
-  const backend = backends.api;
+  const acls = await openAgentAcls({ backend: agent.backend, tokens, config, platform });
+  const { relay } = backends;
   let startChecks = (): void => {};
   const listening = new Promise<void>((resolve) => {
     startChecks = resolve;
@@ -134,7 +132,7 @@ export async function startAgentComponents(
         readCache.get(method, applyDefaultToken(request, acl ? tokens.all.dns : ""), ...rest),
     },
     // The state of a migrating server may be that of the standby store.
-    local: relay === undefined ? reads && backends.guardReads(reads) : undefined,
+    local: relay === undefined ? reads && acls.guardReads(reads) : undefined,
     members: pools?.lan,
     registrations: local,
     scope,
@@ -159,21 +157,17 @@ export async function startAgentComponents(
   const openTaskEndpoint = relay === undefined ? openEndpoint : undefined;
   const reportReload = (hasFailed: boolean): void =>
     pools && setTag(pools.lan, RELOAD_FAILURE_TAG, hasFailed ? "1" : undefined);
-  const components = { reportReload, local, access: backends.access, dns, openTaskEndpoint };
+  const components = { reportReload, local, access: acls.access, dns, openTaskEndpoint };
   if (config.http.listen.length === 0 && secure === undefined) {
     startChecks();
     return { ...components, http: undefined, watches: undefined };
   }
   const cache = config.http.useCache ? readCache : undefined;
-  const httpBackend = new ApiMetricsBackend(
-    new CatalogRemovalNotifier(backend, { nodeName: config.nodeName, local }, platform.log.logger),
-    platform.metrics,
-  );
   const http = scope.use(
     await startHttpServer({
       ...common,
-      backend: httpBackend,
-      access: backends.access,
+      backend: backends.createHttp(local),
+      access: acls.access,
       callers: agent.callers,
       cache,
       listenAddresses: config.http.listen,

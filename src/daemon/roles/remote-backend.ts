@@ -64,7 +64,6 @@ interface RetryPolicy {
  * Consul, server errors are prefixed with `rpc error making call: `.
  */
 export class RemoteBackend implements RpcBackend {
-  readonly look = undefined;
   readonly #options: RemoteBackendOptions;
   readonly #stalls: StallDetector;
   readonly #floor: ReadFloor;

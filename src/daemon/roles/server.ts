@@ -6,7 +6,6 @@ import { markForRefill, readEpochFile } from "../../cluster/storage/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { RpcBackend } from "../../model/index.ts";
 import { PREVIOUS_RELEASE } from "../../model/index.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import {
@@ -18,12 +17,13 @@ import {
 } from "../../server/index.ts";
 import { isRelaying, type RuntimeConfig } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
-import { createAgentTokenBackend, withDefaultToken } from "./access/default-token.ts";
+import { withDefaultToken } from "./access/default-token.ts";
 import { enforcePeerAuthorization } from "./access/peer-authorization.ts";
 import { isAclDefaultDeny } from "./access/restriction.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
 import { AgentTlsManager, SWARM_DOMAIN } from "./agent-security.ts";
 import { advertiseClusterId, announceLeader, announceSnapshotRestore } from "./announcements.ts";
+import { type AgentBackends, openAgentBackends } from "./backends.ts";
 import { RestoreGate } from "./backups/restore-gate.ts";
 import { startBackups } from "./backups/start-backups.ts";
 import { AutoConfigServer } from "./certificates/auto-config-server.ts";
@@ -41,7 +41,6 @@ import { enforceMaxRejoinAge } from "./membership/rejoin-age.ts";
 import { createServerGossipOperations } from "./membership/server-pools.ts";
 import type { GossipPools, NodeOptions, OpenedStorage, RunningServer } from "./options.ts";
 import { rejoinConnectedServers } from "./reconnecting.ts";
-import { openRelay } from "./relay.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RequestLimiter } from "./request-limits.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
@@ -134,8 +133,14 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         bootstrapAlone(options, { raft, rpc, lan, history, scope, addresses }),
       );
     if (startJoin.length === 0) await bootstrap();
-    const relay = await openRelay(options, scope, pools, server.backend);
-    const node = createRunningNode(options, relay?.backend ?? server.backend, {
+    const live = new ReloadableSettings(config, platform, rpc);
+    const backends = await openAgentBackends(options, {
+      store: server.backend,
+      live,
+      pools,
+      scope,
+    });
+    const node = createRunningNode(options, backends, live, {
       storage,
       rpc,
       hub,
@@ -151,7 +156,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     await startBackups(options, { server, raft, hub, lan, scope });
     autoConfigServer?.begin(node.backend, pools?.lan);
     node.opened(
-      await startAgentComponents(node, options, scope, { reads: server.local, relay, security }),
+      await startAgentComponents(node, options, scope, { reads: server.local, backends, security }),
     );
     stopping.checkpoint();
     if (pools !== undefined)
@@ -384,20 +389,18 @@ type AssembledNode = RunningServer & AgentHandle;
 
 function createRunningNode(
   options: NodeOptions,
-  store: RpcBackend,
+  backends: AgentBackends,
+  live: ReloadableSettings,
   components: ServerComponents,
 ): AssembledNode {
   const { config, platform } = options;
   const { storage, rpc, hub, raft, server, stopping, pools, security, requestLimiter } = components;
   const logger = platform.log.logger.named("server");
-  const live = new ReloadableSettings(config, platform, rpc);
-  const backend = live.withRateLimit(store);
-  const own = createAgentTokenBackend(config, backend);
   let hasLeftRaft = false;
   const depart = async (): Promise<void> => {
     hasLeftRaft = await leaveAsServer({
       raft,
-      backend: withDefaultToken(server.backend, () => own.tokens.forAgent),
+      backend: withDefaultToken(server.backend, () => backends.tokens.forAgent),
       pools,
       clock: platform.clock,
       logger,
@@ -417,9 +420,10 @@ function createRunningNode(
   return Object.assign(handle, {
     loadRecovery: () => components.history.loadRecovery(),
     hasLeftRaft: () => hasLeftRaft,
-    backend,
-    ...own,
-    callers: buildCallerPolicy(options, backend, hub.state),
+    backend: backends.common,
+    ownBackend: backends.own,
+    tokens: backends.tokens,
+    callers: buildCallerPolicy(options, backends.common, hub.state),
     pools,
     raft,
     state: hub.state,

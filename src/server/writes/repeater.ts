@@ -7,6 +7,7 @@ import {
   type CallerKey,
   getWriteId,
   type IssuedMark,
+  interceptCalls,
   type MethodName,
   type MethodResponse,
   RPC_METHODS,
@@ -40,14 +41,11 @@ export function repeatWrites(
   platform: Pick<Platform, "clock" | "random">,
 ): RpcBackend {
   const repeater = new WriteRepeater(backend, platform);
-  return {
-    call: (method, request, onCancel) =>
-      RPC_METHODS[method].hasReceipt && getWriteId(request) === undefined
-        ? repeater.write(method, request as WriteRequest, onCancel)
-        : backend.call(method, request, onCancel),
-    saveSnapshot: (request, onCancel) => backend.saveSnapshot(request, onCancel),
-    restoreSnapshot: (request, onCancel) => backend.restoreSnapshot(request, onCancel),
-  };
+  return interceptCalls(backend, (method, request, onCancel) =>
+    RPC_METHODS[method].hasReceipt && getWriteId(request) === undefined
+      ? repeater.write(method, request as WriteRequest, onCancel)
+      : backend.call(method, request, onCancel),
+  );
 }
 
 class WriteRepeater {

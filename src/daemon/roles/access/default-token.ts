@@ -1,6 +1,4 @@
 import type { MethodName, MethodRequest, RpcBackend } from "../../../model/index.ts";
-import type { RuntimeConfig } from "../../config/index.ts";
-import { AgentTokenStore } from "./tokens.ts";
 
 /** Wraps a backend to add a default token to requests that have none. */
 export function withDefaultToken(backend: RpcBackend, token: () => string): RpcBackend {
@@ -19,16 +17,4 @@ export function applyDefaultToken<
 >(request: R, token: string): R {
   if (token === "" || !("options" in request) || request.options.token !== "") return request;
   return { ...request, options: { ...request.options, token } };
-}
-
-/** Creates the agent's token store and a backend that uses the agent token by default. */
-export function createAgentTokenBackend(
-  { access }: RuntimeConfig,
-  backend: RpcBackend,
-): { readonly tokens: AgentTokenStore; readonly ownBackend: RpcBackend } {
-  const tokens = new AgentTokenStore(access.tokens);
-  return {
-    tokens,
-    ownBackend: access.enabled ? withDefaultToken(backend, () => tokens.forAgent) : backend,
-  };
 }

@@ -3,44 +3,32 @@ import type { RpcBackend } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { NodePlatform } from "../options.ts";
 import { AgentAclResolver } from "./agent-access.ts";
-import { applyDefaultToken, withDefaultToken } from "./default-token.ts";
+import { applyDefaultToken } from "./default-token.ts";
 import { type AgentTokenStore, TokenFile } from "./tokens.ts";
 
-/** The backends of an agent with ACLs. Each one adds a default token to requests that have none. */
-export interface AclBackends {
-  /** The backend for the agent's own operations. */
-  readonly own: RpcBackend;
-  /** The backend for HTTP requests. */
-  readonly api: RpcBackend;
-  /** The backend for DNS queries. */
-  readonly dns: RpcBackend;
+/** The ACL checks that an agent makes itself. */
+interface AgentAcls {
   /** `undefined` if ACLs are disabled. */
   readonly access: AgentAclResolver | undefined;
   guardReads(reads: DnsLocalStateReader): DnsLocalStateReader;
 }
 
-export interface AclBackendsDeps {
+interface AgentAclsDeps {
   readonly backend: RpcBackend;
   readonly tokens: AgentTokenStore;
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
 }
 
-export async function createAclBackends({
+/** Loads the agent's persisted tokens into `tokens`, and creates its ACL checks. */
+export async function openAgentAcls({
   backend,
   tokens,
   config,
   platform,
-}: AclBackendsDeps): Promise<AclBackends> {
+}: AgentAclsDeps): Promise<AgentAcls> {
   const { access, datacenter, nodeName, server, dataDir } = config;
-  if (!access.enabled)
-    return {
-      own: backend,
-      api: backend,
-      dns: backend,
-      access: undefined,
-      guardReads: (reads) => reads,
-    };
+  if (!access.enabled) return { access: undefined, guardReads: (reads) => reads };
   const stored = new TokenFile({
     files: platform.files,
     directory: dataDir,
@@ -51,11 +39,7 @@ export async function createAclBackends({
     ([name]) => tokens.all[name as keyof typeof tokens.all] === "",
   );
   tokens.set(Object.fromEntries(persisted));
-  const requested = withDefaultToken(backend, () => tokens.forRequests);
   return {
-    own: withDefaultToken(backend, () => tokens.forAgent),
-    api: requested,
-    dns: withDefaultToken(backend, () => tokens.forDns),
     access: new AgentAclResolver({
       config: access,
       tokens,

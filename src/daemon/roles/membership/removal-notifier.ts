@@ -18,7 +18,7 @@ const REMOVED_EVENT = "kvorum:removed";
  * `AntiEntropy`). A spurious or late event is harmless, because it only makes the agent check the
  * catalog.
  */
-export class CatalogRemovalNotifier implements RpcBackend {
+export class CatalogRemovalNotifier {
   readonly #inner: RpcBackend;
   readonly #own: { readonly nodeName: string; readonly local: LocalAgent };
   readonly #logger: Logger;
@@ -54,11 +54,6 @@ export class CatalogRemovalNotifier implements RpcBackend {
       ? this.#notifyAfter(response, getTxnRemovals(request as MethodRequest<"Txn.Apply">))
       : response;
   };
-
-  saveSnapshot: RpcBackend["saveSnapshot"] = (request, onCancel) =>
-    this.#inner.saveSnapshot(request, onCancel);
-  restoreSnapshot: RpcBackend["restoreSnapshot"] = (request, onCancel) =>
-    this.#inner.restoreSnapshot(request, onCancel);
 
   async #notifyAfter<T>(
     response: MaybeAsync<T>,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ApiMetricsBackend } from "../../../../src/daemon/roles/api-metrics.ts";
+import { withApiMetrics } from "../../../../src/daemon/roles/api-metrics.ts";
 import { MetricsRegistry } from "../../../../src/lib/platform/metrics/metrics.ts";
 import { SyncFuture } from "../../../../src/lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
@@ -8,7 +8,7 @@ import type { MethodResponse, RpcBackend } from "../../../../src/model/index.ts"
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";
 
-describe("ApiMetricsBackend", () => {
+describe("withApiMetrics", () => {
   it("counts catalog requests and their outcomes under Consul's metric names", async () => {
     const metrics = new MetricsRegistry({
       clock: new ManualClock(),
@@ -19,7 +19,7 @@ describe("ApiMetricsBackend", () => {
       "Catalog.Datacenters": () => Promise.resolve(["dc1"]),
       "Catalog.Services": () => Promise.reject(new KvorumError("no-leader", "No cluster leader")),
     });
-    const calls = new ApiMetricsBackend(inner, metrics);
+    const calls = withApiMetrics(inner, metrics);
 
     assert.deepEqual(await calls.call("Catalog.Datacenters", {}), ["dc1"]);
     await assert.rejects(
@@ -63,7 +63,7 @@ describe("ApiMetricsBackend", () => {
     };
     const call = ((_method: string, { options }: { options: { filter: string } }) =>
       outcomes[options.filter]?.()) as RpcBackend["call"];
-    const calls = new ApiMetricsBackend({ ...createFakeBackend({}), call }, metrics);
+    const calls = withApiMetrics({ ...createFakeBackend({}), call }, metrics);
     const request = (filter: string) =>
       calls.call("Catalog.Services", { nodeMeta: {}, options: { ...READ, filter } });
     const results: unknown[] = [];

@@ -1,0 +1,70 @@
+import type { LocalAgent } from "../../agent/discovery/index.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import { interceptCalls, type RpcBackend } from "../../model/index.ts";
+import { repeatWrites } from "../../server/index.ts";
+import type { Relay } from "../migration/index.ts";
+import { withDefaultToken } from "./access/default-token.ts";
+import { AgentTokenStore } from "./access/tokens.ts";
+import { withApiMetrics } from "./api-metrics.ts";
+import { CatalogRemovalNotifier } from "./membership/removal-notifier.ts";
+import type { GossipPools, NodeOptions } from "./options.ts";
+import { openRelay } from "./relay.ts";
+import type { ReloadableSettings } from "./reloadable-settings.ts";
+import { RemoteBackend } from "./remote-backend.ts";
+
+/** The backends through which the parts of an agent call the store. */
+export interface AgentBackends {
+  readonly tokens: AgentTokenStore;
+  /** Set while the agent migrates from Consul. */
+  readonly relay: Relay | undefined;
+  /** For callers that supply their own token. */
+  readonly common: RpcBackend;
+  /** For the agent's own operations. */
+  readonly own: RpcBackend;
+  readonly dns: RpcBackend;
+  createHttp(local: LocalAgent): RpcBackend;
+}
+
+interface AgentBackendsDeps {
+  /** A client's connection to the servers, or a server's own backend. */
+  readonly store: RpcBackend;
+  readonly live: ReloadableSettings;
+  readonly pools: GossipPools | undefined;
+  readonly scope: Scope;
+}
+
+/**
+ * Applies an agent's wrappers to the store. A call passes them from the last to the first, and then
+ * those of `createServerBackends`.
+ */
+export async function openAgentBackends(
+  options: NodeOptions,
+  { store, live, pools, scope }: AgentBackendsDeps,
+): Promise<AgentBackends> {
+  const { config, platform } = options;
+  const tokens = new AgentTokenStore(config.access.tokens);
+  // Repeats are innermost, so that other wrappers see a write once. A server's backend has its own.
+  const repeating = store instanceof RemoteBackend ? repeatWrites(store, platform) : store;
+  // The relay can send a call to Consul instead, where a write must not be repeated.
+  const relay = await openRelay(options, scope, pools, repeating);
+  // All callers share one rate limit, so it lies inside the wrappers that differ between them.
+  const common = live.withRateLimit(relay?.backend ?? repeating);
+  // Each kind of caller has its own default token.
+  const withToken = (getToken: () => string): RpcBackend =>
+    config.access.enabled ? withDefaultToken(common, getToken) : common;
+  return {
+    tokens,
+    relay,
+    common,
+    own: withToken(() => tokens.forAgent),
+    dns: withToken(() => tokens.forDns),
+    createHttp(local) {
+      const authenticated = withToken(() => tokens.forRequests);
+      // The event that announces a removal from the catalog needs the default token too.
+      const owner = { nodeName: config.nodeName, local };
+      const notifier = new CatalogRemovalNotifier(authenticated, owner, platform.log.logger);
+      // The metrics are outermost, so that they count the calls that another wrapper refuses.
+      return withApiMetrics(interceptCalls(authenticated, notifier.call), platform.metrics);
+    },
+  };
+}

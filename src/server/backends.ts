@@ -1,0 +1,43 @@
+import type { RpcPeer } from "../cluster/rpc/index.ts";
+import { memoizeByObject } from "../lib/util/memoize.ts";
+import type { RpcBackend } from "../model/index.ts";
+import type { ServerContext } from "./context.ts";
+import type { Dispatcher } from "./dispatcher.ts";
+import { relayWhileInContact } from "./relay.ts";
+import type { WriteDrainer } from "./write-drainer.ts";
+import { repeatWrites } from "./writes/repeater.ts";
+
+interface ServerBackends {
+  /** For this server's own agent. */
+  readonly local: RpcBackend;
+  /** For the other servers of this cluster. */
+  readonly cluster: RpcBackend;
+  /** Returns the backend for a client agent, or for a server of another datacenter. */
+  readonly getExternal: (peer: RpcPeer) => RpcBackend;
+}
+
+/** Applies a server's wrappers to its dispatcher. A call passes them from the last to the first. */
+export function createServerBackends(
+  context: ServerContext,
+  dispatcher: Dispatcher,
+  drainer: WriteDrainer,
+): ServerBackends {
+  const { load, platform, rpc, settings } = context;
+  const forwarding = dispatcher.backend("agent");
+  // Older agents give their writes no identity. Repeats are innermost, so other wrappers see one call.
+  const repeating = repeatWrites(forwarding, platform);
+  // A stopping server waits for all attempts of a write.
+  const drained = drainer.track(repeating);
+  // The load report counts a call once, at the server where it enters the cluster.
+  const getCounted = memoizeByObject(({ name, datacenter }: RpcPeer["hello"]) =>
+    load.track(drained, datacenter === settings.datacenter ? name : `${name}.${datacenter}`),
+  );
+  return {
+    // The peer's role is checked first, so that a refused call reaches no other wrapper.
+    getExternal: (peer) => rpc.restrict(getCounted(peer.hello), peer),
+    // The sending server has already checked, counted and identified the call.
+    cluster: drainer.track(relayWhileInContact(context, dispatcher.backend("server"), forwarding)),
+    // The own agent stops before the server does, so its writes need no draining.
+    local: load.track(repeatWrites(dispatcher.backend("local"), platform), settings.nodeName),
+  };
+}

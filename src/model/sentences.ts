@@ -381,6 +381,7 @@ export const RECOGNIZED_SENTENCES = {
   "volume-removing": "volume {volume} is being removed",
   "task-had-not-started": "the task had not started: {reason}",
   "replica-was-unready": "the replica had been unready for {n}s",
+  "volume-files-gone": "warning: the files of {volume} were gone, so it started empty",
   "volume-started-empty": "warning: volume {volume} was not found in Docker, so it started empty",
   "volume-held": { text: "volume {volume} is held for {text}", wait: "open-ended" },
   "volume-data-missing": "the data of volume {volume} is missing on node {node}",
@@ -741,6 +742,7 @@ export const RECOGNIZED_SENTENCES = {
   "restore-unusable":
     "the tasks and backups of volume {volume} wait, because {text}; restore another backup with --force --backup ID, or to use its files as they are, run: {command} (with --hook, its label kvorum.backup.restore runs first)",
   "fix-directory": "bring it back, or create it to start without its data",
+  "fix-unmounted": "mount its disk at {text}, or start with what is there now: {command}",
   "fix-mount": "mount its disk or put the files back, or start without them: {command}",
   "fix-missing-data":
     "restore it, adopt another copy if kvorum volume ls lists one, or give it up with: {command}",

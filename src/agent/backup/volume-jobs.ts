@@ -2,11 +2,13 @@ import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import type { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { formatMebibytes } from "../../lib/util/byte-size.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { quoteShellWord } from "../../lib/util/shell.ts";
 import {
   ExplainedError,
   type Explanation,
   encodeWarnings,
   explain,
+  findPart,
   joinExplanations,
   quote,
 } from "../../model/index.ts";
@@ -27,6 +29,7 @@ import {
   type StoredBackup,
   type VolumeRow,
 } from "../../model/workload/index.ts";
+import type { TaskRunner } from "../tasks/index.ts";
 import type { VolumeWorkerLauncher, WorkerProgress } from "../transfer/index.ts";
 import {
   chooseMatchingBackup,
@@ -64,8 +67,8 @@ export interface JobContext {
     | "stageArchive"
     | "run"
   >;
-  /** Returns an error if a volume lacks the data that its record identifies. */
-  readonly findMissingData: (volume: VolumeRow, signal: AbortSignal) => Promise<Error | undefined>;
+  /** Returns an error if a volume's disk or files are missing. */
+  readonly findMissingData: TaskRunner["findMissingData"];
   /** Gets the images and files with which a task can start again. Rejects if that fails. */
   readonly prefetch: (arriving: ArrivingTask, signal: AbortSignal) => Promise<void>;
   /** Runs a shell command in a task's container, and returns why it failed, if it did. */
@@ -110,6 +113,7 @@ export async function backUpVolume(
     await requireData(context, volume, signal);
     await volumes.prepare();
     const { dataId, totalBytes } = await identifyData(context, localName, lease);
+    const emptyWarnings = totalBytes === 0 ? checkEmptyBackup(stored, volume) : [];
     const proposed = { volumeId: volume.id, clusterId, series, ...(dataId && { dataId }) };
     for (const task of arriving) await context.prefetch(task, signal);
     const set = policy.stopsTasks ? await stopForBackup(context, volume, lease) : undefined;
@@ -142,6 +146,7 @@ export async function backUpVolume(
       },
       signal,
     );
+    warnings = [...emptyWarnings, ...warnings];
     const hasCluster = stored.some((one) => one.kind === "cluster" && one.clusterId === clusterId);
     const advice = repository.isDirectory
       ? "backup-snapshot-directory"
@@ -165,7 +170,9 @@ export function restoreVolume(
   const localName = getVolumeLocalName(volume);
   const checkExists = async (): Promise<boolean> => {
     const exists = (await volumes.getLabels(localName)) !== undefined;
-    if (exists && job.replaces !== true && !(await context.findMissingData(volume, signal)))
+    const missing = exists ? await context.findMissingData(volume, signal) : undefined;
+    // Files in the mount point of a missing disk may be data that an operator has moved there.
+    if (exists && job.replaces !== true && !findPart(missing?.explanation, "directory-replaced"))
       throw new KvorumError("conflict", "the volume exists; to replace its data, use --force");
     return exists;
   };
@@ -279,6 +286,19 @@ async function requireData(
 ): Promise<void> {
   const error = await context.findMissingData(volume, signal);
   if (error !== undefined) throw error;
+}
+
+/** Throws if an empty volume's last backup has data, or warns if the volume has started over. */
+function checkEmptyBackup(stored: readonly StoredBackup[], volume: VolumeRow): Explanation[] {
+  const name = getVolumeDisplayName(volume);
+  const subject = { volumeId: volume.id, name, tenant: getVolumeTenant(volume) };
+  const related = listVolumeBackups(stored, subject);
+  const last = related.findLast(({ volumeId }) => volumeId === volume.id) ?? related.at(-1);
+  if (!last?.bytes) return [];
+  const problem = `the volume is empty, but backup ${describeBackups([last])} has data`;
+  if (volume.backup?.savedAt === undefined) return [quote(problem)];
+  const command = `kvorum volume adopt --node ${volume.binding?.hostname} ${quoteShellWord(name)}`;
+  throw new KvorumError("conflict", `${problem}; restore it, or to accept that, run: ${command}`);
 }
 
 /** Rejects unless a backup fits beside the volume's current contents. */

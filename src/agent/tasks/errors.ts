@@ -35,13 +35,6 @@ export class TaskError extends ExplainedError {
 /** Makes a task wait, whatever its policy, even if its container has already been created. */
 export class StartDeferredError extends TaskError {}
 
-/** A volume's directory is gone, or an empty one is in its place. */
-export class MissingDataError extends StartDeferredError {
-  constructor(message: Explanation) {
-    super(message, { reason: "creating", isWaitingForData: true });
-  }
-}
-
 /** The node has no room for a task's files or variables. */
 export class NodeFullError extends StartDeferredError {
   constructor(message: string) {

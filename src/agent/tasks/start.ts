@@ -30,11 +30,7 @@ import { ClientGate } from "./client-gate.ts";
 import { findContainerSpec, selectContainerAttempt } from "./container-attempts.ts";
 import { NO_ENGINE, NodeDescriber, PROCESSES_OFF } from "./description.ts";
 import { DiskPressureMonitor } from "./disk-pressure.ts";
-import { DataIdentityChecker } from "./docker/data/data-identity.ts";
-import {
-  VolumeDirectoryInspector,
-  type VolumeDirectoryOptions,
-} from "./docker/data/volume-directories.ts";
+import { VolumeDiskChecker } from "./docker/data/disk-check.ts";
 import { DockerTaskDriver, type DockerTaskDriverOptions } from "./docker/driver.ts";
 import { EngineMonitor, type EngineMonitorOptions } from "./docker/monitor.ts";
 import { getDockerContainerName } from "./docker/names.ts";
@@ -114,7 +110,6 @@ export interface TaskRunnerOptions {
   readonly directory: string;
   readonly deliveries?: TaskDeliveries | undefined;
   readonly beforeStart?: DockerTaskDriverOptions["beforeStart"];
-  readonly inspectInContainer?: VolumeDirectoryOptions["inspectInContainer"];
   /** Omits a volume from the node's inventory. */
   readonly isVolumeHidden?: ((localName: string) => boolean) | undefined;
   readonly onEngineTraits?: EngineMonitorOptions["onTraits"];
@@ -143,7 +138,7 @@ export interface TaskRunner {
   setKubeletPort(port: number): void;
   /** Gets the images and files of a task that is about to start here. Rejects if that fails. */
   prefetch(arriving: ArrivingTask, signal: AbortSignal): Promise<void>;
-  readonly findMissingData: DataIdentityChecker["findMissingData"];
+  readonly findMissingData: VolumeDiskChecker["findMissingData"];
   /** Reports the node's inventory again. */
   refreshInventory(): Promise<void>;
   /** Runs `remove`, which deletes a volume, while the volume is not protected from deletion. */
@@ -185,8 +180,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     options.engine === undefined || engineError !== undefined
       ? undefined
       : connectEngine(scope, options.engine, options);
-  const { engine, monitor, orphanCleaner, pulledImages, inventory, identity, keeper } =
-    docker ?? {};
+  const { engine, monitor, orphanCleaner, pulledImages, inventory, keeper } = docker ?? {};
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = createTaskFileStore(options, monitor);
   const removals = new RemovalTracker(clock);
@@ -252,7 +246,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     registrations,
     reporter,
     removals,
-    identity,
+    diskCheck: docker?.diskCheck,
     inventory,
     deliveries,
     ...options.networkHooks,
@@ -397,7 +391,7 @@ function connectEngine(
   options: TaskRunnerOptions,
 ): Pick<DockerTaskDriverOptions, "engine" | "monitor" | "orphanCleaner"> & {
   readonly inventory: VolumeInventoryReporter;
-  readonly identity: DataIdentityChecker;
+  readonly diskCheck: VolumeDiskChecker;
   readonly keeper: VolumeKeeper;
   readonly pulledImages: PulledImageStore;
 } {
@@ -408,7 +402,6 @@ function connectEngine(
     (await port.report({ nodeId, statuses: [], images })).unusedImages;
   const deps = { engine, nodeId, clock, logger, files };
   const isEnabled = options.protectsIdleVolumes === true;
-  const { inspectInContainer } = options;
   const isHidden = options.isVolumeHidden;
   const monitor = new EngineMonitor(scope, {
     ...deps,
@@ -433,12 +426,7 @@ function connectEngine(
       keeper,
       monitor,
     }),
-    identity: new DataIdentityChecker(scope, {
-      ...deps,
-      job: monitor.addJob("volume identification"),
-      inspector: new VolumeDirectoryInspector({ ...deps, monitor, inspectInContainer }),
-      report: (volumeDirectory) => port.report({ nodeId, statuses: [], volumeDirectory }),
-    }),
+    diskCheck: new VolumeDiskChecker(scope, { ...deps, port, monitor }),
     pulledImages: new PulledImageStore({ ...deps, directory, findUnused }),
   };
 }
@@ -548,7 +536,7 @@ function exposeVolumes(
   docker: ReturnType<typeof connectEngine> | undefined,
 ): Pick<TaskRunner, "findMissingData" | "refreshInventory" | "whileVolumeReleased"> {
   return {
-    findMissingData: async (row, signal) => docker?.identity.findMissingData(row, signal),
+    findMissingData: async (row, signal) => docker?.diskCheck.findMissingData(row, signal),
     refreshInventory: async () => docker?.inventory.refresh(),
     whileVolumeReleased: (name, remove) => docker?.keeper.whileReleased(name, remove) ?? remove(),
   };

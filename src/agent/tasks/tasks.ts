@@ -12,7 +12,7 @@ import type {
   VolumeRow,
 } from "../../model/workload/index.ts";
 import { TaskController, type TaskControllerOptions } from "./controller.ts";
-import type { DataIdentityChecker } from "./docker/data/data-identity.ts";
+import type { VolumeDiskChecker } from "./docker/data/disk-check.ts";
 import type { VolumeInventoryReporter } from "./docker/volume-inventory.ts";
 import { isTransient } from "./errors.ts";
 import type { HostShutdownTracker } from "./host-shutdown.ts";
@@ -63,7 +63,7 @@ export interface TaskManagerOptions
   readonly host: Pick<HostShutdownTracker, keyof HostShutdownTracker>;
   /** Absent if the node has no engine. */
   readonly inventory?: Pick<VolumeInventoryReporter, "follow"> | undefined;
-  readonly identity?: Pick<DataIdentityChecker, "follow"> | undefined;
+  readonly diskCheck?: Pick<VolumeDiskChecker, "follow"> | undefined;
   readonly volumeRemover: Pick<VolumeRemover, "sweep">;
   readonly removals: RemovalTracker;
   /**
@@ -239,7 +239,7 @@ export class TaskManager {
       this.#usedNetworks = new Set(tasks.flatMap(listNetworkKeys));
     this.#keepNetworks();
     this.#volumes = volumes;
-    this.#options.identity?.follow(volumes);
+    this.#options.diskCheck?.follow(volumes);
     this.#options.inventory?.follow({ tasks, volumes, searchedPaths });
     this.#removeVolumes();
   }

@@ -7,7 +7,7 @@ import {
   readEngineTraits,
   requireExistingVolume,
 } from "../../lib/docker-client/index.ts";
-import type { DirectoryState, RandomSource } from "../../lib/platform/index.ts";
+import type { RandomSource } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asJsonObject, isJsonArray, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { Labels, VolumeSpec } from "../../model/workload/index.ts";
@@ -31,7 +31,7 @@ const LABEL_WORKER = "io.kvorum.volume-worker";
 /** Stands for an empty volume that lasts as long as its worker. */
 export const SCRATCH_VOLUME = "";
 const KEY_BYTES = 32;
-const READING_JOBS: ReadonlySet<WorkerJob["kind"]> = new Set(["send", "inspect", "measure"]);
+const READING_JOBS: ReadonlySet<WorkerJob["kind"]> = new Set(["send", "measure"]);
 const READ_CAPABILITIES = ["DAC_OVERRIDE"];
 const WRITE_CAPABILITIES = [...READ_CAPABILITIES, "CHOWN", "FOWNER", "FSETID", "SETFCAP"];
 
@@ -80,23 +80,6 @@ export class VolumeWorkerLauncher {
     if (await isVolumeMissing(engine, volume)) return undefined;
     const request = { method: "GET", path: `/volumes/${encodeURIComponent(volume)}` };
     return asJsonObject((await engine.object(request))["Labels"]);
-  }
-
-  /** Returns the state of a volume's directory as a container sees it. */
-  async inspect(
-    volume: string,
-    signal: AbortSignal,
-  ): Promise<DirectoryState | "absent" | undefined> {
-    let state: DirectoryState | undefined;
-    try {
-      await this.run(volume, { kind: "inspect" }, signal, ({ directory }) => {
-        state ??= directory;
-      });
-    } catch (error) {
-      if (!signal.aborted && (await this.getLabels(volume)) === undefined) return "absent";
-      throw error;
-    }
-    return state;
   }
 
   async create(volume: string, labels: Labels, driver: VolumeSpec["Driver"]): Promise<void> {

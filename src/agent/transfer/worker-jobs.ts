@@ -20,12 +20,7 @@ import {
   TreeExtractor,
   TreePacker,
 } from "../../lib/archive/index.ts";
-import {
-  type Clock,
-  type DirectoryState,
-  inspectDirectory,
-  sleepUnlessAborted,
-} from "../../lib/platform/index.ts";
+import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 
@@ -47,8 +42,6 @@ export type WorkerJob =
   | { readonly kind: "commit"; readonly id: string }
   /** Reports the volume's size and data ID, and assigns `newId` if it has none. */
   | { readonly kind: "identify"; readonly newId: string }
-  /** Reports the ID of the volume's directory, and whether it has files. */
-  | { readonly kind: "inspect" }
   /** Reports the volume's size, and the room on its file system. */
   | { readonly kind: "measure" }
   /** Removes staged contents. */
@@ -73,8 +66,6 @@ export interface WorkerProgress {
   readonly isEmpty?: boolean;
   /** Whether the files that were sent or staged are all from one moment. */
   readonly isConsistent?: boolean;
-  /** The result of `inspect`. */
-  readonly directory?: DirectoryState;
   /** The result of `identify`. Absent if the volume cannot store an ID. */
   readonly dataId?: string | undefined;
   /** The codes of the job's error and of its last warning, if they are translated sentences. */
@@ -143,9 +134,6 @@ export class WorkerJobRunner {
           throw new KvorumError("bad-request", "it is a single file; mount its directory instead");
         this.#context.emit({ dataId: ensureDataId(this.#context.tree, job.newId) });
         this.#context.emit({ totalBytes: measureTree(this.#context.tree.root) });
-        return [];
-      case "inspect":
-        this.#context.emit({ directory: await inspectDirectory(this.#context.tree.root) });
         return [];
       case "measure": {
         const { tree, emit } = this.#context;

@@ -37,7 +37,6 @@ export { CURRENT_VERSION_LINK } from "./fs/atomic-directory.ts";
 export { getBlockBytes } from "./fs/block-size.ts";
 export { isDirectoryLocked } from "./fs/directory-lock.ts";
 export { runAsDirectoryOwner } from "./fs/directory-owner.ts";
-export { inspectDirectory } from "./fs/directory-state.ts";
 export { DiskSpaceGuard, getDiskReserveBytes } from "./fs/disk-space.ts";
 export { LocalFileSystem, measureDiskSpace } from "./fs/files.ts";
 export { releaseMemoryWhenIdle } from "./idle-memory.ts";

@@ -205,7 +205,7 @@ export interface FileSystem {
   makeDirectory(path: string, options?: { readonly private?: boolean }): Promise<void>;
   /** Returns the sorted entry names, or an empty list if the directory does not exist. */
   list(path: string): Promise<readonly string[]>;
-  /** Rejects if the path cannot be reached. Only the machine's own file system implements this. */
+  /** Only the machine's own file system implements this. */
   inspectDirectory?(path: string): Promise<DirectoryState>;
   /**
    * Locks a directory for this process. Rejects with a `disk` error that names the holder if it is
@@ -215,10 +215,11 @@ export interface FileSystem {
 }
 
 export interface DirectoryState {
-  /** Stays the same across renames and reboots, and differs for a copy or a new directory. */
-  readonly id: string;
-  /** Whether the tree contains more than directories, or `undefined` if it cannot be read. */
-  readonly hasFiles: boolean | undefined;
+  readonly realPath: string;
+  /** A single file, and a directory that cannot be read, both count as data. */
+  readonly contents: "absent" | "empty" | "data";
+  /** The inode number of an empty directory. */
+  readonly inode?: bigint;
 }
 
 export type LogLevel = "trace" | "debug" | "info" | "warn" | "error";

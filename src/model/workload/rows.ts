@@ -665,10 +665,7 @@ export interface VolumeRow extends Row {
    * data. With `removable`, no service refers to the volume, so a user may delete it in the engine.
    */
   readonly data?: "required" | "removable";
-  /**
-   * Identifies the directory in which the node last found the required data. Another directory
-   * without files is not accepted in its place. Absent until the volume has files.
-   */
+  /** The encoded `DiskRecord`. Nodes of 0.6.0 store `INODE-BIRTHTIME` once they find files. */
   readonly directoryId?: string;
   /**
    * The slots that mount the volume by its local name and have used it, as `SERVICE.NUMBER`. They

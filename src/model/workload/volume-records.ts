@@ -19,7 +19,7 @@ export interface VolumeRequest {
   readonly imagePath?: string | undefined;
 }
 
-/** A node's report of the directory in which it has found a volume's files. */
+/** A node's report of a volume's encoded `DiskRecord`. */
 export interface VolumeDirectoryReport {
   readonly volumeId: string;
   readonly directoryId: string;
@@ -73,7 +73,11 @@ export function pinsSlots(row: VolumeRow, node: NodeRow | undefined): boolean {
 export function isRequiredAfterUse(row: VolumeRow, { slot }: Pick<TaskRow, "slot">): boolean {
   if (isMemoryVolume(row)) return false;
   const isPerNode = row.service !== undefined && slot === 0;
-  return !isPerNode || hasBackupLabels(row) || row.backup?.savedAt !== undefined;
+  return !isPerNode || isVolumeBackedUp(row);
+}
+
+export function isVolumeBackedUp(row: VolumeRow): boolean {
+  return hasBackupLabels(row) || row.backup?.savedAt !== undefined;
 }
 
 /** Reports whether a node has listed all of its volumes, and this one is not among them. */
@@ -84,10 +88,33 @@ export function isAbsentFromNode(row: VolumeRow, { inventory }: NodeRow): boolea
   return !inventory.volumes.some((volume) => volume.localName === localName);
 }
 
-/**
- * Returns the row without its directory ID, so that its node accepts any directory, even an empty
- * one.
- */
+/** Where a volume's node last found it. */
+interface DiskRecord {
+  readonly mountPoint: string;
+  readonly hasFiles: boolean;
+}
+
+/** Shortens the node's ID, because a leader of 0.6.0 accepts only 64 characters. */
+export function formatDiskRecord(
+  { binding }: VolumeRow,
+  { mountPoint, hasFiles }: DiskRecord,
+): string {
+  return `${hasFiles ? "files" : "empty"}:${binding?.nodeId.slice(-8)}:${mountPoint}`;
+}
+
+/** Returns `undefined` unless the volume's current node has made the record. */
+export function parseDiskRecord({ binding, directoryId = "" }: VolumeRow): DiskRecord | undefined {
+  const [, contents, node = "", mountPoint] = /^(\w+):([^:]+):(.+)$/s.exec(directoryId) ?? [];
+  if (mountPoint === undefined || !binding?.nodeId.endsWith(node)) return undefined;
+  return { mountPoint, hasFiles: contents === "files" };
+}
+
+/** Reports whether a row remains only to remember the disk of a directory that no service uses. */
+export function isReleasedDirectory({ data, spec }: VolumeRow): boolean {
+  return data === "removable" && spec.HostPath !== undefined;
+}
+
+/** Returns the row without its `DiskRecord`, so that its node accepts any directory. */
 export function forgetDirectory(row: VolumeRow): VolumeRow {
   const { directoryId: _directoryId, ...rest } = row;
   return rest;

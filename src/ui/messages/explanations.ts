@@ -541,6 +541,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "реплика не была готова в течение {n} с",
     zh: "副本此前已有 {n} 秒 未就绪",
   },
+  "volume-files-gone": {
+    ru: "предупреждение: файлы {volume} исчезли, поэтому том запущен пустым",
+    zh: "警告：{volume} 的文件已消失，因此以空卷启动",
+  },
   "volume-started-empty": {
     ru: "предупреждение: том {volume} не найден в Docker и создан пустым",
     zh: "警告：Docker 中找不到卷 {volume}，因此以空卷启动",
@@ -1390,6 +1394,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "fix-directory": {
     ru: "верните его или создайте заново, чтобы запустить без данных",
     zh: "请将其恢复，或新建以在无数据时启动",
+  },
+  "fix-unmounted": {
+    ru: "смонтируйте диск в {text} или запустите с тем, что там есть сейчас: {command}",
+    zh: "请将其磁盘挂载到 {text}，或使用现有内容启动：{command}",
   },
   "fix-mount": {
     ru: "смонтируйте диск, верните файлы или запустите без них: {command}",

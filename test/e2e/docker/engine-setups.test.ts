@@ -125,12 +125,15 @@ it("starts, restarts and removes a service with a port and a volume on Podman", 
   assert.match(await shell("kvorum compose stop; kvorum compose logs"), /\| started/);
   assert.match(await shell("kvorum volume export app_data d.tar; tar -tf d.tar"), /index\.html/);
   const data = `${directory}/d/volumes/app_data/_data`;
-  await shell(`mv ${data} lost; mkdir ${data}; kvorum compose start`);
+  await shell(`mv ${data} disk; mkdir ${data}; mount --bind disk ${data}; kvorum compose start`);
+  await waitForPage("xxx");
+  await shell(`kvorum compose stop; umount ${data}; kvorum compose start`);
   await until("the task waits for its data", async () =>
     /an empty directory is in its place/.test(await shell("kvorum why app_web")),
   );
-  await shell(`mv -T lost ${data}`);
-  await waitForPage("xxx");
+  await shell(`mount --bind disk ${data}`);
+  await waitForPage("xxxx");
+  await shell(`umount -l ${data}`);
   assert.doesNotMatch(await shell("kvorum compose down -v"), /Warning/);
   await until("nothing is left", async () => (await host.engine("ps", "-aq")) === "", 60_000, 500);
   assert.equal(await host.engine("volume", "ls", "-q"), "");

@@ -3,11 +3,14 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
+import { oldProgram } from "../../support/old-builds.ts";
+import { PROGRAM } from "../../support/programs.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
 import { missingForSite, Site } from "./bad-day/site.ts";
 import { buildPostgresArchive, POSTGRES_DATA, POSTGRES_ENV } from "./postgres-cluster.ts";
 
 const REPLACED = /is missing on node h2, and an empty directory is in its place/;
+const UNMOUNTED = /is missing on node h2; mount its disk at \S+pgdisk,/;
 
 describe("a database whose data is replaced by an empty directory", { timeout: 900_000 }, () => {
   let site: Site;
@@ -30,8 +33,8 @@ describe("a database whose data is replaced by an empty directory", { timeout: 9
       restart: "always",
       command: ["start-postgres"],
       environment: { ...POSTGRES_ENV, PGDATA: `${POSTGRES_DATA}/pgdata` },
-      volumes: [`${source}:${POSTGRES_DATA}`],
-      labels: { "kvorum.backup.stop": "true" },
+      volumes: [`${source}:${POSTGRES_DATA}`, `${site.directory}/logs:/logs`],
+      labels: { "kvorum.backup.stop": "true", "kvorum.backup.mounts": POSTGRES_DATA },
       deploy: { placement: { constraints: ["node.hostname==h2"] } },
     };
     const project = { name: "shop", services: { db }, volumes: { pg: {} } };
@@ -44,6 +47,15 @@ describe("a database whose data is replaced by an empty directory", { timeout: 9
     await site.shell("kvorum compose stop");
     await runOnHost(script);
     await site.shell("kvorum compose start");
+  }
+
+  async function restartAgents(program: string): Promise<void> {
+    for (const host of [site.host("h1"), site.host("h2")]) {
+      await host.stopAgent();
+      host.program = program;
+      await host.startAgent();
+    }
+    await untilSucceeds("the cluster has a leader", () => site.host("h1").docker("node", "ls"));
   }
 
   async function waitForProblem(pattern: RegExp): Promise<string> {
@@ -60,14 +72,43 @@ describe("a database whose data is replaced by an empty directory", { timeout: 9
     await site.start("1h");
     const archive = await buildPostgresArchive(site.directory);
     await site.host("h2").engine("import", archive, "postgres:test");
-    await runOnHost("mkdir disk pgdisk; mount --bind disk pgdisk");
+    await runOnHost("mkdir disk pgdisk logs; touch logs/1; mount --bind disk pgdisk");
     await site.shell("kvorum backup init");
+  });
+  after(() => site?.[Symbol.asyncDispose]());
+
+  it("keeps its container in an upgrade from 0.6.0", async (t) => {
+    if (missingForSite) return cannotRun(t, missingForSite);
+    const previous = await oldProgram(t, "format-11");
+    if (previous === undefined) return;
+    await restartAgents(previous);
     await deploy(mountPoint);
     await query("create table orders as select generate_series(1, 100)");
     await site.shell(`kvorum volume backup ${mountPoint}`);
     await countRows();
+    const readStart = async (): Promise<string> =>
+      site
+        .host("h2")
+        .engine("inspect", "-f", "{{.Id}} {{.State.StartedAt}}", await findContainer());
+    const start = await readStart();
+    await restartAgents(PROGRAM);
+    // The API does not show the records, so look for them in the store.
+    await untilSucceeds("both directories have their mounts recorded", () =>
+      site.shell(
+        `kvorum snapshot save s.snap; test $(zcat s.snap | grep -aoE 'files:.{8}:/' | wc -l) = 2`,
+      ),
+    );
+    assert.equal(await readStart(), start);
   });
-  after(() => site?.[Symbol.asyncDispose]());
+
+  it("starts without a helper after its logs are deleted, and warns", async (t) => {
+    if (missingForSite) return cannotRun(t, missingForSite);
+    await site.host("h2").engine("image", "prune", "-af");
+    await runWhileStopped("rm -r logs");
+    assert.equal(await countRows(), "100");
+    assert.doesNotMatch(await site.host("h2").engine("images"), /volume-worker/);
+    assert.match(await site.shell("kvorum why shop_db"), /files of \S+logs were gone/);
+  });
 
   it("waits after a reboot, saves no backup, and starts once the disk is mounted", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
@@ -86,7 +127,20 @@ describe("a database whose data is replaced by an empty directory", { timeout: 9
     assert.equal(await countRows(), "100");
   });
 
-  it("starts on a copy in a file system without extended attributes", async (t) => {
+  it("waits after compose down, and keeps the stray files in the mount point", async (t) => {
+    if (missingForSite) return cannotRun(t, missingForSite);
+    await site.shell("kvorum compose down");
+    await runOnHost("umount pgdisk; echo x > pgdisk/stray");
+    await deploy(mountPoint).catch((error: unknown) => assert.match(String(error), UNMOUNTED));
+    await waitForProblem(UNMOUNTED);
+    await assert.rejects(site.shell(`kvorum volume restore ${mountPoint}`), /--force/);
+    assert.equal(await runOnHost("ls -A pgdisk"), "stray");
+    await runOnHost("rm pgdisk/stray; mount --bind disk pgdisk");
+    assert.equal(await countRows(), "100");
+    await site.shell(`kvorum volume backup ${mountPoint}`);
+  });
+
+  it("starts on a copy in another file system", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
     await runWhileStopped("umount pgdisk; mount -t ramfs ramfs pgdisk; cp -rp disk/. pgdisk");
     assert.equal(await countRows(), "100");

@@ -49,9 +49,6 @@ export function runVolumeWorker(
     } else if (job.kind === "copy") {
       copy(engine, senders.get(job.from.key), worker);
       senders.delete(job.from.key);
-    } else if (job.kind === "inspect") {
-      const id = String(container.mounts[0]?.volume?.createdAt);
-      worker.print({ directory: { id, hasFiles: worker.contents.length > 0 }, warnings: [] });
     } else runBackupJob(engine, worker, { job, listen });
   });
 }

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { VolumeRow } from "../../../src/model/workload/index.ts";
+import {
+  formatDiskRecord,
+  parseDiskRecord,
+  type VolumeRow,
+} from "../../../src/model/workload/index.ts";
 import {
   handleControlRequest,
   listRows,
@@ -44,6 +48,60 @@ describe("the recorded directory of a volume", () => {
     await swarm.composeDown("shop", false);
     await report(swarm);
     assert.equal(getRow(swarm).directoryId, undefined);
+  });
+
+  const shop = { project: "shop", mounts: [bind("/srv/pg")] };
+  const reportDisk = (swarm: VolumeSwarm, mountPoint: string, hasFiles = true) =>
+    recordVolumeDirectory(swarm.context, getRow(swarm).binding?.nodeId ?? "", {
+      volumeId: getRow(swarm).id,
+      directoryId: formatDiskRecord(getRow(swarm), { mountPoint, hasFiles }),
+    });
+
+  /** Runs a project on h3, takes it down, and removes its files from that host. */
+  async function createReleased(mountPoint: string): Promise<VolumeSwarm> {
+    const swarm = await VolumeSwarm.create();
+    await deploy(swarm, "db", { ...shop, constraints: ["node.hostname==h3"] });
+    await reportDisk(swarm, mountPoint);
+    await swarm.composeDown("shop", false);
+    await swarm.run(500, () => swarm.counts.clear());
+    swarm.disk("h3").clear();
+    return swarm;
+  }
+
+  it("brings a project back to the node of its disk after down", async () => {
+    await using swarm = await createReleased("/srv");
+    await deploy(swarm, "db", shop);
+    assert.equal(swarm.hosts("db"), "h3");
+    assert.deepEqual(parseDiskRecord(getRow(swarm)), { mountPoint: "/srv", hasFiles: false });
+  });
+
+  it("ends with down if it is on the root disk", async () => {
+    await using swarm = await createReleased("/");
+    assert.deepEqual(swarm.ls(), []);
+  });
+
+  it("ends if the node is replaced after down", async () => {
+    await using swarm = await createReleased("/srv");
+    swarm.join("h3");
+    await swarm.run(500);
+    assert.deepEqual(swarm.ls(), []);
+  });
+
+  for (const cause of ["its files", "a constraint"])
+    it(`lets a project follow ${cause} to another node after down`, async () => {
+      await using swarm = await createReleased("/srv");
+      if (cause === "its files") swarm.seed("h2", "/srv/pg");
+      const constraints = cause === "a constraint" ? ["node.hostname==h2"] : [];
+      await deploy(swarm, "db", { ...shop, constraints });
+      assert.deepEqual(swarm.ls(), ["/srv/pg h2 in-use"]);
+    });
+
+  it("gives a task one warning, however often its files vanish", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await deploy(swarm, "db", shop);
+    for (const hasFiles of [true, false, true, false]) await reportDisk(swarm, "/", hasFiles);
+    const { reason } = listRows(swarm.view.tasks)[0] ?? assert.fail();
+    assert.equal(reason?.message?.match(/files of \/srv\/pg were gone/g)?.length, 1);
   });
 });
 

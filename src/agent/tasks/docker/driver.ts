@@ -51,7 +51,7 @@ import { buildContainerConfig } from "./container.ts";
 import { ContainerNameReporter } from "./container-name-reporter.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
 import { VolumeDataGuard } from "./data/data-guard.ts";
-import type { DataIdentityChecker } from "./data/data-identity.ts";
+import type { VolumeDiskChecker } from "./data/disk-check.ts";
 import { createContainerOnData } from "./data/required-volumes.ts";
 import type { VolumeRequestSender } from "./data/volume-grants.ts";
 import { wasStoppedByEngine } from "./engine-restart.ts";
@@ -101,7 +101,7 @@ export interface DockerTaskDriverOptions
   readonly monitor: EngineMonitor;
   readonly clients: Pick<ClientGate, "wait">;
   readonly inventory: Pick<VolumeInventoryReporter, "refresh" | "mustKeep">;
-  readonly identity: Pick<DataIdentityChecker, "findMissingData">;
+  readonly diskCheck: Pick<VolumeDiskChecker, "findMissingData">;
   readonly keeper: Pick<VolumeKeeper, "whileReleased">;
   readonly orphanCleaner: OrphanedContainerCleaner;
   readonly nodeId: string;
@@ -150,7 +150,7 @@ export class DockerTaskDriver implements TaskDriver {
     this.#guard = new VolumeDataGuard(
       engine,
       options.inventory,
-      options.identity,
+      options.diskCheck,
       options.sendVolumeRequest,
     );
     this.#volumes = new DockerVolumeManager({ ...options, watch: this.#watch, guard: this.#guard });

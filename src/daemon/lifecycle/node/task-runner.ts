@@ -181,7 +181,6 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     engine: engineAddress,
     deliveries,
     beforeStart: recovery.beforeStart,
-    inspectInContainer: async (source, signal) => transfers?.launcher.inspect(source, signal),
     isVolumeHidden: (name) =>
       isDeliveryVolume(name) || transfers?.runner.isPendingCopy(name) === true,
     missingCapabilities: () => listMissingCapabilities(options),

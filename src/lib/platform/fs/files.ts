@@ -12,7 +12,7 @@ import {
 } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { getSystemErrorCode, KvorumError, wrapError } from "../../util/errors.ts";
-import type { DirectoryState, DiskSpace, FileSystem, FileWriter } from "../interfaces.ts";
+import type { DiskSpace, FileSystem, FileWriter } from "../interfaces.ts";
 import { getBlockBytes } from "./block-size.ts";
 import { lockDataDirectory } from "./directory-lock.ts";
 import { inspectDirectory } from "./directory-state.ts";
@@ -101,9 +101,7 @@ export class LocalFileSystem implements FileSystem {
     return (names ?? []).sort();
   }
 
-  inspectDirectory(path: string): Promise<DirectoryState> {
-    return withDiskError("inspect", path, () => inspectDirectory(path));
-  }
+  readonly inspectDirectory: typeof inspectDirectory = inspectDirectory;
 
   async lock(path: string): Promise<AsyncDisposable> {
     return withDiskError("lock", path, () => lockDataDirectory(path));

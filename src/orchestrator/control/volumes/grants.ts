@@ -1,7 +1,15 @@
 // Decides whether a node may create a volume, and records each volume before its first use.
 
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { labelUpkeep, NEUTRAL_WRITE, SAFE_TO_REPEAT } from "../../../model/index.ts";
+import {
+  encodeMessage,
+  explain,
+  joinExplanations,
+  labelUpkeep,
+  NEUTRAL_WRITE,
+  readMessage,
+  SAFE_TO_REPEAT,
+} from "../../../model/index.ts";
 import {
   addVolumeSlot,
   formatVolumeReference,
@@ -13,6 +21,7 @@ import {
   isSameMachine,
   listSlotStorage,
   type NodeRow,
+  parseDiskRecord,
   pinsSlots,
   type ServiceRow,
   type SlotStorage,
@@ -27,10 +36,10 @@ import type { OrchestratorContext } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { buildSlotRecord, omitStoreMetadata, shouldTaskRun } from "../../plan/index.ts";
 import { runTransaction, type Transaction } from "../transaction.ts";
-import { findVolumeOnNode } from "./references.ts";
+import { findVolumeOnNode, listVolumeTasks } from "./references.ts";
 
-/** An ID consists of up to three 64-bit numbers. See `formatDirectoryId`. */
-const MAX_DIRECTORY_ID_LENGTH = 64;
+/** A record ends with a path, which Linux limits to 4,096 bytes. */
+const MAX_DIRECTORY_ID_LENGTH = 4_200;
 const GRANTED: VolumeVerdict = { kind: "granted" };
 
 /** A task's mount of one volume or directory. */
@@ -69,7 +78,7 @@ export async function judgeVolumeRequest(
   });
 }
 
-/** Records the directory of a volume's files, unless the report is outdated. */
+/** Records a volume's disk unless the report is outdated, and notes lost files for `why`. */
 export async function recordVolumeDirectory(
   context: OrchestratorContext,
   nodeId: string,
@@ -81,8 +90,17 @@ export async function recordVolumeDirectory(
     tx.isForClient = false;
     tx.label = () => NEUTRAL_WRITE;
     const row = tx.view.volumes.get(volumeId);
-    if (row?.binding?.nodeId === nodeId && row.data === "required")
-      tx.put("volumes", { ...omitStoreMetadata(row), directoryId });
+    if (row?.binding?.nodeId !== nodeId || row.data !== "required") return;
+    const recorded = { ...row, directoryId };
+    tx.put("volumes", omitStoreMetadata(recorded));
+    if (!parseDiskRecord(row)?.hasFiles || parseDiskRecord(recorded)?.hasFiles !== false) return;
+    const warning = explain("volume-files-gone", { volume: getVolumeDisplayName(row) });
+    for (const task of listVolumeTasks(tx.view, row)) {
+      const earlier = readMessage(task.reason);
+      if (task.reason?.kind !== "placed" || earlier?.Text.includes(warning.Text)) continue;
+      const reason = { ...task.reason, ...encodeMessage(joinExplanations([earlier, warning])) };
+      tx.put("tasks", { ...omitStoreMetadata(task), reason });
+    }
   });
 }
 

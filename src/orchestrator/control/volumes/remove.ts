@@ -4,12 +4,14 @@ import {
   findStaleCopies,
   findVolumes,
   forgetDirectory,
+  formatDiskRecord,
   formatVolumeReference,
   getVolumeDisplayName,
   getVolumeLocalName,
   isAbsentFromNode,
   isTransferActive,
   isVolumeHeld,
+  parseDiskRecord,
   type ServiceRow,
   type ServiceSpec,
   toVolumeNodeRef,
@@ -215,7 +217,7 @@ export function recreateVolume(tx: Transaction, row: VolumeRow, spec: VolumeSpec
 
 /**
  * Lets users delete, through Docker, the volumes that only this service uses. Call this before the
- * service is removed. The rows of its directories are dropped, because the nodes are asked again.
+ * service is removed. A directory keeps its row only to remember a disk other than the root.
  */
 export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): void {
   if (!usesVolumes(service, { slot: 1, spec: service.spec.TaskTemplate })) return;
@@ -231,10 +233,15 @@ export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): voi
     if (other.id !== service.id)
       for (const { id } of iterateServiceVolumes(tx.view, other)) released.delete(id);
   for (const row of [...released.values()].slice(0, MAX_VOLUMES_RELEASED_WITH_SERVICE)) {
-    if (row.spec.HostPath !== undefined) tx.remove("volumes", row.id);
-    // Data that is already missing was not deleted on purpose.
-    else if (!isMissing(tx.view, row))
-      tx.put("volumes", { ...omitStoreMetadata(forgetDirectory(row)), data: "removable" });
+    const { mountPoint = "/" } = parseDiskRecord(row) ?? {};
+    const directoryId = formatDiskRecord(row, { mountPoint, hasFiles: false });
+    const record = mountPoint === "/" ? forgetDirectory(row) : { ...row, directoryId };
+    const unused = { ...omitStoreMetadata(record), data: "removable" as const };
+    if (row.spec.HostPath === undefined) {
+      // Data that is already missing was not deleted on purpose.
+      if (!isMissing(tx.view, row)) tx.put("volumes", unused);
+    } else if (mountPoint === "/") tx.remove("volumes", row.id);
+    else tx.put("volumes", { ...unused, slots: [], backup: {}, spec: { ...row.spec, Labels: {} } });
   }
 }
 

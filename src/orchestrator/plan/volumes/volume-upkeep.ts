@@ -2,6 +2,7 @@
 import {
   getVolumeLocalName,
   isAbsentFromNode,
+  isReleasedDirectory,
   isVolumeHeld,
   type NodeRow,
   protectStaleCopies,
@@ -28,7 +29,9 @@ export function* planVolumeUpkeep(
     const { binding, staleCopies = [] } = row;
     if (!binding?.nodeId || row.removing === true) continue;
     const node = nodeLoads.host(binding.nodeId)?.node;
-    if (node === undefined || staleCopies.some(({ nodeId }) => !nodeLoads.host(nodeId))) {
+    if (isReleasedDirectory(row) && (node === undefined || isSuperseded(state, row)))
+      volumes.delete(row);
+    else if (node === undefined || staleCopies.some(({ nodeId }) => !nodeLoads.host(nodeId))) {
       successors ??= new SuccessorFinder(state);
       const moved = successors.followStaleCopies(node ? row : successors.follow(row, clock));
       if (moved !== row) volumes.write(moved);
@@ -42,7 +45,9 @@ export function* planVolumeUpkeep(
         endBackupSeries(row.slots?.length ? { ...row, slots: [] } : row),
       );
       const { binding: _binding, data: _data, ...unbound } = emptied;
-      if (staleCopies.length > 0 || isKeptForBackups(state, row)) {
+      // The row of a service's backed-up volume stays, to warn the next deployment.
+      const hasBackup = row.service !== undefined && row.backup?.savedAt !== undefined;
+      if (staleCopies.length > 0 || (hasBackup && !isSuperseded(state, row))) {
         if (emptied !== row) volumes.write(emptied);
       } else if (row.service === undefined) volumes.write({ generation: 0, ...unbound });
       else volumes.delete(row);
@@ -51,11 +56,10 @@ export function* planVolumeUpkeep(
   return true;
 }
 
-/** Reports whether the row of a service's deleted volume must stay, to warn the next deployment. */
-function isKeptForBackups({ volumes }: PlanState, row: VolumeRow): boolean {
-  if (row.service === undefined || row.backup?.savedAt === undefined) return false;
+/** Reports whether a released volume's name or path has since got another row. */
+function isSuperseded({ volumes }: PlanState, row: VolumeRow): boolean {
   const namesakes = volumes.listPlaces(getVolumeLocalName(row));
-  return !namesakes.some((other) => other.row.createdAt > row.updatedAt);
+  return namesakes.some((other) => other.row.createdAt > row.updatedAt);
 }
 
 /** Reports whether a released volume has the new row's name, and so may need to be cleaned up. */

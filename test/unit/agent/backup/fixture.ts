@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
 import { VolumeBackupRunner } from "../../../../src/agent/backup/index.ts";
 import type { JobContext } from "../../../../src/agent/backup/volume-jobs.ts";
+import type { TaskError } from "../../../../src/agent/tasks/errors.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { RpcBackend } from "../../../../src/model/index.ts";
@@ -32,12 +33,13 @@ export class Fixture implements AsyncDisposable {
   /** Called after a restore has replaced the files. */
   onCommit = (_signal: AbortSignal): Promise<void> => Promise.resolve();
   onPrefetch = async (): Promise<void> => undefined;
+  totalBytes = 2 ** 20;
   spareBytes = 2 ** 30;
   hookFailure: string | undefined;
   /** The data ID that the worker finds. */
   dataId: string | undefined;
   /** The result of comparing the volume with its record. */
-  missingData: Error | undefined;
+  missingData: TaskError | undefined;
   isLocked = false;
   isConsistent = true;
   hasUnreadableBackup = false;
@@ -194,7 +196,7 @@ export class Fixture implements AsyncDisposable {
         if (agent.closed) throw new KvorumError("unavailable", "crashed");
         if (kind === "identify") {
           this.dataId ??= job.newId;
-          onProgress?.({ dataId: this.dataId, totalBytes: 2 ** 20 });
+          onProgress?.({ dataId: this.dataId, totalBytes: this.totalBytes });
         }
         if (kind === "measure") onProgress?.({ spareBytes: this.spareBytes });
         if (kind === "commit") disk.set(name, { labels: {}, markers: new Map(JSON.parse(staged)) });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { restoreVolume } from "../../../../src/agent/backup/volume-jobs.ts";
+import { TaskError } from "../../../../src/agent/tasks/errors.ts";
 import { createAuthorizer, parseAclRules } from "../../../../src/model/acl/index.ts";
 import { SAFE_TO_REPEAT } from "../../../../src/model/index.ts";
 import { BACKUP_LEASE_MS } from "../../../../src/model/workload/index.ts";
@@ -382,10 +383,23 @@ describe("a volume with an empty directory in place of its data", () => {
     await using fixture = await Fixture.create(STOP);
     await fixture.request("backup");
     fixture.onList = async () => {
-      fixture.missingData = new Error("the disk is not mounted");
+      fixture.missingData = new TaskError("the disk is not mounted");
     };
     assert.match((await fixture.request("backup")) ?? "", /not mounted/);
     assert.equal(fixture.backups.length, 1);
+  });
+
+  it("is backed up only after adopt, with a warning, even if the agent cannot see it", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.request("backup");
+    fixture.totalBytes = 0;
+    assert.match((await fixture.request("backup")) ?? "", /is empty.*adopt --node h\d data$/);
+    assert.equal(fixture.backups.length, 1);
+    await fixture.swarm.control("Volume.Adopt", { targets: ["data"], node: fixture.host });
+    for (const warns of [true, false]) {
+      assert.equal(await fixture.request("backup"), undefined);
+      assert.equal(/is empty/.test(String(fixture.row.backup?.outcome?.warnings)), warns);
+    }
   });
 });
 

@@ -125,7 +125,7 @@ describe("a node that prepares a container", () => {
     );
   });
 
-  it("does not let the engine create a directory that should have data", async () => {
+  it("lets the engine create a used directory again, unless it is backed up", async () => {
     const mount = {
       Type: "bind",
       Source: "/srv/db/",
@@ -133,8 +133,10 @@ describe("a node that prepares a container", () => {
       BindOptions: { CreateMountpoint: true },
     };
     const spec = { Name: "db", HostPath: "/srv/db", Labels: {} };
-    const { Mounts } = await prepare(mount, { spec, data: "required" }, []);
-    assert.deepEqual(Mounts?.[0]?.BindOptions, { CreateMountpoint: false });
+    for (const backup of [{}, { savedAt: 1 }]) {
+      const { Mounts } = await prepare(mount, { spec, data: "required", backup }, []);
+      assert.deepEqual(Mounts?.[0]?.BindOptions, { CreateMountpoint: !backup.savedAt });
+    }
   });
 
   it("mounts an adopted volume in place of the slot's own", async () => {

@@ -14,6 +14,7 @@ import {
   isEngineManagedVolume,
   isMountExempt,
   isRequiredAfterUse,
+  isVolumeBackedUp,
   listUncoveredTargets,
   type Mount,
   normalizeMountPath,
@@ -24,7 +25,7 @@ import type { TaskAssignment } from "../../interfaces.ts";
 import { getObjectField } from "../container-state.ts";
 import { wrapDockerErrors } from "../errors.ts";
 import type { VolumeInventoryReporter } from "../volume-inventory.ts";
-import type { DataIdentityChecker } from "./data-identity.ts";
+import type { VolumeDiskChecker } from "./disk-check.ts";
 import { VolumeGrants, type VolumeRequestSender } from "./volume-grants.ts";
 
 interface ResolvedMount {
@@ -44,18 +45,18 @@ interface ResolvedMount {
 export class VolumeDataGuard {
   readonly #engine: DockerClient;
   readonly #inventory: Pick<VolumeInventoryReporter, "refresh">;
-  readonly #identity: Pick<DataIdentityChecker, "findMissingData">;
+  readonly #diskCheck: Pick<VolumeDiskChecker, "findMissingData">;
   readonly #grants: VolumeGrants;
 
   constructor(
     engine: DockerClient,
     inventory: Pick<VolumeInventoryReporter, "refresh">,
-    identity: Pick<DataIdentityChecker, "findMissingData">,
+    diskCheck: Pick<VolumeDiskChecker, "findMissingData">,
     send: VolumeRequestSender,
   ) {
     this.#engine = engine;
     this.#inventory = inventory;
-    this.#identity = identity;
+    this.#diskCheck = diskCheck;
     this.#grants = new VolumeGrants(send);
   }
 
@@ -100,7 +101,7 @@ export class VolumeDataGuard {
       if (row !== undefined && isDataMount(work, mount)) await this.#check(work, row, signal);
       if (mount.Type === "volume" && mount.Source && (await this.#create(work, resolved, signal)))
         hasCreated = true;
-      if (mount.BindOptions?.CreateMountpoint && row?.data === "required")
+      if (mount.BindOptions?.CreateMountpoint && row?.data === "required" && isVolumeBackedUp(row))
         mounts.push({ ...mount, BindOptions: { ...mount.BindOptions, CreateMountpoint: false } });
       else mounts.push(mount);
     }
@@ -128,7 +129,7 @@ export class VolumeDataGuard {
       throw new TaskError(
         explain("data-stale-here", { volume: name, to: row.binding?.hostname ?? "" }),
       );
-    const error = await this.#identity.findMissingData(row, signal);
+    const error = await this.#diskCheck.findMissingData(row, signal);
     if (error !== undefined) throw error;
   }
 

@@ -9,6 +9,7 @@ import {
   isAbsentFromNode,
   isEngineManagedVolume,
   isFromSameNamespace,
+  isReleasedDirectory,
   listPersistentVolumes,
   type NodeRow,
   type SlotStorage,
@@ -140,7 +141,7 @@ export function listSlotHolders(
     row === undefined || row.data === "removable" || row.service === service.spec.Name;
   // Services that are constrained to different nodes often use one name for different data.
   const mayDiffer = !isCompose || storage.kind === "bind";
-  const all = markDoubtfulHolders(listHolders(context, storage, isCompose));
+  const all = markDoubtfulHolders(listHolders(context, storage, isCompose, isEligible));
   const isChosen = isCompose && all.some(({ row }) => row !== undefined);
   const holders = all
     .filter((holder) => !mayDiffer || isOwn(holder) || isEligible(holder.node))
@@ -173,6 +174,7 @@ function listHolders(
   { volumes, nodeLoads }: VolumeContext,
   { kind, localName }: SlotStorage,
   countsUnusedRows: boolean,
+  isEligible: NodePredicate,
 ): readonly DataHolder[] {
   const holders = new Map<string, DataHolder>();
   const reporting =
@@ -186,6 +188,8 @@ function listHolders(
   for (const { row, node: ref, isStale } of volumes.listPlaces(localName)) {
     const node = resolveVolumeNode(ref, nodeLoads)?.node;
     if (node === undefined) continue;
+    // If no node has the files, the disk may be unmounted, which only its node can tell.
+    if (isReleasedDirectory(row) && (reporting.length > 0 || !isEligible(node))) continue;
     const hasData =
       row.data === "required" ||
       (row.data === undefined ? countsUnusedRows : !isAbsentFromNode(row, node));

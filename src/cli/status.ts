@@ -2,8 +2,10 @@ import { StatusError } from "../api/client/index.ts";
 import {
   type ClusterOverview,
   describeProblem,
+  EMPTY_SERVER_TITLE,
   getProblemDefinition,
   type ProblemCode,
+  type RepeatedWarning,
   type ReportedProblem,
   type SurveyedServer,
 } from "../model/index.ts";
@@ -31,7 +33,7 @@ const LEGACY_IGNORED_CODES: readonly ProblemCode[] = ["service-lost", "backgroun
 
 export const statusCommand: Command = {
   usage: "status [options]",
-  help: "Shows the cluster's problems with their reasons, its rollouts, and its quorum. Works without a leader.\n\nExits with 0 if all is well, 1 for a warning, 2 for a critical problem, and 3 if the agent cannot be reached, evidence is missing, or the token may not see everything.",
+  help: "Shows the cluster's problems with their reasons, its rollouts, and its quorum. Also shows what is unusual about a server, and the warnings that agents keep logging. Works without a leader.\n\nExits with 0 if all is well, 1 for a warning, 2 for a critical problem, and 3 if the agent cannot be reached, evidence is missing, or the token may not see everything.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS.filter(({ name }) => name === "datacenter")],
   flags: [
     JSON_FORMAT_FLAG,
@@ -97,7 +99,7 @@ function isPartial({ Partial, Totals }: ClusterOverview): boolean {
 }
 
 function formatOverview(overview: ClusterOverview, verdict: Verdict): readonly string[] {
-  const { Now, Problems, Rollouts, Totals } = overview;
+  const { Now, Problems, Rollouts, Totals, Servers = [] } = overview;
   const omitted = Totals.Problems - Problems.length;
   const sections = [
     [`${verdict.toUpperCase()}: ${summarize(overview)}`],
@@ -111,6 +113,10 @@ function formatOverview(overview: ClusterOverview, verdict: Verdict): readonly s
     ),
     overview.Survey === undefined ? [] : formatSurvey(overview.Survey),
     [...formatCluster(overview), ...formatUpgradeStatus(overview.Upgrade)],
+    // The evidence comes last, so that the lines above keep their positions for scripts.
+    overview.Survey === undefined && Servers.length > 0 ? formatSurvey(Servers) : [],
+    formatNotes(Servers),
+    formatWarnings(overview.RepeatedWarnings ?? []),
   ];
   return sections
     .filter(({ length }) => length > 0)
@@ -149,12 +155,30 @@ function formatSurvey(servers: readonly SurveyedServer[]): readonly string[] {
   const rows = servers.map(({ Name, Address, Membership, State }) => {
     const identity = [escapeToSingleLine(Name || Address), Membership];
     if (State === undefined) return [...identity, "-", "-", "-", "Unreachable"];
-    const { Role, Epoch, LastIndex, Problems } = State;
-    const condition = Problems.map((code) => getProblemDefinition(code).title).join(", ");
+    const { Role, Epoch, LastIndex, Problems, Empty } = State;
+    const condition = Problems.map((code) =>
+      Empty && code === "data-damaged" ? EMPTY_SERVER_TITLE : getProblemDefinition(code).title,
+    ).join(", ");
     return [...identity, Role, Epoch || "-", `${LastIndex}`, condition || "Running"];
   });
   const header = ["Server", "Membership", "Role", "Epoch", "Last index", "Condition"];
   return formatColumns([header, ...rows]).split("\n");
+}
+
+function formatNotes(servers: readonly SurveyedServer[]): readonly string[] {
+  const lines = servers.flatMap(({ Name, Notes = [] }) =>
+    Notes.map(({ Text }) => `  ${Name}: ${Text}`),
+  );
+  return lines.length === 0 ? [] : ["Notes on the servers:", ...lines];
+}
+
+function formatWarnings(warnings: readonly RepeatedWarning[]): readonly string[] {
+  const lines = warnings.flatMap(({ Nodes, NodeCount, Text }) => {
+    const nodes = Nodes.map(({ Name, Count }) => `${Name} (×${Count})`).join(", ");
+    const more = NodeCount > Nodes.length ? ` and ${NodeCount - Nodes.length} more` : "";
+    return [`  On ${nodes}${more}:`, `    ${Text}`];
+  });
+  return lines.length === 0 ? [] : ["Repeated in the logs:", ...lines];
 }
 
 function formatProblem(problem: ReportedProblem, now: number): readonly string[] {

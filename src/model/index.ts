@@ -20,6 +20,7 @@ export * from "./health/overview.ts";
 export * from "./health/problem-table.ts";
 export * from "./health/problems.ts";
 export * from "./health/serving.ts";
+export * from "./health/warnings.ts";
 export * from "./integrity/verification.ts";
 export * from "./journal.ts";
 export * from "./key-history.ts";

@@ -43,6 +43,7 @@ import type {
 } from "./discovery.ts";
 import type { KeyringPoolResponse } from "./gossip.ts";
 import type { ClusterOverview, ClusterProblem } from "./health/overview.ts";
+import { agentWarningSchema, type WarningReport } from "./health/warnings.ts";
 import {
   REPLICA_CHECK_TIMEOUT_MS,
   type ReplicaCheck,
@@ -598,6 +599,23 @@ export const RPC_METHODS = {
     { ...LOCAL_READ, rateLimits: "all" },
     { options: writeOptionsSchema },
     returns<readonly ClusterProblem[]>(),
+  ),
+  /** Lists the repeated warnings of this server, and of the clients that report to it. */
+  "Internal.Warnings": defineMethod(
+    LOCAL_READ,
+    { options: writeOptionsSchema },
+    returns<readonly WarningReport[]>(),
+  ),
+  /** Gives a client's repeated warnings to a server, which keeps them briefly in memory. */
+  "Internal.ReportWarnings": defineMethod(
+    { ...LOCAL_WRITE, isDrained: false, rateLimits: "none" },
+    {
+      agentId: stringSchema,
+      node: stringSchema,
+      warnings: list(agentWarningSchema),
+      options: writeOptionsSchema,
+    },
+    returns<void>(),
   ),
 
   /** Lists the busiest callers of all servers or, with `isLocal`, of this one. */

@@ -133,6 +133,16 @@ export interface ServerStats {
   readonly leaderless?: LeaderlessPeriod;
   /** Only a leader sets this. */
   readonly replication?: ReplicationHealth;
+  /** The server's clock in Unix milliseconds. This and the following are absent before 0.7.0. */
+  readonly wallMs?: number;
+  /** The leader with which the server is in contact. */
+  readonly leaderId?: string | undefined;
+  /** The number of recent starts that followed an unclean stop. */
+  readonly uncleanRestarts?: number;
+  /** The peers to which the last attempt to connect has failed. */
+  readonly dialErrors?: readonly { readonly id: string; readonly error: string }[];
+  /** Whether `Internal.Warnings` has anything to return. */
+  readonly hasWarnings?: boolean;
 }
 
 export interface LeaderlessPeriod {
@@ -163,6 +173,8 @@ export interface ServerLossRow extends ObjectRow {
   readonly voters: number;
   readonly servers: readonly { readonly id: string; readonly name: string }[];
 }
+
+export const SERVER_LOSS_ROW_ID = "voters";
 
 /** The limits that one server puts on the estimated size of the state. */
 export interface StoreCapacity {

@@ -25,6 +25,20 @@ export const COMPOSED_SENTENCES = {
   "serving-slow": "{n}% of recent requests are affected. The last of them took more than a second",
   "reload-failed":
     "The agent has not applied all of its configuration files, and may fail to start with them. Correct them, and reload again",
+  "serving-limit":
+    "The agent keeps refusing connections. Make the client close some, or raise the limit",
+  "server-restarts":
+    "Restarts after a crash, a kill or a power cut in the last {minutes} minutes: {n}",
+  "server-clock-ahead": "Its clock is {n} s ahead of the other servers",
+  "server-clock-behind": "Its clock is {n} s behind the other servers",
+  "server-cannot-reach": "It cannot reach {node}: {text}",
+  "server-unreached": "{node} cannot reach it: {text}",
+  "server-without-gossip":
+    "It runs and answers on its RPC port, but gossip reports it as failed. Check its gossip key, and its gossip port for TCP and UDP",
+  "server-cut-off":
+    "It has no contact with the leader {node}, although other servers do. Check the network between the two",
+  "fix-read-exit":
+    "To see why it stopped, read the log on {node}. With the package, run there: {command}",
   "server-silent": "It does not respond to the leader",
   "servers-unconfirmed": "These servers have not stored a write of the new leader yet: {names}",
   "leader-silent": "The leader has not reported on the cluster, so problems may be missing",

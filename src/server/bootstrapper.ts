@@ -133,10 +133,10 @@ export class ClusterBootstrapper implements AsyncDisposable {
     return true;
   }
 
-  /** Logs a warning unless it repeats the previous one. */
+  /** Logs a warning, but only counts one that repeats the previous one. */
   #warnOnce(text: string): void {
-    if (this.#lastWarning === text) return;
+    const level = this.#lastWarning === text ? "debug" : "warn";
     this.#lastWarning = text;
-    this.#context.logger.warn(text);
+    this.#context.logger[level](text, undefined, { isEvidence: true });
   }
 }

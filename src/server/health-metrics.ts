@@ -83,8 +83,8 @@ async function countProblems(
   for (const { Code } of context.settings.countsOnlyStoreProblems ? ofStore : current)
     byCode.set(Code, (byCode.get(Code) ?? 0) + 1);
   // `status` shows a dead server as `node-down`, but existing alerts expect it in this series too.
-  const unhealthy = ofStore.filter(({ Code }) => Code === "server-unhealthy");
-  byCode.set("server-unhealthy", unhealthy.length);
+  const unhealthy = [...ofStore, ...current].filter(({ Code }) => Code === "server-unhealthy");
+  byCode.set("server-unhealthy", new Set(unhealthy.map(({ Node }) => Node)).size);
   return [
     ...[...byCode].map(([code, value]) => ({
       name: "store.problems",

@@ -111,6 +111,8 @@ export interface ServerSettings extends QuotaSettings {
   /** Whether this server must not help to bootstrap a cluster, because it may have backups. */
   readonly awaitsRestore?: () => boolean;
   readonly history?: HistoryView;
+  /** When this server has started after an unclean stop, in Unix milliseconds, oldest first. */
+  readonly uncleanRestarts?: readonly number[] | undefined;
   readonly defaultQueryTimeMs: number;
   readonly maxQueryTimeMs: number;
   readonly rpcHoldTimeoutMs: number;

@@ -2,12 +2,12 @@ import { getDelayUntilNextPeriodMs, RecurringTask } from "../lib/platform/index.
 import { runInBackground } from "../lib/util/async/background.ts";
 import type { ServerContext } from "./context.ts";
 
-/** How often a server without a leader dials its known peers. */
+/** How often a server dials the peers to which it has no connection. */
 const PEER_DIAL_INTERVAL_MS = 1_000;
 
 /**
- * Dials the other servers while no leader is known. Raft only talks to known addresses, so after an
- * address change this loop tries both the stored addresses and the configured join addresses.
+ * Dials the other servers, so that a broken link between followers shows before an election needs it.
+ * While no leader is known, it also tries the join addresses, in case the stored ones have changed.
  */
 export class PeerDialer implements Disposable {
   readonly #context: ServerContext;
@@ -32,10 +32,10 @@ export class PeerDialer implements Disposable {
   }
 
   #dialPeers(): void {
-    if (this.#context.leadership.view.leader !== undefined) return;
     const { rpc, raft, logger } = this.#context;
     for (const server of raft.status().configuration.servers)
       if (!rpc.connectedTo(server.id)) rpc.contact(server.id, server.address);
+    if (this.#context.leadership.view.leader !== undefined) return;
     for (const address of this.#joinAddresses) {
       if (address !== rpc.address)
         runInBackground(rpc.greet(address), (error) =>

@@ -17,6 +17,7 @@ type RecursorSettings = Pick<DnsSettings, "recursors" | "recursorStrategy" | "re
 
 const NO_ERROR = 0;
 const NAME_ERROR = 3;
+const REFUSED = 5;
 
 /**
  * Forwards queries to upstream DNS servers, trying each in order until a server returns NOERROR or
@@ -111,7 +112,9 @@ export class UpstreamDnsForwarder {
       this.#job.recordSuccess();
       const code = (answer[3] ?? 0) & 15;
       if (code === NO_ERROR || code === NAME_ERROR) return answer;
-      this.#logger.debug("Recursor returned an error", { recursor, code });
+      const isRefused = code === REFUSED;
+      const message = isRefused ? "Recursor refused the query" : "Recursor returned an error";
+      this.#logger.debug(message, { recursor, code }, { isEvidence: isRefused });
     } catch (error) {
       this.#job.recordFailure(`recursor ${recursor}: ${getErrorMessage(error)}`);
       this.#logger.warn("Recursor did not respond", { recursor, error });

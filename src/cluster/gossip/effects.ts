@@ -95,6 +95,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
       "stall",
       "Event loop was blocked; not counting it against other members",
       { ms: Math.round(ms) },
+      { isEvidence: false },
     );
   }
 
@@ -123,6 +124,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
           this.#getInternals().pushPulls.exchange(effect.to, { join: false, ignoreOld: false }),
           "Push/pull failed",
           effect.name,
+          true,
         );
       case "member":
         return (effect.change === "leave" ? metrics.dead : metrics.alive).add(1);
@@ -347,10 +349,11 @@ export class GossipEffectExecutor implements GossipDriverHooks {
    * Runs a best-effort task and logs failures at debug level. A failure is harmless, because this
    * node retries later or another member does the same work.
    */
-  #background(task: Promise<unknown>, message: string, name: string): void {
+  #background(task: Promise<unknown>, message: string, name: string, isEvidence = false): void {
     task.catch((error: unknown) => {
       if (!(error instanceof KvorumError)) throw error;
-      if (!this.#deps.scope.closed) this.#deps.log.debug(message, { name, error: error.message });
+      if (!this.#deps.scope.closed)
+        this.#deps.log.debug(message, { name, error: error.message }, { isEvidence });
     });
   }
 }

@@ -1,4 +1,4 @@
-import type { Clock, Logger, LogInput } from "../../lib/platform/index.ts";
+import type { Clock, Logger, LogInput, LogOptions } from "../../lib/platform/index.ts";
 
 /** Maximum log lines of one kind per window. The rest are summarized in one line. */
 const LOG_RATE_LIMIT_LINES = 5;
@@ -28,18 +28,30 @@ export class GossipRateLimitedLog {
    * Logs a warning unless `kind` has reached its limit. `kind` must be a fixed string, never
    * network input.
    */
-  warn<Name extends string>(kind: string, message: string, fields?: LogInput<Name>): void {
+  warn<Name extends string>(
+    kind: string,
+    message: string,
+    fields?: LogInput<Name>,
+    options?: LogOptions,
+  ): void {
     const now = this.#clock.now();
     let state = this.#kinds.get(kind);
     if (state === undefined || now - state.sinceMs >= LOG_RATE_LIMIT_WINDOW_MS) {
       if (state !== undefined && state.suppressed > 0)
-        this.#log.warn("Suppressed repeated log messages", { kind, times: state.suppressed });
+        this.#log.warn(
+          "Suppressed repeated log messages",
+          { kind, times: state.suppressed },
+          { isEvidence: false },
+        );
       state = { sinceMs: now, logged: 0, suppressed: 0 };
       this.#kinds.set(kind, state);
     }
     if (state.logged < LOG_RATE_LIMIT_LINES) {
       state.logged++;
-      this.#log.warn(message, fields);
-    } else state.suppressed++;
+      this.#log.warn(message, fields, options);
+    } else {
+      state.suppressed++;
+      this.#log.debug(message, fields, options ?? { isEvidence: true });
+    }
   }
 }

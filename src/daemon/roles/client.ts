@@ -13,6 +13,7 @@ import { startAgentComponents } from "./components.ts";
 import { ClientEpochTracker } from "./history/client-epoch.ts";
 import { loadAgentId, requestAgentCertificate, runCertificateRenewal } from "./identity.ts";
 import { reportOverdueJobs } from "./jobs/job-reports.ts";
+import { reportRepeatedWarnings } from "./jobs/warning-reports.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveGossipPools } from "./membership/leave.ts";
 import { toLanPoolMember } from "./membership/member-source.ts";
@@ -119,6 +120,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     });
     client.opened(await startAgentComponents(client, options, scope, { backends, security }));
     stopping.checkpoint();
+    scope.use(reportRepeatedWarnings(client, platform));
     if (config.tls.autoEncrypt)
       scope.spawn("certificate", (signal) =>
         runCertificateRenewal(

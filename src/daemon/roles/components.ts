@@ -12,6 +12,7 @@ import type { Scope } from "../../lib/util/scope.ts";
 import {
   formatServingFault,
   RELOAD_FAILURE_TAG,
+  type RequestOutcomes,
   type RpcBackend,
   SERVING_FAULT_TAG,
 } from "../../model/index.ts";
@@ -150,7 +151,11 @@ export async function startAgentComponents(
     platform.log.logger
       .named("agent")
       .warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
-  const outcomes = monitor.requests;
+  const recordRefusal = (detail: string): void => monitor.refusals.record(detail);
+  const outcomes: RequestOutcomes = {
+    record: (fault) => monitor.requests.record(fault),
+    recordRefusal,
+  };
   const common = { outcomes, agent: agentApi, config: buildHttpConfig(config), platform };
   const openEndpoint: RunningAgent["openTaskEndpoint"] = (address, namespace) =>
     startTaskEndpoint({ ...common, backend: agent.backend, listenAddresses: [address], namespace });

@@ -43,6 +43,7 @@ import type { GossipPools, NodeOptions, OpenedStorage, RunningServer } from "./o
 import { rejoinConnectedServers } from "./reconnecting.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RequestLimiter } from "./request-limits.ts";
+import { createRunMarker } from "./run-marker.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
 import { reportCertificateExpiry, reportCertificateFault } from "./self-reports.ts";
 import { buildServerSettings } from "./server-settings.ts";
@@ -74,8 +75,11 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       }),
     );
     stopping.checkpoint();
-    if (config.dataDir !== "" && options.openStorage === undefined)
-      scope.use(await enforceMaxRejoinAge(config, platform));
+    const hasDirectory = config.dataDir !== "" && options.openStorage === undefined;
+    if (hasDirectory) scope.use(await enforceMaxRejoinAge(config, platform));
+    const marker = hasDirectory
+      ? scope.use(await createRunMarker(config.dataDir, platform, () => stopping.reason !== "disk"))
+      : undefined;
     const requestLimiter = new RequestLimiter(config.requestLimits, platform);
     const { id } = storage;
     const security = await AgentTlsManager.open(config, platform.files, options.identity);
@@ -120,6 +124,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         pools,
         requestLimiter,
         history,
+        uncleanRestarts: marker?.uncleanRestarts,
         awaitsRestore: () => restoreGate.isClosed,
         replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
       }),
@@ -238,10 +243,12 @@ function buildServer(
     requestLimiter,
     replicationToken,
     awaitsRestore,
+    uncleanRestarts,
     history,
   }: Omit<ServerComponents, "server" | "stopping" | "security"> & {
     readonly replicationToken: () => string;
     readonly awaitsRestore: () => boolean;
+    readonly uncleanRestarts: ServerSettings["uncleanRestarts"];
   },
 ): Server {
   const { config, platform, orchestrator, identity, logVersion, readFloors, restart } = options;
@@ -262,6 +269,7 @@ function buildServer(
       ...buildServerSettings(config, { id: storage.id, files: platform.files, replicationToken }),
       usesSwarmCertificates: identity !== undefined,
       logVersion,
+      uncleanRestarts,
       awaitsRestore,
       history,
     },

@@ -30,6 +30,8 @@ export class ServingMonitor implements Disposable {
   readonly requests: OutcomeWindow<RequestFault>;
   /** Judged separately, so that many good DNS lookups do not hide failing HTTP requests. */
   readonly lookups: OutcomeWindow<RequestFault>;
+  /** Also separate, so that other clients do not hide one that is locked out. */
+  readonly refusals: OutcomeWindow<string>;
   readonly #options: ServingMonitorOptions;
   readonly #descriptors: OutcomeWindow<"exhausted">;
   readonly #disk: OutcomeWindow<"slow">;
@@ -43,6 +45,7 @@ export class ServingMonitor implements Disposable {
     this.#options = options;
     this.requests = new OutcomeWindow(clock);
     this.lookups = new OutcomeWindow(clock);
+    this.refusals = new OutcomeWindow(clock);
     this.#descriptors = new OutcomeWindow(clock);
     this.#disk = new OutcomeWindow(clock);
     this.#cpu = new OutcomeWindow(clock);
@@ -59,6 +62,8 @@ export class ServingMonitor implements Disposable {
     return platform.clock.after(SAMPLE_INTERVAL_MS, () => {
       const isLate = platform.clock.now() - dueAt >= LATE_SAMPLE_MS;
       this.#timer = this.#scheduleSample();
+      // Without this, time in which nothing is refused would not count.
+      this.refusals.record(undefined);
       this.#cpu.record(isLate ? "late" : undefined);
       this.#descriptors.record(isOutOfDescriptors() ? "exhausted" : undefined);
       // After a pause of the process, a write may have finished without its callback having run.
@@ -71,6 +76,7 @@ export class ServingMonitor implements Disposable {
   #findFault(): ServingFault | undefined {
     if (this.#descriptors.judge() !== "ok") return { kind: "descriptors" };
     if (this.#disk.judge() !== "ok") return { kind: "disk" };
+    if (this.refusals.judge() !== "ok") return { kind: "limit", detail: this.refusals.cause ?? "" };
     // Some late samples are normal on a busy machine.
     if (this.#cpu.judge() === "failing") return { kind: "cpu" };
     const outcomes = [this.requests, this.lookups].find((each) => each.judge() !== "ok");

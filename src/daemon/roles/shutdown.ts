@@ -16,6 +16,8 @@ const SHUTDOWN_STEP_TIMEOUT_MS = 10_000;
 /** Shuts down a node exactly once, on a signal or on request, and records the reason. */
 export class ShutdownController {
   readonly stopped: Promise<StopReason>;
+  /** Set once the shutdown has begun. */
+  reason: StopReason | undefined;
   readonly #scope: Scope;
   #resolve: (reason: StopReason) => void = () => undefined;
   #closing: Promise<void> | undefined;
@@ -33,6 +35,7 @@ export class ShutdownController {
   }
 
   stop(reason: StopReason): Promise<void> {
+    this.reason ??= reason;
     this.#closing ??= this.#scope[Symbol.asyncDispose]().finally(() => this.#resolve(reason));
     return this.#closing;
   }

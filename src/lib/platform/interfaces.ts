@@ -238,6 +238,22 @@ export type LogInput<Name extends string = "error"> = {
   readonly [N in Name]?: N extends "error" ? unknown : LogFields[string];
 };
 
+export interface LogOptions {
+  /**
+   * Whether `status` shows the line if it keeps repeating. Defaults to true for warnings and errors.
+   * Set it on a debug line for a throttled repeat, or for a failure that matters only if it lasts.
+   */
+  readonly isEvidence: boolean;
+}
+
+export interface LoggedWarning {
+  /** Identifies the warning, apart from its varying details. */
+  readonly key: string;
+  /** The latest line, without its time and level. */
+  readonly text: string;
+  readonly count: number;
+}
+
 export interface Logger {
   /**
    * Returns a child logger. For example, calling `named("server")` on `agent` yields
@@ -245,10 +261,10 @@ export interface Logger {
    */
   named(name: string): Logger;
   trace<Name extends string>(message: string, fields?: LogInput<Name>): void;
-  debug<Name extends string>(message: string, fields?: LogInput<Name>): void;
-  info<Name extends string>(message: string, fields?: LogInput<Name>): void;
-  warn<Name extends string>(message: string, fields?: LogInput<Name>): void;
-  error<Name extends string>(message: string, fields?: LogInput<Name>): void;
+  debug<Name extends string>(message: string, fields?: LogInput<Name>, options?: LogOptions): void;
+  info<Name extends string>(message: string, fields?: LogInput<Name>, options?: LogOptions): void;
+  warn<Name extends string>(message: string, fields?: LogInput<Name>, options?: LogOptions): void;
+  error<Name extends string>(message: string, fields?: LogInput<Name>, options?: LogOptions): void;
   /**
    * Reports whether this level is enabled, so that hot paths can skip building a message. Not every
    * logger implements this.
@@ -264,6 +280,8 @@ export interface LogBroadcaster {
    * or log.
    */
   listen(level: LogLevel, onLine: (line: LogLine) => void): Disposable;
+  /** Returns the warnings and errors that keep repeating, whatever the listeners' levels. */
+  listRepeatedWarnings?(): readonly LoggedWarning[];
 }
 
 export interface Counter {

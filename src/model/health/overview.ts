@@ -1,6 +1,7 @@
 import type { Explanation, Remedy } from "../explanations.ts";
 import type { NodeCondition, ServiceCondition } from "../workload/conditions.ts";
 import type { ProblemCode } from "./problem-table.ts";
+import type { RepeatedWarning } from "./warnings.ts";
 
 /**
  * The cluster overview. These types are also the JSON of `GET /v1/internal/ui/overview`. Times are
@@ -14,6 +15,10 @@ export interface ClusterOverview {
   readonly Upgrade?: UpgradeStatus;
   /** The state of each server, while no leader commits writes. */
   readonly Survey?: readonly SurveyedServer[];
+  /** The state of each server, during an outage or while any of them has a note. */
+  readonly Servers?: readonly SurveyedServer[];
+  /** What agents keep logging, if the caller may read their logs. The most frequent come first. */
+  readonly RepeatedWarnings?: readonly RepeatedWarning[];
   /** True if the cluster uses the orchestrator and the token may read its objects. */
   readonly Orchestrated: boolean;
   /** Set if the caller may read Kubernetes namespaces, but no other workloads. */
@@ -87,12 +92,16 @@ export interface SurveyedServer {
   readonly Address: string;
   /** The server's place in the Raft configuration of the server that built the overview. */
   readonly Membership: "voter" | "learner" | "none" | "unknown";
+  /** What is unusual about the server, or the error in reaching it. */
+  readonly Notes?: readonly Explanation[];
   /** Absent if the server did not respond. */
   readonly State?: {
     readonly Role: string;
     readonly Epoch: string;
     readonly LastIndex: number;
     readonly Problems: readonly ProblemCode[];
+    /** True if its `data-damaged` only means that it has no data yet. */
+    readonly Empty?: true;
   };
 }
 

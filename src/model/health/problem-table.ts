@@ -33,7 +33,8 @@ const PROBLEMS = {
   "redundancy-lost": {
     title: "Redundancy lost",
     area: "cluster",
-    meaning: "A dead server was removed, so the cluster tolerates fewer failures",
+    meaning:
+      "A dead server was removed, or a recovery dropped it, so the cluster tolerates fewer failures",
   },
   "health-unknown": {
     title: "Health unknown",
@@ -64,7 +65,8 @@ const PROBLEMS = {
   "api-degraded": {
     title: "API requests fail or are slow",
     area: "cluster",
-    meaning: "An agent's [requests](#agents) keep failing, or are slow",
+    meaning:
+      "An agent's [requests](#agents) keep failing, are slow, or are refused at a connection limit",
     degradesNode: true,
   },
   "agent-starved": {
@@ -90,7 +92,8 @@ const PROBLEMS = {
   "server-unhealthy": {
     title: "Server unhealthy",
     area: "cluster",
-    meaning: "A server does not respond to the leader, or does not store its writes",
+    meaning:
+      "A server does not respond to the leader or to gossip, does not store its writes, or keeps crashing",
     cause: "node-down",
     degradesNode: true,
   },
@@ -98,7 +101,7 @@ const PROBLEMS = {
     title: "Damaged data",
     area: "cluster",
     meaning:
-      "A server's data is [damaged](operations.md#verification). After a repair, a warning stays until the next verification",
+      "A server's data is [damaged](operations.md#verification). After a repair, a warning stays until the next verification. An empty server that waits for data has the title `No data`",
   },
   "data-mismatch": {
     title: "Replicas differ",

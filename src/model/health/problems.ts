@@ -1,7 +1,10 @@
-import { formatRemedies, type Remedy } from "../explanations.ts";
+import { findPart, formatRemedies, type Remedy } from "../explanations.ts";
 import type { ServiceCondition } from "../workload/conditions.ts";
 import type { ClusterProblem, ReportedProblem } from "./overview.ts";
 import { getProblemDefinition, PROBLEM_CODES, type ProblemCode } from "./problem-table.ts";
+
+/** The title of `data-damaged` for a server that waits for data, and has none to be damaged. */
+export const EMPTY_SERVER_TITLE = "No data";
 
 /** With more effects than this, those of one kind are summarized. */
 const MAX_DETAILED_EFFECTS = 2;
@@ -62,7 +65,9 @@ export function describeProblem(
   problem: ClusterProblem & Pick<ReportedProblem, "Effects">,
 ): ProblemText {
   const { Code, Service, Node, Resource, Volume, Message, Remedies = [], Effects = [] } = problem;
-  const { title } = getProblemDefinition(Code);
+  const isEmpty = findPart(problem.Reason, "data-awaiting-peers", "data-awaiting-restore");
+  const title =
+    Code === "data-damaged" && isEmpty ? EMPTY_SERVER_TITLE : getProblemDefinition(Code).title;
   const subject = problem.Receiver ?? Volume ?? Resource ?? (Service || Node || "cluster");
   const facts = listFacts(problem).join(", ");
   const effects = describeEffects(Effects, Remedies);

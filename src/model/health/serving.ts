@@ -17,7 +17,7 @@ export const SLOW_OPERATION_MS = 1_000;
 /** Leaves room for the other gossip tags. */
 const MAX_DETAIL_LENGTH = 100;
 
-const FAULT_KINDS = ["descriptors", "disk", "cpu", "errors", "overload", "slow"] as const;
+const FAULT_KINDS = ["descriptors", "disk", "cpu", "errors", "overload", "slow", "limit"] as const;
 
 export interface ServingFault {
   readonly kind: (typeof FAULT_KINDS)[number];
@@ -34,6 +34,8 @@ export interface RequestFault extends Pick<ServingFault, "detail"> {
 export interface RequestOutcomes {
   /** Records a failed or slow request, or a success if `fault` is `undefined`. */
   record(fault: RequestFault | undefined): void;
+  /** Records a connection that a limit has refused. `detail` names the client and the setting. */
+  recordRefusal?(detail: string): void;
 }
 
 /**

@@ -268,6 +268,14 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     authorize: checkWorkloadListAccess,
     filter: ({ authorizer }, problems) => filterLeaderProblems(authorizer, problems),
   },
+  "Internal.Warnings": {
+    filter: ({ authorizer }, reports) =>
+      reports.filter(({ node }) => authorizer.allows("agent", node, "read")),
+  },
+  "Internal.ReportWarnings": {
+    authorize: ({ authorizer }, { node }) =>
+      requirePermission(authorizer.allows("node", node, "write")),
+  },
   "Operator.Load": operatorRead,
   "Operator.RaftServers": operatorRead,
   "Operator.RaftTrace": operatorRead,

@@ -2,7 +2,9 @@ import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
 import type { ServerStats } from "../../model/index.ts";
 import { KVORUM_VERSION, LOG_VERSION } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
+import { listKnownWarnings } from "../overview/known-warnings.ts";
 import { listLocalProblems } from "../overview/local-problems.ts";
+import { listRestartAges } from "../overview/restarts.ts";
 import { getDataCondition } from "../verification/problems.ts";
 
 /** Returns the leader's `ip:port`, or an empty string if there is no known leader. */
@@ -66,6 +68,14 @@ export function getServerStats(context: ServerContext): ServerStats {
     ...(condition && { condition }),
     problems: listLocalProblems(context),
     ...(leaderless && { leaderless }),
+    wallMs: Math.round(context.platform.clock.wall()),
+    ...(context.raft.isInContact() && { leaderId: status.leader?.id }),
+    uncleanRestarts: listRestartAges(context).length,
+    dialErrors: status.configuration.servers.flatMap(({ id }) => {
+      const error = rpc.getDialError(id);
+      return error === undefined ? [] : { id, error };
+    }),
+    hasWarnings: listKnownWarnings(context).length > 0,
     // A server that has lost its data must not pass for a new one, which could bootstrap a cluster.
     empty: status.lastLogIndex === 0 && context.raft.fault === undefined,
   };

@@ -29,6 +29,7 @@ import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import { readClusterLoad } from "../load/report.ts";
 import type { OnDemandNotifier } from "../notifications.ts";
+import { listKnownWarnings, recordClientWarnings } from "../overview/known-warnings.ts";
 import { listLeaderProblems } from "../overview/leader-problems.ts";
 import { readClusterOverview } from "../overview/overview.ts";
 import type { VerificationCoordinator } from "../verification/coordinator.ts";
@@ -97,6 +98,8 @@ export const LOCAL_HANDLERS: {
   "Internal.Overview": readClusterOverview,
   "Internal.LeaderProblems": (context, _request, orchestrator) =>
     listLeaderProblems(context, orchestrator),
+  "Internal.Warnings": listKnownWarnings,
+  "Internal.ReportWarnings": recordClientWarnings,
   "Journal.Read": readJournal,
   "Operator.Load": readClusterLoad,
   "Operator.RaftServers": fetchRaftServerStates,

@@ -159,7 +159,14 @@ export class Autopilot {
     const stats = await Promise.all(
       members.map((member) => (member.id === context.settings.id ? own : this.#fetchStats(member))),
     );
-    context.replication.peerStats = stats.flatMap((each) => (each === own ? [] : (each ?? [])));
+    // A crash loop must stay visible while its server is down, until gossip reports that.
+    const crashing = context.replication.peerStats.filter(({ problems }) =>
+      problems?.some(({ Code }) => Code === "server-unhealthy"),
+    );
+    context.replication.peerStats = members.flatMap(({ id, status }, at) => {
+      if (id === own.id) return [];
+      return stats[at] ?? crashing.filter((last) => last.id === id && status === "alive");
+    });
     const config = this.config();
     const tracked = new Map<NodeId, TrackedHealth>();
     members.forEach((member, at) => {
@@ -419,8 +426,9 @@ export async function admitServer(
     logger.info("Server added as a learner", { server: name, id, address: stats.address });
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    if (loggedErrors.get(id) !== error.message)
-      logger.warn("Cannot add server yet", { server: name, id, error: error.message });
+    const level = loggedErrors.get(id) === error.message ? "debug" : "warn";
+    const fields = { server: name, id, error: error.message };
+    logger[level]("Cannot add server yet", fields, { isEvidence: true });
     loggedErrors.set(id, error.message);
   }
 }

@@ -1,8 +1,11 @@
 // Remembers the failed voters that were removed, which leave no other trace.
-import { LOG_VERSION, SAFE_TO_REPEAT, type ServerLossRow } from "../../model/index.ts";
+import {
+  LOG_VERSION,
+  SAFE_TO_REPEAT,
+  SERVER_LOSS_ROW_ID,
+  type ServerLossRow,
+} from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
-
-const ROW_ID = "voters";
 
 type ServerLoss = Pick<ServerLossRow, "voters" | "servers">;
 
@@ -76,8 +79,8 @@ async function writeLoss(context: ServerContext, loss: ServerLoss): Promise<void
   const target = { table: "serverLosses", seen: undefined } as const;
   const change =
     loss.servers.length === 0
-      ? { ...target, delete: ROW_ID }
-      : { ...target, put: { id: ROW_ID, ...loss } };
+      ? { ...target, delete: SERVER_LOSS_ROW_ID }
+      : { ...target, put: { id: SERVER_LOSS_ROW_ID, ...loss } };
   const at = Math.round(context.platform.clock.wall());
   unwrapWriteOutcome(
     await propose(context, "losses.write", { changes: [change], whole: true, at }, SAFE_TO_REPEAT),

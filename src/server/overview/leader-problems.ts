@@ -16,7 +16,7 @@ import type { OrchestratorService } from "../workloads/orchestrator-service.ts";
 import { listOwnJobProblems } from "./job-problems.ts";
 import { listLocalProblems, listReportedProblems } from "./local-problems.ts";
 import { surveyServers } from "./server-survey.ts";
-import type { StoreEvidence } from "./store-health.ts";
+import { isCommitting, type StoreEvidence } from "./store-health.ts";
 
 /** Returns the problems that this server knows of because it is the leader. */
 export async function listLeaderProblems(
@@ -56,16 +56,21 @@ type LeaderReport = Omit<StoreEvidence, "canReadNode"> & {
 
 /**
  * Returns the leader's report and, given a caller's `options`, its problems. Unless the leader
- * commits writes, its knowledge of the other servers may be out of date, so they are asked too.
+ * commits writes, its knowledge of the other servers may be out of date, so they are asked too,
+ * even without `wantsSurvey`.
  */
 export async function fetchClusterReport(
   context: ServerContext,
   orchestrator: OrchestratorService | undefined,
   options: WriteOptions | undefined,
+  wantsSurvey: boolean,
 ): Promise<LeaderReport> {
-  const report = await fetchLeaderReport(context, orchestrator, options);
-  if (!report.isLeaderSilent && report.replication?.isStalled !== true) return report;
-  const survey = await surveyServers(context);
+  const [report, wanted] = await Promise.all([
+    fetchLeaderReport(context, orchestrator, options),
+    wantsSurvey ? surveyServers(context) : undefined,
+  ]);
+  if (isCommitting(report)) return { ...report, ...(wanted && { survey: wanted }) };
+  const survey = wanted ?? (await surveyServers(context));
   const reported = survey.flatMap(({ stats }) =>
     stats && options ? listReportedProblems(context, stats) : [],
   );

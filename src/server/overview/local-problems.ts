@@ -15,6 +15,7 @@ import {
   listDataProblems,
 } from "../verification/problems.ts";
 import { listOwnJobProblems } from "./job-problems.ts";
+import { explainRestarts, isCrashLoop, listRestartAges } from "./restarts.ts";
 
 export function listLocalProblems(context: ServerContext): readonly ClusterProblem[] {
   const problems = listDataProblems(context);
@@ -28,6 +29,18 @@ export function listLocalProblems(context: ServerContext): readonly ClusterProbl
       Count: 1,
       ...toProblemText(explain("disk-stalled", { n: WRITE_OVERDUE_MS / 1_000 })),
       Since: Math.round(context.platform.clock.wall() - diskWriteMs),
+    });
+  const restarts = listRestartAges(context);
+  const { nodeName: node } = context.settings;
+  if (isCrashLoop(restarts))
+    problems.push({
+      Code: "server-unhealthy",
+      Severity: "warning",
+      Service: "",
+      Node: node,
+      Count: 1,
+      ...toProblemText(explainRestarts(restarts.length)),
+      Remedies: [explain("fix-read-exit", { node, command: "journalctl -u kvorum" })],
     });
   // Omit the leader's jobs. Their errors may name workloads, and any caller can read the
   // statistics.

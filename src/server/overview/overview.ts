@@ -40,17 +40,21 @@ import { listCheckProblems } from "./check-problems.ts";
 import { omitJobsDuringOutages } from "./job-problems.ts";
 import { fetchClusterReport, listLeaderProblems } from "./leader-problems.ts";
 import { addNextStep } from "./next-step.ts";
-import { presentSurvey } from "./server-survey.ts";
+import { presentSurvey } from "./server-table.ts";
 import {
+  blameGossip,
   buildNodeProblem,
   getFailureStart,
   getLocalEvidence,
   getQuorum,
+  isCommitting,
+  listAnsweringServers,
   listStoreProblems,
   type StoreEvidence,
 } from "./store-health.ts";
 import { createRunningCheckTest, isEsmCheck, isExternalNode } from "./unchecked-nodes.ts";
 import { visitRows } from "./visit-rows.ts";
+import { fetchWarnings } from "./warnings.ts";
 
 /**
  * Maximum number of task groups in an overview, across all nodes. Each group takes about 90 bytes.
@@ -115,10 +119,13 @@ export async function readClusterOverview(
   const scheduled = summary ?? tenant;
   const { rollouts, services, runningTasks } = scheduled;
   const mayListProblems = canReadOperator || (workloads && isTenant === true);
+  // Lists and the pages of services show no servers, so they must not wait for any.
+  const wantsSurvey = service === "" && conditions !== true;
   const report = await fetchClusterReport(
     context,
     orchestrator,
     mayListProblems ? options : undefined,
+    wantsSurvey,
   );
   const fetched = report.problems;
   const evidence = { ...report, canReadNode: (name: string) => canRead("node", name) };
@@ -139,12 +146,21 @@ export async function readClusterOverview(
   const Upgrade = canReadOperator ? await readUpgradeStatus(context) : undefined;
   const Recovered = problems.filter((problem) => problem.Recovered).length;
   // Without a leader, a server may be unable to check any token.
-  const survey = canReadOperator || found.quorum.Leader === "" ? report.survey : undefined;
+  const isLeaderless = found.quorum.Leader === "" || context.raft.status().leader === undefined;
+  const survey = canReadOperator || isLeaderless ? report.survey : undefined;
+  const Servers = survey && presentSurvey(context, survey, evidence.canReadNode);
+  // As for the log itself, the caller must be an administrator, which `workloads` shows.
+  const RepeatedWarnings =
+    wantsSurvey && workloads
+      ? await fetchWarnings(context, report.survey ?? [], options, authorizer)
+      : [];
   return {
     Now: Math.round(platform.clock.wall()),
     Quorum: found.quorum,
     ...(Upgrade && { Upgrade }),
-    ...(survey && { Survey: presentSurvey(context, survey, evidence.canReadNode) }),
+    ...(Servers && !isCommitting(report) && { Survey: Servers, Servers }),
+    ...(Servers?.some(({ Notes }) => Notes !== undefined) && { Servers }),
+    ...(RepeatedWarnings.length > 0 && { RepeatedWarnings }),
     Orchestrated: summary !== undefined,
     Partial: isPartial,
     ...(workloads && isTenant && { Tenant: true }),
@@ -263,12 +279,35 @@ async function inspectCluster(
     ...otherProblems.filter((problem) => !isQuotaProblem(problem)),
     ...checkProblems,
   ];
+  const running = findRunningServers(listAnsweringServers(context, evidence), failing);
+  const restated = found.map((each) =>
+    each.Code === "node-down" && running.has(each.Node) ? blameGossip(each) : each,
+  );
   // Most of these commands need `operator:read`.
   const advised = canReadOperator
-    ? await slices.drive(mapInSteps(found, (each) => addNextStep(each, quorum.Leader)))
-    : found;
+    ? await slices.drive(mapInSteps(restated, (each) => addNextStep(each, quorum.Leader)))
+    : restated;
   const grouped = await slices.drive(groupByCause(context, omitJobsDuringOutages(advised)));
-  return { quorum, nodes, problems: await slices.drive(sortInSteps(grouped, compareProblems)) };
+  return {
+    quorum,
+    nodes: nodes.map((node) =>
+      isDown(node) && running.has(node.Name)
+        ? { ...node, Status: "ready", Condition: "degraded" }
+        : node,
+    ),
+    problems: await slices.drive(sortInSteps(grouped, compareProblems)),
+  };
+}
+
+/** Returns the answering servers that the catalog lists as failed. */
+function findRunningServers(
+  answering: ReadonlySet<string>,
+  failing: readonly Check[],
+): ReadonlySet<string> {
+  const checks = failing.filter(
+    ({ checkId, node }) => checkId === SERF_CHECK_ID && answering.has(node),
+  );
+  return new Set(checks.map(({ node }) => node));
 }
 
 /** Identifies the problems, and moves each one that another has caused into its `Effects`. */

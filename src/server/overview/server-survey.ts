@@ -1,18 +1,24 @@
-// Asks each server for its state during an outage, when no leader can report on them.
+// Asks each server for its own state.
 
+import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
+import { waitAtMost } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { compareStrings } from "../../lib/util/sort-steps.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { LeaderlessPeriod, ServerStats, SurveyedServer } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { fetchPeerStats } from "../endpoints/status.ts";
-import { listReportedProblems } from "./local-problems.ts";
 
-export interface SurveyResult {
-  readonly name: string;
-  readonly address: string;
+export const SURVEY_TIMEOUT_MS = 1_500;
+/** A server that is known to be unreachable must not delay every overview. */
+const REDIAL_TIMEOUT_MS = 200;
+
+export interface SurveyResult extends Pick<RaftConfigurationServer, "id" | "name" | "address"> {
   readonly membership: SurveyedServer["Membership"];
-  /** `undefined` if the server did not respond. */
-  readonly stats: ServerStats | undefined;
+  /** Absent if the server did not respond. `error` then says why. */
+  readonly stats?: ServerStats;
+  readonly error?: string;
+  /** The least by which its clock is ahead of this server's, or behind it if negative. */
+  readonly clockOffsetMs?: number;
 }
 
 /** Calls the servers of the Raft configuration, and the live ones that only gossip knows. */
@@ -28,38 +34,48 @@ export function surveyServers(context: ServerContext): Promise<readonly SurveyRe
   const results = [...servers.values()].map(
     async ({ id, name, address }): Promise<SurveyResult> => {
       const membership = configured.find((server) => server.id === id)?.suffrage ?? unlisted;
-      try {
-        const stats = await fetchPeerStats(context, { id, address });
-        return { name, address, membership, stats };
-      } catch (error) {
-        crashOnBug(error);
-        return { name, address, membership, stats: undefined };
-      }
+      return { id, name, address, membership, ...(await askServer(context, { id, address })) };
     },
   );
   return Promise.all(results);
 }
 
-/** Converts a survey for the API. A server whose node the caller may not read has no name. */
-export function presentSurvey(
+async function askServer(
   context: ServerContext,
-  survey: readonly SurveyResult[],
-  canReadNode: (name: string) => boolean,
-): readonly SurveyedServer[] {
-  const rows = survey.map(({ name, address, membership, stats }) => ({
-    Name: canReadNode(name) ? name : "",
-    Address: address,
-    Membership: membership,
-    ...(stats && {
-      State: {
-        Role: stats.raft?.role ?? "",
-        Epoch: stats.epoch ?? "",
-        LastIndex: stats.lastIndex,
-        Problems: listReportedProblems(context, stats).map(({ Code }) => Code),
-      },
-    }),
-  }));
-  return rows.sort((a, b) => compareStrings(a.Name || a.Address, b.Name || b.Address));
+  server: Pick<SurveyResult, "id" | "address">,
+): Promise<Pick<SurveyResult, "stats" | "error" | "clockOffsetMs">> {
+  const { clock } = context.platform;
+  const dialError = context.rpc.getDialError(server.id);
+  const timeoutMs = dialError === undefined ? SURVEY_TIMEOUT_MS : REDIAL_TIMEOUT_MS;
+  const sentAt = clock.wall();
+  try {
+    const stats = await waitAtMost(clock, timeoutMs, fetchPeerStats(context, server));
+    if (stats === undefined) return { error: dialError ?? `no response within ${timeoutMs} ms` };
+    if (stats.wallMs === undefined) return { stats };
+    // The server read its clock at some time during the call, so a delay is no offset.
+    const nearestMs = Math.min(Math.max(stats.wallMs, sentAt), clock.wall());
+    return { stats, clockOffsetMs: stats.wallMs - nearestMs };
+  } catch (error) {
+    crashOnBug(error);
+    return { error: context.rpc.getDialError(server.id) ?? getErrorMessage(error) };
+  }
+}
+
+/** Returns a leader that another server has heard from since this server lost contact. */
+export function findRemoteLeader(
+  { raft, leadership, settings }: ServerContext,
+  survey: readonly SurveyResult[] = [],
+): RaftConfigurationServer | undefined {
+  const { leaderless } = leadership;
+  if (leaderless === undefined || raft.fault !== undefined) return undefined;
+  const { epoch, servers } = raft.status().configuration;
+  const ids = survey.map(({ stats }) => {
+    if (stats === undefined || stats.epoch !== epoch || !stats.servers.includes(settings.id))
+      return undefined;
+    const isNewer = (stats.lastContactMs ?? 0) + SURVEY_TIMEOUT_MS < leaderless.durationMs;
+    return isNewer ? stats.leaderId : undefined;
+  });
+  return servers.find(({ id }) => id !== settings.id && ids.includes(id));
 }
 
 /**

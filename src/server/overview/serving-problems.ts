@@ -19,6 +19,7 @@ const CODE_BY_FAULT: Readonly<Record<ServingFault["kind"], ProblemCode>> = {
   errors: "api-degraded",
   overload: "api-degraded",
   slow: "api-degraded",
+  limit: "api-degraded",
 };
 
 /**

@@ -1,6 +1,7 @@
 // Judges the store by outcomes: writes commit, each server stores them, and agents' calls succeed.
 
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
+import { asNodeId } from "../../lib/util/ids.ts";
 import {
   type ClusterProblem,
   type Explanation,
@@ -19,7 +20,7 @@ import type { Member } from "../member.ts";
 import { canCommit, WRITE_OVERDUE_MS } from "../replication-monitor.ts";
 import { explainMissingData } from "../verification/problems.ts";
 import { buildJobProblems } from "./job-problems.ts";
-import { findLeaderlessPeriod, type SurveyResult } from "./server-survey.ts";
+import { findLeaderlessPeriod, findRemoteLeader, type SurveyResult } from "./server-survey.ts";
 import { listServingProblems } from "./serving-problems.ts";
 
 const OVERDUE_SECONDS = WRITE_OVERDUE_MS / 1_000;
@@ -29,7 +30,7 @@ export interface StoreEvidence {
   /** `undefined` without a leader, or if the leader is silent. */
   readonly replication: ReplicationHealth | undefined;
   readonly isLeaderSilent: boolean;
-  /** Set if no leader commits writes, and the servers were asked for their state. */
+  /** Set if the servers were asked for their state. */
   readonly survey?: readonly SurveyResult[];
   canReadNode(name: string): boolean;
 }
@@ -37,6 +38,32 @@ export interface StoreEvidence {
 /** Returns this server's own evidence, without ACLs. */
 export function getLocalEvidence({ replication }: ServerContext): StoreEvidence {
   return { replication: replication.getHealth(), isLeaderSilent: false, canReadNode: () => true };
+}
+
+/** Reports whether this server knows that a leader commits writes. */
+export function isCommitting(evidence: Omit<StoreEvidence, "canReadNode">): boolean {
+  return !evidence.isLeaderSilent && evidence.replication?.isStalled !== true;
+}
+
+/** Returns the names of the servers that have answered the survey, or else the leader's last poll. */
+export function listAnsweringServers(
+  { replication, rpc }: ServerContext,
+  { survey }: StoreEvidence,
+): ReadonlySet<string> {
+  const answers =
+    survey?.flatMap(({ stats }) => stats ?? []) ??
+    replication.peerStats.filter(({ id }) => rpc.connectedTo(asNodeId(id)));
+  return new Set(answers.flatMap(({ name, hasLeft }) => (hasLeft ? [] : name)));
+}
+
+/** Restates the failure of a server that answers, although gossip has lost it. */
+export function blameGossip(problem: ClusterProblem): ClusterProblem {
+  return {
+    ...problem,
+    Code: "server-unhealthy",
+    ...toProblemText(explain("server-without-gossip")),
+    Remedies: [suggestLog(problem.Node)],
+  };
 }
 
 export function buildNodeProblem(Code: ClusterProblem["Code"], Node: string): ClusterProblem {
@@ -74,8 +101,9 @@ function suggestMembers(): Explanation {
   return explain("fix-list-members", { command: "kvorum members" });
 }
 
-function listServers({ raft, members }: ServerContext, evidence: StoreEvidence) {
-  const { configuration, leader } = raft.status();
+function listServers(context: ServerContext, evidence: StoreEvidence) {
+  const { raft, members } = context;
+  const { configuration, leader = findRemoteLeader(context, evidence.survey) } = raft.status();
   const alive = members.servers().filter(({ status }) => status === "alive");
   return configuration.servers.map(({ id, name, address, suffrage }) => ({
     id,
@@ -90,8 +118,8 @@ function listServers({ raft, members }: ServerContext, evidence: StoreEvidence) 
 }
 
 export function getQuorum(context: ServerContext, evidence: StoreEvidence): OverviewQuorum {
-  const { replication, isLeaderSilent } = evidence;
-  const { leader } = context.raft.status();
+  const { replication } = evidence;
+  const { leader = findRemoteLeader(context, evidence.survey) } = context.raft.status();
   const servers = listServers(context, evidence).map((server) => ({
     Name: server.name,
     Leader: server.isLeader,
@@ -100,7 +128,7 @@ export function getQuorum(context: ServerContext, evidence: StoreEvidence): Over
   }));
   const voters = servers.filter(({ Voter }) => Voter);
   const spare = countSpareVoters(voters.length, voters.filter(({ Healthy }) => Healthy).length);
-  const commits = leader !== undefined && !isLeaderSilent && replication?.isStalled !== true;
+  const commits = leader !== undefined && isCommitting(evidence);
   const Servers = servers.filter(({ Name }) => evidence.canReadNode(Name));
   return {
     Leader: Servers.find(({ Leader }) => Leader)?.Name ?? leader?.address ?? "",
@@ -121,7 +149,7 @@ export function listStoreProblems(
     outage && isElecting(context, evidence)
       ? { ...outage, Severity: "warning" }
       : (outage ?? findMissingEvidence(context, evidence, absent));
-  const ofServers = listServerProblems(context, evidence);
+  const ofServers = listServerProblems(context, evidence, absent);
   const ofPresentNodes = [
     ...ofServers,
     ...listServingProblems(context.members.members(), outage ? [outage] : ofServers),
@@ -152,6 +180,7 @@ export function findWriteOutage(
   context: ServerContext,
   evidence: StoreEvidence,
 ): ClusterProblem | undefined {
+  if (findRemoteLeader(context, evidence.survey) !== undefined) return undefined;
   if (!context.raft.status().leader?.address) return buildNoLeaderProblem(context, evidence);
   if (evidence.replication?.isStalled !== true) return undefined;
   const voters = listServers(context, evidence).filter(({ isVoter }) => isVoter);
@@ -188,10 +217,13 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
     ({ id }) => id !== rpc.self.id && !evidence.survey?.some(({ stats }) => stats?.id === id),
   );
   const mayBeIsolated = unseen.length > voters.length / 2;
+  const last = mayBeLost ? suggestRecovery(mayBeIsolated) : suggestMembers();
+  // Restarting servers loses nothing. The advice for an isolated server starts with a safe step too.
+  const Remedies = mayBeLost && !mayBeIsolated ? [...reconnect, last] : [last, ...reconnect];
   return {
     ...buildNodeProblem("no-leader", ""),
     ...(causes.length > 0 && toProblemText(joinExplanations(causes))),
-    Remedies: [mayBeLost ? suggestRecovery(mayBeIsolated) : suggestMembers(), ...reconnect],
+    Remedies,
     ...(!evidence.canReadNode(context.settings.nodeName) && explainMissingData(context)),
     ...(period && { Since: context.platform.clock.wall() - period.durationMs }),
     ...(period?.isSinceStart && { MayBeOlder: true }),
@@ -213,15 +245,35 @@ function findMissingEvidence(
   return buildWarning("health-unknown", "", reason, suggestMembers());
 }
 
-function listServerProblems(context: ServerContext, evidence: StoreEvidence): ClusterProblem[] {
-  return listServers(context, evidence).flatMap(({ id, name, isAlive, state }) => {
+function listServerProblems(
+  context: ServerContext,
+  evidence: StoreEvidence,
+  absent: ReadonlySet<string>,
+): ClusterProblem[] {
+  const servers = listServers(context, evidence);
+  const answering = listAnsweringServers(context, evidence);
+  const remoteLeaderId = findRemoteLeader(context, evidence.survey)?.id;
+  const remoteLeader = servers.find(({ id }) => id === remoteLeaderId);
+  return servers.flatMap(({ id, name, isAlive, state }) => {
+    if (remoteLeader !== undefined && id === context.settings.id) {
+      const reason = explain("server-cut-off", { node: remoteLeader.label });
+      return buildWarning("server-unhealthy", name, reason, suggestLog(name));
+    }
     const problem = buildNodeProblem("server-unhealthy", name);
     // After a restart, gossip and Raft find a server in either order, so both must miss it.
     const Severity = evidence.replication?.followers[id] === "current" ? "warning" : "critical";
     if (!isAlive) {
       const member = context.members.servers().find((server) => server.id === id);
       const Remedies = [suggestAgentStart(name)];
-      return { ...problem, Severity, Remedies, ...getFailureStart(context, member) };
+      const failure: ClusterProblem = {
+        ...problem,
+        Severity,
+        Remedies,
+        ...getFailureStart(context, member),
+      };
+      if (!answering.has(name) && id !== remoteLeaderId) return failure;
+      // If gossip has lost this very server, all others seem to have failed.
+      return absent.has(context.settings.nodeName) ? [] : blameGossip(failure);
     }
     if (state === "silent")
       return buildWarning("server-unhealthy", name, explain("server-silent"), suggestLog(name));

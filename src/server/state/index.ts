@@ -1,6 +1,7 @@
 export type { Change, ChangeLog, KeyChange, TreeChange } from "./change-log.ts";
 export { encodeCommand, getEntryLogVersion, readCommandType } from "./command-codec.ts";
 export type { Command, CommandBodies, CommandResults, CommandType } from "./commands.ts";
+export { recordDroppedVoters } from "./dropped-voters.ts";
 export { deriveEpochId } from "./epoch.ts";
 export type { LockDelay, StateEvent } from "./events.ts";
 export { type CommandGrowth, estimateGrowth, type RowGrowth } from "./growth/estimate.ts";

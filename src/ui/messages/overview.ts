@@ -17,6 +17,21 @@ export const OVERVIEW_MESSAGES = {
   copyCommand: { en: "Copy", ru: "Копировать", zh: "复制" },
   commandCopied: { en: "Copied", ru: "Скопировано", zh: "已复制" },
 
+  surveyTitle: { en: "State of the servers", ru: "Состояние серверов", zh: "服务器状态" },
+  surveyServer: { en: "Server", ru: "Сервер", zh: "服务器" },
+  surveyMembership: { en: "Membership", ru: "Членство", zh: "成员身份" },
+  surveyRole: { en: "Role", ru: "Роль", zh: "角色" },
+  surveyEpoch: { en: "Epoch", ru: "Эпоха", zh: "纪元" },
+  surveyLastIndex: { en: "Last index", ru: "Последний индекс", zh: "最新索引" },
+  surveyCondition: { en: "Condition", ru: "Состояние", zh: "状况" },
+  surveyUnreachable: { en: "Unreachable", ru: "Недоступен", zh: "无法连接" },
+  surveyRunning: { en: "Running", ru: "Работает", zh: "运行中" },
+  repeatedWarnings: {
+    en: "Repeated in the logs",
+    ru: "Повторяется в журналах",
+    zh: "日志中重复出现",
+  },
+
   rollouts: { en: "Rollouts", ru: "Обновления", zh: "发布" },
   rolloutUpdating: { en: "Updating", ru: "Идёт обновление", zh: "正在更新" },
   rolloutAwaitsPromotion: { en: "Awaiting promotion", ru: "Ожидает подтверждения", zh: "等待推广" },

@@ -3,23 +3,37 @@ import {
   type Logger,
   type LogInput,
   type LogLevel,
+  type LogOptions,
   type Metrics,
   toLogFields,
 } from "../../../src/lib/platform/index.ts";
+import {
+  isEvidence,
+  RepeatedWarningTracker,
+} from "../../../src/lib/platform/logging/repeated-warnings.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 
-/** Creates a log hub that writes only to the simulation trace. */
+/** Creates a log hub that writes only to the simulation trace, and counts repeated warnings. */
 export function simLog(scheduler: Scheduler, process: SimProcess): LogBroadcaster {
+  const warnings = new RepeatedWarningTracker({ now: () => scheduler.now });
   return {
-    logger: loggerNamed(scheduler, process, "main"),
+    logger: loggerNamed(scheduler, process, "main", warnings),
     listen: () => ({ [Symbol.dispose]: () => undefined }),
+    listRepeatedWarnings: () => warnings.list(),
   };
 }
 
-function loggerNamed(scheduler: Scheduler, process: SimProcess, name: string): Logger {
-  const logAt = (level: LogLevel) => (message: string, fields?: LogInput) => {
+function loggerNamed(
+  scheduler: Scheduler,
+  process: SimProcess,
+  name: string,
+  warnings: RepeatedWarningTracker,
+): Logger {
+  const logAt = (level: LogLevel) => (message: string, fields?: LogInput, options?: LogOptions) => {
     if (!process.alive) return;
+    if (isEvidence(level, options))
+      warnings.record({ level, name, message, fields: fields && toLogFields(fields) });
     scheduler.note(
       message.length,
       () =>
@@ -27,7 +41,7 @@ function loggerNamed(scheduler: Scheduler, process: SimProcess, name: string): L
     );
   };
   return {
-    named: (other) => loggerNamed(scheduler, process, other),
+    named: (other) => loggerNamed(scheduler, process, other, warnings),
     trace: logAt("trace"),
     debug: logAt("debug"),
     info: logAt("info"),

@@ -83,7 +83,7 @@ describe("the overview of a cluster without the orchestrator", () => {
       members: { members: () => [], servers: () => [{ id: self.id, status: "alive" }] },
       state: new StateStore({ pause: async () => undefined }),
     } as unknown as ServerContext;
-    const request = { service: "", workloads: false, options: WRITE };
+    const request = { service: "", workloads: false, conditions: true, options: WRITE };
     const { Problems } = await readClusterOverview(context, request, undefined);
     assert.deepEqual(
       Problems.map(({ Code, Node, Severity }) => [Code, Node, Severity]),
@@ -126,7 +126,7 @@ describe("the leader's problems", () => {
       settings: {},
       computedReads: new FairQueue("computed", realClock),
     } as unknown as ServerContext;
-    const request = { service: "", workloads: false, options: WRITE };
+    const request = { service: "", workloads: false, conditions: true, options: WRITE };
     const isPartial = async (Code: ClusterProblem["Code"]) => {
       const orchestrator = {
         listNodeProblems: async () => [{ Code, Service: "", Node: "n1", Message: "" }],

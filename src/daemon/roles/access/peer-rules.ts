@@ -117,6 +117,8 @@ export const PEER_AUTHORIZATION_RULES: {
   "Journal.Read": adminForWorkloads,
   "Internal.Overview": adminForWorkloads,
   "Internal.LeaderProblems": managers,
+  "Internal.Warnings": managers,
+  "Internal.ReportWarnings": ({ agentId }) => ({ kind: "agent", agentId }),
   "Event.Fire": ({ name }) =>
     name.startsWith(USER_EVENT_PREFIX) && name !== USER_EVENT_PREFIX + REMOTE_EXEC_EVENT
       ? open()

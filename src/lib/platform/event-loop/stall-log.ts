@@ -7,6 +7,8 @@ import {
 
 /** A stall of this length can cause an election, and is logged as a warning whatever its cause. */
 const SEVERE_STALL_MS = 500;
+/** Shorter stalls are common on a busy machine, so `status` does not show them. */
+const UNUSUAL_STALL_MS = 2_000;
 
 /**
  * Returns a listener that logs stalls with their cause. Each interval logs a few causes once each,
@@ -40,7 +42,7 @@ export function createStallLogger(
     }
     loggedCauses.add(cause);
     longestLoggedMs = Math.max(longestLoggedMs, stall.totalMs);
-    logger[isSevere ? "warn" : "info"]("Event loop stalled", {
+    const fields = {
       cause,
       total_ms: Math.round(stall.totalMs),
       work_ms: Math.round(stall.workMs),
@@ -49,7 +51,9 @@ export function createStallLogger(
       off_cpu_ms: Math.round(stall.offCpuMs),
       ...(isOwnWork ? { cause_ms: Math.round(stall.causeMs) } : {}),
       ...(suppressed > 0 ? { suppressed } : {}),
-    });
+    };
+    const isEvidence = stall.totalMs >= UNUSUAL_STALL_MS;
+    logger[isSevere ? "warn" : "info"]("Event loop stalled", fields, { isEvidence });
     suppressed = 0;
   };
 }

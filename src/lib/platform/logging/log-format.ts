@@ -26,7 +26,12 @@ export function isLevelAtLeast(level: LogLevel, minLevel: LogLevel): boolean {
  * message: key=value`.
  */
 export function formatLogLine(line: LogLine): string {
-  let text = `${new Date(line.at).toISOString()} ${PADDED[line.level]} ${line.name}: ${line.message}`;
+  return `${new Date(line.at).toISOString()} ${PADDED[line.level]} ${formatLogText(line)}`;
+}
+
+/** Formats a line without its time and level. */
+export function formatLogText(line: Pick<LogLine, "name" | "message" | "fields">): string {
+  let text = `${line.name}: ${line.message}`;
   let separator = ": ";
   for (const [key, value] of Object.entries(line.fields ?? {})) {
     if (value === undefined) continue;

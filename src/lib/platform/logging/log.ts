@@ -1,5 +1,21 @@
-import type { Clock, LogBroadcaster, Logger, LogInput, LogLevel, LogLine } from "../interfaces.ts";
+import type {
+  Clock,
+  LogBroadcaster,
+  LoggedWarning,
+  Logger,
+  LogInput,
+  LogLevel,
+  LogLine,
+  LogOptions,
+} from "../interfaces.ts";
 import { isLevelAtLeast, toLogFields } from "./log-format.ts";
+import { isEvidence, RepeatedWarningTracker } from "./repeated-warnings.ts";
+
+interface LogCall {
+  readonly message: string;
+  readonly fields: LogInput | undefined;
+  readonly options?: LogOptions | undefined;
+}
 
 interface Listener {
   readonly level: LogLevel;
@@ -7,17 +23,19 @@ interface Listener {
 }
 
 /**
- * Dispatches all log lines to the listeners. A line below every listener's level costs only two
- * comparisons.
+ * Dispatches all log lines to the listeners, and counts the warnings. Any other line below every
+ * listener's level costs only a few comparisons.
  */
 export class ProcessLogBroadcaster implements LogBroadcaster {
   readonly logger: Logger;
   readonly #clock: Clock;
   readonly #listeners = new Set<Listener>();
+  readonly #warnings: RepeatedWarningTracker;
   #minLevel: LogLevel | undefined;
 
   constructor(clock: Clock, rootName: string) {
     this.#clock = clock;
+    this.#warnings = new RepeatedWarningTracker(clock);
     this.logger = new NamedLogger(this, rootName);
   }
 
@@ -33,17 +51,21 @@ export class ProcessLogBroadcaster implements LogBroadcaster {
     };
   }
 
-  publish(level: LogLevel, name: string, message: string, fields: LogInput | undefined): void {
-    if (!this.wants(level)) return;
+  listRepeatedWarnings(): readonly LoggedWarning[] {
+    return this.#warnings.list();
+  }
+
+  publish(level: LogLevel, name: string, { message, fields, options }: LogCall): void {
+    const isCounted = isEvidence(level, options);
+    if (!isCounted && !this.wants(level)) return;
+    const content = { level, name, message, fields: fields && toLogFields(fields) };
     const line: LogLine = {
       at: this.#clock.wall(),
-      level,
-      name,
-      message,
-      fields: fields && toLogFields(fields),
+      ...content,
+      level: isCounted ? this.#warnings.record(content) : level,
     };
     for (const listener of this.#listeners)
-      if (isLevelAtLeast(level, listener.level)) listener.onLine(line);
+      if (isLevelAtLeast(line.level, listener.level)) listener.onLine(line);
   }
 
   wants(level: LogLevel): boolean {
@@ -72,23 +94,23 @@ class NamedLogger implements Logger {
   }
 
   trace(message: string, fields?: LogInput): void {
-    this.#hub.publish("trace", this.#name, message, fields);
+    this.#hub.publish("trace", this.#name, { message, fields });
   }
 
-  debug(message: string, fields?: LogInput): void {
-    this.#hub.publish("debug", this.#name, message, fields);
+  debug(message: string, fields?: LogInput, options?: LogOptions): void {
+    this.#hub.publish("debug", this.#name, { message, fields, options });
   }
 
-  info(message: string, fields?: LogInput): void {
-    this.#hub.publish("info", this.#name, message, fields);
+  info(message: string, fields?: LogInput, options?: LogOptions): void {
+    this.#hub.publish("info", this.#name, { message, fields, options });
   }
 
-  warn(message: string, fields?: LogInput): void {
-    this.#hub.publish("warn", this.#name, message, fields);
+  warn(message: string, fields?: LogInput, options?: LogOptions): void {
+    this.#hub.publish("warn", this.#name, { message, fields, options });
   }
 
-  error(message: string, fields?: LogInput): void {
-    this.#hub.publish("error", this.#name, message, fields);
+  error(message: string, fields?: LogInput, options?: LogOptions): void {
+    this.#hub.publish("error", this.#name, { message, fields, options });
   }
 
   wants(level: LogLevel): boolean {

@@ -58,11 +58,14 @@ export class StatsdSender implements MetricLineSender {
       if (this.#closed) await socket[Symbol.asyncDispose]();
       else this.#open = { socket, to: { host: ip, port } };
     } catch (error) {
-      if (!this.#hasWarned)
-        logger.warn("Cannot send metrics: receiver is unreachable", {
+      logger[this.#hasWarned ? "debug" : "warn"](
+        "Cannot send metrics: receiver is unreachable",
+        {
           address: this.#address,
           error,
-        });
+        },
+        { isEvidence: true },
+      );
       this.#hasWarned = true; // Warn only once, because the outage may be long.
       if (!this.#closed)
         this.#retry = clock.after(TELEMETRY_RETRY_MS, () => void this.#openSocket());

@@ -63,11 +63,14 @@ export class StatsiteSender implements MetricLineSender {
     this.#connection = undefined;
     if (this.#closed) return;
     // Warn once per outage.
-    if (!this.#hasWarned)
-      logger.warn("Cannot send metrics: receiver is unreachable", {
+    logger[this.#hasWarned ? "debug" : "warn"](
+      "Cannot send metrics: receiver is unreachable",
+      {
         address: this.#address,
         error: error === undefined ? "connection closed" : getErrorMessage(error),
-      });
+      },
+      { isEvidence: true },
+    );
     this.#hasWarned = true;
     this.#retry?.[Symbol.dispose]();
     this.#retry = clock.after(TELEMETRY_RETRY_MS, () => void this.#connect());

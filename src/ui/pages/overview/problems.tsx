@@ -38,6 +38,9 @@ const ROUTE_CODES: Record<ProblemCodeWith<{ page: "routes" }>, true> = {
   "certificate-not-issued": true,
 };
 
+/** The reasons of `data-damaged` for a server that has no data yet. */
+const EMPTY_REASONS: readonly string[] = ["data-awaiting-peers", "data-awaiting-restore"];
+
 /** Lists everything that is unhealthy, with its cause. */
 export function ProblemList({
   overview: { Problems, Totals, Now },
@@ -66,7 +69,8 @@ export function ProblemList({
 }
 
 /** Translates a problem's code. A newer server may send a code that has no translation. */
-export function getProblemTitle(code: ClusterProblem["Code"]): string {
+export function getProblemTitle(code: ClusterProblem["Code"], isEmptyServer = false): string {
+  if (code === "data-damaged" && isEmptyServer) return t("noData");
   return Object.hasOwn(PROBLEM_MESSAGES, code) ? t(code) : code;
 }
 
@@ -81,7 +85,10 @@ function ProblemItem({
   const status = problem.Recovered === true ? "none" : Severity;
   return (
     <li class={status}>
-      <StatusBadge status={status} word={getProblemTitle(Code)} />
+      <StatusBadge
+        status={status}
+        word={getProblemTitle(Code, EMPTY_REASONS.includes(problem.Reason?.Code ?? ""))}
+      />
       <div>
         <Description problem={problem} />
         {Effects.map((effect) => (

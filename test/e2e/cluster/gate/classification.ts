@@ -145,7 +145,7 @@ const METHODS = {
   managers: `
     Acl.Bootstrap; Acl.Introduce; Swarm.Admit; Status.Pledge; Kubernetes.Announce;
     Status.CheckReplica; Status.ReplicaVerdict; Status.Recovery;
-    Internal.LeaderProblems;
+    Internal.LeaderProblems; Internal.Warnings;
   `,
   own: `
     Transfer.Sync; Delivery.Request; Delivery.Offer; Delivery.Keep;
@@ -154,7 +154,7 @@ const METHODS = {
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
     Swarm.StaleNodes;
     Swarm.Policies; Stream.Accept; Usage.Report; Usage.Backfill; Kubelet.Pods; Kubelet.Authorize;
-    Kubernetes.TaskTokens; Usage.Describe;
+    Kubernetes.TaskTokens; Usage.Describe; Internal.ReportWarnings;
   `,
 };
 

@@ -22,6 +22,8 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Status.Peers",
   "Status.Server",
   "Status.Pledge",
+  // Filtered by `agent:read`, but empty here. sim/scenarios/evidence.test.ts checks the filter.
+  "Internal.Warnings",
   "Status.ReplicaVerdict",
 ]);
 
@@ -71,6 +73,7 @@ export function buildRpcSample(
       withServices: false,
     }),
     ...(method === "Kubelet.Authorize" && { bearer: "web", subresource: "metrics" }),
+    ...(method === "Internal.ReportWarnings" && { agentId, warnings: [] }),
     ...(method === "Workload.List" && { namespace: "web" }),
     ...(method.startsWith("Usage") && {
       agentId,

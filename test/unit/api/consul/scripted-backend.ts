@@ -376,6 +376,8 @@ const DEFAULTS: Required<Script> = {
     events: [{ id: 1, at: 0, what: { kind: "restore" } }],
   }),
   "Internal.LeaderProblems": () => [],
+  "Internal.Warnings": () => [],
+  "Internal.ReportWarnings": () => undefined,
   "Operator.RaftServers": () => [
     { id: SESSION.id, name: "n1", address: "10.0.0.1:8300", voter: true, stats: undefined },
   ],

@@ -216,6 +216,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.Load",
     "Notify.List",
     "Internal.LeaderProblems",
+    "Internal.Warnings",
   ],
   "returns the objects of its request": ["Kubernetes.AdmitToken", "Kubernetes.Convert"],
   "reads a history of limited length": ["Journal.Read", "Changes.Read", "Kubernetes.Changes"],

@@ -25,7 +25,7 @@ export const overviewRoutes: readonly Route[] = [
       queryParam("token", "text", "The ACL token. Only objects that it can read are returned"),
     ],
     responses: {
-      200: "Now, Quorum, Survey, Orchestrated, Partial, Problems, Rollouts, Nodes, Totals, Conditions",
+      200: "Now, Quorum, Survey, Servers, RepeatedWarnings, Orchestrated, Partial, Problems, Rollouts, Nodes, Totals, Conditions",
     },
     async handle(call, context) {
       return jsonResponse(
@@ -79,7 +79,7 @@ function readOverview(
     const options = { ...request.options, token: ANONYMOUS_SECRET };
     const anonymous = { ...request, workloads: false, options };
     const overview = await context.backend.call("Internal.Overview", anonymous, call.onGone);
-    if (overview.Quorum.Leader !== "") throw error;
+    if (overview.Quorum.Leader !== "" && overview.Survey === undefined) throw error;
     return { ...overview, Partial: true };
   };
   return withWorkloadAccess(call, context, async (workloads) =>

@@ -176,7 +176,8 @@ function formatWarnings(warnings: readonly RepeatedWarning[]): readonly string[]
   const lines = warnings.flatMap(({ Nodes, NodeCount, Text }) => {
     const nodes = Nodes.map(({ Name, Count }) => `${Name} (×${Count})`).join(", ");
     const more = NodeCount > Nodes.length ? ` and ${NodeCount - Nodes.length} more` : "";
-    return [`  On ${nodes}${more}:`, `    ${Text}`];
+    const source = NodeCount > 1 ? `. The latest line of ${Nodes[0]?.Name}` : "";
+    return [`  On ${nodes}${more}${source}:`, `    ${Text}`];
   });
   return lines.length === 0 ? [] : ["Repeated in the logs:", ...lines];
 }

@@ -1,4 +1,4 @@
-import type { Job } from "../../lib/platform/index.ts";
+import type { LogOptions, Job } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NetworkCoordinateCache } from "./coordinates.ts";
@@ -124,7 +124,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
           this.#getInternals().pushPulls.exchange(effect.to, { join: false, ignoreOld: false }),
           "Push/pull failed",
           effect.name,
-          true,
+          { isEvidence: true },
         );
       case "member":
         return (effect.change === "leave" ? metrics.dead : metrics.alive).add(1);
@@ -349,11 +349,11 @@ export class GossipEffectExecutor implements GossipDriverHooks {
    * Runs a best-effort task and logs failures at debug level. A failure is harmless, because this
    * node retries later or another member does the same work.
    */
-  #background(task: Promise<unknown>, message: string, name: string, isEvidence = false): void {
+  #background(task: Promise<unknown>, message: string, name: string, options?: LogOptions): void {
     task.catch((error: unknown) => {
       if (!(error instanceof KvorumError)) throw error;
       if (!this.#deps.scope.closed)
-        this.#deps.log.debug(message, { name, error: error.message }, { isEvidence });
+        this.#deps.log.debug(message, { name, error: error.message }, options);
     });
   }
 }

@@ -99,6 +99,27 @@ describe("status", () => {
     assert.equal(out.match(/kvorum recover/g)?.length, 1);
   });
 
+  it("appends evidence without changing the earlier lines or the exit code", async () => {
+    const State = { Role: "follower", LastIndex: 0, Problems: ["data-damaged"], Empty: true };
+    const Servers = [{ Name: "n1", Membership: "voter", State, Notes: [{ Text: "Odd clock" }] }];
+    const RepeatedWarnings = [{ Nodes: [{ Name: "n2", Count: 7 }], NodeCount: 3, Text: "a\nb" }];
+    const answer = JSON.stringify({ ...JSON.parse(buildOverview([])), Servers, RepeatedWarnings });
+    const plain = await run(["status"], { request: OVERVIEW, answer: buildOverview([]) });
+    const { code, out } = await run(["status"], { request: OVERVIEW, answer });
+    assert.equal(code, 0);
+    assert.ok(out.startsWith(plain.out));
+    assert.match(out, /^n1 .* No data\n\n.*\n {2}n1: Odd clock$/m);
+    assert.match(out, /On n2 \(×7\) and 2 more.*\n +a.+b$/m);
+  });
+
+  it("does not call an empty server damaged", async () => {
+    const Reason = { Code: "data-awaiting-restore", Text: "This server is empty" };
+    const answer = buildOverview([
+      { ...PROBLEM, Code: "data-damaged", Service: "", Node: "n1", Reason },
+    ]);
+    assert.match((await run(["status"], { request: OVERVIEW, answer })).out, /n1: No data/);
+  });
+
   it("exits as a Nagios plugin does, and never with 0 for a partial view", async () => {
     const warning = { ...PROBLEM, Severity: "warning" };
     const answers = [

@@ -53,6 +53,8 @@ export class HandoverMonitor {
   #probesUntil = 0;
   /** This leader does not hand over before this time, unless it has served well meanwhile. */
   #staysUntil = 0;
+  /** The servers that have led since the probes began, unless this one has served well meanwhile. */
+  readonly #triedLeaders = new Set<NodeId>();
   /** The last two samples of the commit index, taken every `HALF_WINDOW_ROUNDS` probe rounds. */
   #commitMarks: readonly [number, number] = [0, 0];
 
@@ -77,7 +79,10 @@ export class HandoverMonitor {
         this.#reports.set(from, { delayMs: message.delayMs, round: this.#window.lastNumber });
       return;
     }
-    if (from === core.leader) this.#keepProbing();
+    if (from === core.leader) {
+      this.#keepProbing();
+      this.#triedLeaders.add(from);
+    }
     const isAsked = from === core.leader && this.#window.size >= HALF_WINDOW_ROUNDS;
     const delayMs = isAsked
       ? Math.round(this.#window.measure(this.#listPeers(), clock.now()))
@@ -98,6 +103,7 @@ export class HandoverMonitor {
     this.#staysUntil = 0;
     this.#window.clear();
     this.#reports.clear();
+    this.#triedLeaders.clear();
   }
 
   #keepProbing(): void {
@@ -137,7 +143,10 @@ export class HandoverMonitor {
       this.#window.measure(peers, now, start, start + HALF_WINDOW_ROUNDS),
     );
     const badMs = BAD_DELAY_ROUNDS * this.#roundMs;
-    if (Math.max(...halves) < badMs) this.#staysUntil = 0;
+    if (Math.max(...halves) < badMs) {
+      this.#staysUntil = 0;
+      this.#triedLeaders.clear();
+    }
     const delayMs = Math.min(...halves);
     if (delayMs < badMs || now < this.#staysUntil) return;
     const successor = this.#findSuccessor();
@@ -152,7 +161,7 @@ export class HandoverMonitor {
     transfer(successor.id);
   }
 
-  /** Returns the quickest voter that has a recent report and disk space, and is not catching up. */
+  /** Returns the quickest untried voter that has a recent report and disk space, and is caught up. */
   #findSuccessor(): { readonly id: NodeId; readonly delayMs: number } | undefined {
     const lowDisks = this.#options.listLowDisks();
     const candidates = this.#options.core.peers.flatMap(({ id, state, matchIndex }) => {
@@ -160,7 +169,8 @@ export class HandoverMonitor {
       const isCurrent = state === "replicate" && matchIndex >= this.#commitMarks[1];
       const isRecent =
         report !== undefined && this.#window.lastNumber - report.round <= HALF_WINDOW_ROUNDS;
-      return isCurrent && isRecent && !lowDisks.includes(id) ? { id, delayMs: report.delayMs } : [];
+      const isEligible = !lowDisks.includes(id) && !this.#triedLeaders.has(id);
+      return isCurrent && isRecent && isEligible ? { id, delayMs: report.delayMs } : [];
     });
     return candidates.sort((a, b) => a.delayMs - b.delayMs)[0];
   }

@@ -152,6 +152,20 @@ describe("a successor that is slow too", () => {
     assert.equal(leader.probe(2_000), "b");
   });
 
+  it("does not hand back to servers that were slow as leaders, until it has served well", (t) => {
+    const leader = takeOver(300);
+    for (const id of [..."bcde"].map(asNodeId)) {
+      const previous = t.mock.getter(leader.raft.core, "leader", () => id);
+      leader.monitor.receive(id, { kind: "probe", term: leader.raft.core.term, round: 1 });
+      previous.mock.restore();
+    }
+    assert.equal(leader.probe(300_000), undefined);
+    leader.linksMs = [1];
+    leader.probe();
+    leader.linksMs = [300];
+    assert.equal(leader.probe(), "b");
+  });
+
   it("hands over sooner if it has first served well", () => {
     const leader = takeOver(1);
     assert.equal(leader.probe(), undefined);

@@ -18,7 +18,8 @@ import {
   expectFrameArray,
   type FrameHandlers,
 } from "./dispatch.ts";
-import { FRAME_KIND, FrameReader } from "./frames.ts";
+import { FrameReader } from "./frame-reader.ts";
+import { FRAME_KIND } from "./frames.ts";
 import {
   type ConnectionPurpose,
   decodeHello,
@@ -119,6 +120,7 @@ export class RpcConnection {
 
   readonly handlers: ConnectionHandlers = {
     onData: (bytes) => this.#onData(bytes),
+    onBorrowedData: (bytes) => this.#onData(bytes, true),
     onDrain: () => this.#outbox.drained(),
     onClose: (error) => this.#onClose(error),
   };
@@ -287,7 +289,7 @@ export class RpcConnection {
     this.#connection.end();
   }
 
-  #onData(bytes: Buffer): void {
+  #onData(bytes: Buffer, isBorrowed = false): void {
     this.#lastReceivedAt = this.#host.clock.now();
     try {
       if (!this.#receivedData && this.#peer === undefined && bytes[0] === TLS_HANDSHAKE) {
@@ -296,7 +298,7 @@ export class RpcConnection {
       }
       if (!this.#receivedData) rejectConsulProtocol(bytes);
       this.#receivedData = true;
-      this.#reader.push(bytes);
+      this.#reader.push(bytes, isBorrowed);
       // Reject a plaintext connection if TLS is required, even though only part of the hello
       // message has arrived. A complete hello would already have been rejected while it was parsed.
       if (this.#isUnwantedPlaintext()) {

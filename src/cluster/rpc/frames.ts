@@ -1,12 +1,6 @@
-import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import {
-  MAX_FRAME_BYTES,
-  MAX_PARTIAL_MESSAGES,
-  MAX_REASSEMBLY_BUFFER_BYTES,
-  MAX_RPC_MESSAGE_BYTES,
-} from "./limits.ts";
+import { MAX_COPIED_BYTES, MAX_FRAME_BYTES, MAX_RPC_MESSAGE_BYTES } from "./limits.ts";
 
 /**
  * The frame kinds. This list is append-only, because servers of different versions interoperate. A
@@ -35,19 +29,19 @@ export const FRAME_KIND = {
   page: 20,
 } as const;
 
-const headerBytes = 5;
-const partHeaderBytes = 5;
+export const FRAME_HEADER_BYTES = 5;
+export const PART_HEADER_BYTES = 5;
 
 /** Encodes a frame into a single buffer. */
 export function encodeFrame(kind: number, body: Uint8Array): Buffer {
   const frame = allocateFrame(kind, body.byteLength);
-  frame.set(body, headerBytes);
+  frame.set(body, FRAME_HEADER_BYTES);
   return frame;
 }
 
-/** Returns a frame with its header. The caller must fill in the body. */
-function allocateFrame(kind: number, bodyBytes: number): Buffer {
-  const frame = Buffer.allocUnsafe(headerBytes + bodyBytes);
+/** Returns a frame's header, followed by room that the caller must fill with the body's start. */
+function allocateFrame(kind: number, bodyBytes: number, roomBytes = bodyBytes): Buffer {
+  const frame = Buffer.allocUnsafe(FRAME_HEADER_BYTES + roomBytes);
   frame.writeUInt32BE(bodyBytes + 1, 0);
   frame[4] = kind;
   return frame;
@@ -69,122 +63,35 @@ export function fitsInFrame(bodyBytes: number): boolean {
   return bodyBytes + 1 <= MAX_FRAME_BYTES;
 }
 
+/** Returns the buffers that make up a frame. Only a small body is copied. */
+export function encodeFrameChunks(kind: number, body: Uint8Array): Uint8Array[] {
+  if (body.byteLength <= MAX_COPIED_BYTES) return [encodeFrame(kind, body)];
+  return [allocateFrame(kind, body.byteLength, 0), body];
+}
+
 /**
- * Encodes one part of a message that is too large for a frame. `id` distinguishes interleaved
- * messages. The first part starts with the message's frame kind: `kind`, or else its first byte.
+ * Returns the header and the bytes of one part of a message that is too large for a frame. `id`
+ * distinguishes interleaved messages. The first part starts with the message's frame kind: `kind`,
+ * or else its first byte.
  */
-export function encodeFragmentFrame(part: {
+export function encodePartChunks(part: {
   readonly id: number;
   readonly kind?: number | undefined;
   readonly last: boolean;
   readonly bytes: Uint8Array;
-}): Buffer {
-  const prefixBytes = partHeaderBytes + (part.kind === undefined ? 0 : 1);
-  const frame = allocateFrame(FRAME_KIND.part, prefixBytes + part.bytes.byteLength);
-  frame.writeUInt32BE(part.id, headerBytes);
-  frame[headerBytes + 4] = part.last ? 1 : 0;
-  if (part.kind !== undefined) frame[headerBytes + partHeaderBytes] = part.kind;
-  frame.set(part.bytes, headerBytes + prefixBytes);
-  return frame;
+}): Uint8Array[] {
+  const prefixBytes = PART_HEADER_BYTES + (part.kind === undefined ? 0 : 1);
+  const header = allocateFrame(FRAME_KIND.part, prefixBytes + part.bytes.byteLength, prefixBytes);
+  header.writeUInt32BE(part.id, FRAME_HEADER_BYTES);
+  header[FRAME_HEADER_BYTES + 4] = part.last ? 1 : 0;
+  if (part.kind !== undefined) header[FRAME_HEADER_BYTES + PART_HEADER_BYTES] = part.kind;
+  return [header, part.bytes];
 }
 
 /** Encodes a stream data frame: the stream ID followed by raw bytes. */
 export function encodeDataFrame(kind: number, id: number, bytes: Uint8Array): Buffer {
   const frame = allocateFrame(kind, 4 + bytes.byteLength);
-  frame.writeUInt32BE(id, headerBytes);
-  frame.set(bytes, headerBytes + 4);
+  frame.writeUInt32BE(id, FRAME_HEADER_BYTES);
+  frame.set(bytes, FRAME_HEADER_BYTES + 4);
   return frame;
-}
-
-/**
- * Splits a byte stream into frames and reassembles multi-part messages. Throws an error with code
- * `corrupt` on an invalid length, after which the connection is unusable.
- */
-export class FrameReader {
-  readonly #onFrame: (kind: number, body: Buffer) => void;
-  readonly #parts = new Map<number, ByteCollector>();
-  #partialBytes = 0;
-  readonly #buffered = new ByteCollector();
-  /** Number of buffered bytes needed before parsing can continue. */
-  #needed = headerBytes;
-  #limit: number;
-
-  /**
-   * Creates a reader whose initial maximum frame size is `limit`. Use `setLimit` to change the
-   * maximum.
-   */
-  constructor(limit: number, onFrame: (kind: number, body: Buffer) => void) {
-    this.#limit = limit;
-    this.#onFrame = onFrame;
-  }
-
-  setLimit(limit: number): void {
-    this.#limit = limit;
-  }
-
-  push(bytes: Buffer): void {
-    this.#buffered.add(bytes);
-    if (this.#buffered.size < this.#needed) return;
-    const joined = this.#buffered.take();
-    const consumed = this.#readFrames(joined);
-    if (consumed < joined.length) this.#buffered.add(joined.subarray(consumed));
-  }
-
-  /** Emits all complete frames and returns the number of bytes consumed. */
-  #readFrames(bytes: Buffer): number {
-    let at = 0;
-    for (;;) {
-      if (bytes.byteLength - at < headerBytes) {
-        this.#needed = headerBytes;
-        return at;
-      }
-      const length = bytes.readUInt32BE(at);
-      if (length < 1 || length > this.#limit + headerBytes)
-        throw new KvorumError(
-          "corrupt",
-          `Cannot read frame: length ${length} is not between 1 and ${this.#limit}`,
-        );
-      if (bytes.byteLength - at < 4 + length) {
-        this.#needed = 4 + length;
-        return at;
-      }
-      this.#handleFrame(bytes[at + 4] ?? 0, bytes.subarray(at + headerBytes, at + 4 + length));
-      at += 4 + length;
-    }
-  }
-
-  #handleFrame(kind: number, body: Buffer): void {
-    if (kind === FRAME_KIND.part) this.#handlePart(body);
-    else this.#onFrame(kind, body);
-  }
-
-  #handlePart(body: Buffer): void {
-    if (body.byteLength < partHeaderBytes)
-      throw new KvorumError("corrupt", "Cannot read part: it has no header");
-    const id = body.readUInt32BE(0);
-    const chunk = body.subarray(partHeaderBytes);
-    const message = this.#parts.get(id) ?? new ByteCollector();
-    message.add(chunk);
-    this.#partialBytes += chunk.byteLength;
-    if (message.size > MAX_RPC_MESSAGE_BYTES || this.#partialBytes > MAX_REASSEMBLY_BUFFER_BYTES)
-      throw new KvorumError(
-        "too-large",
-        `Cannot join parts: more than ${MAX_RPC_MESSAGE_BYTES} bytes`,
-      );
-    if (body[4] !== 1) {
-      this.#parts.set(id, message);
-      if (this.#parts.size > MAX_PARTIAL_MESSAGES)
-        throw new KvorumError(
-          "too-large",
-          `Cannot join parts: more than ${MAX_PARTIAL_MESSAGES} incomplete messages`,
-        );
-      return;
-    }
-    this.#parts.delete(id);
-    this.#partialBytes -= message.size;
-    const complete = message.take();
-    if (complete.byteLength === 0 || complete[0] === FRAME_KIND.part)
-      throw new KvorumError("corrupt", "Cannot join parts: no message in them");
-    this.#onFrame(complete[0] ?? 0, complete.subarray(1));
-  }
 }

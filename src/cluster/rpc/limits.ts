@@ -12,6 +12,8 @@ export const RPC_CONNECT_TIMEOUT_MS = 2_000;
  * waits behind more than one frame of a large message.
  */
 export const MAX_FRAME_BYTES = 64 * 1024;
+/** Up to this size, copying a buffer into Node's pool costs less than sending it separately. */
+export const MAX_COPIED_BYTES = 2 * 1024;
 /**
  * Maximum size of a reassembled message, such as the response to a recursive read of a large
  * prefix. A call whose response exceeds this size fails with an error.

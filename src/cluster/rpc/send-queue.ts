@@ -1,41 +1,47 @@
 import type { Clock, Connection } from "../../lib/platform/index.ts";
-import { encodeFragmentFrame, encodeFrame, fitsInFrame } from "./frames.ts";
-import { MAX_FRAME_BYTES, MAX_PAGE_BACKLOG_BYTES } from "./limits.ts";
+import { encodeFrameChunks, encodePartChunks, fitsInFrame } from "./frames.ts";
+import { MAX_COPIED_BYTES, MAX_FRAME_BYTES, MAX_PAGE_BACKLOG_BYTES } from "./limits.ts";
 
 const PART_BYTES = MAX_FRAME_BYTES - 16;
-/**
- * Small frames queued in the same tick are coalesced up to this size, to save system calls. A full
- * part reaches it alone, and so is not copied again.
- */
-const COALESCE_BYTES = PART_BYTES;
+/** Each write takes about this much of the small messages, and as much of the large ones. */
+const BULK_BATCH_BYTES = 2 * PART_BYTES;
 /**
  * Raft frames are written in batches of about this size, with a turn for calls after each. A server
  * that is catching up keeps its connection full, and still needs replies to the calls it forwards.
  */
 const URGENT_BATCH_BYTES = 1024 * 1024;
 
-interface BulkMessage {
+/** The consecutive buffers of one frame. */
+type Frame = readonly Uint8Array[];
+
+interface SmallMessage {
+  readonly frame: Frame;
+  /** Called when the message has left the queue, or the connection has closed. */
+  readonly onSent?: (() => void) | undefined;
+}
+
+/** A message that is sent in parts. */
+interface LargeMessage extends Pick<SmallMessage, "onSent"> {
   readonly id: number;
-  /** The frame kind of a message in parts, until its first part has been encoded. */
+  /** The message's frame kind, until its first part has been encoded. */
   kind?: number | undefined;
-  /** If `whole` is true, a complete frame. Otherwise, a body that must be split into parts. */
-  bytes: Buffer;
-  readonly whole: boolean;
+  bytes: Uint8Array;
   offset: number;
   /** The pieces of the message that follow `bytes`. */
   readonly rest?: Buffer[];
-  /** Called when the last part has left the queue, or the connection has closed. */
-  readonly onSent?: (() => void) | undefined;
 }
 
 /**
  * The send queue of one connection. Raft and control frames go first. Large requests and responses
- * are sent round-robin, one part at a time, so that they do not delay Raft or small responses.
+ * share one turn among them, so that a small one never waits for more than one write.
  */
 export class RpcSendQueue {
-  readonly #connection: Pick<Connection, "write">;
-  #urgent: Buffer[] = [];
-  #bulk: BulkMessage[] = [];
+  readonly #connection: Pick<Connection, "write" | "writeChunks">;
+  #urgent: Frame[] = [];
+  /** Requests and responses in their order of arrival, so that none overtakes a small one. */
+  #bulk: (SmallMessage | LargeMessage)[] = [];
+  /** The large messages that have reached the front of `#bulk`. The first has the next turn. */
+  #started: LargeMessage[] = [];
   #urgentBytes = 0;
   #bulkBytes = 0;
   #nextPart = 1;
@@ -45,7 +51,7 @@ export class RpcSendQueue {
   #closed = false;
   #progressWaiters: (() => void)[] = [];
 
-  constructor(connection: Pick<Connection, "write">) {
+  constructor(connection: Pick<Connection, "write" | "writeChunks">) {
     this.#connection = connection;
   }
 
@@ -67,10 +73,11 @@ export class RpcSendQueue {
     return new Promise((resolve) => this.#progressWaiters.push(resolve));
   }
 
+  /** Queues a Raft or control frame. The caller must not modify `body` afterwards. */
   urgent(kind: number, body: Uint8Array): void {
-    if (fitsInFrame(body.byteLength)) this.#pushUrgent(encodeFrame(kind, body));
+    if (fitsInFrame(body.byteLength)) this.#pushUrgent(encodeFrameChunks(kind, body));
     else {
-      const whole = { id: this.#partId(), kind, bytes: toBuffer(body), whole: false, offset: 0 };
+      const whole = { id: this.#partId(), kind, bytes: body, offset: 0 };
       while (whole.offset < whole.bytes.byteLength) this.#pushUrgent(encodeNextPart(whole));
     }
     this.#schedule();
@@ -78,10 +85,14 @@ export class RpcSendQueue {
 
   /** Queues a request or response. The caller must not modify `body` afterwards. */
   bulk(kind: number, body: Uint8Array, onSent?: () => void): void {
-    const whole = fitsInFrame(body.byteLength);
-    const bytes = whole ? encodeFrame(kind, body) : toBuffer(body);
-    this.#bulk.push({ id: whole ? 0 : this.#partId(), kind, bytes, whole, offset: 0, onSent });
-    this.#bulkBytes += bytes.byteLength;
+    if (fitsInFrame(body.byteLength)) {
+      const frame = encodeFrameChunks(kind, body);
+      this.#bulk.push({ frame, onSent });
+      this.#bulkBytes += measureFrame(frame);
+    } else {
+      this.#bulk.push({ id: this.#partId(), kind, bytes: body, offset: 0, onSent });
+      this.#bulkBytes += body.byteLength;
+    }
     if (!this.#isBatching) this.#schedule();
   }
 
@@ -109,14 +120,14 @@ export class RpcSendQueue {
   /** Queues a message whose body is the concatenation of `pieces`, without copying them. */
   bulkPieces(kind: number, pieces: readonly Buffer[]): void {
     const bytes = Buffer.from([kind]);
-    this.#bulk.push({ id: this.#partId(), bytes, whole: false, offset: 0, rest: [...pieces] });
+    this.#bulk.push({ id: this.#partId(), bytes, offset: 0, rest: [...pieces] });
     this.#bulkBytes += pieces.reduce((sum, piece) => sum + piece.byteLength, bytes.byteLength);
     this.#schedule();
   }
 
   /** Queues an encoded frame behind the other requests and responses. */
   bulkFrame(frame: Buffer): void {
-    this.#bulk.push({ id: 0, bytes: frame, whole: true, offset: 0 });
+    this.#bulk.push({ frame: [frame] });
     this.#bulkBytes += frame.byteLength;
     this.#schedule();
   }
@@ -133,7 +144,8 @@ export class RpcSendQueue {
 
   close(): void {
     this.#closed = true;
-    for (const { onSent } of this.#bulk) onSent?.();
+    for (const { onSent } of [...this.#started, ...this.#bulk]) onSent?.();
+    this.#started = [];
     this.#urgent = [];
     this.#bulk = [];
     this.#urgentBytes = 0;
@@ -146,9 +158,9 @@ export class RpcSendQueue {
     for (const resolve of this.#progressWaiters.splice(0)) resolve();
   }
 
-  #pushUrgent(frame: Buffer): void {
+  #pushUrgent(frame: Frame): void {
     this.#urgent.push(frame);
-    this.#urgentBytes += frame.byteLength;
+    this.#urgentBytes += measureFrame(frame);
   }
 
   #partId(): number {
@@ -169,24 +181,35 @@ export class RpcSendQueue {
   };
 
   #flush(): void {
-    while (!this.#full && !this.#closed && (this.#urgent.length > 0 || this.#bulk.length > 0)) {
-      const frames: Buffer[] = [];
-      const bytes = this.#dequeueUrgent(frames) + this.#takeBulk(frames, COALESCE_BYTES);
-      this.#full = !this.#connection.write(
-        frames.length === 1 && frames[0] !== undefined ? frames[0] : Buffer.concat(frames, bytes),
-      );
+    while (!this.#full && !this.#closed && this.#hasMessages) {
+      const chunks: Uint8Array[] = [];
+      const bytes =
+        this.#dequeueUrgent(chunks) + this.#dequeueSmall(chunks) + this.#dequeueParts(chunks);
+      this.#full = !this.#write(chunks, bytes);
     }
     this.#reportProgress();
   }
 
+  get #hasMessages(): boolean {
+    return this.#urgent.length + this.#bulk.length + this.#started.length > 0;
+  }
+
+  #write(chunks: readonly Uint8Array[], bytes: number): boolean {
+    const connection = this.#connection;
+    if (chunks.length === 1 && chunks[0] !== undefined) return connection.write(chunks[0]);
+    if (connection.writeChunks !== undefined && bytes > chunks.length * MAX_COPIED_BYTES)
+      return connection.writeChunks(chunks);
+    return connection.write(Buffer.concat(chunks, bytes));
+  }
+
   /** Dequeues one batch of Raft and control frames, and returns its size in bytes. */
-  #dequeueUrgent(into: Buffer[]): number {
+  #dequeueUrgent(into: Uint8Array[]): number {
     let bytes = 0;
     let count = 0;
     for (const frame of this.#urgent) {
       if (bytes >= URGENT_BATCH_BYTES) break;
-      into.push(frame);
-      bytes += frame.byteLength;
+      into.push(...frame);
+      bytes += measureFrame(frame);
       count++;
     }
     if (count > 0) this.#urgent = count === this.#urgent.length ? [] : this.#urgent.slice(count);
@@ -194,45 +217,55 @@ export class RpcSendQueue {
     return bytes;
   }
 
-  /**
-   * Dequeues about `budget` bytes of requests and responses. Takes one frame from each message in
-   * round-robin order.
-   */
-  #takeBulk(into: Buffer[], budget: number): number {
-    let taken = 0;
-    let at = 0;
-    const unfinished: BulkMessage[] = [];
-    while (taken < budget) {
-      const next = this.#bulk[at];
-      if (next === undefined) break;
-      at++;
-      const part = next.whole ? next.bytes : encodeNextPart(next);
-      taken += part.byteLength;
-      into.push(part);
-      if (next.whole || next.offset >= next.bytes.byteLength) {
-        this.#bulkBytes -= next.bytes.byteLength;
-        next.onSent?.();
-        const piece = next.rest?.shift();
-        if (piece === undefined) continue;
-        next.bytes = piece;
-        next.offset = 0;
-      }
-      unfinished.push(next);
+  /** Dequeues one batch of small messages, and returns its size. Starts the large ones among them. */
+  #dequeueSmall(into: Uint8Array[]): number {
+    let bytes = 0;
+    let count = 0;
+    for (const message of this.#bulk) {
+      if (bytes >= BULK_BATCH_BYTES) break;
+      count++;
+      if ("frame" in message) {
+        into.push(...message.frame);
+        bytes += measureFrame(message.frame);
+        message.onSent?.();
+      } else this.#started.push(message);
     }
-    if (at === this.#bulk.length) this.#bulk = [];
-    else this.#bulk.splice(0, at);
-    for (const rest of unfinished) this.#bulk.push(rest);
-    return taken;
+    if (count === this.#bulk.length) this.#bulk = [];
+    else this.#bulk.splice(0, count);
+    this.#bulkBytes -= bytes;
+    return bytes;
+  }
+
+  /** Dequeues one batch of parts, from the large messages in turn, and returns its size. */
+  #dequeueParts(into: Uint8Array[]): number {
+    let bytes = 0;
+    while (bytes < BULK_BATCH_BYTES) {
+      const message = this.#started.shift();
+      if (message === undefined) break;
+      const part = encodeNextPart(message);
+      into.push(...part);
+      bytes += measureFrame(part);
+      if (message.offset >= message.bytes.byteLength) {
+        this.#bulkBytes -= message.bytes.byteLength;
+        message.onSent?.();
+        const piece = message.rest?.shift();
+        if (piece === undefined) continue;
+        message.bytes = piece;
+        message.offset = 0;
+      }
+      this.#started.push(message);
+    }
+    return bytes;
   }
 }
 
-function toBuffer(body: Uint8Array): Buffer {
-  return Buffer.from(body.buffer, body.byteOffset, body.byteLength);
+function measureFrame(frame: Frame): number {
+  return frame.reduce((sum, chunk) => sum + chunk.byteLength, 0);
 }
 
-function encodeNextPart(message: BulkMessage): Buffer {
+function encodeNextPart(message: LargeMessage): Frame {
   const end = Math.min(message.bytes.byteLength, message.offset + PART_BYTES);
-  const part = encodeFragmentFrame({
+  const part = encodePartChunks({
     id: message.id,
     kind: message.kind,
     last: end === message.bytes.byteLength && (message.rest?.length ?? 0) === 0,

@@ -46,6 +46,8 @@ export interface Connection {
    * should then defer non-urgent writes until `onDrain`.
    */
   write(bytes: Uint8Array): boolean;
+  /** Like `write` for the concatenation of `chunks`, without creating it. */
+  writeChunks?(chunks: readonly Uint8Array[]): boolean;
   /** Number of written bytes that the kernel has not yet accepted. */
   readonly buffered: number;
   /** Flushes buffered data, then closes the connection. */
@@ -77,6 +79,11 @@ export interface TlsHandshakeOptions {
 export interface ConnectionHandlers {
   /** Receives data. The handler owns the buffer, which is never reused. */
   onData(bytes: Buffer): void;
+  /**
+   * If defined, receives decrypted data in place of `onData`. The buffer is overwritten once the
+   * handler returns or writes to any socket.
+   */
+  onBorrowedData?(bytes: Buffer): void;
   onDrain?(): void;
   /**
    * Called when the peer has finished writing but may still be reading. If this handler is not

@@ -69,11 +69,13 @@ export const uint64Schema: Schema<bigint> = (value, path) => {
 /** Accepts any value, for settings that are stored without being interpreted. */
 export const unknownSchema: Schema<unknown> = (value) => value;
 
+/** V8 knows without a scan that this cannot match a string stored with one byte per character. */
+const WIDE_CHARACTER = /[\u0100-\uffff]/;
+
 /** Accepts a byte string, in which no character exceeds 0xff. */
 export const byteStringSchema: Schema<ByteString> = (value, path) => {
   const input = stringSchema(value, path);
-  for (let at = 0; at < input.length; at++)
-    if (input.charCodeAt(at) > 0xff) return throwSchemaError("bytes as text", path);
+  if (WIDE_CHARACTER.test(input)) return throwSchemaError("bytes as text", path);
   return input as ByteString; // Validated above.
 };
 

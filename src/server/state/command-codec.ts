@@ -1,6 +1,6 @@
 import { BugError } from "../../lib/util/assert.ts";
 import { BufferArena } from "../../lib/util/buffer-arena.ts";
-import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
+import { decodeMsgpack, encodeMsgpackBorrowed } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { Schema } from "../../lib/util/schema.ts";
 import {
@@ -89,7 +89,7 @@ export function encodeCommand<T extends CommandType>(
     version < LOG_VERSION
       ? downgradeCommandBody(command.type, command.body, version)
       : command.body;
-  const body = encodeMsgpack(pack !== undefined ? pack(fields as never) : fields);
+  const body = encodeMsgpackBorrowed(pack !== undefined ? pack(fields as never) : fields);
   const stampBytes = stamp === undefined ? 0 : measureStamp(stamp);
   const offset = stampBytes + (stamp?.claim === undefined ? 0 : measureClaim(stamp.claim));
   const entry = ENTRY_ARENA.allocate(offset + 1 + body.length);

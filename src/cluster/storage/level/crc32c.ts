@@ -8,13 +8,15 @@ const TABLE = makeTable();
 export function computeCrc32c(bytes: Uint8Array, start = 0): number {
   let crc = ~start;
   let at = 0;
-  // Four bytes per step, whose lookups do not depend on each other ("slicing by 4").
-  for (; at + 4 <= bytes.length; at += 4)
-    crc =
-      lookUp(3, crc ^ (bytes[at] ?? 0)) ^
-      lookUp(2, (crc >>> 8) ^ (bytes[at + 1] ?? 0)) ^
-      lookUp(1, (crc >>> 16) ^ (bytes[at + 2] ?? 0)) ^
-      lookUp(0, (crc >>> 24) ^ (bytes[at + 3] ?? 0));
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  // Eight bytes per step, whose lookups do not depend on each other ("slicing by 8").
+  for (; at + 8 <= bytes.length; at += 8) {
+    const low = crc ^ view.getInt32(at, true);
+    const high = view.getInt32(at + 4, true);
+    crc = lookUp(7, low) ^ lookUp(6, low >>> 8) ^ lookUp(5, low >>> 16) ^ lookUp(4, low >>> 24);
+    crc ^=
+      lookUp(3, high) ^ lookUp(2, high >>> 8) ^ lookUp(1, high >>> 16) ^ lookUp(0, high >>> 24);
+  }
   for (; at < bytes.length; at++) crc = lookUp(0, crc ^ (bytes[at] ?? 0)) ^ (crc >>> 8);
   return ~crc >>> 0;
 }
@@ -33,7 +35,7 @@ function lookUp(followingBytes: number, byte: number): number {
 }
 
 function makeTable(): Int32Array {
-  return Int32Array.from({ length: 4 * 256 }, (_, at) => {
+  return Int32Array.from({ length: 8 * 256 }, (_, at) => {
     let crc = at & 0xff;
     const bits = 8 * (1 + (at >> 8));
     for (let bit = 0; bit < bits; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;

@@ -37,6 +37,14 @@ export class SocketConnection implements Connection {
     return this.#socket.write(bytes);
   }
 
+  writeChunks(chunks: readonly Uint8Array[]): boolean {
+    let hasRoom = true;
+    this.#socket.cork();
+    for (const chunk of chunks) hasRoom = this.write(chunk);
+    this.#socket.uncork();
+    return hasRoom;
+  }
+
   end(): void {
     this.#socket.end();
   }
@@ -85,10 +93,10 @@ export class SocketConnection implements Connection {
   /** Delivers decrypted data without allocating a buffer and a tick callback for each read. */
   #bypassStream(socket: Socket): void {
     enableSharedReadBuffer(socket, (shared) => {
-      const bytes = Buffer.from(shared);
       // TLS delivers the records that it has already read even after a pause.
-      if (socket.readableLength > 0 || socket.isPaused()) socket.push(bytes);
-      else this.#handlers?.onData(bytes);
+      if (socket.readableLength > 0 || socket.isPaused()) socket.push(Buffer.from(shared));
+      else if (this.#handlers?.onBorrowedData !== undefined) this.#handlers.onBorrowedData(shared);
+      else this.#handlers?.onData(Buffer.from(shared));
       return true;
     });
   }

@@ -27,24 +27,24 @@ const mapUnpackr = new Unpackr({ useRecords: false, mapsAsObjects: false, int64A
  * The result may be a view into a larger buffer, but is never overwritten.
  */
 export function encodeMsgpack(value: unknown): Buffer {
+  return Buffer.from(encodeMsgpackBorrowed(value));
+}
+
+/**
+ * Like `encodeMsgpack`, but the next call of either overwrites the result. Without that reuse, the
+ * encoder fills one large buffer after another, which only a full garbage collection frees.
+ */
+export function encodeMsgpackBorrowed(value: unknown): Buffer {
   try {
-    return packAndCopy(packr, value);
+    return packr.pack(value, RESET_BUFFER_MODE);
   } catch {
     return encodeWide(value);
   }
 }
 
-/**
- * Lets the encoder reuse its buffer. By default it fills one large buffer after another, and those
- * live long enough to need a full garbage collection.
- */
-function packAndCopy(encoder: Packr, value: unknown): Buffer {
-  return Buffer.from(encoder.pack(value, RESET_BUFFER_MODE));
-}
-
 function encodeWide(value: unknown): Buffer {
   try {
-    return packAndCopy(widePackr, value);
+    return widePackr.pack(value, RESET_BUFFER_MODE);
   } catch (cause) {
     throw wrapError("too-large", "Cannot encode message", cause);
   }

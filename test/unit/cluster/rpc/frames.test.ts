@@ -1,11 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import {
-  encodeFragmentFrame,
-  encodeFrame,
-  FRAME_KIND,
-  FrameReader,
-} from "../../../../src/cluster/rpc/frames.ts";
+import { FrameReader } from "../../../../src/cluster/rpc/frame-reader.ts";
+import { encodeFrame, encodePartChunks, FRAME_KIND } from "../../../../src/cluster/rpc/frames.ts";
 import { MAX_FRAME_BYTES } from "../../../../src/cluster/rpc/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
@@ -43,7 +39,7 @@ describe("FrameReader", () => {
       seen.push(`${kind} ${body.toString()}`),
     );
     const part = (id: number, text: string, last: boolean): void =>
-      reader.push(encodeFragmentFrame({ id, last, bytes: Buffer.from(text) }));
+      reader.push(Buffer.concat(encodePartChunks({ id, last, bytes: Buffer.from(text) })));
 
     part(1, "\u0004one", false);
     part(2, "\u0004t", false);
@@ -56,9 +52,12 @@ describe("FrameReader", () => {
   it("rejects nested parts and empty messages", () => {
     for (const bytes of [Buffer.from([FRAME_KIND.part, 1]), Buffer.alloc(0)]) {
       const reader = new FrameReader(MAX_FRAME_BYTES, () => undefined);
-      assert.throws(() => reader.push(encodeFragmentFrame({ id: 1, last: true, bytes })), {
-        code: "corrupt",
-      });
+      assert.throws(
+        () => reader.push(Buffer.concat(encodePartChunks({ id: 1, last: true, bytes }))),
+        {
+          code: "corrupt",
+        },
+      );
     }
   });
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { encodeFragmentFrame, FrameReader } from "../../../../src/cluster/rpc/frames.ts";
+import { FrameReader } from "../../../../src/cluster/rpc/frame-reader.ts";
+import { encodePartChunks } from "../../../../src/cluster/rpc/frames.ts";
 import { MAX_PARTIAL_MESSAGES } from "../../../../src/cluster/rpc/limits.ts";
 import { ByteCollector, collectBytes } from "../../../../src/lib/util/byte-collector.ts";
 import { listProjectFiles, readProjectFile } from "../../../architecture/files.ts";
@@ -38,7 +39,7 @@ describe("ByteCollector", () => {
   it("FrameReader limits the number of incomplete RPC messages", () => {
     const reader = new FrameReader(1024, () => assert.fail("no message is complete"));
     const begin = (id: number): void =>
-      reader.push(encodeFragmentFrame({ id, last: false, bytes: Buffer.alloc(0) }));
+      reader.push(Buffer.concat(encodePartChunks({ id, last: false, bytes: Buffer.alloc(0) })));
     for (let id = 0; id < MAX_PARTIAL_MESSAGES; id++) begin(id);
     assert.throws(() => begin(MAX_PARTIAL_MESSAGES), { code: "too-large" });
   });

@@ -79,6 +79,8 @@ export interface Route {
    * stream nothing but large lists.
    */
   readonly allowsFastPath?: boolean;
+  /** Whether a failed or slow request counts toward the `api-degraded` problem. */
+  readonly recordsOutcome?: boolean;
   /** Handles a request. A thrown `KvorumError` is converted to a response by `errors.ts`. */
   readonly handle: (call: HttpApiRequest, context: RouteContext) => MaybeAsync<RouteResponse>;
 }

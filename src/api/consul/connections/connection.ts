@@ -163,7 +163,7 @@ export class HttpConnection {
     this.#probes = undefined;
     this.#options.context.clientLimits.excess.markIdle(socket);
     if (socket.destroyed) return;
-    if (this.#isClosing) return socket.destroySoon();
+    if (this.#isClosing) return closeAfterWrites(socket);
     this.#isWaiting = socket.writableNeedDrain || this.#input.length > 0 || socket.readableEnded;
     if (!this.#isWaiting) return;
     // One request per tick keeps a long pipeline from delaying other clients and Raft.
@@ -191,6 +191,12 @@ export class HttpConnection {
       exchange.takeProbeByte(),
     );
   }
+}
+
+/** Closes a socket. If the kernel has all the output, a separate shutdown is needed only for TLS. */
+function closeAfterWrites(socket: Socket): void {
+  if (socket.writableLength === 0 && !("encrypted" in socket)) socket.destroy();
+  else socket.destroySoon();
 }
 
 /** Counts the bytes of the empty lines that may precede a request (RFC 9112 §2.2). */

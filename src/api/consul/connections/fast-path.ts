@@ -145,7 +145,7 @@ class FastExchange implements Exchange, RequestTransportInfo {
           pretty: false,
         });
       }
-      recordOutcome(call, startedAt, this.#context);
+      if (route.recordsOutcome) recordOutcome(call, startedAt, this.#context);
       recordRequest(target.endpoint, call, response.status, startedAt, this.#context);
       if (sending === undefined) onDone();
       else void sending.then(onDone);

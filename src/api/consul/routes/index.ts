@@ -51,33 +51,33 @@ import { watchRoutes } from "./watch.ts";
  * in the `Allow` header.
  */
 export const HTTP_API_ROUTES: readonly Route[] = [
-  ...kvRoutes.map(allowFastPath),
-  ...txnRoutes.map(allowFastPath),
-  ...sessionRoutes.map(allowFastPath),
-  ...catalogRoutes.map(allowFastPath),
-  ...healthRoutes.map(allowFastPath),
-  ...instanceRoutes.map(allowFastPath),
+  ...kvRoutes.map(serveApplications),
+  ...txnRoutes.map(serveApplications),
+  ...sessionRoutes.map(serveApplications),
+  ...catalogRoutes.map(serveApplications),
+  ...healthRoutes.map(serveApplications),
+  ...instanceRoutes.map(serveApplications),
   ...internalRoutes,
   ...uiListRoutes,
   ...overviewRoutes,
   ...notificationRoutes,
   ...keyHistoryRoutes,
-  ...queryRoutes.map(allowFastPath),
-  ...statusRoutes.map(allowFastPath),
-  ...operatorRoutes,
+  ...queryRoutes.map(serveApplications),
+  ...statusRoutes.map(serveApplications),
+  ...operatorRoutes.map(allowFastReads),
   ...operatorStateRoutes,
   ...keyringRoutes,
   ...snapshotRoutes,
-  ...agentRoutes,
-  ...agentServiceRoutes.map(allowFastPath),
-  ...agentCheckRoutes.map(allowFastPath),
-  ...agentHealthRoutes.map(allowFastPath),
+  ...agentRoutes.map(allowFastReads),
+  ...agentServiceRoutes.map(serveApplications),
+  ...agentCheckRoutes.map(serveApplications),
+  ...agentHealthRoutes.map(serveApplications),
   ...agentTokenRoutes,
-  ...eventRoutes.map(allowFastPath),
+  ...eventRoutes.map(serveApplications),
   ...journalRoutes,
   ...watchRoutes,
   ...changeRoutes,
-  ...coordinateRoutes.map(allowFastPath),
+  ...coordinateRoutes.map(serveApplications),
   ...dockerEngineRoutes,
   ...kubernetesRoutes,
   kubernetesRolloutRoute,
@@ -91,7 +91,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...composeRoutes,
   ...streamRoutes,
   ...usageRoutes,
-  ...aclRoutes,
+  ...aclRoutes.map(allowFastReads),
   ...configEntryRoutes,
   ...meshRoutes,
   ...profileRoutes,
@@ -99,6 +99,11 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   openapiRoute,
 ];
 
-function allowFastPath(route: Route): Route {
-  return { ...route, allowsFastPath: true };
+function serveApplications(route: Route): Route {
+  return { ...route, allowsFastPath: true, recordsOutcome: true };
+}
+
+/** Puts the reads that monitoring and clients poll on the fast path. The log is a stream. */
+function allowFastReads(route: Route): Route {
+  return { ...route, allowsFastPath: route.method === "GET" && route.path !== "/v1/agent/monitor" };
 }

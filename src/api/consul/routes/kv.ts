@@ -1,3 +1,4 @@
+import { SMALL_REQUEST_BYTES } from "../../../lib/platform/index.ts";
 import { type MaybeAsync, mapWhenReady } from "../../../lib/util/async/maybe-async.ts";
 import { type ByteString, byteStringToBytes } from "../../../lib/util/byte-string.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
@@ -269,13 +270,24 @@ const kvPutRoute: Route = {
     rejectConflictingParams(call, ["acquire", "cas", "release"]);
     checkPutParameters(call, context);
     const write = addLifetime(parseKvWrite(key, call), call);
-    const options = parseKeyedWriteOptions(call, context);
-    const done = await context.writes.run(call, options.datacenter, () =>
-      context.backend.call("KV.Apply", { write, wantsIndex: true, options }),
-    );
+    const done = await sendWrite(call, context, write);
     return done ? jsonResponse("true", buildWriteHeaders(done)) : FALSE_RESPONSE;
   },
 };
+
+/** Sends a write in its turn. Locks skip the queue, because the leader orders their contenders. */
+function sendWrite(
+  call: HttpApiRequest,
+  context: RouteContext,
+  write: KvWriteOp,
+): MaybeAsync<MethodResponse<"KV.Apply">> {
+  const options = parseKeyedWriteOptions(call, context);
+  const send = (): MaybeAsync<MethodResponse<"KV.Apply">> =>
+    context.backend.call("KV.Apply", { write, wantsIndex: true, options });
+  const isLock = write.verb === "lock" || write.verb === "unlock";
+  if (isLock && call.body.length <= SMALL_REQUEST_BYTES) return send();
+  return context.writes.run(call, options.datacenter, send);
+}
 
 const kvDeleteRoute: Route = {
   method: "DELETE",
@@ -305,11 +317,7 @@ const kvDeleteRoute: Route = {
       : query.has("cas")
         ? { verb: "delete-cas", key, index: parseCasIndex(call) }
         : { verb: "delete", key };
-    const done = await context.backend.call("KV.Apply", {
-      write,
-      wantsIndex: true,
-      options: parseKeyedWriteOptions(call, context),
-    });
+    const done = await sendWrite(call, context, write);
     return done ? jsonResponse("true", buildWriteHeaders(done)) : FALSE_RESPONSE;
   },
 };

@@ -69,6 +69,7 @@ const txnRoute: Route = {
         call,
         options.datacenter,
         () => context.backend.call("Txn.Apply", { ops: request.ops, options: paged }),
+        request.ops.length,
       );
       if (errors.length > 0) return jsonResponse(formatTxnErrors(errors, ""), [], 409);
       const headers = buildWriteHeaders(index);

@@ -48,11 +48,18 @@ const LEVELS = {
   "store-writes": {
     description: "KV writes, transactions and catalog registrations above 8 KiB",
     unit: "bytes",
-    // One caller's half fills two Raft log batches.
-    capacity: 8 * MIB,
+    // One caller's half is the backlog that the writes of other callers wait behind.
+    capacity: 2 * MIB,
     maxWaiting: MAX_WAITING_BYTES,
     timeoutMs: TIMEOUT_MS,
     error: WRITES_ERROR,
+  },
+  "small-writes": {
+    description: "Smaller ones, except for acquiring and releasing locks. Each counts as 8 KiB",
+    unit: "bytes",
+    capacity: 2 * MIB,
+    maxWaiting: MAX_WAITING_BYTES,
+    timeoutMs: 3_000,
   },
   "api-writes": {
     description:

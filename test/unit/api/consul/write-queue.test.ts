@@ -60,6 +60,22 @@ describe("the write queue", () => {
     assert.deepEqual(sent, ["retry"]);
   });
 
+  for (const [operations, admitted] of [
+    [1, 128],
+    [64, 8],
+  ])
+    it(`holds back a burst of small writes of ${operations} operations, but refuses none`, async () => {
+      const clock = new ManualClock();
+      const queue = new WriteQueue(clock, "dc1");
+      const createCall = (caller: string) => ({ caller, body: Buffer.of(1), onGone: () => {} });
+      let sent = 0;
+      for (let count = 0; count < 200; count++)
+        void queue.run(createCall("busy"), "", () => new Promise(() => sent++), operations);
+      assert.equal(await queue.run(createCall("quiet"), "", () => sent), admitted);
+      clock.advanceTo(FLOW_LEVELS["small-writes"].timeoutMs ?? 0);
+      await until("all writes are sent", () => sent === 200);
+    });
+
   it("never sends a write whose wait has timed out", async () => {
     const { clock, sent, write, unblock } = createBlockedQueue();
     const late = write("late");

@@ -15,8 +15,6 @@ interface ReasonTraits {
   readonly statesCause?: boolean;
   /** An update waits for this before it stops a working task. */
   readonly holdsUpdate?: boolean;
-  /** An update can still fail, because it has not compared enough requests. */
-  readonly awaitsRequests?: boolean;
   /** The remedy gives up data. */
   readonly losesData?: boolean;
 }

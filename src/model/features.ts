@@ -95,6 +95,7 @@ export const FEATURES = {
     rpcFields: {
       "Stream.Open/request.action.arriving.task.fillsEmptySlot": "keep",
       "Swarm.Traffic/signals.requests.revisions": "keep",
+      "Swarm.Traffic/signals.requests.revisions.hasJustFailed": "keep",
     },
   },
   "kv undo": {

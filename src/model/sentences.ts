@@ -481,10 +481,13 @@ export const RECOGNIZED_SENTENCES = {
   "update-paused": "update paused due to failure or early termination of task {task}",
   "update-rolled-back": "update rolled back due to failure or early termination of task {task}",
   "rollback-paused": "rollback paused due to failure or early termination of task {task}",
-  "update-checks-requests": {
-    text: "update in progress, comparing the requests of both revisions",
-    awaitsRequests: true,
-  },
+  "update-checks-requests": "update in progress, comparing the requests of both revisions",
+  "requests-pass": "update in progress, the new revision serves its requests",
+  "no-verdict":
+    "too few comparable requests for a verdict on the new revision ({failed} of {total} failed)",
+  "completed-unjudged": "update completed with {reason}",
+  "still-rejected":
+    "the revision was rejected before, and its requests have not cleared it ({failed} of {total} failed). To deploy it unchecked, set the failure action to continue",
   "update-paused-for": "update paused because {reason}",
   "update-rolled-back-for": "update rolled back because {reason}",
   "revision-fails":

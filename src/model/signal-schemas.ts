@@ -24,6 +24,7 @@ const revisionSchema = record<RevisionRequests>({
   succeeded: list(nonNegativeIntSchema),
   failed: list(nonNegativeIntSchema),
   refused: list(nonNegativeIntSchema),
+  hasJustFailed: optional(booleanSchema),
 });
 
 const requestSchema = record<RequestSignal>({

@@ -107,6 +107,8 @@ export async function waitForServiceConvergence(
     const monitorMs = Number(service.Spec.UpdateConfig?.Monitor ?? MONITOR_MS * 1e6) / 1e6;
     const isUpdating = ["updating", "rollback_started"].includes(service.UpdateStatus?.State ?? "");
     if (since !== undefined && now - since >= monitorMs && !isUpdating) {
+      const status = recognizeExplanation(service.UpdateStatus?.Message ?? "");
+      if (status.Code === "completed-unjudged") terminal.error(`Warning: ${status.Text}`);
       report("verify", "Service converged");
       return 0;
     }

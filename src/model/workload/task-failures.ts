@@ -125,7 +125,12 @@ export function findLatestFailure(failures: readonly TaskFailure[]): TaskFailure
 
 /** Returns how a revision's requests failed, if that paused its update or rolled it back. */
 export function findRequestFailure(status: ServiceRow["updateStatus"]): Explanation | undefined {
-  return findPart(readMessage(status), "revision-fails", "revision-refuses");
+  return findPart(readMessage(status), "revision-fails", "revision-refuses", "still-rejected");
+}
+
+/** Reports whether an update can still fail, because it has not compared enough requests. */
+export function awaitsVerdict(status: ServiceRow["updateStatus"]): boolean {
+  return readMessage(status)?.Code === "update-checks-requests";
 }
 
 /**

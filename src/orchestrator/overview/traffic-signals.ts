@@ -88,8 +88,13 @@ export class TrafficSignalStore {
       const ageSeconds = Math.floor((now - at) / 1000);
       return requests
         .filter(({ upstream }) => getBackendId(upstream) === serviceId)
-        .flatMap(({ revisions = [] }) => revisions)
-        .map((counts) => ({ ...counts, idleSeconds: counts.idleSeconds + ageSeconds }));
+        .map(({ revisions = [], ...signal }) => ({
+          ...signal,
+          revisions: revisions.map((one) => ({
+            ...one,
+            idleSeconds: one.idleSeconds + ageSeconds,
+          })),
+        }));
     });
   };
 

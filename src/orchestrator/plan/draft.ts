@@ -3,7 +3,7 @@ import {
   getServiceView,
   type NodeRow,
   type PlanStep,
-  type RevisionRequests,
+  type RequestSignal,
   type ServiceRow,
   type ServiceView,
   type TaskDecisionSource,
@@ -28,7 +28,7 @@ import { omitStoreMetadata } from "./store-metadata.ts";
 import { TaskSpecMatcher } from "./updates/spec-matcher.ts";
 
 /** Lists a service's latest routed requests, or returns `undefined` if they are not known yet. */
-export type RequestSource = (serviceId: string) => readonly RevisionRequests[] | undefined;
+export type RequestSource = (serviceId: string) => readonly RequestSignal[] | undefined;
 
 /** The planner's external inputs. */
 export interface PlanContext {

@@ -19,7 +19,7 @@ import { getTaskRequirements } from "./placement/task-requirements.ts";
 import { cancelReplacement, listWanted, outlastsDrain, splitByJobRun } from "./restart.ts";
 import { getRestartDelayEnd } from "./restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
-import { chooseRoles, compareRevisions, findWorkingTask } from "./slots.ts";
+import { chooseRoles, compareRevisions, findWorkingTask, isBaseline } from "./slots.ts";
 import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { hasRevisionSizes } from "./updates/revision-sizes.ts";
 
@@ -34,8 +34,8 @@ const NODE_CAUSES: readonly (TaskDecisionSource | undefined)[] = [
 
 /**
  * Replaces each slot's other tasks with its successor. With start-first order, the old task stops
- * once the new task is available. With stop-first order, the old task stops once the new task is
- * prepared, and the new task starts afterwards.
+ * once the new task is available and its revision's trial is over. With stop-first order, the old
+ * task stops once the new task is prepared, and the new task starts afterwards.
  */
 export function planTaskHandover(draft: ServiceDraft): void {
   for (const [, slot] of draft.openSlots()) {
@@ -111,7 +111,9 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
   const { status, desiredState, nodeId } = newest;
   const fitness = draft.getFitness(task).kind;
   const hasTakenOver = (): boolean =>
-    fitness === "lost" ? isTaskReady(newest) : checkAvailable(draft, newest);
+    fitness === "lost"
+      ? isTaskReady(newest)
+      : checkAvailable(draft, newest) && !isBaseline(draft, task);
   if (fitness === "moving" && status.state === "pending")
     return !outlastsDrain(draft, task) || excludesSuccessor(draft, task, newest);
   // If the service has an update budget, only the update logic may stop a task early, because it

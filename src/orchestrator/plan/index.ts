@@ -49,6 +49,7 @@ export {
 export { buildRowStep, listStepChanges } from "./steps.ts";
 export { explainUnsafeStop } from "./stop-check.ts";
 export { omitStoreMetadata } from "./store-metadata.ts";
+export { isTaskWithheld, isWithheld } from "./updates/revision-health.ts";
 export {
   applyServiceSpecUpdate,
   buildNewService,

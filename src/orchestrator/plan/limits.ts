@@ -49,5 +49,3 @@ export const HEALTH_RECORD_DELAY_MS = 1_000;
 
 /** How often nodes report the requests of an updating service, and the planner compares them. */
 export const REQUEST_CHECK_INTERVAL_MS = 1_000;
-/** How long a rollout waits for enough requests after its first task has become available. */
-export const REQUEST_TRIAL_MS = 30_000;

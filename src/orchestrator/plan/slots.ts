@@ -1,11 +1,17 @@
 // Assigns roles to the tasks of a slot. Every step that starts or replaces a task reads them here.
-import { getServiceView, type TaskRow } from "../../model/workload/index.ts";
+import {
+  awaitsVerdict,
+  getServiceView,
+  isTaskReady,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { checkAvailable, hasBeenReady } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
 import { isTaskScheduled } from "./placement/node-loads.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
+import { isLastHealthy } from "./updates/revision-health.ts";
 import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
 import {
   haveSameCredentials,
@@ -41,11 +47,19 @@ export function chooseRoles(draft: ServiceDraft, slot: SlotTaskList): SlotRoles 
   const wanted = slot.filter(shouldTaskRun);
   const replicas = splitByRevision(draft, wanted);
   const incumbent =
+    wanted.find((task) => wanted.length > 1 && isBaseline(draft, task)) ??
     wanted.find((task) => checkAvailable(draft, task)) ??
     wanted.find(hasBeenReady) ??
     wanted.find((task) => isRecovering(draft, task));
   const vacancies = wanted.length === slot.length ? [] : listVacancies(draft, slot);
   return { incumbent, successor: replicas[0]?.[0], replicas, vacancies };
+}
+
+/** Reports whether a task serves the requests with which those of a new revision are compared. */
+export function isBaseline(draft: ServiceDraft, task: TaskRow): boolean {
+  if (!awaitsVerdict(draft.service.updateStatus) || draft.isCurrent(task)) return false;
+  const canStay = isTaskReady(task) && draft.getFitness(task).kind === "good";
+  return canStay && isLastHealthy(draft.service, task);
 }
 
 /** Orders tasks by revision. The current one is the latest, even after a rollback. */

@@ -14,9 +14,10 @@ import { hasLeftCluster, hasRunningContainer, isRunning, shouldTaskRun } from ".
 /**
  * The ranks, best first. `unhealthy`: the container has been healthy and still runs. `presumed`: it
  * was ready at its last report, but its agent is silent or is about to stop it for a successor.
- * `starting`: it runs, and has not been healthy yet.
+ * `rejected`: it is ready, but its revision has failed its requests. `starting`: it runs, and has
+ * not been healthy yet, or is neither ready nor accepted.
  */
-const RANKS = ["ready", "unhealthy", "presumed", "starting"] as const;
+const RANKS = ["ready", "unhealthy", "presumed", "rejected", "starting"] as const;
 type BackendRank = (typeof RANKS)[number];
 
 export interface RankedBackend {

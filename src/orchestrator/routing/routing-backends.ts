@@ -26,7 +26,7 @@ import {
   toRouteSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { shouldTaskRun } from "../plan/index.ts";
+import { isTaskWithheld, shouldTaskRun } from "../plan/index.ts";
 import { type RankedBackend, rankBackend } from "./backend-ranks.ts";
 
 /** Reports whether a task is ready and is to keep running. */
@@ -59,7 +59,8 @@ export function toServiceBackend(
     ...(service?.spec.Labels[ROUTE_LABEL] !== undefined && { revision: task.specIndex }),
     ...findPreviousRoutePorts(service, task),
   };
-  return { rank, info };
+  if (service === undefined || !isTaskWithheld(service, task)) return { rank, info };
+  return { rank: rank === "ready" ? "rejected" : "starting", info };
 }
 
 /**

@@ -14,7 +14,7 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { isTaskTerminal } from "../plan/index.ts";
+import { isTaskTerminal, isWithheld } from "../plan/index.ts";
 import { type NamespacedLabels, SelectorIndex } from "../selector-index.ts";
 import { BackendSet, type RankedBackend } from "./backend-ranks.ts";
 import { IngressResolver } from "./ingress-resolver.ts";
@@ -113,7 +113,7 @@ export class VersionedRoutingTable {
     // The first call has loaded the tasks together with their services and endpoints.
     if (before !== undefined) yield* this.#applyTaskChanges(before, view);
     else for (const [id, task] of view.tasks.entries()) yield this.#readTaskPorts(view, id, task);
-    if (before !== undefined) yield* this.#applyRoutePortChanges(before, view);
+    if (before !== undefined) yield* this.#applyRevisionChanges(before, view);
     this.#commit();
   }
 
@@ -123,13 +123,15 @@ export class VersionedRoutingTable {
     this.#history.add(INGRESS_ID, undefined);
   }
 
-  /** Reads the tasks of updated services with routes again, because a port may have changed. */
-  *#applyRoutePortChanges(
+  /** Reads the tasks of updated services with routes again, because a port or a rank may differ. */
+  *#applyRevisionChanges(
     before: WorkloadStateView,
     view: WorkloadStateView,
   ): Generator<void, void> {
     for (const { key, before: old, after } of diffTrees(before.services, view.services)) {
-      if (!this.#routes.backendIds.has(key) || deepEqual(old?.spec, after?.spec)) continue;
+      const isEdited = this.#routes.backendIds.has(key) && !deepEqual(old?.spec, after?.spec);
+      const hasNewVerdict = old && after && isWithheld(old) !== isWithheld(after);
+      if (!isEdited && !hasNewVerdict) continue;
       for (const task of view.tasksOfService(key)) yield this.#readTask(view, task);
     }
   }

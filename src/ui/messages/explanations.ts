@@ -713,6 +713,19 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "идёт обновление, сравниваются запросы к обеим ревизиям",
     zh: "正在更新，并比较两个修订版本的请求",
   },
+  "requests-pass": {
+    ru: "идёт обновление, новая ревизия справляется с запросами",
+    zh: "正在更新，新修订版本正常处理请求",
+  },
+  "no-verdict": {
+    ru: "слишком мало сопоставимых запросов для оценки новой ревизии (неудачных: {failed} из {total})",
+    zh: "可比较的请求太少，无法评判新修订版本（{total} 个请求中 {failed} 个失败）",
+  },
+  "completed-unjudged": { ru: "обновление завершено, но {reason}", zh: "更新已完成，但{reason}" },
+  "still-rejected": {
+    ru: "ревизия уже была отклонена, и запросы не подтвердили её исправность (неудачных: {failed} из {total}). Чтобы развернуть её без проверки, задайте действие при сбое continue",
+    zh: "该修订版本曾被拒绝，其请求未能证明它已正常（{total} 个请求中 {failed} 个失败）。如需跳过检查，请将失败操作设为 continue",
+  },
   "update-paused-for": { ru: "обновление приостановлено: {reason}", zh: "更新已暂停：{reason}" },
   "update-rolled-back-for": { ru: "обновление отменено: {reason}", zh: "更新已回滚：{reason}" },
   "revision-fails": {

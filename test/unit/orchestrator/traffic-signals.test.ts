@@ -40,7 +40,9 @@ describe("the nodes' traffic signals", () => {
     report("h1", { requests: ["web:80", "api:80"].map((upstream) => ({ upstream, ...signal })) });
     assert.equal(store.listRevisionRequests("web"), undefined);
     swarm.clock.advanceTo(swarm.clock.now() + 6_000);
-    assert.deepEqual(store.listRevisionRequests("web"), [{ ...counts, idleSeconds: 7 }]);
+    assert.deepEqual(store.listRevisionRequests("web"), [
+      { ...signal, upstream: "web:80", revisions: [{ ...counts, idleSeconds: 7 }] },
+    ]);
   });
 
   it("blame the node that the broken paths share, but only if it sends probes", async () => {

@@ -71,9 +71,11 @@ export class HttpIngressProxy implements IngressProxy {
       options.clock,
       {
         onEnd: ({ upstream }, failure) => this.#recordOutcome(upstream, failure),
-        onAttempt: ({ upstream }, { revision }, outcome) => {
-          if (revision !== undefined)
-            options.requests?.recordAttempt(getUpstreamKey(upstream), revision, outcome);
+        onAttempt: ({ upstream }, backend, outcome) => {
+          if (backend.revision === undefined) return;
+          const key = getUpstreamKey(upstream);
+          const backends = this.#upstreams.get(key)?.balancer.backends ?? [];
+          options.requests?.getRevisionCounter(key).record(backend, outcome, backends);
         },
       },
       options.startupWaitMs,

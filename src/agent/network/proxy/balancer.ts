@@ -28,6 +28,7 @@ export class RoundRobinBalancer {
   /** Task IDs by client address. */
   readonly #affinity = new LruCache<string, string>(MAX_STICKY_CLIENTS);
   readonly #clock: Clock;
+  readonly #random: RandomSource;
   /**
    * Maps each unreachable task to a deadline. Until that deadline, the balancer tries all other
    * tasks first.
@@ -35,9 +36,11 @@ export class RoundRobinBalancer {
   readonly #failed = new Map<string, number>();
   #backends: readonly ProxyBackend[] = [];
   #nextIndex: number;
+  #hasMixedRevisions = false;
 
   constructor({ clock, random }: { readonly clock: Clock; readonly random: RandomSource }) {
     this.#clock = clock;
+    this.#random = random;
     // Start at a random offset so that nodes do not all send their first connection to the same
     // task.
     this.#nextIndex = random.int(1_000);
@@ -49,6 +52,7 @@ export class RoundRobinBalancer {
 
   set backends(backends: readonly ProxyBackend[]) {
     this.#backends = backends;
+    this.#hasMixedRevisions = backends.some(({ revision }) => revision !== backends[0]?.revision);
     for (const id of this.#failed.keys())
       if (!backends.some(({ taskId }) => taskId === id)) this.#failed.delete(id);
   }
@@ -56,6 +60,8 @@ export class RoundRobinBalancer {
   /** Returns the next task that is not in `tried`, or `undefined` if none is left. */
   next(tried?: ReadonlySet<string>): ProxyBackend | undefined {
     const { length } = this.#backends;
+    // In turns, a client that alternates between URLs would send each one to a single revision.
+    if (this.#hasMixedRevisions) this.#nextIndex = this.#random.int(length);
     let last: ProxyBackend | undefined;
     for (let step = 0; step < length; step++) {
       const backend = this.#backends[(this.#nextIndex + step) % length];

@@ -7,11 +7,7 @@ import {
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import type {
-  AttemptOutcome,
-  RequestFailure,
-  RequestSignal,
-} from "../../../model/workload/index.ts";
+import type { RequestFailure, RequestSignal } from "../../../model/workload/index.ts";
 import { RevisionCounter } from "./revision-counter.ts";
 
 /** A request counts as failed if its client disconnects after waiting this long. */
@@ -51,9 +47,8 @@ export class RequestMonitor implements Disposable {
     upstream.hasNewRequest = true;
   }
 
-  /** Records how a task of a revision handled one attempt of a request. */
-  recordAttempt(key: string, revision: number, outcome: AttemptOutcome): void {
-    this.#getUpstream(key).revisions.record(revision, outcome);
+  getRevisionCounter(key: string): RevisionCounter {
+    return this.#getUpstream(key).revisions;
   }
 
   /**

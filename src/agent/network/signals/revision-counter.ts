@@ -1,72 +1,79 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import type { AttemptOutcome, RevisionRequests } from "../../../model/workload/index.ts";
 
-/** The counts cover this many seconds, up to a revision's newest request. */
-const WINDOW_SECONDS = 30;
-/** A stopped revision is the baseline for its successor, which may take ten minutes to start. */
-const RETENTION_SECONDS = 15 * 60;
-/** Beyond this number, the revision that has been idle the longest is dropped. */
-const MAX_REVISIONS = 4;
+/** Beyond this number, the oldest revision that no longer serves is dropped. */
+const MAX_REVISIONS = 8;
+/** Totals above this size per backend are halved once per interval, so that old requests fade. */
+const AMPLE_REQUESTS = 100;
+const HALVING_INTERVAL_MS = 10_000;
+const NO_ATTEMPTS = { succeeded: 0, failed: 0, refused: 0, hasJustFailed: false };
 
-interface Counts extends Record<AttemptOutcome, number[]> {
-  /** The second that the first element of each list counts. */
-  readonly second: number;
+interface CountedTask {
+  readonly taskId: string;
+  readonly revision?: number;
 }
 
-/** Counts the attempts to reach one upstream, by revision and second. */
+/** Counts one upstream's attempts by revision, over the same period for those that serve. */
 export class RevisionCounter {
   readonly #clock: Clock;
-  /** Ordered by the time of the newest request, oldest first. */
-  readonly #revisions = new Map<number, Counts>();
+  readonly #totals = new Map<number, typeof NO_ATTEMPTS & { at: number }>();
+  #backends: readonly CountedTask[] = [];
+  #serving: readonly number[] = [];
+  /** The IDs of the backends that have had a success. */
+  #warmTasks = new Set<string>();
+  #scaledAt = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  record(revision: number, outcome: AttemptOutcome): void {
-    const second = this.#getSecond();
-    let counts = this.#revisions.get(revision);
-    if (counts?.second !== second) {
-      counts = advance(counts, second);
-      this.#revisions.delete(revision);
-      this.#revisions.set(revision, counts);
-      for (const key of this.#revisions.keys())
-        if (this.#revisions.size > MAX_REVISIONS) this.#revisions.delete(key);
+  /** Records an attempt to reach a task that was chosen among `backends`. */
+  record(task: CountedTask, outcome: AttemptOutcome, backends: readonly CountedTask[]): void {
+    if (backends !== this.#backends) this.#setBackends(backends);
+    const totals = this.#totals.get(task.revision ?? 0);
+    if (totals === undefined) return;
+    if (outcome === "succeeded" && !this.#warmTasks.has(task.taskId)) {
+      this.#warmTasks.add(task.taskId);
+      // Failures before a task's first success were its warm-up.
+      if (totals.failed > 0) this.#scale(0);
     }
-    counts[outcome][0] = (counts[outcome][0] ?? 0) + 1;
+    totals[outcome] += 1;
+    totals.hasJustFailed = outcome === "failed";
+    totals.at = this.#clock.now();
+    const isAmple = totals.succeeded + totals.failed > AMPLE_REQUESTS * backends.length;
+    if (isAmple && totals.at - this.#scaledAt > HALVING_INTERVAL_MS) this.#scale(0.5);
   }
 
   list(): readonly RevisionRequests[] {
-    const now = this.#getSecond();
-    return [...this.#revisions]
-      .filter(([, { second }]) => now - second < RETENTION_SECONDS)
-      .map(([revision, { second, succeeded, failed, refused }]) => ({
-        revision,
-        idleSeconds: now - second,
-        succeeded: trimZeros(succeeded),
-        failed: trimZeros(failed),
-        refused: trimZeros(refused),
-      }));
+    return [...this.#totals].map(([revision, totals]) => ({
+      revision,
+      idleSeconds: Math.floor((this.#clock.now() - totals.at) / 1000),
+      succeeded: [Math.round(totals.succeeded)],
+      failed: [Math.round(totals.failed)],
+      refused: totals.refused > 0 ? [totals.refused] : [],
+      hasJustFailed: totals.hasJustFailed,
+    }));
   }
 
-  #getSecond(): number {
-    return Math.floor(this.#clock.now() / 1000);
+  #setBackends(backends: readonly CountedTask[]): void {
+    this.#backends = backends;
+    this.#serving = [...new Set(backends.flatMap(({ revision }) => revision ?? []))];
+    const taskIds = backends.map(({ taskId }) => taskId);
+    this.#warmTasks = new Set(taskIds.filter((id) => this.#warmTasks.has(id)));
+    for (const revision of this.#serving.filter((each) => !this.#totals.has(each)))
+      this.#totals.set(revision, { ...NO_ATTEMPTS, at: this.#clock.now() });
+    for (const key of this.#totals.keys())
+      if (this.#totals.size > MAX_REVISIONS && !this.#serving.includes(key))
+        this.#totals.delete(key);
+    // An outage has the same weight for each revision only while their shares stay the same.
+    if (this.#serving.length > 1) this.#scale(0);
   }
-}
 
-/** Moves a window forward, so that it starts at `second`. */
-function advance(counts: Counts | undefined, second: number): Counts {
-  const elapsed = second - (counts?.second ?? second);
-  const shift = (outcome: AttemptOutcome): number[] =>
-    Array.from({ length: WINDOW_SECONDS }, (_, age) => counts?.[outcome][age - elapsed] ?? 0);
-  return {
-    second,
-    succeeded: shift("succeeded"),
-    failed: shift("failed"),
-    refused: shift("refused"),
-  };
-}
-
-function trimZeros(counts: readonly number[]): readonly number[] {
-  return counts.slice(0, counts.findLastIndex((count) => count > 0) + 1);
+  #scale(factor: number): void {
+    this.#scaledAt = this.#clock.now();
+    for (const totals of this.#serving.flatMap((revision) => this.#totals.get(revision) ?? [])) {
+      totals.succeeded *= factor;
+      totals.failed *= factor;
+    }
+  }
 }

@@ -8,10 +8,12 @@ import {
   type ServiceProgress,
 } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { getTraits, readMessage } from "../../../model/index.ts";
+import { findPart, getTraits, readMessage } from "../../../model/index.ts";
 import {
   type AppliedObject,
+  awaitsVerdict,
   getRevisionHealth,
   getServiceOptions,
   getVolumeLocalName,
@@ -137,15 +139,16 @@ export async function waitForServices(
         (each.hasFailedUpdate && !options.keepsVersions) || hasServiceFailed(each, states, goal),
     );
     if (failed !== undefined) {
-      const hint =
-        failed.lastExit?.status.state === "failed" && !hasContainerStarted(failed.lastExit)
-          ? `see kvorum why ${failed.row.spec.Name}`
-          : `see kvorum compose logs ${getComposeServiceName(failed.row)}`;
-      terminal.error(`Service ${failed.row.spec.Name} failed: ${failed.detail}; ${hint}`);
+      terminal.error(
+        `Service ${failed.row.spec.Name} failed: ${failed.detail}; ${getHint(failed)}`,
+      );
       return 1;
     }
     const waiting = states.filter((each) => !hasReachedGoal(each, goal));
-    if (waiting.length === 0) return 0;
+    if (waiting.length === 0) {
+      for (const { row } of states) warnOfMissingVerdict(terminal, row, options.before);
+      return 0;
+    }
     const now = realClock.now();
     if (!waiting.every((each) => isStalled(each, states))) lastActive = now;
     const hasTimedOut = timeoutMs > 0 && now - start >= timeoutMs;
@@ -159,6 +162,25 @@ export async function waitForServices(
     if (now - lastActive >= BLOCKED_GRACE_MS) printObstacles(terminal, waiting, printedProgress);
     await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
+}
+
+function getHint({ row, lastExit }: ServiceState): string {
+  if (lastExit?.status.state === "failed" && !hasContainerStarted(lastExit))
+    return `see kvorum why ${row.spec.Name}`;
+  const logs = `see kvorum compose logs ${getComposeServiceName(row)}`;
+  const isRejected = getRevisionHealth(row)?.isRejected;
+  return isRejected ? `${logs}, or run kvorum service rollback ${row.spec.Name}` : logs;
+}
+
+function warnOfMissingVerdict(
+  terminal: Terminal,
+  row: ServiceRow,
+  before: NamespaceContents,
+): void {
+  const warning = findPart(readMessage(row.updateStatus), "no-verdict");
+  const earlier = before.services.find(({ id }) => id === row.id)?.updateStatus;
+  if (warning !== undefined && !deepEqual(earlier, row.updateStatus))
+    terminal.error(`Warning: ${row.spec.Name}: ${warning.Text}`);
 }
 
 /**
@@ -194,9 +216,9 @@ export function describeInterruption(
  */
 function requireHealthyRevision(service: ServiceState): ServiceState {
   if (service.state !== "ready") return service;
-  const status = readMessage(service.row.updateStatus);
-  if (status !== undefined && getTraits(status).awaitsRequests)
-    return { row: service.row, state: "started", detail: status.Text, lastExit: undefined };
+  const status = service.row.updateStatus;
+  if (status !== undefined && awaitsVerdict(status))
+    return { row: service.row, state: "started", detail: status.message, lastExit: undefined };
   if (getRevisionHealth(service.row)?.state !== "failing") return service;
   const detail = "a task has failed, and its replacement has not run for the monitor period";
   return { row: service.row, state: "started", detail, lastExit: undefined };

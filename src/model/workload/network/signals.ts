@@ -40,8 +40,8 @@ export interface RequestSignal extends RequestCounts {
 }
 
 /**
- * The latest requests that routes sent to one revision of a service. Each list has a count for each
- * second, starting with the second of the newest request and going back in time.
+ * The recent requests that one proxy sent to one revision of a service. Each total is the sum of a
+ * list, because agents of 0.6.0 send a count for each second.
  */
 export interface RevisionRequests {
   /** The `specIndex` of the tasks. */
@@ -53,6 +53,8 @@ export interface RevisionRequests {
   readonly failed: readonly number[];
   /** Attempts whose connection the task refused, or closed without a response. */
   readonly refused: readonly number[];
+  /** True if the newest request failed. */
+  readonly hasJustFailed?: boolean | undefined;
 }
 
 export type AttemptOutcome = "succeeded" | "failed" | "refused";

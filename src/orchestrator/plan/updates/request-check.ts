@@ -1,110 +1,145 @@
 // Judges the revision that is being rolled out by the requests that routes have sent to it.
-import { appendToGroup } from "../../../lib/util/collections/maps.ts";
 import { isWithinWindow } from "../../../lib/util/wall-time.ts";
-import { type Explanation, explain } from "../../../model/index.ts";
-import { type RevisionRequests, ROUTE_LABEL } from "../../../model/workload/index.ts";
+import { type Explanation, explain, findPart, readMessage } from "../../../model/index.ts";
+import {
+  getContainerView,
+  type RequestCounts,
+  type RevisionRequests,
+  ROUTE_LABEL,
+} from "../../../model/workload/index.ts";
 import { getAvailableTime } from "../availability.ts";
 import type { ServiceDraft } from "../draft.ts";
-import { REQUEST_CHECK_INTERVAL_MS, REQUEST_TRIAL_MS } from "../limits.ts";
-import {
-  compareConcurrent,
-  compareConsecutive,
-  MIN_REQUESTS,
-  type Sample,
-  sumSamples,
-  type TimedSample,
-} from "./failure-rates.ts";
+import { REQUEST_CHECK_INTERVAL_MS } from "../limits.ts";
+import { hasLastHealthySpec, isLastHealthy, wasRejected } from "./revision-health.ts";
 import { isServing } from "./stranded-slots.ts";
 
-/**
- * - `passed`: the requests give no reason to stop or to wait.
- * - `untried`: the service has traffic, but no task of the revision serves yet.
- * - `waiting`: the rollout takes no step until more requests have arrived.
- */
+/** A revision passes after this many requests. A service with fewer in five minutes is idle. */
+const MIN_REQUESTS = 10;
+const MIN_FAILURES = 5;
+const MIN_RATE_DIFFERENCE = 0.2;
+/** The threshold of the G-test. It is high because a rollout repeats the test every second. */
+const MIN_G_STATISTIC = 16;
+/** A verdict takes this long, so that a single burst decides nothing. */
+const MIN_TRIAL_MS = 3_000;
+/** How long a rollout waits for a warm-up, for `MIN_REQUESTS`, or for the next request. */
+const PATIENCE_MS = 30_000;
+
+/** `message` is the reason for a rejection, or else the update's new status message. */
 type RequestVerdict =
-  | { readonly kind: "passed" | "untried" | "waiting" }
-  | { readonly kind: "failed"; readonly reason: Explanation };
+  | { readonly action: "proceed" | "wait"; readonly message?: Explanation }
+  | { readonly action: "reject"; readonly message: Explanation };
 
-/** Judges an update by its requests, and schedules the next check. A rollback always passes. */
+/** Judges an update by its requests, and schedules the next check. A rollback always proceeds. */
 export function checkRequests(draft: ServiceDraft, deadlineMs: number): RequestVerdict {
-  const { id, spec, updateStatus } = draft.service;
-  const { now, listRequests } = draft.context;
-  const isChecked =
-    spec.Labels[ROUTE_LABEL] !== undefined && draft.view.update.onFailure !== "continue";
-  if (!isChecked || listRequests === undefined || updateStatus?.state !== "updating")
-    return { kind: "passed" };
-  draft.scheduleReplan(now + REQUEST_CHECK_INTERVAL_MS);
+  const { service, view, context } = draft;
+  if (service.updateStatus?.state !== "updating") return { action: "proceed" };
+  const isChecked = ROUTE_LABEL in service.spec.Labels && view.update.onFailure !== "continue";
+  if (!isChecked || context.listRequests === undefined || hasLastHealthySpec(service))
+    return { action: "proceed", message: explain("update-running") };
+  draft.scheduleReplan(context.now + REQUEST_CHECK_INTERVAL_MS);
 
-  const { revisions, availableAt, hasOldBackend } = inspectBackends(draft);
-  const reports = listRequests(id);
-  if (reports === undefined) return { kind: availableAt === undefined ? "untried" : "waiting" };
-  const previous = mergeReports(reports.filter(({ revision }) => !revisions.has(revision)));
-  // Ignore old traffic, so that the rollout of an idle service does not wait for requests.
-  const maxAgeMs = Math.max(0, now - updateStatus.startedAt) + REQUEST_TRIAL_MS;
-  const recent = previous.filter(({ ageSeconds }) => ageSeconds * 1000 <= maxAgeMs);
-  if (sumSamples(recent).total < MIN_REQUESTS) return { kind: "passed" };
-  if (availableAt === undefined) return { kind: "untried" };
-
-  const ownReports = reports.filter(({ revision }) => revisions.has(revision));
-  const current = mergeReports(ownReports);
+  const isOnTrial = !findPart(readMessage(service.updateStatus), "requests-pass", "no-verdict");
+  const pending = isOnTrial && { message: explain("update-checks-requests") };
+  const waiting = { action: "wait", ...pending } as const;
+  const { startTimes, isKnown, isConcurrent, hasTraffic, isRefusing, current, baseline } =
+    collectEvidence(draft);
+  if (startTimes.length === 0 || !(isOnTrial || isConcurrent))
+    return { action: "proceed", ...pending };
+  if (!isKnown) return waiting;
+  const isYoung = (ms: number) => (at: number) => isWithinWindow(at, ms, context.now);
+  const hasTimeLeft = startTimes.every(isYoung(deadlineMs));
   // A task without a health check is available before it listens, so it has until the deadline.
-  if (current.length === 0 && isRefusing(ownReports)) {
-    if (isWithinWindow(availableAt, deadlineMs, now)) return { kind: "waiting" };
-    return { kind: "failed", reason: explain("revision-refuses") };
+  if (isOnTrial && hasTraffic && isRefusing)
+    return hasTimeLeft ? waiting : { action: "reject", message: explain("revision-refuses") };
+
+  const looksWorse = getRate(current) - getRate(baseline) >= MIN_RATE_DIFFERENCE;
+  if (looksWorse && isSignificant(current, baseline)) {
+    const warmUpMs = getContainerView(view.task.main).healthCheck ? MIN_TRIAL_MS : PATIENCE_MS;
+    if (hasTimeLeft && startTimes.some(isYoung(warmUpMs))) return waiting;
+    const percent = Math.round(100 * getRate(current));
+    const previousPercent = Math.round(100 * getRate(baseline));
+    return { action: "reject", message: explain("revision-fails", { percent, previousPercent }) };
   }
+  if (!isOnTrial) return { action: "proceed" };
 
-  const isOnTrial = isWithinWindow(availableAt, REQUEST_TRIAL_MS, now);
-  let comparison = compareConcurrent(current, recent);
-  if (comparison.kind === "too-few" && !hasOldBackend && isOnTrial)
-    comparison = compareConsecutive(current, recent);
-  if (comparison.kind !== "worse")
-    return { kind: comparison.kind !== "no-worse" && isOnTrial ? "waiting" : "passed" };
-  const percent = Math.round(100 * comparison.rate);
-  const previousPercent = Math.round(100 * comparison.previousRate);
-  return { kind: "failed", reason: explain("revision-fails", { percent, previousPercent }) };
+  const isRetry = wasRejected(service);
+  const hasEnough = current.total >= MIN_REQUESTS;
+  const works = !looksWorse && current.failed < current.total;
+  const isEarly = startTimes.every(isYoung(hasEnough && works ? MIN_TRIAL_MS : PATIENCE_MS));
+  const isOpen = hasEnough
+    ? looksWorse && (isConcurrent || baseline.total >= MIN_REQUESTS)
+    : !works;
+  if (hasTimeLeft && (hasTraffic ? isEarly || isOpen : isEarly && isRetry)) return waiting;
+  if (works && hasEnough) return { action: "proceed", message: explain("requests-pass") };
+  if (isRetry && !works) return { action: "reject", message: explain("still-rejected", current) };
+  return { action: "proceed", message: explain("no-verdict", current) };
 }
 
-interface Backends {
-  /** The spec indexes that count as the current revision. */
-  readonly revisions: ReadonlySet<number>;
-  /** When the first task of the current revision that still serves became available. */
-  readonly availableAt: number | undefined;
-  readonly hasOldBackend: boolean;
+interface Evidence {
+  /** When each serving task of the current revision became available. */
+  readonly startTimes: readonly number[];
+  /** False while a new leader waits for the nodes' reports. */
+  readonly isKnown: boolean;
+  /** True while the last healthy revision serves too. */
+  readonly isConcurrent: boolean;
+  readonly hasTraffic: boolean;
+  readonly isRefusing: boolean;
+  readonly current: RequestCounts;
+  readonly baseline: RequestCounts;
 }
 
-function inspectBackends(draft: ServiceDraft): Backends {
-  const revisions = new Set([draft.service.specIndex]);
-  let availableAt: number | undefined;
-  let hasOldBackend = false;
-  for (const task of draft.slots().flatMap(([, slot]) => slot)) {
-    if (!isServing(draft, task)) continue;
-    if (!draft.isCurrent(task)) {
-      hasOldBackend = true;
-      continue;
-    }
-    revisions.add(task.specIndex);
-    const since = getAvailableTime(draft, task) ?? draft.context.now;
-    availableAt = Math.min(availableAt ?? since, since);
-  }
-  return { revisions, availableAt, hasOldBackend };
+function collectEvidence(draft: ServiceDraft): Evidence {
+  const { service, context } = draft;
+  const tasks = draft.slots().flatMap(([, slot]) => slot);
+  const own = tasks.filter((task) => draft.isCurrent(task) && isServing(draft, task));
+  const healthy = tasks.filter((task) => !draft.isCurrent(task) && isLastHealthy(service, task));
+  const rivals = healthy.filter((task) => isServing(draft, task));
+  const isConcurrent = rivals.length > 0;
+  const ownIndexes = new Set(own.map(({ specIndex }) => specIndex));
+  const baselineIndexes = new Set((isConcurrent ? rivals : healthy).map((task) => task.specIndex));
+  const ageMs = context.now - (service.updateStatus?.startedAt ?? 0);
+  const isOwn = ({ revision, idleSeconds }: RevisionRequests): boolean =>
+    ownIndexes.has(revision) && idleSeconds * 1000 <= ageMs;
+
+  const signals = context.listRequests?.(service.id);
+  const byProxy = signals?.map(({ revisions = [] }) => revisions) ?? [];
+  const recentCount = sum(signals?.map(({ total }) => total) ?? []);
+  const isActive = byProxy.flat().some(({ idleSeconds }) => idleSeconds * 1000 <= 2 * PATIENCE_MS);
+  // A proxy that has not met the new revision has totals of an earlier period.
+  const reports = byProxy.filter((revisions) => !isConcurrent || revisions.some(isOwn)).flat();
+  const previous = reports.filter(({ revision }) => baselineIndexes.has(revision));
+  // An outage that began just before a revision stopped shows only in its last request.
+  const [latest] = previous.toSorted((a, b) => a.idleSeconds - b.idleSeconds);
+  const current = sumReports(reports.filter(isOwn));
+  return {
+    startTimes: own.map((task) => getAvailableTime(draft, task) ?? context.now),
+    isKnown: signals !== undefined,
+    isConcurrent,
+    hasTraffic: isActive && recentCount >= MIN_REQUESTS,
+    isRefusing: current.total === 0 && reports.some((one) => isOwn(one) && one.refused.length > 0),
+    current,
+    baseline: sumReports(!isConcurrent && latest?.hasJustFailed ? [] : previous),
+  };
 }
 
-function isRefusing(reports: readonly RevisionRequests[]): boolean {
-  return reports.some(
-    ({ refused, idleSeconds }) => refused.length > 0 && idleSeconds * 1000 <= REQUEST_TRIAL_MS,
-  );
+function sumReports(reports: readonly RevisionRequests[]): RequestCounts {
+  const failed = sum(reports.flatMap((report) => report.failed));
+  return { failed, total: failed + sum(reports.flatMap((report) => report.succeeded)) };
 }
 
-/** Adds up the nodes' counts for each second that had a request, oldest first. */
-function mergeReports(reports: readonly RevisionRequests[]): readonly TimedSample[] {
-  const byAge = new Map<number, Sample[]>();
-  for (const { idleSeconds, succeeded, failed } of reports) {
-    for (const [age, total] of succeeded.entries())
-      if (total > 0) appendToGroup(byAge, idleSeconds + age, { total, failed: 0 });
-    for (const [age, total] of failed.entries())
-      if (total > 0) appendToGroup(byAge, idleSeconds + age, { total, failed: total });
-  }
-  return [...byAge]
-    .map(([ageSeconds, samples]) => ({ ageSeconds, ...sumSamples(samples) }))
-    .sort((a, b) => b.ageSeconds - a.ageSeconds);
+/** Reports whether chance cannot explain the difference in failure rates, by a G-test. */
+function isSignificant(current: RequestCounts, baseline: RequestCounts): boolean {
+  const getLogLikelihood = ({ total, failed }: RequestCounts): number =>
+    sum([failed, total - failed].map((count) => (count > 0 ? count * Math.log(count / total) : 0)));
+  const both = { total: current.total + baseline.total, failed: current.failed + baseline.failed };
+  const gain = getLogLikelihood(current) + getLogLikelihood(baseline) - getLogLikelihood(both);
+  return current.failed >= MIN_FAILURES && 2 * gain >= MIN_G_STATISTIC;
+}
+
+function getRate({ total, failed }: RequestCounts): number {
+  return total === 0 ? 0 : failed / total;
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
 }

@@ -1,6 +1,8 @@
 // Records which revisions of a service have worked. Rollbacks, waiting commands and views read the
 // record, which outlasts the tasks that proved it.
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import {
+  awaitsVerdict,
   clampToLeaderTime,
   getRevisionHealth,
   getServiceView,
@@ -11,6 +13,7 @@ import {
   type ServiceSpec,
   type ServiceVersion,
   type TaskRow,
+  type TaskSpec,
 } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { HEALTH_RECORD_DELAY_MS } from "../limits.ts";
@@ -24,6 +27,9 @@ interface HealthEvidence {
   /** A `partial` rollout has tasks left to replace. An `unconfirmed` one has not completed yet. */
   readonly rollout: "partial" | "unconfirmed" | "ended" | "succeeded";
 }
+
+/** Caches by spec index whether tasks belong to a version, because comparing specs is slow. */
+const getMatchCache = memoizeByObject((_version: ServiceVersion) => new Map<number, boolean>());
 
 /** Reports whether the planner has yet to record the final health of the current revision. */
 export function awaitsHealth({ service, context }: ServiceDraft): boolean {
@@ -64,6 +70,67 @@ export function rejectRevision(draft: ServiceDraft): void {
   });
 }
 
+/** Keeps a repeated revision rejected during its trial, and clears it once the rollout goes on. */
+export function reviewRejection(draft: ServiceDraft): void {
+  const { service } = draft;
+  const isRejected = getRevisionHealth(service)?.isRejected === true;
+  const isOnTrial = awaitsVerdict(service.updateStatus);
+  if (isOnTrial && !isRejected && wasRejected(service)) rejectRevision(draft);
+  if (!isOnTrial && isRejected)
+    draft.changeService({ health: { state: "failing", specIndex: service.specIndex } });
+}
+
+/** Reports whether the current revision is rejected, and no rollout is trying it again. */
+export function isWithheld(service: ServiceRow): boolean {
+  return (
+    getRevisionHealth(service)?.isRejected === true && service.updateStatus?.state === "paused"
+  );
+}
+
+/** Reports whether a task's revision is rejected, so that it gets traffic only as a last resort. */
+export function isTaskWithheld(service: ServiceRow, task: TaskRow): boolean {
+  if (task.specIndex === service.specIndex) return isWithheld(service);
+  const version = findJudgedVersion(service, (spec) => haveSameWorkload(spec, task.spec));
+  if (!version?.isRejected) return false;
+  return isWithheld(service) || !haveSameWorkload(getServiceView(service.spec).taskSpec, task.spec);
+}
+
+/** Reports whether the current revision is rejected, or repeats one that was. */
+export function wasRejected(service: ServiceRow): boolean {
+  const { taskSpec } = getServiceView(service.spec);
+  // `compose up` retries a failed update by forcing it.
+  const isRepeated = (spec: TaskSpec): boolean =>
+    haveSameWorkload({ ...spec, ForceUpdate: taskSpec.ForceUpdate }, taskSpec);
+  const records = [getRevisionHealth(service), findJudgedVersion(service, isRepeated)];
+  return records.some((record) => record?.isRejected);
+}
+
+/** Reports whether a task belongs to the last healthy revision before the current one. */
+export function isLastHealthy({ versions }: ServiceRow, { spec, specIndex }: TaskRow): boolean {
+  const healthy = versions.find(({ unhealthy }) => !unhealthy);
+  if (healthy === undefined) return false;
+  const cache = getMatchCache(healthy);
+  const matches =
+    cache.get(specIndex) ?? haveSameWorkload(getServiceView(healthy.spec).taskSpec, spec);
+  cache.set(specIndex, matches);
+  return matches;
+}
+
+/** Reports whether a service has returned to its last healthy revision. */
+export function hasLastHealthySpec({ versions, spec }: ServiceRow): boolean {
+  const healthy = versions.find(({ unhealthy }) => !unhealthy);
+  return healthy !== undefined && classifySpecChange(healthy.spec, spec) === "none";
+}
+
+/** Returns the newest matching version that is either healthy or rejected. */
+function findJudgedVersion(
+  { versions }: ServiceRow,
+  matches: (spec: TaskSpec) => boolean,
+): ServiceVersion | undefined {
+  const judged = versions.filter(({ unhealthy, isRejected }) => isRejected || !unhealthy);
+  return judged.find(({ spec }) => matches(getServiceView(spec).taskSpec));
+}
+
 /** Returns the service with the health that its tasks prove, or the same row if nothing is new. */
 export function recordHealth(
   service: ServiceRow,
@@ -76,9 +143,13 @@ export function recordHealth(
   const rollout = getRolloutPhase(service, outdated);
   const stored = getRevisionHealth(service);
   const health = judge(stored, { spec, tasks: tasks.filter(isCurrent), rollout }, now);
+  // A version that was superseded before its own verdict must not become the baseline of a trial.
+  const hasFixedBaseline =
+    awaitsVerdict(service.updateStatus) && service.versions.some(({ unhealthy }) => !unhealthy);
   const versions = service.versions.map((version) => {
     const before = getVersionHealth(version);
     if (isFinal(before, now) || version.isRejected) return version;
+    if (hasFixedBaseline && version.unhealthy) return version;
     // An edit that affects no task, such as a new label, adds a version of the same revision.
     const isSameRevision = classifySpecChange(version.spec, spec) === "none";
     const after = isSameRevision
@@ -123,7 +194,7 @@ function getRolloutPhase(
   const { isJob, update } = getServiceView(spec);
   if (updateStatus?.state === "completed" && update.onFailure !== "continue") return "succeeded";
   if (isJob || updateStatus?.completedAt !== undefined) return "ended";
-  if (outdated.some(isTaskLive)) return "partial";
+  if (outdated.some(isTaskLive) || awaitsVerdict(updateStatus)) return "partial";
   return updateStatus === undefined ? "ended" : "unconfirmed";
 }
 
@@ -145,7 +216,6 @@ function judge(
   evidence: HealthEvidence,
   now: number,
 ): RevisionHealth | undefined {
-  // A rejected revision stays rejected, unless a user resumes the rollout and it completes.
   const hasEnded = evidence.rollout === "succeeded" || evidence.rollout === "ended";
   if (stored?.isRejected && !hasEnded) return stored;
   const found = isFinal(stored, now) ? undefined : assess(evidence, now);

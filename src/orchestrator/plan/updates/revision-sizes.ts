@@ -4,6 +4,7 @@ import type { TaskRow } from "../../../model/workload/index.ts";
 import type { RevisionSize, ServiceDraft } from "../draft.ts";
 import { isEvicted } from "../eviction.ts";
 import { shouldTaskRun } from "../states.ts";
+import { isWithheld } from "./revision-health.ts";
 import { haveSameWorkload } from "./spec-changes.ts";
 import { isBelowPartition } from "./update-config.ts";
 import { isUpdatePaused, isUpdating } from "./update-status.ts";
@@ -26,7 +27,7 @@ export function staysInRevision(draft: ServiceDraft, task: TaskRow): boolean {
   const stoppedBy = shouldTaskRun(task) ? undefined : task.reason?.by;
   // A stopped replica serves nothing, so a rollout moves it at once, unless it is paused.
   if (stoppedBy === "scale") return hasRevisionSizes(draft) && isUpdatePaused(draft.service);
-  if (draft.isUpdateBlocked) return true;
+  if (draft.isUpdateBlocked || isWithheld(draft.service)) return true;
   if (!hasRevisionSizes(draft) || stoppedBy === "update" || stoppedBy === "rollback") return false;
   // A rollout can end while a node is drained, and the node must not return to an earlier revision.
   if (stoppedBy !== undefined && !isEvicted(task)) return isRollingOut(draft);
@@ -56,7 +57,11 @@ export function isRollingOut({ service }: ServiceDraft): boolean {
 
 /** Reports whether a new replica can get a revision other than the current one. */
 function mayGrowEarlierRevision(draft: ServiceDraft): boolean {
-  return draft.isUpdateHeld || (hasRevisionSizes(draft) && isRollingOut(draft));
+  return isCurrentFrozen(draft) || (hasRevisionSizes(draft) && isRollingOut(draft));
+}
+
+function isCurrentFrozen(draft: ServiceDraft): boolean {
+  return draft.isUpdateHeld || isWithheld(draft.service);
 }
 
 /** Assigns a new replica to a revision, so that the revisions keep their proportions. */
@@ -79,7 +84,7 @@ function measureRevisions(draft: ServiceDraft): readonly RevisionSize[] {
       const sample = slot.find(
         (task) => shouldTaskRun(task) && draft.isCurrent(task) === isCurrent,
       );
-      if (sample === undefined || (draft.isUpdateHeld && isCurrent)) continue;
+      if (sample === undefined || (isCurrentFrozen(draft) && isCurrent)) continue;
       const replicas = (sizes.get(sample.specIndex)?.replicas ?? 0) + 1;
       sizes.set(sample.specIndex, { sample, replicas, added: 0 });
     }

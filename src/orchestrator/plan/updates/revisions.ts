@@ -119,6 +119,8 @@ export function rollBackService(
       ...service,
       spec: withRunStateOf(previousSpec, service.spec),
       specIndex: previousSpecIndex,
+      // The history must remember a rejection, in case the revision is deployed again.
+      ...(history.current.isRejected && { versions: addVersion(history) }),
     };
   else return undefined;
   const explanation = explain("rollback-requested");

@@ -4,6 +4,7 @@ import {
   getContainerView,
   getTaskView,
   isComposeTask,
+  ROUTE_LABEL,
   type TaskRow,
 } from "../../../model/workload/index.ts";
 import { getAvailableTime } from "../availability.ts";
@@ -12,6 +13,7 @@ import { endedWithinMonitorPeriod } from "../restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "../service-tasks.ts";
 import { chooseRoles } from "../slots.ts";
 import { hasSlotExhaustedRestarts, isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { isLastHealthy } from "./revision-health.ts";
 import { hasRevisionSizes } from "./revision-sizes.ts";
 import {
   createSlotPlacementTest,
@@ -77,11 +79,15 @@ export function computeUpdateProgress(
   const renewed = active
     .filter(({ newest }) => draft.isCurrent(newest) && newest.createdAt >= options.startedAt)
     .map(({ newest }) => ({ id: newest.id, ...getTaskProgress(draft, newest, options) }));
+  // The last healthy revision of a routed service is replaced last, because it is the baseline.
+  const isRouted = ROUTE_LABEL in draft.service.spec.Labels;
+  const getRank = (slot: SlotTaskList, newest: TaskRow): number =>
+    serves(slot) ? 1 + Number(isRouted && isLastHealthy(draft.service, newest)) : 0;
   const outdated = active
     .filter((replica) => needsReplacement(draft, replica))
     .map(({ slot, newest }) => ({
       slot,
-      rank: canPlace(slot) ? Number(serves(slot)) : 2,
+      rank: canPlace(slot) ? getRank(slot, newest) : 3,
       // Compose scales down from the highest slot, so the replicas that remain are updated last.
       position: hasRevisionSizes(draft) ? -newest.slot : 0,
     }))

@@ -1,8 +1,9 @@
 import {
+  type Explanation,
   encodeMessage,
   explain,
+  findPart,
   getResource,
-  getTraits,
   readMessage,
 } from "../../../model/index.ts";
 import {
@@ -41,12 +42,9 @@ export function beginUpdate(draft: ServiceDraft): void {
   });
 }
 
-/** Records whether an update still has requests to compare, which commands wait for. */
-export function setAwaitsRequests(draft: ServiceDraft, awaitsRequests: boolean): void {
+export function setUpdateMessage(draft: ServiceDraft, message: Explanation): void {
   const { updateStatus } = draft.service;
-  const isRecorded = getTraits(readMessage(updateStatus)).awaitsRequests === true;
-  if (updateStatus === undefined || isRecorded === awaitsRequests) return;
-  const message = explain(awaitsRequests ? "update-checks-requests" : "update-running");
+  if (updateStatus === undefined || updateStatus.message === message.Text) return;
   draft.changeService({ updateStatus: { ...updateStatus, ...encodeMessage(message) } });
 }
 
@@ -56,7 +54,10 @@ export function completeUpdate(draft: ServiceDraft): void {
   if (updateStatus === undefined || !isUpdating(draft.service)) return;
   const isRollback = updateStatus.state === "rollback_started";
   const state = isRollback ? "rollback_completed" : "completed";
-  const what = explain(isRollback ? "rollback-completed" : "update-completed");
+  const doubt = findPart(readMessage(updateStatus), "no-verdict");
+  const what = doubt
+    ? explain("completed-unjudged", { reason: doubt })
+    : explain(isRollback ? "rollback-completed" : "update-completed");
   // Failed requests leave no failed task behind, so only the status can explain the rollback.
   const reason = findRequestFailure(updateStatus);
   const message = encodeMessage(reason ? explain("because", { what, reason }) : what);

@@ -14,7 +14,7 @@ import { chooseRoles } from "../slots.ts";
 import { isRunning, isTaskLive, shouldTaskRun } from "../states.ts";
 import { fitsInPlace, labelNewTask } from "../write-labels.ts";
 import { checkRequests } from "./request-check.ts";
-import { rejectRevision } from "./revision-health.ts";
+import { isLastHealthy, isWithheld, rejectRevision, reviewRejection } from "./revision-health.ts";
 import { hasRevisionSizes } from "./revision-sizes.ts";
 import { rollBackFailedUpdate } from "./revisions.ts";
 import { holdsPlace, isServing } from "./stranded-slots.ts";
@@ -25,7 +25,7 @@ import {
   completeUpdate,
   isUpdatePaused,
   isUpdating,
-  setAwaitsRequests,
+  setUpdateMessage,
 } from "./update-status.ts";
 
 /** Performs a rolling update of outdated tasks. Pauses or rolls back if the revision fails. */
@@ -58,17 +58,17 @@ export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
     strategy.onFailure !== "continue"
   )
     return handleUpdateFailure(draft, strategy, explainTaskFailure(draft.service, failed));
-  const requests = checkRequests(draft, deadlineMs);
-  if (requests.kind === "failed") {
-    const { reason } = requests;
+  const { action, message: reason } = checkRequests(draft, deadlineMs);
+  if (action === "reject") {
     rejectRevision(draft);
     return handleUpdateFailure(draft, strategy, {
       paused: explain("update-paused-for", { reason }),
       rolledBack: explain("update-rolled-back-for", { reason }),
     });
   }
-  setAwaitsRequests(draft, requests.kind !== "passed");
-  if (requests.kind === "waiting") return;
+  if (reason !== undefined) setUpdateMessage(draft, reason);
+  reviewRejection(draft);
+  if (action === "wait") return;
   const canaries = getCanaryLimit(draft.service, total);
   const next = progress.outdated.slice(
     0,
@@ -120,9 +120,11 @@ function dropUnfinished(draft: ServiceDraft): void {
   for (const [, slot] of draft.slots()) {
     const { replicas } = chooseRoles(draft, slot);
     const [newest, ...older] = replicas.flat();
+    const isRejected =
+      isWithheld(draft.service) && older.some((task) => isLastHealthy(draft.service, task));
     if (
       newest === undefined ||
-      hasBeenReady(newest) ||
+      (hasBeenReady(newest) && !(isRejected && draft.isCurrent(newest))) ||
       (newest.reason?.by !== "update" &&
         newest.reason?.by !== "rollback" &&
         newest.reason?.by !== "restart")

@@ -1,75 +1,30 @@
 // Rollouts of a service whose route has visitors.
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { RevisionCounter } from "../../../../src/agent/network/signals/revision-counter.ts";
 import { getServiceProgress } from "../../../../src/api/compose/index.ts";
-import {
-  type AttemptOutcome,
-  isTaskReady,
-  type UpdateConfig,
-} from "../../../../src/model/workload/index.ts";
+import { recognizeExplanation } from "../../../../src/model/index.ts";
 import { assessService } from "../../../../src/orchestrator/overview/service.ts";
-import { compareConcurrent } from "../../../../src/orchestrator/plan/updates/failure-rates.ts";
-import { seeded } from "../support/fake-swarm.ts";
-import { createSwarm, listActive, replicas, template, updateConfig } from "../support/workloads.ts";
+import { promoteService } from "../../../../src/orchestrator/plan/index.ts";
+import { type Application, failIf, RoutedSite, type SiteOptions } from "../support/routed-site.ts";
+import { evict, listActive, replicas, updateConfig } from "../support/workloads.ts";
 
-type Application = (isNew: boolean, sinceUpdateMs: number) => AttemptOutcome;
-
-interface SiteOptions {
-  readonly count?: number;
-  readonly perSecond?: number;
-  readonly update?: Partial<UpdateConfig>;
-}
-
-const BROKEN_RELEASE: Application = (isNew) => (isNew ? "failed" : "succeeded");
+const GOOD = failIf(() => false);
+const BROKEN = failIf(({ isNew }) => isNew);
 const CAUSE = /the new revision failed 100% of its requests, and the old one 0%/;
-const WARM_UP_MS = 5_000;
 
-/** Starts a service with round-robin traffic, and begins its update to `app:2`. */
-async function deploy(
-  respond: Application,
-  { count = 3, perSecond = 5, update = {} }: SiteOptions = {},
-) {
-  const swarm = createSwarm(3);
-  const counter = new RevisionCounter(swarm.clock);
-  const startedAt = swarm.clock.now();
-  let sent = 0;
-  const visit = (): void => {
-    const backends = listActive(swarm, "web").filter(isTaskReady);
-    const elapsedMs = swarm.clock.now() - startedAt;
-    for (; sent < (elapsedMs * perSecond) / 1000; sent++) {
-      const task = backends[sent % backends.length];
-      if (task === undefined) continue;
-      const isNew = task.spec.ContainerSpec?.Image === "app:2";
-      counter.record(task.specIndex, respond(isNew, elapsedMs - WARM_UP_MS));
-    }
-  };
-  swarm.listRequests = () => counter.list();
-  swarm.addService("web", {
-    ...replicas(count),
-    Labels: { "kvorum.route": "shop.test:80", "kvorum.update.deadline": "40s" },
-    TaskTemplate: template(),
-    UpdateConfig: updateConfig(update),
-  });
-  await swarm.run(WARM_UP_MS, visit);
-  swarm.setImage("web", "app:2");
-  return {
-    swarm,
-    run: (ms: number) => swarm.run(ms, visit),
-    getStatus: () => swarm.service("web").updateStatus ?? assert.fail("there is no update"),
-    [Symbol.asyncDispose]: () => swarm[Symbol.asyncDispose](),
-  };
-}
+for (const count of [1, 3])
+  for (const Order of ["stop-first", "start-first"] as const) {
+    const options = { count, isCompose: true, update: { Order } };
+    const servedAfterVerdict = count === 1 && Order === "stop-first" ? ["app:2"] : ["app:1"];
 
-describe("a release that fails its requests", () => {
-  for (const count of [1, 3])
-    for (const Order of ["stop-first", "start-first"] as const) {
-      it(`pauses after the first of ${count} replicas with ${Order}`, async () => {
-        await using site = await deploy(BROKEN_RELEASE, { count, update: { Order } });
+    describe(`a release that fails its requests, on ${count} replicas with ${Order} [slow]`, () => {
+      it("pauses, and gets no traffic while the old revision serves", async () => {
+        await using site = await RoutedSite.deploy(BROKEN, options);
         const { swarm } = site;
-        await site.run(12_000);
-        assert.equal(site.getStatus().state, "paused");
-        assert.equal(swarm.images("web").filter((image) => image === "app:2").length, 1);
+        assert.equal(await site.finish(), "paused");
+        assert.deepEqual(site.routedImages, servedAfterVerdict);
+        const updated = swarm.images("web").filter((image) => image === "app:2");
+        assert.equal(updated.length, Order === "stop-first" ? 1 : 0);
         const service = swarm.service("web");
         assert.equal(service.health?.state, "failing");
         assert.match(getServiceProgress(service, swarm.tasks("web")).detail, CAUSE);
@@ -77,89 +32,180 @@ describe("a release that fails its requests", () => {
         assert.match(problems[0]?.Reason?.Text ?? "", CAUSE);
       });
 
-      it(`rolls ${count} replicas back with ${Order}, and stays unhealthy [slow]`, async () => {
+      it("is rolled back each time, and stays unhealthy", async () => {
         const update = { Order, FailureAction: "rollback", Monitor: 1e9 } as const;
-        await using site = await deploy(BROKEN_RELEASE, { count, update });
-        await site.run(18_000);
-        assert.equal(site.getStatus().state, "rollback_completed");
-        assert.match(site.getStatus().message, CAUSE);
-        assert.deepEqual(site.swarm.images("web"), Array(count).fill("app:1"));
-        assert.equal(site.swarm.service("web").versions[0]?.unhealthy, true);
+        await using site = await RoutedSite.deploy(BROKEN, { ...options, update });
+        for (let attempt = 0; attempt < 2; attempt++) {
+          assert.equal(await site.finish(), "rollback_completed");
+          assert.match(site.status.message, CAUSE);
+          assert.deepEqual(site.swarm.images("web"), Array(count).fill("app:1"));
+          assert.equal(site.swarm.service("web").versions[0]?.unhealthy, true);
+          await site.run(5_000);
+          site.retry();
+        }
       });
-    }
 
-  it("is rolled out once the failure action is changed to continue", async () => {
-    await using site = await deploy(BROKEN_RELEASE);
-    await site.run(10_000);
-    site.swarm.setService("web", { UpdateConfig: updateConfig({ FailureAction: "continue" }) });
-    await site.run(9_000);
-    assert.equal(site.getStatus().state, "completed");
-    assert.equal(site.swarm.service("web").health?.state, "healthy");
+      it("fails each retry at any traffic, and is no rollback target", async () => {
+        await using site = await RoutedSite.deploy(BROKEN, options);
+        await site.finish();
+        for (const perSecond of [4, 0.3, 0]) {
+          site.perSecond = perSecond;
+          await site.run(35_000);
+          site.retry();
+          assert.equal(await site.finish(), "paused", `${perSecond} requests a second`);
+          assert.deepEqual(site.routedImages, servedAfterVerdict);
+          site.restartAgents();
+        }
+        site.swarm.setImage("web", "app:3");
+        assert.equal(await site.finish(), "completed");
+        site.swarm.rollBack("web");
+        await site.finish();
+        assert.deepEqual(site.routedImages, ["app:1"]);
+      });
+
+      it("is rejected although its trial is interrupted by a retry", async () => {
+        await using site = await RoutedSite.deploy(BROKEN, { ...options, hasHealthCheck: false });
+        await site.run(20_000);
+        site.retry();
+        assert.equal(await site.finish(), "paused");
+        assert.deepEqual(site.routedImages, servedAfterVerdict);
+      });
+    });
+
+    describe(`ordinary work on ${count} replicas with ${Order} is not blocked [slow]`, () => {
+      const afterRejection: Readonly<Record<string, (site: RoutedSite) => unknown>> = {
+        "deploying a fix": ({ swarm }) => swarm.setImage("web", "app:3"),
+        "deploying the previous file": ({ swarm }) => swarm.setImage("web", "app:1"),
+        "rolling back": ({ swarm }) => swarm.rollBack("web"),
+        "deploying a maintenance page": ({ swarm }) =>
+          swarm.setService("web", { UpdateConfig: updateConfig({ FailureAction: "continue" }) }),
+        "retrying after a forgotten migration": (site) => {
+          site.respond = GOOD;
+          site.retry();
+        },
+        "promoting after a forgotten migration": async (site) => {
+          site.respond = GOOD;
+          await site.run(5_000);
+          site.swarm.putService(promoteService(site.swarm.service("web"), site.swarm.clock.wall()));
+        },
+      };
+      for (const [name, act] of Object.entries(afterRejection))
+        it(`${name}, once a release was rejected`, async () => {
+          await using site = await RoutedSite.deploy(BROKEN, options);
+          await site.finish();
+          await act(site);
+          await site.run(30_000);
+          const { spec, health, updateStatus } = site.swarm.service("web");
+          assert.match(updateStatus?.state ?? "completed", /completed/);
+          assert.deepEqual(site.routedImages, [spec.TaskTemplate.ContainerSpec?.Image]);
+          assert.equal(health?.state, "healthy");
+        });
+
+      it("scaling and labeling during a rollout", async () => {
+        await using site = await RoutedSite.deploy(GOOD, options);
+        await site.run(4_000);
+        const Labels = { ...site.swarm.service("web").spec.Labels, team: "shop" };
+        site.swarm.setService("web", { ...replicas(4), Labels });
+        assert.equal(await site.finish(), "completed");
+        assert.deepEqual(site.swarm.images("web"), Array(4).fill("app:2"));
+      });
+
+      it("deploying without visitors, which reports that there was no verdict", async () => {
+        await using site = await RoutedSite.deploy(GOOD, { ...options, perSecond: 0 });
+        await site.run(25_000);
+        assert.equal(recognizeExplanation(site.status.message).Code, "completed-unjudged");
+      });
+    });
+  }
+
+describe("a release that fails its requests [slow]", () => {
+  for (const isCompose of [true, false])
+    it(`gains no traffic or replica from restarts in ${isCompose ? "Compose" : "Swarm"}`, async () => {
+      await using site = await RoutedSite.deploy(BROKEN, { count: 2, isCompose });
+      await site.finish();
+      site.restartAgents();
+      for (const task of listActive(site.swarm, "web")) evict(site.swarm, task);
+      await site.run(10_000);
+      site.swarm.setService("web", replicas(4));
+      await site.run(10_000);
+      assert.deepEqual(site.swarm.images("web"), ["app:1", "app:1", "app:1", "app:2"]);
+      assert.deepEqual(site.routedImages, ["app:1"]);
+    });
+
+  it("stays rejected after a manual rollback", async () => {
+    await using site = await RoutedSite.deploy(BROKEN);
+    await site.finish();
+    site.perSecond = 0;
+    site.swarm.rollBack("web");
+    await site.finish();
+    site.retry();
+    assert.equal(await site.finish(), "paused");
+    assert.match(site.status.message, /rejected before/);
   });
 
   it("reaches no further replica until a new leader has received request counts", async () => {
-    await using site = await deploy(BROKEN_RELEASE);
+    await using site = await RoutedSite.deploy(BROKEN);
     site.swarm.listRequests = () => undefined;
     site.swarm.electLeader();
-    await site.run(4_000);
+    await site.run(15_000);
     assert.deepEqual(site.swarm.images("web"), ["app:1", "app:1", "app:2"]);
   });
 
-  it("fails at the deadline if it accepts no connection [slow]", async () => {
-    await using site = await deploy((isNew) => (isNew ? "refused" : "succeeded"));
-    await site.run(43_000);
-    assert.match(site.getStatus().message, /paused because .* does not accept the connections/);
+  it("is rejected if it begins to fail between two steps", async () => {
+    const respond = failIf(({ isNew, taskAgeMs }) => isNew && taskAgeMs > 20_000);
+    await using site = await RoutedSite.deploy(respond, { update: { Delay: 60e9 } });
+    assert.equal(await site.finish(), "paused");
+  });
+
+  it("fails at the deadline if it accepts no connection", async () => {
+    const labels = { "kvorum.update.deadline": "40s" };
+    const respond: Application = ({ isNew }) => (isNew ? "refused" : "succeeded");
+    await using site = await RoutedSite.deploy(respond, { labels });
+    await site.run(46_000);
+    assert.match(site.status.message, /paused because .* does not accept the connections/);
     assert.deepEqual(site.swarm.images("web"), ["app:1", "app:1", "app:2"]);
   });
 });
 
 describe("a rollout with routed requests completes [slow]", () => {
   async function assertCompletes(respond: Application, options: SiteOptions): Promise<void> {
-    await using site = await deploy(respond, options);
-    await site.run(18_000);
-    assert.equal(site.getStatus().state, "completed", site.getStatus().message);
+    await using site = await RoutedSite.deploy(respond, options);
+    assert.equal(await site.finish(), "completed", site.status.message);
   }
 
-  for (const perSecond of [5, 200])
-    for (const onsetMs of [-5_000, 0, 1_500, 3_500, 6_000, 10_000])
-      it(`if both revisions fail from ${onsetMs} ms on, at ${perSecond} requests a second`, () =>
-        assertCompletes((_, ms) => (ms >= onsetMs ? "failed" : "succeeded"), { perSecond }));
+  for (const onsetMs of [-5_000, 0, 1_500, 3_500, 6_000, 10_000]) {
+    const outage = failIf(({ sinceUpdateMs }) => sinceUpdateMs >= onsetMs);
+    it(`if both revisions fail from ${onsetMs} ms on`, () =>
+      assertCompletes(outage, { perSecond: 200 }));
+
+    it(`if the only replica starts first, and an outage begins at ${onsetMs} ms`, () =>
+      assertCompletes(outage, { count: 1, update: { Order: "start-first" } }));
+  }
 
   it("if an outage began just before the only replica stopped", () =>
-    assertCompletes((_, ms) => (ms >= -1_000 ? "failed" : "succeeded"), { count: 1 }));
-
-  it("if there are only a handful of requests", () =>
-    assertCompletes(BROKEN_RELEASE, { perSecond: 0.3 }));
+    assertCompletes(
+      failIf(({ sinceUpdateMs }) => sinceUpdateMs >= -1_000),
+      { count: 1 },
+    ));
 
   it("if the new revision fails one burst of requests", () =>
-    assertCompletes((isNew, ms) => (isNew && ms < 1_900 ? "failed" : "succeeded"), {
-      perSecond: 200,
-    }));
+    assertCompletes(
+      failIf(({ isNew, taskAgeMs }) => isNew && taskAgeMs < 1_500),
+      { perSecond: 200 },
+    ));
 
   it("if the new revision takes a while to listen", () =>
-    assertCompletes((isNew, ms) => (isNew && ms < 8_000 ? "refused" : "succeeded"), { count: 1 }));
-});
+    assertCompletes(
+      ({ isNew, taskAgeMs }) => (isNew && taskAgeMs < 40_000 ? "refused" : "succeeded"),
+      { count: 1 },
+    ));
 
-describe("the comparison of failure rates", () => {
-  it("ignores an outage that begins after most traffic has moved", () => {
-    const build = (before: number, after: number) =>
-      [5, 4, 3, 2, 1, 0].map((ageSeconds) =>
-        ageSeconds > 2
-          ? { ageSeconds, total: before, failed: 0 }
-          : { ageSeconds, total: after, failed: after },
-      );
-    assert.equal(compareConcurrent(build(10, 90), build(90, 10)).kind, "no-worse");
-  });
-
-  it("does not blame a revision for random failures that both have", () => {
-    const random = seeded(1);
-    const draw = () =>
-      Array.from({ length: 20 }, (_, at) => ({
-        ageSeconds: 20 - at,
-        total: 2,
-        failed: random.int(2) + random.int(2),
-      }));
-    for (let round = 0; round < 500; round++)
-      assert.notEqual(compareConcurrent(draw(), draw()).kind, "worse");
+  it("if its canary is promoted", async () => {
+    const labels = { "kvorum.update.canary": "1" };
+    await using site = await RoutedSite.deploy(GOOD, { labels, update: { Order: "start-first" } });
+    assert.equal(await site.finish(), "paused");
+    assert.deepEqual(site.routedImages, ["app:1", "app:2"]);
+    site.swarm.putService(promoteService(site.swarm.service("web"), site.swarm.clock.wall()));
+    assert.equal(await site.finish(), "completed");
   });
 });

@@ -356,9 +356,9 @@ export class FakeSwarm implements AsyncDisposable {
   }
 
   /** Advances the simulation by `ms`. */
-  async run(ms: number, each?: () => void): Promise<void> {
+  async run(ms: number, each?: () => void, stepMs: number = STEP_MS): Promise<void> {
     for (const end = this.clock.now() + ms; this.clock.now() < end; ) {
-      this.clock.advanceTo(this.clock.now() + STEP_MS);
+      this.clock.advanceTo(this.clock.now() + stepMs);
       await settle();
       for (const node of this.nodes.values()) await this.#stepNode(node);
       await settle();

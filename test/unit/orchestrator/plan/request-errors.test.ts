@@ -1,0 +1,80 @@
+// Measures how often the request check rejects a good release, and how often it misses a bad one.
+// `RELEASES` sets the number of seeded rollouts for each scenario and traffic rate.
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+import { seeded } from "../support/fake-swarm.ts";
+import { type Application, failIf, RoutedSite } from "../support/routed-site.ts";
+
+const RELEASES = Number(process.env["RELEASES"] ?? 4);
+const REQUESTS_PER_SECOND = [0.2, 0.5, 2, 10, 100];
+
+type Scenario = (random: ReturnType<typeof seeded>, hasHealthCheck: boolean) => Application;
+
+const GOOD_RELEASES: Readonly<Record<string, Scenario>> = {
+  "a warm-up": (random, hasHealthCheck) => {
+    const warmUpMs = hasHealthCheck ? 1_000 : 5_000 + random.int(15_000);
+    return failIf(({ isNew, taskAgeMs }) => isNew && taskAgeMs < warmUpMs);
+  },
+  "one of two URLs that always fails": () => failIf(({ sequence }) => sequence % 2 === 0),
+  "a shared outage": (random) => {
+    const startMs = random.int(25_000) - 5_000;
+    const endMs = startMs + random.int(60_000);
+    return failIf(({ sinceUpdateMs }) => sinceUpdateMs >= startMs && sinceUpdateMs < endMs);
+  },
+  "chance errors": (random) => failIf(() => random.int(10) === 0),
+};
+
+/** Runs rollouts with two or three replicas, and returns the seeds that end in `wrongState`. */
+async function listErrors(
+  t: TestContext,
+  scenario: Scenario,
+  wrongState: string,
+): Promise<number[]> {
+  const errors: number[] = [];
+  for (const [position, perSecond] of REQUESTS_PER_SECOND.entries()) {
+    const before = errors.length;
+    let totalMs = 0;
+    for (let release = 0; release < RELEASES; release++) {
+      const seed = release * REQUESTS_PER_SECOND.length + position;
+      const random = seeded(~seed);
+      const hasHealthCheck = random.int(2) === 0;
+      await using site = await RoutedSite.deploy(scenario(random, hasHealthCheck), {
+        seed,
+        perSecond,
+        hasHealthCheck,
+        count: 2 + random.int(2),
+        proxyCount: 1 + random.int(3),
+        update: { Order: random.int(2) === 0 ? "start-first" : "stop-first" },
+      });
+      const state = await site.finish();
+      assert.notEqual(state, "updating", `seed ${seed}`);
+      if (state === wrongState) errors.push(seed);
+      totalMs += site.swarm.clock.wall() - site.status.startedAt;
+    }
+    const seconds = Math.round(totalMs / RELEASES / 1000);
+    t.diagnostic(
+      `${perSecond}/s: ${errors.length - before} of ${RELEASES} wrong, mean ${seconds} s`,
+    );
+  }
+  return errors;
+}
+
+describe("the errors of the request check [slow]", () => {
+  const total = RELEASES * REQUESTS_PER_SECOND.length;
+
+  for (const [name, scenario] of Object.entries(GOOD_RELEASES))
+    it(`rejects at most 1 of 200 good releases with ${name}`, async (t) => {
+      const seeds = await listErrors(t, scenario, "paused");
+      assert.ok(seeds.length <= total / 200, `seeds ${seeds}`);
+    });
+
+  it("misses no release that fails every request", async (t) => {
+    assert.deepEqual(await listErrors(t, () => failIf(({ isNew }) => isNew), "completed"), []);
+  });
+
+  it("catches most releases that fail half of their requests", async (t) => {
+    const scenario: Scenario = (random) => failIf(({ isNew }) => isNew && random.int(2) === 0);
+    const seeds = await listErrors(t, scenario, "completed");
+    assert.ok(seeds.length < total / 2, `seeds ${seeds}`);
+  });
+});

@@ -87,6 +87,10 @@ export function updateService(
     warnings.push(
       `the previous version never became healthy, so ${row.spec.Name} returns to the last one that did; see kvorum service versions ${row.spec.Name}`,
     );
+  if (rollback === "previous" && specIndex === row.specIndex && spec.Owner?.FrontEnd === "compose")
+    warnings.push(
+      `the rollback undoes only the last edit, such as scaling, and keeps the revision; to choose an earlier one, see kvorum service versions ${row.spec.Name}`,
+    );
   return { warnings, revision: specIndex };
 }
 

@@ -85,10 +85,11 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
   }
   if (groups.size === 0) return;
   const failures = buildNodeFailurePredicate(draft);
-  // The newest revision goes first, so that deleting an old task makes room for a stuck rollout.
-  const ordered = [...groups.values()].sort(
-    ([a], [b]) => (b?.specIndex ?? 0) - (a?.specIndex ?? 0),
-  );
+  // The latest revision goes first, so that the room of an old task passes to its successor. After a
+  // rollback, that is not the one with the highest index.
+  const getOrder = ([task]: readonly TaskRow[]): number =>
+    task?.specIndex === draft.service.specIndex ? Number.MAX_SAFE_INTEGER : (task?.specIndex ?? 0);
+  const ordered = [...groups.values()].sort((a, b) => getOrder(b) - getOrder(a));
   for (const group of ordered) {
     yield;
     if (group.some((task) => affectsNextPlacement(draft, task)))

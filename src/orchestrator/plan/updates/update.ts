@@ -8,6 +8,7 @@ import {
 import { hasBeenReady } from "../availability.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS, QUOTA_RETRY_DELAY_MS } from "../limits.ts";
+import { needsScheduling } from "../placement/place.ts";
 import { addUpdatedTask, stopOutdatedTask } from "../replace-task.ts";
 import type { SlotTaskList } from "../service-tasks.ts";
 import { chooseRoles } from "../slots.ts";
@@ -82,6 +83,9 @@ export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
   else if (progress.outdated.length === 0) {
     // Stranded slots move last, so that a node that returns is not given an unproven revision.
     for (const slot of progress.stranded) replace(draft, slot, strategy);
+    // An outdated task that still waits for a node would take the next free room.
+    for (const task of progress.stranded.flat().flatMap((each) => draft.task(each) ?? []))
+      if (needsScheduling(task) && !draft.isCurrent(task)) stopOutdatedTask(draft, task);
     completeUpdate(draft);
   }
 }

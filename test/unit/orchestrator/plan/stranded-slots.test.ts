@@ -66,6 +66,34 @@ for (const [frontEnd, owner] of Object.entries(FRONT_ENDS))
       return swarm;
     }
 
+    for (const Order of ["stop-first", "start-first"] as const)
+      for (const isScaledLast of [true, false])
+        it(`rolls a process back with ${Order} past a pending replica that was added ${isScaledLast ? "after" : "before"} the update [slow]`, async () => {
+          await using swarm = createSwarm(1);
+          const buildRelease = (name: string): TaskSpec =>
+            template({ ContainerSpec: { Image: "process", Command: [name] } });
+          swarm.addService("web", {
+            ...owner,
+            ...LIMITS["a host port"],
+            ...replicas(isScaledLast ? 1 : 2),
+            TaskTemplate: buildRelease("good"),
+            UpdateConfig: updateConfig({ Order }),
+            RollbackConfig: updateConfig({ Order }),
+          });
+          await swarm.run(7_000);
+          swarm.setService("web", { TaskTemplate: buildRelease("bad") });
+          await swarm.run(9_000);
+          if (isScaledLast) swarm.setService("web", replicas(2));
+          await swarm.run(500);
+          swarm.rollBack("web", isScaledLast ? 1 : undefined);
+          await swarm.run(9_000);
+          const tasks = listActive(swarm, "web").map(
+            ({ spec, status }) => `${spec.ContainerSpec?.Command} ${status.state}`,
+          );
+          assert.deepEqual(tasks, ["good running", "good pending"]);
+          assert.equal(getState(swarm), "rollback_completed");
+        });
+
     for (const [limit, spec] of Object.entries(LIMITS)) {
       for (const slot of [1, 3])
         for (const isLostFirst of [true, false])

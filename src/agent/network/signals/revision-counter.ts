@@ -56,9 +56,11 @@ export class RevisionCounter {
   }
 
   #setBackends(backends: readonly CountedTask[]): void {
-    this.#backends = backends;
-    this.#serving = [...new Set(backends.flatMap(({ revision }) => revision ?? []))];
+    const before = new Set(this.#backends.map(({ taskId }) => taskId));
     const taskIds = backends.map(({ taskId }) => taskId);
+    this.#backends = backends;
+    if (taskIds.length === before.size && taskIds.every((id) => before.has(id))) return;
+    this.#serving = [...new Set(backends.flatMap(({ revision }) => revision ?? []))];
     this.#warmTasks = new Set(taskIds.filter((id) => this.#warmTasks.has(id)));
     for (const revision of this.#serving.filter((each) => !this.#totals.has(each)))
       this.#totals.set(revision, { ...NO_ATTEMPTS, at: this.#clock.now() });

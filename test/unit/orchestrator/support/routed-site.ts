@@ -130,14 +130,11 @@ export class RoutedSite implements AsyncDisposable {
 
   #step(): void {
     this.#table.applyView(this.swarm.view);
-    const [routing] = this.#table.since(0, { partial: false, extended: true }).services;
-    if (routing !== this.#routing) {
-      this.#routing = routing;
-      const backends = (routing?.tasks ?? []).map(({ id, host, revision = 0 }) => {
-        return { taskId: id, host, port: 80, isLocal: false, revision };
-      });
-      for (const { balancer } of this.#proxies) balancer.backends = backends;
-    }
+    this.#routing = this.#table.since(0, { partial: false, extended: true }).services[0];
+    const backends = (this.#routing?.tasks ?? []).map(({ id, host, revision = 0 }) => {
+      return { taskId: id, host, port: 80, isLocal: false, revision };
+    });
+    for (const { balancer } of this.#proxies) balancer.backends = backends;
     // Requests arrive as a Poisson process.
     this.#gap -= (this.perSecond * STEP_MS) / 1000;
     while (this.#gap < 0) {

@@ -486,6 +486,8 @@ export const RECOGNIZED_SENTENCES = {
   "no-verdict":
     "too few comparable requests for a verdict on the new revision ({failed} of {total} failed)",
   "completed-unjudged": "update completed with {reason}",
+  "rollback-leaves-data":
+    "the service returns to its earlier data, without anything that the failed revision wrote to {text}",
   "still-rejected":
     "the revision was rejected before, and its requests have not cleared it ({failed} of {total} failed). To deploy it unchecked, set the failure action to continue",
   "update-paused-for": "update paused because {reason}",

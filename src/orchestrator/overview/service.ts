@@ -3,6 +3,7 @@ import {
   applyProblems,
   type ClusterProblem,
   explain,
+  findPart,
   getProblemId,
   getTraits,
   joinExplanations,
@@ -453,8 +454,10 @@ function findFailedUpdate(
   if (status.state.endsWith("paused") && isUpToDate && hasRecovered) return undefined;
   const failure = findRolloutFailure(service, tasks);
   const At = status.completedAt ?? status.startedAt;
+  const warning = findPart(readMessage(status), "rollback-leaves-data");
+  const taskReason = warning ? joinExplanations([failure?.reason, warning]) : failure?.reason;
   const details = {
-    ...toProblemText(failure ? failure.reason : readMessage(status)),
+    ...toProblemText(failure ? taskReason : readMessage(status)),
     At,
     ...(failure && { TaskID: failure.taskId }),
   };

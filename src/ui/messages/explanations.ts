@@ -722,6 +722,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "可比较的请求太少，无法评判新修订版本（{total} 个请求中 {failed} 个失败）",
   },
   "completed-unjudged": { ru: "обновление завершено, но {reason}", zh: "更新已完成，但{reason}" },
+  "rollback-leaves-data": {
+    ru: "сервис возвращается к прежним данным, без того, что неудачная ревизия записала в {text}",
+    zh: "服务将恢复使用之前的数据，不包含失败的修订版本写入 {text} 的内容",
+  },
   "still-rejected": {
     ru: "ревизия уже была отклонена, и запросы не подтвердили её исправность (неудачных: {failed} из {total}). Чтобы развернуть её без проверки, задайте действие при сбое continue",
     zh: "该修订版本曾被拒绝，其请求未能证明它已正常（{total} 个请求中 {failed} 个失败）。如需跳过检查，请将失败操作设为 continue",

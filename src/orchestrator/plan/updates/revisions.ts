@@ -1,5 +1,10 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { type Explanation, encodeMessage, explain } from "../../../model/index.ts";
+import {
+  type Explanation,
+  encodeMessage,
+  explain,
+  joinExplanations,
+} from "../../../model/index.ts";
 import {
   FIRST_REVISION,
   getRevisionHealth,
@@ -12,6 +17,7 @@ import {
   type UpdateStatus,
 } from "../../../model/workload/index.ts";
 import { buildNextRun } from "../job-runs.ts";
+import { hasTaskEverStarted } from "../liveness.ts";
 import type { NodeLookup } from "../placement/node-loads.ts";
 import { getJobSchedule } from "../placement/schedule.ts";
 import { isTaskLive } from "../states.ts";
@@ -146,13 +152,31 @@ export function rollBackFailedUpdate(
   const { current, earlier } = readHistory(service, context);
   const version = earlier.find(isHealthy) ?? earlier.at(-1);
   if (version === undefined) return undefined;
-  const updateStatus = createUpdateStatus("rollback_started", message, context.at);
+  const explanation = joinExplanations([message, explainDataLeftBehind(service, version, context)]);
+  const updateStatus = createUpdateStatus("rollback_started", explanation, context.at);
   return {
     ...withVersion(service, version, { current: { ...current, unhealthy: true }, earlier }),
     previousSpec: undefined,
     previousSpecIndex: undefined,
     updateStatus,
   };
+}
+
+/** Names the volumes and directories that a failed revision could write, and its rollback lacks. */
+function explainDataLeftBehind(
+  { spec, specIndex }: ServiceRow,
+  restored: ServiceVersion,
+  context: RevisionContext,
+): Explanation | undefined {
+  const listData = (of: ServiceSpec): readonly string[] =>
+    (getServiceView(of).task.main.Mounts ?? [])
+      .filter(({ Type, ReadOnly }) => Type !== "tmpfs" && !ReadOnly)
+      .map(({ Source, Target }) => `${Source || "(anonymous)"}:${Target}`);
+  const kept = listData(restored.spec);
+  const left = listData(spec).filter((mount) => !kept.includes(mount));
+  const own = context.listTasks().filter((task) => task.specIndex === specIndex);
+  if (left.length === 0 || !own.some(hasTaskEverStarted)) return undefined;
+  return explain("rollback-leaves-data", { text: left.join(", ") });
 }
 
 /** Resumes an update that paused after updating its canary tasks. */

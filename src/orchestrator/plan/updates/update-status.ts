@@ -4,6 +4,7 @@ import {
   explain,
   findPart,
   getResource,
+  joinExplanations,
   readMessage,
 } from "../../../model/index.ts";
 import {
@@ -60,7 +61,9 @@ export function completeUpdate(draft: ServiceDraft): void {
     : explain(isRollback ? "rollback-completed" : "update-completed");
   // Failed requests leave no failed task behind, so only the status can explain the rollback.
   const reason = findRequestFailure(updateStatus);
-  const message = encodeMessage(reason ? explain("because", { what, reason }) : what);
+  const result = reason ? explain("because", { what, reason }) : what;
+  const warning = findPart(readMessage(updateStatus), "rollback-leaves-data");
+  const message = encodeMessage(joinExplanations([result, warning]));
   draft.changeService({
     updateStatus: { ...updateStatus, state, ...message, completedAt: draft.context.now },
   });

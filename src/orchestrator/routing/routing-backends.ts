@@ -16,6 +16,7 @@ import {
   listContainers,
   type NodeRow,
   type PortConfig,
+  parseRoutesFromLabels,
   ROUTE_LABEL,
   type RouteRule,
   restrictsAccess,
@@ -54,13 +55,25 @@ export function toServiceBackend(
     ...identifyBackend(task, node),
     name: buildTaskName(task),
     host: node.status.address,
-    ports: task.status.ports,
+    ports: [...task.status.ports, ...listHostNetworkPorts(view, task, service)],
     networks: putFirstNetworkFirst(task.networks, service),
     ...(service?.spec.Labels[ROUTE_LABEL] !== undefined && { revision: task.specIndex }),
     ...findPreviousRoutePorts(service, task),
   };
   if (service === undefined || !isTaskWithheld(service, task)) return { rank, info };
   return { rank: rank === "ready" ? "rejected" : "starting", info };
+}
+
+/** Lists the routed ports of a container on the host's network, which Docker does not map. */
+function listHostNetworkPorts(
+  view: WorkloadStateView,
+  task: TaskRow,
+  service: ServiceRow | undefined,
+): readonly PortConfig[] {
+  const network = view.networks.get(task.networks[0]?.networkId ?? "");
+  if (network?.spec.Driver !== "host" || getDriverCapability(task) === "processes") return [];
+  const routes = parseRoutesFromLabels(service?.spec.Labels ?? {});
+  return routes.map(({ port }) => ({ Protocol: "tcp", TargetPort: port, PublishedPort: port }));
 }
 
 /**

@@ -104,7 +104,7 @@ describe("rollouts on three hosts", { timeout: 900_000 }, () => {
     await untilServed("v1");
   });
 
-  it("pauses such a release after one replica, and accepts a fix", async (t) => {
+  it("pauses such a release after one replica, gives it no traffic, and accepts a fix", async (t) => {
     if (missing !== undefined) return cannotRun(t, missing);
     writeRelease("v3", 500);
     await assert.rejects(kvorum("compose", "up", "--wait", "web"), CAUSE);
@@ -116,10 +116,38 @@ describe("rollouts on three hosts", { timeout: 900_000 }, () => {
     }
     assert.deepEqual(versions.sort(), ["v1", "v1", "v3"]);
     assert.match(await kvorum("why", "shop_web"), CAUSE);
+    await untilServed("v1");
+    await assert.rejects(kvorum("compose", "up", "--wait", "web"), CAUSE);
+    await untilServed("v1");
     writeRelease("v4", 200);
     await kvorum("compose", "up", "--wait", "web");
     await untilServed("v4");
   });
+
+  for (const mode of ["bridge", "host"])
+    it(`serves the route of a service with network_mode ${mode}`, async (t) => {
+      if (missing !== undefined) return cannotRun(t, missing);
+      const web = {
+        image: "base:1",
+        pull_policy: "never",
+        command: ["sh", "-c", SERVER.replace("httpd", "httpd -p 8080")],
+        network_mode: mode,
+        deploy: { labels: { "kvorum.route": `${mode}.test:8080` } },
+      };
+      writeFileSync(join(directory, "mode.yaml"), JSON.stringify({ services: { web } }));
+      await kvorum("compose", "-p", mode, "-f", "mode.yaml", "up", "--wait");
+      const options = { agent: false, headers: { Host: `${mode}.test` } };
+      for (const { name, address } of cluster.hosts) {
+        const isServed = (): Promise<boolean> =>
+          new Promise((resolve) => {
+            get(`http://${address}/`, options, (response) =>
+              resolve(response.resume().statusCode === 200),
+            ).on("error", () => resolve(false));
+          });
+        await until(`${name} serves the route`, isServed, WAIT_MS);
+      }
+      await kvorum("compose", "-p", mode, "-f", "mode.yaml", "down");
+    });
 
   it("updates the running replicas while another has lost its node", async (t) => {
     if (missing !== undefined) return cannotRun(t, missing);

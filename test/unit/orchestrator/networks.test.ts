@@ -35,6 +35,27 @@ function attachedTo(...networks: readonly string[]): {
   return { TaskTemplate: { ForceUpdate: 0, Networks: networks.map((Target) => ({ Target })) } };
 }
 
+describe("a routed task", () => {
+  for (const [Driver, expected] of [
+    ["bridge", [80]],
+    ["overlay", []],
+  ] as const)
+    it(`has ${expected.length} node ports with the ${Driver} driver, and outlasts a new placement`, async () => {
+      await using swarm = new FakeSwarm();
+      swarm.addCluster();
+      swarm.addNode("n1");
+      addNetwork(swarm, "net", { Driver });
+      const { TaskTemplate } = attachedTo("net");
+      swarm.addService("web", { TaskTemplate, Labels: { "kvorum.route": "shop.test:80" } });
+      await swarm.run(1_000);
+      const Placement = { Constraints: ["node.hostname==n1"] };
+      swarm.setService("web", { TaskTemplate: { ...TaskTemplate, Placement } });
+      await swarm.run(1_000);
+      const ports = swarm.tasks("web").map((task) => task.ports.map((port) => port.TargetPort));
+      assert.deepEqual(ports, [expected]);
+    });
+});
+
 describe("a released address", () => {
   const listAddresses = (swarm: FakeSwarm, service: string) =>
     swarm.tasks(service).flatMap(({ networks }) => networks[0]?.addresses ?? []);

@@ -91,14 +91,19 @@ export function parseRouteOptionLabel(
  */
 export function listTaskPorts({ spec, endpoint }: ServiceRow): readonly PortConfig[] {
   const networks = spec.TaskTemplate.Networks ?? spec.Networks ?? [];
-  if (!(ROUTE_LABEL in spec.Labels) || networks.length > 0) return endpoint.ports;
-  const routed = new Set(parseRoutesFromLabels(spec.Labels).map(({ port }) => port));
-  for (const { TargetPort = 0, Protocol = "tcp" } of endpoint.ports)
+  return networks.length > 0 ? endpoint.ports : addRoutePorts(endpoint.ports, spec.Labels);
+}
+
+/** Adds a port on the node for each route whose target port has none. */
+export function addRoutePorts(ports: readonly PortConfig[], labels: Labels): readonly PortConfig[] {
+  if (!(ROUTE_LABEL in labels)) return ports;
+  const routed = new Set(parseRoutesFromLabels(labels).map(({ port }) => port));
+  for (const { TargetPort = 0, Protocol = "tcp" } of ports)
     if (Protocol === "tcp") routed.delete(TargetPort);
   const added = [...routed].map(
     (TargetPort): PortConfig => ({ Protocol: "tcp", TargetPort, PublishMode: "ingress" }),
   );
-  return [...endpoint.ports, ...added];
+  return [...ports, ...added];
 }
 
 /** Returns the node ports of a task that serve only as backends of published ports and routes. */

@@ -1,6 +1,7 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { Explanation } from "../../../model/index.ts";
 import {
+  addRoutePorts,
   getTaskView,
   type PortConfig,
   type ServiceEndpoint,
@@ -107,5 +108,11 @@ export function allocateTaskAddresses(
       ...(DriverOpts === undefined ? {} : { driverOptions: DriverOpts }),
     });
   }
-  return { ...task, networks };
+  // Without an overlay address, a route reaches the task through a port on its node.
+  const drivers = networks.map(
+    ({ networkId }) => draft.planState.networks.get(networkId)?.spec.Driver,
+  );
+  const isBridged = drivers.includes("bridge") && !drivers.includes("overlay");
+  const ports = isBridged ? addRoutePorts(task.ports, task.serviceLabels) : task.ports;
+  return { ...task, networks, ports };
 }

@@ -1,5 +1,6 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
+  addRoutePorts,
   getServiceView,
   getTaskView,
   listTaskPorts,
@@ -53,13 +54,15 @@ export class TaskSpecMatcher {
     return node !== undefined && verdict(node);
   }
 
-  #compare({ spec, ports }: TaskRow): Verdict {
+  #compare({ spec, ports, networks }: TaskRow): Verdict {
     const { taskSpec, task, update } = getServiceView(this.#service.spec);
-    if (
-      !haveSameWorkload(spec, taskSpec) ||
-      !haveSameTaskPorts(ports, listTaskPorts(this.#service))
-    )
-      return "outdated";
+    const wanted = listTaskPorts(this.#service);
+    // A task on a bridge network gets the ports of its routes together with its addresses.
+    const isBridged = networks.some(({ addresses }) => addresses.length === 0);
+    const hasSamePorts =
+      haveSameTaskPorts(ports, wanted) ||
+      (isBridged && haveSameTaskPorts(ports, addRoutePorts(wanted, this.#service.spec.Labels)));
+    if (!hasSamePorts || !haveSameWorkload(spec, taskSpec)) return "outdated";
     if (haveSamePlacement(spec, taskSpec)) return "current";
     const hasSameAffinities = deepEqual(
       getTaskView(spec).placement.Affinities,

@@ -58,7 +58,7 @@ export function isImageError(error: unknown): boolean {
   );
 }
 
-/** Returns the error of a task that exited unsuccessfully. */
+/** Returns the error of a task that exited unsuccessfully. Its code confirms the exit. */
 export function explainExit(code: number, reason: Explanation | undefined): Explanation {
   if (reason === undefined)
     return explain("task-error", { reason: explain("non-zero-exit", { code }) });

@@ -1,4 +1,9 @@
-import { isEndedState, type NodeRow, type TaskRow } from "../workload/index.ts";
+import {
+  isEndedState,
+  isTaskExitConfirmed,
+  type NodeRow,
+  type TaskRow,
+} from "../workload/index.ts";
 
 export const TASK_TOKEN_PREFIX = "kvorum-task.";
 
@@ -33,10 +38,6 @@ export type TaskEnd = "exited" | "unconfirmed";
 export function findTaskEnd({ tasks }: ClusterView, taskId: string): TaskEnd | undefined {
   const task = tasks.get(taskId);
   if (task === undefined) return "unconfirmed";
-  const { state, exitCode = 0 } = task.status;
-  if (!isEndedState(state)) return undefined;
-  // An error of the engine can fail a task while its container runs. It then has no exit code.
-  const hasExited =
-    state === "complete" || state === "shutdown" || (state === "failed" && exitCode !== 0);
-  return hasExited ? "exited" : "unconfirmed";
+  if (!isEndedState(task.status.state)) return undefined;
+  return isTaskExitConfirmed(task) ? "exited" : "unconfirmed";
 }

@@ -90,6 +90,16 @@ export function hasTaskContainerExited({ status }: Pick<TaskRow, "status">): boo
   return readError(status)?.Code === "exit-unconfirmed";
 }
 
+/**
+ * Reports whether an agent has seen a task's program exit. A failure alone does not show that,
+ * because an error of the engine can fail a task while its container runs.
+ */
+export function isTaskExitConfirmed({ status }: Pick<TaskRow, "status">): boolean {
+  if (status.state !== "failed") return status.state === "complete" || status.state === "shutdown";
+  // Only an exit has this error code. Older agents send none, but still report the exit status.
+  return readError(status)?.Code === "task-error" || (status.exitCode ?? 0) !== 0;
+}
+
 /** Reports whether a task is ready and not paused, so that it can answer requests. */
 export function isTaskServing(task: Pick<TaskRow, "status">): boolean {
   return isTaskReady(task) && !isTaskPaused(task);

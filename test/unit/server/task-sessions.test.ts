@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { explainExit } from "../../../src/agent/tasks/errors.ts";
+import { encodeError, explain, quote } from "../../../src/model/index.ts";
 import { TaskSessions } from "../../../src/server/workloads/task-sessions.ts";
 import type { FakeSwarm } from "../orchestrator/support/fake-swarm.ts";
 import { createSwarm, evict } from "../orchestrator/support/workloads.ts";
@@ -35,14 +37,16 @@ describe("a task's session", () => {
     assert.equal(sessions.getEnd("session"), "unconfirmed");
   });
 
-  for (const [exitCode, end] of [
-    [137, "exited"],
-    [0, "unconfirmed"],
+  for (const [exitCode, error, end] of [
+    [137, quote("killed"), "exited"],
+    [0, explainExit(0, explain("engine-stopped")), "exited"],
+    [0, explainExit(0, quote("dockerexec: unhealthy container")), "exited"],
+    [0, quote("cannot inspect the container"), "unconfirmed"],
   ] as const)
-    it(`has an ${end} end if the task fails with exit code ${exitCode}`, async () => {
+    it(`has an ${end} end after "${error.Text}" with exit code ${exitCode}`, async () => {
       await using swarm = createSwarm(1);
       const { task, sessions } = await startHolder(swarm);
-      const status = { ...task.status, state: "failed", exitCode } as const;
+      const status = { ...task.status, state: "failed", exitCode, ...encodeError(error) } as const;
       await swarm.context.report([{ taskId: task.id, seen: task.modifyIndex, status }]);
       sessions.recordEnd(task.id);
       assert.equal(sessions.getEnd("session"), end);

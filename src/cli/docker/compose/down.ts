@@ -35,7 +35,7 @@ export const composeDownCommand: DockerCommand = {
     {
       name: "rmi",
       kind: "string",
-      help: "Not supported; run `docker image prune --all` on the nodes instead",
+      help: "Not supported; run `docker image rm` on the nodes instead",
     },
     {
       name: "timeout",
@@ -48,7 +48,7 @@ export const composeDownCommand: DockerCommand = {
     const { api, args, flags, terminal } = call;
     if (flags.has("rmi"))
       throw new BadRequestError(
-        "--rmi is not supported, because each node stores its own images. Nothing was removed. Run the command without --rmi, then `docker image rm` or `docker image prune --all` on the nodes",
+        "--rmi is not supported, because each node stores its own images. Nothing was removed. Run the command without --rmi, then `docker image rm` on the nodes. Avoid `docker image prune --all`, which also deletes the built images of stopped services and scheduled jobs",
       );
     const select = args.length === 0 ? readDeployedProject : selectServices;
     const { name, contents, services } = await select(call);

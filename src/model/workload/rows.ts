@@ -139,7 +139,8 @@ export interface NodeRow extends Row {
     readonly wasStopped?: boolean;
     /**
      * True if the agent is absent but its machine still answers, so that its tasks are presumed to
-     * run. False once such a machine has stopped answering. Absent in all other cases.
+     * run. False once such a machine, or every backend that it cuts off, has stopped answering.
+     * Absent in all other cases.
      */
     readonly machineAnswers?: boolean;
   };

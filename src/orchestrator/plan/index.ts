@@ -23,7 +23,13 @@ export { includeRequestedNetworks } from "./placement/task-requirements.ts";
 export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";
 export { QuotaWaits } from "./quota-waits.ts";
-export { explainLostReach, findUnattendedNodes, hasAgent, isWorking } from "./reach.ts";
+export {
+  explainLostReach,
+  findUnattendedNodes,
+  hasAgent,
+  isWorking,
+  listCutOffBackends,
+} from "./reach.ts";
 export { RelocationChecker } from "./relocation.ts";
 export { isRestartAllowed } from "./restart-policy.ts";
 export { groupBySlot } from "./service-tasks.ts";

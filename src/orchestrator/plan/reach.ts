@@ -60,7 +60,7 @@ export function checkReach(draft: ServiceDraft): Explanation | undefined {
 }
 
 /** Lists the last backends of services whose data keeps them on an unattended node. */
-function listCutOffBackends(view: ReachView): readonly TaskRow[] {
+export function listCutOffBackends(view: ReachView): readonly TaskRow[] {
   const isCutOff = (task: TaskRow): boolean => {
     const service = view.services.get(task.serviceId);
     if (service === undefined || service.job !== undefined) return false;

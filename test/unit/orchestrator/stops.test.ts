@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { planComposeDeployment } from "../../../src/api/compose/deploy-upload.ts";
 import { getServiceProgress } from "../../../src/api/compose/index.ts";
 import { translateUploadedProject } from "../../../src/api/compose/upload.ts";
+import type { Network } from "../../../src/lib/platform/index.ts";
 import { BadRequestError } from "../../../src/lib/util/errors.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import {
@@ -22,6 +23,7 @@ import {
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { removeExpiredServices } from "../../../src/orchestrator/service-expiry.ts";
 import { checkStop, type StoppingRequest } from "../../../src/orchestrator/stops/requests.ts";
+import { watchUnattendedMachines } from "../../../src/orchestrator/unattended-machines.ts";
 import { readNamespace } from "../../../src/server/workloads/endpoints/namespace.ts";
 import { bind, UNKNOWN_IMAGE, VolumeSwarm, volume } from "./support/volume-swarm.ts";
 
@@ -118,6 +120,40 @@ describe("while the database's agent is stopped [slow]", () => {
     await skip(swarm, 10_000);
     assert.equal(findService(swarm.view, "shop_web").updateStatus?.state, "completed");
   });
+
+  for (const [title, isLinked, answers, isHeld] of [
+    ["fail over once its container stops answering", true, [true, false], false],
+    ["stay while its container answers", true, [true, true], true],
+    ["stay if its container has never answered the leader", true, [false, false], true],
+    ["stay if the leader is not on its network", false, [true, false], true],
+  ] as const)
+    it(`its clients ${title}`, async () => {
+      await using swarm = await startShop();
+      const before = listWorking(swarm);
+      const nodeId = await stopAgent(swarm);
+      const leader = listRows(swarm.view.nodes).find(({ id }) => id !== nodeId) ?? assert.fail();
+      const [task] = swarm.tasks(findService(swarm.view, "shop_db").id);
+      const { networkId, addresses } = task?.networks[0] ?? assert.fail();
+      const row = omitStoreMetadata(swarm.view.networks.get(networkId) ?? assert.fail());
+      const containers = [{ nodeId: leader.id, address: "10.0.0.200/24", isNode: isLinked }];
+      swarm.write([{ table: "networks", seen: undefined, put: { ...row, containers } }]);
+      let isAnswering: boolean = answers[0];
+      const connect = async (address: string) => {
+        const isDatabase = address.split(":")[0] === addresses[0]?.split("/")[0];
+        if (isDatabase && !isAnswering) throw new Error("timed out");
+        return { destroy: () => undefined };
+      };
+      const platform = { ...swarm.context.platform, network: { connect } as unknown as Network };
+      await using term = new Scope((_name, error) => assert.ifError(error));
+      watchUnattendedMachines({ ...swarm.context, platform, agentId: leader.agentId }, term);
+      await swarm.run(1_500);
+      isAnswering = answers[1];
+      await swarm.run(6_000);
+      assert.equal(
+        before.every((id) => listWorking(swarm).includes(id)),
+        isHeld,
+      );
+    });
 
   it("a forced rollout replaces all of its clients, and the next rollout waits again", async () => {
     await using swarm = await startShop();

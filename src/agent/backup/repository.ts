@@ -247,6 +247,7 @@ function decodeSnapshot(snapshot: JsonValue): StoredBackup | undefined {
     name: read("name"),
     node: String(hostname),
     clusterId: read("clusterId"),
+    ...(fields.has("recoveryEpoch") && { recoveryEpoch: read("recoveryEpoch") }),
     volumeId: read("volumeId"),
     tenant: read("tenant"),
     ...(fields.has("namespaceUid") && { namespaceUid: read("namespaceUid") }),

@@ -60,7 +60,7 @@ function findLastMatchingBackups(backups: readonly StoredBackup[]): ReadonlySet<
   return new Set([...byPair.values()].flat());
 }
 
-/** A cluster that was restored from another's backups has the same series, and both may be running. */
-function getSeriesKey({ clusterId, volumeId, series }: StoredBackup): string {
-  return `${clusterId} ${volumeId} ${series}`;
+/** A restored or recovered cluster has the same series as its original, and both may be running. */
+function getSeriesKey({ clusterId, recoveryEpoch = "", volumeId, series }: StoredBackup): string {
+  return `${clusterId} ${recoveryEpoch} ${volumeId} ${series}`;
 }

@@ -89,7 +89,7 @@ export interface JobContext {
 /** Saves a volume to the repository. Everything that can fail early does so before tasks stop. */
 export async function backUpVolume(
   context: JobContext,
-  { volume, job, hook, clusterId, series, arriving = [] }: BackupGrant,
+  { volume, job, hook, clusterId, recoveryEpoch, series, arriving = [] }: BackupGrant,
   lease: JobLease,
 ): Promise<BackupResult> {
   const { repository, volumes } = context;
@@ -126,6 +126,7 @@ export async function backUpVolume(
       namespaceUid: getVolumeNamespaceUid(volume) ?? "",
       retain: policy.retain ?? context.retain,
       series: chooseSeries(stored, proposed),
+      ...(recoveryEpoch && { recoveryEpoch }),
       ...(set && { set }),
       ...(job.begunAt !== undefined && { capturedAt: job.begunAt }),
       ...(totalBytes !== undefined && { bytes: totalBytes }),
@@ -162,7 +163,7 @@ export async function backUpVolume(
  */
 export function restoreVolume(
   context: JobContext,
-  { volume, job, clusterId, notBefore = 0 }: BackupGrant,
+  { volume, job, clusterId, recoveryEpoch, notBefore = 0 }: BackupGrant,
   lease: JobLease,
 ): Promise<BackupResult> {
   const { repository, volumes } = context;
@@ -187,8 +188,9 @@ export function restoreVolume(
         );
     };
     const all = await lease.watchQuery(repository.list(signal, { onIncomplete }));
+    const cluster = { clusterId, recoveryEpoch };
     // Prefer this cluster's backups for missing data. A forced restore may be a migration.
-    const stored = hasData || job.backupId ? all : omitOtherClusters(all, clusterId);
+    const stored = hasData || job.backupId ? all : omitOtherClusters(all, cluster);
     const { backup: newest, alternatives } = chooseBackup(stored, volume, job.backupId);
     const { companions = [] } = await lease.renew({ listsCompanions: true });
     const backup = job.backupId ? newest : chooseMatchingBackup(stored, newest, companions);
@@ -231,7 +233,7 @@ export function restoreVolume(
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
     const warnings = [
       ...(isDoubtful ? [quote(`Check the data, because ${UNKNOWN_CONSISTENCY}.`)] : []),
-      ...(job.backupId ? [] : listClusterWarnings(all, backup, clusterId).map(quote)),
+      ...(job.backupId ? [] : listClusterWarnings(all, backup, cluster).map(quote)),
       ...(job.backupId ? [] : listSuccessorWarnings(stored, volume, notBefore)),
       ...listSetWarnings(stored, { backup, newest }, companions).map(quote),
       ...staged.warnings.map(quote),

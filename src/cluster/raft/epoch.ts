@@ -23,6 +23,11 @@ export function deriveRecoveryEpoch(previous: string, seed: string, isRepeated: 
   return `${cluster}.${isRepeated ? recoveries : recoveries + 1}.${id}`;
 }
 
+/** Returns the epoch of a cluster that has been recovered, and otherwise `undefined`. */
+export function findRecoveryEpoch({ epoch, lineage }: RaftConfiguration): string | undefined {
+  return lineage === undefined ? undefined : epoch;
+}
+
 export function isSameCluster(own: string, other: string): boolean {
   return parseEpoch(own).cluster === parseEpoch(other).cluster;
 }

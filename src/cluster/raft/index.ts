@@ -15,6 +15,7 @@ export type * from "./core/types.ts";
 export {
   createEpoch,
   createReplacedError,
+  findRecoveryEpoch,
   isEpochReplacedBy,
   isEpochSupersededBy,
   isSameCluster,

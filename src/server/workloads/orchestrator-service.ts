@@ -137,6 +137,8 @@ export interface OrchestratorContext {
   describeMembers?(): Promise<ReadonlyMap<string, NodeDescription>>;
   /** Returns a number that rises whenever a snapshot replaces the state. */
   stateGeneration?(): number;
+  /** Returns the epoch of the log if the cluster has been recovered, which keeps its ID. */
+  getRecoveryEpoch?(): string | undefined;
   /**
    * Calls `changed` once, in the event-loop tick after a commit changes one of the specified
    * tables. By default, it watches every table except `resources`.

@@ -1,3 +1,4 @@
+import { findRecoveryEpoch } from "../../cluster/raft/index.ts";
 import { probeMachine } from "../../lib/platform/index.ts";
 import { CowTree } from "../../lib/util/collections/cow-tree.ts";
 import { isQuotaError } from "../../lib/util/errors.ts";
@@ -49,6 +50,7 @@ export function createOrchestratorContext(
     agentId: settings.id,
     usage: context.usage,
     view: () => state.workloads.view(),
+    getRecoveryEpoch: () => findRecoveryEpoch(raft.status().configuration),
     stateGeneration: () => state.generation,
     onceChanged: (changed, tables = PLANNED_TABLES) => {
       const watch = new WatchSet();

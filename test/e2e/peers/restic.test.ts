@@ -27,7 +27,7 @@ import { until } from "../../support/until.ts";
 const RESTIC = process.env["KVORUM_TEST_RESTIC"] ?? findCurrentProgram("restic");
 const VOLUME: BackupDescription = {
   ...{ kind: "volume", name: "team/a,b=c", node: "n1", clusterId: "old", volumeId: "v1" },
-  ...{ tenant: "team", series: "s1", dataId: "d1", retain: 1 },
+  ...{ tenant: "team", series: "s1", dataId: "d1", recoveryEpoch: "c.1.a", retain: 1 },
   ...{ copy: "live", restoreHook: 'cd "$DATA" &&\nrm a,b + 100%' },
 };
 

@@ -1,6 +1,6 @@
 import { env } from "node:process";
 import type { GossipService } from "../../../cluster/gossip/index.ts";
-import type { RaftNode } from "../../../cluster/raft/index.ts";
+import { findRecoveryEpoch, type RaftNode } from "../../../cluster/raft/index.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { generateUuid, type Server, type StateEventPublisher } from "../../../server/index.ts";
 import type { NodeOptions } from "../options.ts";
@@ -54,10 +54,7 @@ export async function startBackups(
       nodeName: config.nodeName,
       repository: openRepository(config, platform),
       getClusterId: () => hub.state.workloads.cluster().value?.id,
-      getRecoveryEpoch: () => {
-        const { epoch, lineage } = raft.status().configuration;
-        return lineage === undefined ? undefined : epoch;
-      },
+      getRecoveryEpoch: () => findRecoveryEpoch(raft.status().configuration),
     });
     scope.spawn("repository backups", (signal) => scheduler.run(signal));
   }

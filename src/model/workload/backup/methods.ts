@@ -31,6 +31,8 @@ export interface StoredBackup {
   /** The node that saved the backup. */
   readonly node: string;
   readonly clusterId: string;
+  /** For a volume, the epoch of the cluster's last `kvorum recover`, which keeps the cluster ID. */
+  readonly recoveryEpoch?: string;
   readonly volumeId: string;
   /** See `getVolumeTenant`. */
   readonly tenant: string;
@@ -86,6 +88,8 @@ export interface BackupGrant {
   readonly volume: VolumeRow;
   readonly job: BackupJob;
   readonly clusterId: string;
+  /** Empty if the cluster was never recovered. Leaders before 0.7.0 omit it. */
+  readonly recoveryEpoch?: string | undefined;
   readonly series: string;
   /**
    * For the restore of a claim, the Unix time in milliseconds at which its namespace was created.

@@ -100,11 +100,14 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
   const hook = job.kind === "backup" ? locateHook(view, row) : undefined;
   const namespace = view.resources.get(buildResourceId("Namespace", "", getVolumeTenant(row)));
   const notBefore = job.allowsEarlierNamespace ? undefined : namespace?.createdAt;
-  const clusterId = view.cluster?.id ?? "";
+  const origin = {
+    clusterId: view.cluster?.id ?? "",
+    recoveryEpoch: tx.context.getRecoveryEpoch?.() ?? "",
+  };
   const stopsTasks = job.kind === "backup" && parseBackupPolicy(row).stopsTasks;
   const stopped = stopsTasks ? listVolumeTasks(view, row).filter(isWorking) : [];
   const arriving = stopped.map((task) => toArrivingTask(view, task));
-  return { volume: row, job, clusterId, series: series.id, hook, notBefore, arriving };
+  return { volume: row, job, ...origin, series: series.id, hook, notBefore, arriving };
 }
 
 /**

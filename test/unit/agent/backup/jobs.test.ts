@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { listExpiredBackups } from "../../../../src/agent/backup/index.ts";
 import { restoreVolume } from "../../../../src/agent/backup/volume-jobs.ts";
 import { TaskError } from "../../../../src/agent/tasks/errors.ts";
 import { createAuthorizer, parseAclRules } from "../../../../src/model/acl/index.ts";
@@ -518,6 +519,38 @@ describe("a restore", () => {
     await fixture.request("restore", { replaces: true });
     assert.match(String(getOutcome().warnings), /is from cluster drill, .* --backup 0000/);
   });
+
+  it("neither expires nor replaces a cluster's backups with those of its recovered copy", async () => {
+    await using fixture = await Fixture.create({ ...STOP, "kvorum.backup.retain": "1" });
+    const { swarm, backups } = fixture;
+    await fixture.request("backup");
+    swarm.context.getRecoveryEpoch = () => "c.1.a";
+    await fixture.request("backup");
+    await fixture.request("backup");
+    assert.deepEqual(listExpiredBackups(backups, swarm.clock.wall()), [backups[1]]);
+    swarm.context.getRecoveryEpoch = () => undefined;
+    await fixture.replaceMachine();
+    await fixture.request("restore");
+    assert.equal(fixture.row.backup?.outcome?.backupId, "0000");
+    assert.match(String(fixture.row.backup?.outcome?.warnings), /another timeline .* 0002/);
+  });
+
+  for (const epochs of [
+    [undefined, "c.1.a"],
+    [undefined, "c.2.b"],
+    ["c.2.b", undefined],
+  ])
+    it(`gives a recovered cluster the newer backup of the epochs ${epochs.map(String)}`, async () => {
+      await using fixture = await Fixture.create(STOP);
+      for (const epoch of epochs) {
+        fixture.swarm.context.getRecoveryEpoch = () => epoch;
+        await fixture.request("backup");
+      }
+      fixture.swarm.context.getRecoveryEpoch = () => "c.2.b";
+      await fixture.replaceMachine();
+      await fixture.request("restore");
+      assert.equal(fixture.row.backup?.outcome?.backupId, "0001");
+    });
 
   it("needs consent to replace data, and never abandons data on a live node", async () => {
     await using fixture = await Fixture.create(STOP);

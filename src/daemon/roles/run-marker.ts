@@ -9,9 +9,11 @@ const MAX_RECORDED_RESTARTS = 100;
 interface RunMarker extends AsyncDisposable {
   /** The times of the starts after an unclean stop, since the last clean one, oldest first. */
   readonly uncleanRestarts: readonly number[];
+  /** Writes the file in the background. A start that fails before this changes nothing. */
+  markStarted(): void;
 }
 
-/** Marks a server as running. Errors are only logged, because they must not stop the server. */
+/** Reads the last run's file. Errors are only logged, because they must not stop the server. */
 export async function createRunMarker(
   dataDir: string,
   { clock, files, log }: Pick<Platform, "clock" | "files" | "log">,
@@ -26,10 +28,15 @@ export async function createRunMarker(
   const earlier = String(stored ?? "").match(/\d+/g) ?? [];
   const times = stored === undefined ? [] : [...earlier.map(Number), Math.floor(clock.wall())];
   const uncleanRestarts = times.slice(-MAX_RECORDED_RESTARTS);
-  await files.replace(path, Buffer.from(`${uncleanRestarts.join(" ")}\n`)).catch(warn);
+  let written: Promise<void> | undefined;
   return {
     uncleanRestarts,
+    markStarted() {
+      written = files.replace(path, Buffer.from(`${uncleanRestarts.join(" ")}\n`)).catch(warn);
+    },
     async [Symbol.asyncDispose]() {
+      if (written === undefined) return;
+      await written;
       if (isCleanStop()) await files.remove(path).catch(warn);
     },
   };

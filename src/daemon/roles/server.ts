@@ -174,6 +174,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       });
     if (startJoin.length > 0) await bootstrap();
     stopping.checkpoint();
+    marker?.markStarted();
     stopping.markStarted({
       depart: () => node.depart(),
       reload: () => node.reload(),

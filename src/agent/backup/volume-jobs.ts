@@ -29,7 +29,6 @@ import {
   type StoredBackup,
   type VolumeRow,
 } from "../../model/workload/index.ts";
-import type { TaskRunner } from "../tasks/index.ts";
 import type { VolumeWorkerLauncher, WorkerProgress } from "../transfer/index.ts";
 import {
   chooseMatchingBackup,
@@ -68,7 +67,7 @@ export interface JobContext {
     | "run"
   >;
   /** Returns an error if a volume's disk or files are missing. */
-  readonly findMissingData: TaskRunner["findMissingData"];
+  findMissingData(volume: VolumeRow, signal: AbortSignal): Promise<ExplainedError | undefined>;
   /** Gets the images and files with which a task can start again. Rejects if that fails. */
   readonly prefetch: (arriving: ArrivingTask, signal: AbortSignal) => Promise<void>;
   /** Runs a shell command in a task's container, and returns why it failed, if it did. */

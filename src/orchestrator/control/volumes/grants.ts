@@ -94,10 +94,12 @@ export async function recordVolumeDirectory(
     const recorded = { ...row, directoryId };
     tx.put("volumes", omitStoreMetadata(recorded));
     if (!parseDiskRecord(row)?.hasFiles || parseDiskRecord(recorded)?.hasFiles !== false) return;
-    const warning = explain("volume-files-gone", { volume: getVolumeDisplayName(row) });
+    const volume = getVolumeDisplayName(row);
+    const warning = explain("volume-files-gone", { volume });
     for (const task of listVolumeTasks(tx.view, row)) {
       const earlier = readMessage(task.reason);
-      if (task.reason?.kind !== "placed" || earlier?.Text.includes(warning.Text)) continue;
+      const noted = (earlier?.Parts ?? [earlier]).map((part) => part?.Params?.["volume"]);
+      if (task.reason?.kind !== "placed" || noted.includes(volume)) continue;
       const reason = { ...task.reason, ...encodeMessage(joinExplanations([earlier, warning])) };
       tx.put("tasks", { ...omitStoreMetadata(task), reason });
     }

@@ -72,6 +72,7 @@ export interface TaskRunnerOptions {
     RealPlatform,
     | "clock"
     | "jobs"
+    | "inspectDirectory"
     | "random"
     | "files"
     | "network"
@@ -426,7 +427,7 @@ function connectEngine(
       keeper,
       monitor,
     }),
-    diskCheck: new VolumeDiskChecker(scope, { ...deps, port, monitor }),
+    diskCheck: new VolumeDiskChecker(scope, { ...deps, platform, port, monitor }),
     pulledImages: new PulledImageStore({ ...deps, directory, findUnused }),
   };
 }

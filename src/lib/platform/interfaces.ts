@@ -212,8 +212,6 @@ export interface FileSystem {
   makeDirectory(path: string, options?: { readonly private?: boolean }): Promise<void>;
   /** Returns the sorted entry names, or an empty list if the directory does not exist. */
   list(path: string): Promise<readonly string[]>;
-  /** Only the machine's own file system implements this. */
-  inspectDirectory?(path: string): Promise<DirectoryState>;
   /**
    * Locks a directory for this process. Rejects with a `disk` error that names the holder if it is
    * already locked.
@@ -439,6 +437,8 @@ export interface Platform {
   readonly random: RandomSource;
   readonly network: Network;
   readonly files: FileSystem;
+  /** Absent in a simulation, whose volumes have no directories. */
+  readonly inspectDirectory?: ((path: string) => Promise<DirectoryState>) | undefined;
   readonly log: LogBroadcaster;
   readonly metrics: Metrics;
   readonly jobs: JobSupervisor;

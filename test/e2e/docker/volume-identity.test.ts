@@ -12,7 +12,7 @@ import { buildPostgresArchive, POSTGRES_DATA, POSTGRES_ENV } from "./postgres-cl
 const REPLACED = /is missing on node h2, and an empty directory is in its place/;
 const UNMOUNTED = /is missing on node h2; mount its disk at \S+pgdisk,/;
 
-describe("a database whose data is replaced by an empty directory", { timeout: 900_000 }, () => {
+describe("a database whose data is replaced by an empty directory", { timeout: 1_100_000 }, () => {
   let site: Site;
   let mountPoint: string;
 

@@ -15,7 +15,6 @@ import { getSystemErrorCode, KvorumError, wrapError } from "../../util/errors.ts
 import type { DiskSpace, FileSystem, FileWriter } from "../interfaces.ts";
 import { getBlockBytes } from "./block-size.ts";
 import { lockDataDirectory } from "./directory-lock.ts";
-import { inspectDirectory } from "./directory-state.ts";
 
 /**
  * Only the owner may access the agent's files, because they hold keys, tokens and stored values.
@@ -100,8 +99,6 @@ export class LocalFileSystem implements FileSystem {
     const names = await withDiskError("list", path, () => unlessMissing(readdir(path)));
     return (names ?? []).sort();
   }
-
-  readonly inspectDirectory: typeof inspectDirectory = inspectDirectory;
 
   async lock(path: string): Promise<AsyncDisposable> {
     return withDiskError("lock", path, () => lockDataDirectory(path));

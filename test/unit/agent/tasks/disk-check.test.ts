@@ -6,7 +6,7 @@ import { describe, it, type TestContext } from "node:test";
 import { VolumeDiskChecker } from "../../../../src/agent/tasks/docker/data/disk-check.ts";
 import { DockerApiError, type DockerClient } from "../../../../src/lib/docker-client/index.ts";
 import { inspectDirectory } from "../../../../src/lib/platform/fs/directory-state.ts";
-import type { Job, Logger } from "../../../../src/lib/platform/index.ts";
+import type { FileSystem, Job, Logger } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import {
   forgetDirectory,
@@ -53,18 +53,18 @@ function createHost(test: TestContext) {
   };
   const proc = new Map([["/proc/7/comm", "dockerd\n"]]);
   const files = {
-    inspectDirectory,
     list: async () => ["1", "7", "self"],
     read: async (name: string) => Buffer.from(proc.get(name) ?? ""),
   };
-  const engine = { inspect: async () => ({ Mountpoint: path }) };
+  const platform = { inspectDirectory, files: files as unknown as FileSystem };
+  const engine = { address: { socketPath: "engine" }, inspect: async () => ({ Mountpoint: path }) };
   const spec = { Name: "data", HostPath: path, Labels: {} };
   const row = { id: "v1", spec, binding: BINDING, data: "required" } as VolumeRow;
   const state = { row, warnings: 0 };
   const clock = new SkippingClock();
   const job = { run: (pass: () => unknown) => pass(), [Symbol.dispose]: () => undefined } as Job;
   const checker = new VolumeDiskChecker(scope, {
-    ...{ nodeId: "n1", clock, files },
+    ...{ nodeId: "n1", clock, platform },
     engine: engine as unknown as DockerClient,
     monitor: { localDirectory: join(root, "srv"), addJob: () => job },
     logger: { warn: () => state.warnings++ } as unknown as Logger,
@@ -85,7 +85,7 @@ function createHost(test: TestContext) {
     state.row = { ...state.row, ...change.row };
     return (await checker.findMissingData(state.row, scope.signal))?.message ?? "";
   };
-  return { path, run, proc, files, engine, state, clock, checker, check };
+  return { path, run, proc, platform, engine, state, clock, checker, check };
 }
 
 describe("ordinary work on directories and disks", () => {
@@ -195,9 +195,9 @@ describe("the check of a volume's disk", () => {
   });
 
   it("finds a missing disk while a file system hangs", async (test) => {
-    const { check, files, clock } = createHost(test);
+    const { check, platform, clock } = createHost(test);
     await check();
-    files.inspectDirectory = () => new Promise(() => undefined);
+    platform.inspectDirectory = () => new Promise(() => undefined);
     const results: string[] = [];
     void check({ mounts: {} }).then((result) => results.push(result));
     await clock.skipUntil("the check ends", () => results.length > 0);

@@ -1,7 +1,7 @@
 import { join, relative } from "node:path";
 import {
   type DirectoryState,
-  type FileSystem,
+  type Platform,
   RecurringTask,
 } from "../../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../../lib/util/assert.ts";
@@ -52,7 +52,7 @@ interface HostPath {
 
 interface DiskCheckOptions
   extends Pick<VolumeInventoryOptions, "engine" | "nodeId" | "port" | "clock" | "logger"> {
-  readonly files: Pick<FileSystem, "inspectDirectory" | "read" | "list">;
+  readonly platform: Pick<Platform, "inspectDirectory" | "files">;
   readonly monitor: Pick<EngineMonitor, "localDirectory" | "addJob">;
 }
 
@@ -109,7 +109,7 @@ export class VolumeDiskChecker {
         return createMissingDataError(getVolumeDisplayName(row), formatVolumeReference(row));
       path = `${monitor.localDirectory}/volumes`;
     }
-    if (path === undefined || monitor.localDirectory === undefined) return undefined;
+    if (path === undefined || engine.address.socketPath === undefined) return undefined;
     const found = await this.#locate(path);
     const error = found && findReasonToWait(row, found);
     if (found && error === undefined && this.#mayRecord(row)) this.#record(row, found);
@@ -118,13 +118,13 @@ export class VolumeDiskChecker {
 
   /** Returns `undefined` if the agent cannot see the engine's host, as in a container. */
   async #locate(path: string): Promise<HostPath | undefined> {
-    const { files, clock } = this.#options;
-    this.#isOnEngineHost ||= files.inspectDirectory !== undefined && (await this.#seesEngine());
+    const { platform, clock } = this.#options;
+    this.#isOnEngineHost ||= platform.inspectDirectory !== undefined && (await this.#seesEngine());
     if (!this.#isOnEngineHost) return undefined;
     const timeout = new AbortController();
     using _timer = clock.after(INSPECTION_TIMEOUT_MS, () => timeout.abort());
     // Read the directory before the mount table, because that triggers an automount.
-    const inspection = this.#queue.run(async () => files.inspectDirectory?.(path));
+    const inspection = this.#queue.run(async () => platform.inspectDirectory?.(path));
     const seen = await raceWithAbortSignal(inspection, timeout.signal).catch(crashOnBug);
     const realPath = seen?.realPath ?? path;
     const mounts = parseMounts(await this.#read("/proc/1/mountinfo"));
@@ -137,14 +137,14 @@ export class VolumeDiskChecker {
   }
 
   async #seesEngine(): Promise<boolean> {
-    const names = (await this.#options.files.list("/proc").catch(crashOnBug)) ?? [];
+    const names = (await this.#options.platform.files.list("/proc").catch(crashOnBug)) ?? [];
     for (const pid of names.filter(Number))
       if (/^(dockerd|podman)/.test(await this.#read(`/proc/${pid}/comm`))) return true;
     return false;
   }
 
   async #read(path: string): Promise<string> {
-    return String((await this.#options.files.read(path).catch(crashOnBug)) ?? "");
+    return String((await this.#options.platform.files.read(path).catch(crashOnBug)) ?? "");
   }
 
   /** A restore or an import may be replacing the files of a held volume. */

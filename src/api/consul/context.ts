@@ -57,7 +57,7 @@ export function createHttpContext({
 }: Omit<HttpOptions, "listenAddresses"> & RouteReplacement): HttpContext {
   const labels = { version: config.version, pre_release: "" };
   platform.metrics.gauge("version", "Always 1; the label holds the Consul version", labels).set(1);
-  const clientLimits = new PerClientLimiter(config.clientLimits, platform);
+  const clientLimits = new PerClientLimiter(config.clientLimits, platform, outcomes);
   const routeContext: RouteContext = {
     backend,
     agent,

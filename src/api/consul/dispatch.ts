@@ -14,6 +14,9 @@ import { emptyResponse, type RouteResponse, textResponse } from "./responses/rou
 import type { Route, RouteContext } from "./route.ts";
 import type { HttpEndpoint } from "./table.ts";
 
+/** A token or a limit has refused the request. `status` shows such errors if they last. */
+const REFUSAL_STATUSES: readonly number[] = [403, 413, 429];
+
 /** Runs a request through its endpoint and returns the response. Rejects only on a bug. */
 export async function dispatchApiRequest(
   endpoint: HttpEndpoint,
@@ -131,7 +134,10 @@ export function handleRequestError(
     };
     // The leader logs that the quota is reached. A line for each refusal would flood the log.
     const isServerFault = response.status >= 500 && error.code !== "quota";
-    context.log[isServerFault ? level : "debug"]("Request error", fields);
+    if (REFUSAL_STATUSES.includes(response.status)) {
+      const from = call.source.remoteAddress;
+      context.log.debug("Request error", { ...fields, from }, { isEvidence: true });
+    } else context.log[isServerFault ? level : "debug"]("Request error", fields);
     return response;
   }
   context.log[level]("Request failed unexpectedly", {

@@ -182,10 +182,10 @@ function createHttpsServer(
   applyTlsOptions(server, options);
   paceHttpsHandshakes(server, context.routeContext.platform.clock, handshakeTimeout);
   server.on("tlsClientError", (error, socket) => {
-    context.routeContext.log.debug("TLS handshake failed", {
-      from: formatAddress(socket.remoteAddress, socket.remotePort),
-      error,
-    });
+    const from = formatAddress(socket.remoteAddress, socket.remotePort);
+    // A TCP health check closes its connection without a handshake.
+    const isEvidence = !("code" in error && error.code === "ECONNRESET");
+    context.routeContext.log.debug("TLS handshake failed", { from, error }, { isEvidence });
     socket.destroy();
   });
   attachHandlers(server, serve, context);

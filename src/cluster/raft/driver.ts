@@ -396,9 +396,8 @@ export class RaftDriver implements RaftNode {
 
   #stalled(what: "disk" | "loop", ms: number): void {
     this.#metrics.stalls.add(1);
-    this.#options.log.warn(what === "disk" ? "Disk write is stalled" : "Event loop was blocked", {
-      ms: Math.round(ms),
-    });
+    const message = what === "disk" ? "Disk write is stalled" : "Event loop was blocked";
+    this.#options.log.warn(message, { ms: Math.round(ms) }, { isEvidence: what === "disk" });
     if (what === "loop") this.#engine.step({ kind: "stalled" });
   }
 

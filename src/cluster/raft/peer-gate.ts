@@ -212,7 +212,10 @@ export class PeerGate {
 
   #warnOnce(text: string, peer: NodeId): undefined {
     const key = `${text} ${peer}`;
-    if (this.#warnings.has(key)) return undefined;
+    if (this.#warnings.has(key)) {
+      this.#options.log.debug(text, { peer }, { isEvidence: true });
+      return undefined;
+    }
     if (this.#warnings.size >= MAX_REMEMBERED_WARNINGS) this.#warnings.clear();
     this.#warnings.add(key);
     this.#options.log.warn(text, { peer });

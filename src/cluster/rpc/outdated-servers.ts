@@ -24,7 +24,7 @@ export class OutdatedServers {
     const advice =
       `Server ${JSON.stringify(name)} is older than ${PREVIOUS_RELEASE.name}, and cannot run beside ${KVORUM_VERSION}. ` +
       `Upgrade every server to ${PREVIOUS_RELEASE.name} first, or stop all servers and start them with ${KVORUM_VERSION}`;
-    if (!wasRefused) this.#logger.error(advice);
+    this.#logger[wasRefused ? "debug" : "error"](advice, undefined, { isEvidence: true });
     if (this.#refusals.size >= MAX_ADDRESS_BOOK_ENTRIES) this.#refusals.clear();
     this.#refusals.set(id, { advice, at: this.#clock.now() });
     return advice;

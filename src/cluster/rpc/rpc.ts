@@ -68,6 +68,8 @@ import {
  */
 export class RpcTransport implements AsyncDisposable {
   readonly outdatedServers: OutdatedServers;
+  /** Called when the limit for one host refuses a connection. */
+  onRefusal: ((detail: string) => void) | undefined;
   readonly #options: RpcOptions;
   readonly #scope = new Scope();
   readonly #logger: Logger;
@@ -445,6 +447,7 @@ export class RpcTransport implements AsyncDisposable {
     const full = this.#links.accepted(link);
     if (full === "host") {
       this.#protocolErrors.report(connection.remote, "rpc_max_conns_per_client exceeded");
+      this.onRefusal?.(`${connection.remote} exceeds limits.rpc_max_conns_per_client`);
       link.fail(new KvorumError("unavailable", "Too many connections from this client"));
     } else if (full === "all" || this.#scope.closed)
       link.fail(new KvorumError("unavailable", "Too many connections"));
@@ -532,8 +535,10 @@ class ProtocolErrorLog {
     if (
       now - (this.#lastLoggedAt.get(host) ?? Number.NEGATIVE_INFINITY) <
       PROTOCOL_ERROR_LOG_INTERVAL_MS
-    )
+    ) {
+      this.#logger.debug("Connection closed", { remote, error: reason }, { isEvidence: true });
       return;
+    }
     if (this.#lastLoggedAt.size >= PROTOCOL_ERROR_LOG_MAX_HOSTS) this.#lastLoggedAt.clear();
     this.#lastLoggedAt.set(host, now);
     this.#logger.warn("Connection closed", { remote, error: reason });

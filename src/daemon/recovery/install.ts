@@ -19,6 +19,7 @@ import {
   getEntryLogVersion,
   getSnapshotClusterVersion,
   type ReplacedState,
+  recordDroppedVoters,
 } from "../../server/state/index.ts";
 import { toComparedLog } from "./histories.ts";
 import type { InstallPlan } from "./plan.ts";
@@ -72,6 +73,8 @@ export async function installEpoch(plan: InstallPlan, target: InstallTarget): Pr
     state.tables.kv.put(createUpgradeHold(hold));
   const mayLoseLocks = mayLoseWrites(plan, servers) && target.isReplacedComplete !== true;
   if (!isRepeated) state.beginEpoch(epoch, meta.index, replaced, mayLoseLocks);
+  // The operator has chosen the size of a cluster whose servers are recovered together.
+  if (!isJoint) recordDroppedVoters(state, history.configuration.servers, servers);
   let sizeBytes = 0;
   for (const chunk of state.snapshot().chunks()) {
     sizeBytes += chunk.length;

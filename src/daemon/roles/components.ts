@@ -7,6 +7,7 @@ import {
 import type { WatchManager } from "../../agent/watch/index.ts";
 import { type HttpServer, startHttpServer, startTaskEndpoint } from "../../api/consul/index.ts";
 import type { DnsLocalStateReader, DnsServer } from "../../api/dns/index.ts";
+import type { RpcTransport } from "../../cluster/rpc/index.ts";
 import { createStallLogger } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
@@ -66,7 +67,9 @@ export async function startAgentComponents(
     reads,
     backends,
     security,
+    rpc,
   }: {
+    readonly rpc?: Pick<RpcTransport, "onRefusal">;
     readonly security: AgentTlsManager;
     readonly reads?: DnsLocalStateReader;
     readonly backends: AgentBackends;
@@ -152,6 +155,7 @@ export async function startAgentComponents(
       .named("agent")
       .warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
   const recordRefusal = (detail: string): void => monitor.refusals.record(detail);
+  if (rpc !== undefined) rpc.onRefusal = recordRefusal;
   const outcomes: RequestOutcomes = {
     record: (fault) => monitor.requests.record(fault),
     recordRefusal,

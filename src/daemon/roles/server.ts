@@ -160,9 +160,8 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     own.tokens = node.tokens;
     await startBackups(options, { server, raft, hub, lan, scope });
     autoConfigServer?.begin(node.backend, pools?.lan);
-    node.opened(
-      await startAgentComponents(node, options, scope, { reads: server.local, backends, security }),
-    );
+    const serverParts = { reads: server.local, backends, security, rpc };
+    node.opened(await startAgentComponents(node, options, scope, serverParts));
     stopping.checkpoint();
     if (pools !== undefined)
       await startConfiguredJoins({

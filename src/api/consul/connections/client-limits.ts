@@ -11,7 +11,7 @@ import { TokenBucket } from "../../../lib/util/async/token-bucket.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import { unmapIpv4Address } from "../../../lib/util/net/ip.ts";
 import { ClientLimitError } from "../errors.ts";
-import type { ClientLimitSettings } from "../interfaces.ts";
+import type { ClientLimitSettings, HttpOptions } from "../interfaces.ts";
 import { CLIENT_PRUNE_INTERVAL_MS, TRAFFIC_ACCOUNTING_INTERVAL_MS } from "../limits.ts";
 import { ExcessConnections } from "./excess-connections.ts";
 
@@ -44,12 +44,15 @@ export class PerClientLimiter {
   readonly #connections: Gauge;
   readonly #exceeded: Readonly<Record<keyof ClientLimitSettings, Counter>>;
   readonly #open: { count: number };
+  readonly #outcomes: HttpOptions["outcomes"];
   #prunedAt = 0;
 
   constructor(
     settings: ClientLimitSettings,
     { clock, metrics }: { readonly clock: Clock; readonly metrics: Metrics },
+    outcomes: HttpOptions["outcomes"],
   ) {
+    this.#outcomes = outcomes;
     this.#settings = settings;
     this.#clock = clock;
     this.excess = new ExcessConnections(clock);
@@ -111,7 +114,7 @@ export class PerClientLimiter {
     if (client === undefined || socket.destroyed) return;
     const { connections } = this.#settings;
     if (connections > 0 && client.streams.size >= connections) {
-      this.#exceeded.connections.add(1);
+      this.#recordRefusal(socket);
       const message = `Too many change streams: limits.http_max_conns_per_client is ${connections}`;
       throw new ClientLimitError(message, STREAM_RETRY_MS);
     }
@@ -119,6 +122,12 @@ export class PerClientLimiter {
     // Otherwise the connection would return to the other allowance without being admitted.
     setKeptAlive(response, false);
     socket.once("close", () => client.streams.delete(socket));
+  }
+
+  #recordRefusal({ remoteAddress = "" }: Socket): void {
+    this.#exceeded.connections.add(1);
+    const limit = `limits.http_max_conns_per_client = ${this.#settings.connections}`;
+    this.#outcomes?.recordRefusal?.(`${unmapIpv4Address(remoteAddress)} exceeds ${limit}`);
   }
 
   #createLimitError(limit: "requests" | "bytes", waitMs: number): ClientLimitError {
@@ -138,7 +147,7 @@ export class PerClientLimiter {
       client !== undefined &&
       client.sockets.size - client.streams.size >= connections;
     if (isFull && !this.excess.evictIdle(client.sockets.keys())) {
-      this.#exceeded.connections.add(1);
+      this.#recordRefusal(socket);
       this.excess.refuse(socket, connections);
       return;
     }

@@ -1,14 +1,16 @@
 import { setFlagsFromString } from "node:v8";
 
-const IS_NODE_20 = process.versions.node.startsWith("20.");
+const NODE_MAJOR = Number.parseInt(process.versions.node, 10);
 
-/**
- * In Node 20, only the marking task enforces the deadline. Without it, the helper threads do most
- * of the marking. Later versions keep the deadline regardless of this flag.
- */
-export const GARBAGE_COLLECTOR_FLAGS: readonly string[] = IS_NODE_20
-  ? ["--no-incremental-marking-task"]
-  : [];
+const FLAGS_BY_NODE_MAJOR: Readonly<Record<number, readonly string[]>> = {
+  // Only the marking task enforces the deadline. Without it, the helper threads do most of the
+  // marking. Later versions keep the deadline regardless of this flag.
+  20: ["--no-incremental-marking-task"],
+  // Otherwise, every 64 MiB of buffers cause a full collection, even if all are short-lived.
+  24: ["--external-memory-accounted-in-global-limit"],
+};
+
+export const GARBAGE_COLLECTOR_FLAGS: readonly string[] = FLAGS_BY_NODE_MAJOR[NODE_MAJOR] ?? [];
 
 /** A client agent keeps almost nothing that it allocates, and its heap is small. */
 export const CLIENT_GARBAGE_COLLECTOR_FLAGS: readonly string[] = [
@@ -27,7 +29,7 @@ let hasMarkingDeadline = true;
 export function tuneGarbageCollector({ isClient = false } = {}): void {
   if (isClient) for (const flag of CLIENT_GARBAGE_COLLECTOR_FLAGS) setFlagsFromString(flag);
   for (const flag of GARBAGE_COLLECTOR_FLAGS) setFlagsFromString(flag);
-  hasMarkingDeadline = !IS_NODE_20;
+  hasMarkingDeadline = NODE_MAJOR !== 20;
 }
 
 /**

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { explain } from "../../../src/model/index.ts";
 import { assertAccessible } from "./accessibility.ts";
 import { click, DevAgent, useBrowser } from "./fixture.ts";
 
@@ -25,6 +26,21 @@ describe("remedies and load in the web UI", { timeout: 300_000 }, () => {
     assert.equal(await removal.isVisible(), false);
     await page.getByText("Other options (1)").click();
     await removal.waitFor();
+    await assertAccessible(page);
+  });
+
+  it("shows the table of servers, and repeated warnings as text", async (t) => {
+    const page = await open(t, `${agent.origin}/ui/dc1/overview`);
+    if (page === undefined) return;
+    const Notes = [explain("server-unreached", { node: "n1", text: "connection refused" })];
+    const json = {
+      ...((await (await fetch(`${agent.origin}/v1/internal/ui/overview`)).json()) as object),
+      Servers: [{ Name: "n3", Address: "192.0.2.3:8300", Membership: "voter", Notes }],
+      RepeatedWarnings: [{ Nodes: [{ Name: "n1", Count: 7 }], NodeCount: 1, Text: "<b>Failed" }],
+    };
+    await page.route("**/v1/internal/ui/overview*", (route) => route.fulfill({ json }));
+    await page.getByRole("row", { name: /n3 voter.*Unreachable.*connection refused/ }).waitFor();
+    await page.getByRole("row", { name: "n1 (×7) <b>Failed" }).waitFor();
     await assertAccessible(page);
   });
 

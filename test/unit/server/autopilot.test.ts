@@ -110,6 +110,7 @@ class Leader {
           })),
         },
       }),
+      isInContact: () => true,
       propose: async (command: Uint8Array) => {
         this.onPropose();
         return bench.store.apply(++bench.index, command);
@@ -138,12 +139,12 @@ class Leader {
     return {
       raft,
       members,
-      rpc: { call },
+      rpc: { call, getDialError: ignore },
       verifier: {},
       leadership: { view: {} },
-      replication: { getHealth: () => this.replication },
+      replication: { peerStats: [], getHealth: () => this.replication },
       settings: this.settings,
-      platform: { clock: this.clock, jobs: new JobSupervisor(this.clock) },
+      platform: { clock: this.clock, jobs: new JobSupervisor(this.clock), log: {} },
       logger: createWarningLog(this.warnings),
       metrics: { autopilotHealthy: { set: ignore }, autopilotTolerance: { set: ignore } },
       logVersions: { checkCanJoin: ignore, hasMinimum: true },

@@ -234,7 +234,7 @@ export class TreeExtractor {
 export function measureFreeSpace(directory: string): { free: number; reserve: number } {
   const stats = statfsSync(directory);
   const { bavail, blocks } = stats;
-  const blockBytes = getBlockBytes(stats);
+  const blockBytes = getBlockBytes(stats, directory);
   const reserve = Math.min(MAX_FREE_SPACE_BYTES, Math.ceil(blocks * blockBytes * FREE_SPACE_SHARE));
   return { free: bavail * blockBytes, reserve };
 }

@@ -105,7 +105,7 @@ async function readHostInfo(): Promise<JsonObject> {
 async function readDiskInfo(): Promise<JsonObject> {
   const stats = await statfs("/");
   const { blocks, bfree, bavail, files, ffree } = stats;
-  const blockBytes = getBlockBytes(stats);
+  const blockBytes = getBlockBytes(stats, "/");
   const used = (blocks - bfree) * blockBytes;
   const free = bavail * blockBytes;
   return {

@@ -114,7 +114,7 @@ export async function measureDiskSpace(path: string): Promise<DiskSpace | undefi
   if (measured === undefined) return undefined;
   const [{ dev }, stats] = measured;
   const { blocks, bavail } = stats;
-  const blockBytes = getBlockBytes(stats);
+  const blockBytes = getBlockBytes(stats, path);
   return blocks === 0
     ? undefined
     : { device: dev, capacityBytes: blocks * blockBytes, freeBytes: bavail * blockBytes };

@@ -113,7 +113,7 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
     const stats = await statfs(path).catch(() => undefined);
     if (stats === undefined) return [];
     const { type, blocks, bavail, files, ffree } = stats;
-    const blockBytes = getBlockBytes(stats);
+    const blockBytes = getBlockBytes(stats, path);
     const room: FileRoom[] = [
       { resource: "space", path, capacity: blocks * blockBytes, free: bavail * blockBytes },
       { resource: "inodes", path, capacity: files, free: ffree },

@@ -54,8 +54,8 @@ function readMemory(root: string): Pick<HostCounters, "totalMemoryBytes" | "memo
 async function readDiskSpace(directory: string): Promise<HostCounters["disk"]> {
   const stats = await statfs(directory).catch(() => undefined);
   if (stats === undefined) return undefined;
-  const usedBytes = (stats.blocks - stats.bfree) * getBlockBytes(stats);
-  return { usedBytes, totalBytes: usedBytes + stats.bavail * getBlockBytes(stats) };
+  const usedBytes = (stats.blocks - stats.bfree) * getBlockBytes(stats, directory);
+  return { usedBytes, totalBytes: usedBytes + stats.bavail * getBlockBytes(stats, directory) };
 }
 
 /**

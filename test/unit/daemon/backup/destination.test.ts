@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { statfsSync } from "node:fs";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { openDestination } from "../../../../src/daemon/backup/index.ts";
@@ -9,6 +10,7 @@ import {
 import { parseBackupLocation } from "../../../../src/daemon/config/index.ts";
 import { getBlockBytes, LocalFileSystem } from "../../../../src/lib/platform/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
+import { cannotRun, IS_LINUX } from "../../../support/missing.ts";
 
 /** Returns a platform whose calls to `size` hang until the test resolves them. */
 function createHungPlatform() {
@@ -44,8 +46,15 @@ describe("a backup directory", () => {
   });
 
   it("is measured in fragments if Node reports their size", () => {
-    assert.equal(getBlockBytes({ bsize: 1_048_576, frsize: 4096 }), 4096);
-    assert.equal(getBlockBytes({ bsize: 512 }), 512);
+    assert.equal(getBlockBytes({ type: 0, bsize: 1_048_576, frsize: 4096 }, "/"), 4096);
+    assert.equal(getBlockBytes({ type: 0, bsize: 512 }, "/"), 512);
+  });
+
+  it("is measured in fragments if Node reports only a large transfer size", (t) => {
+    if (!IS_LINUX) return cannotRun(t, "Linux");
+    const stats = { type: 0, bsize: 1_048_576 };
+    assert.equal(getBlockBytes(stats, "/proc"), statfsSync("/proc").bsize);
+    assert.equal(getBlockBytes(stats, "/proc/missing"), stats.bsize);
   });
 });
 

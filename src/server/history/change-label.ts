@@ -8,6 +8,7 @@
 // - PREFIX_LENGTH is empty in the last transaction, so a change without such a label is unfinished.
 import type { KeyEvent, MethodRequest } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
+import { readUnfinishedWrite } from "./unfinished-writes.ts";
 
 interface ParsedWriter {
   readonly accessorId: string;
@@ -52,11 +53,12 @@ export function buildChangeLabel(
 
 /** Returns the first index of a prefix's latest bulk write, if that left `operation` unfinished. */
 function findInterruptedRun(
-  { changes }: StateStore,
+  state: StateStore,
   prefix: string,
   operation: string,
 ): number | undefined {
   if (operation === "") return undefined;
+  const { changes } = state;
   for (let at = changes.end - 1; at >= changes.start; at--) {
     const { writer } = changes.getStamp(at);
     if (!writer.includes("/")) continue;
@@ -66,10 +68,11 @@ function findInterruptedRun(
     const isInterrupted = change.kind === "key" && latest.pendingPrefixLength !== undefined;
     return isInterrupted && latest.operation === operation ? latest.firstIndex : undefined;
   }
-  return undefined;
+  return readUnfinishedWrite(state, prefix, operation);
 }
 
-function findFirstIndex(
+/** Returns the first index of a bulk write, if the recent history has one of its transactions. */
+export function findFirstIndex(
   { changes }: StateStore,
   accessorId: string,
   changeId: string,

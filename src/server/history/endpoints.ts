@@ -30,10 +30,11 @@ import { endsUpgradeHold } from "../upgrade/hold.ts";
 import { generateUuid } from "../uuid.ts";
 import type { OrchestratorDeps } from "../workloads/endpoints/orchestrator.ts";
 import { findVisibleServiceName } from "../workloads/task-writers.ts";
-import { buildChangeLabel, parseWriter } from "./change-label.ts";
+import { buildChangeLabel, findFirstIndex, parseWriter } from "./change-label.ts";
 import { ChangeScan } from "./change-scan.ts";
 import { createHiddenValuesError, createTooOldError, findRetainedBelow } from "./errors.ts";
 import { UndoReader } from "./undo.ts";
+import { commitWithRecordRoom, recordProgress } from "./unfinished-writes.ts";
 
 /** A client whose clock is slightly ahead of the leader's can still ask for its present. */
 const MAX_CLOCK_SKEW_MS = 5_000;
@@ -174,8 +175,15 @@ export async function restoreKeys(
     if (request.atomic && response.length > 0) return response;
     const changeLabel = labelRestore(context, request);
     const labeled = origin.withChangeLabel(changeLabel).withNote({ response });
-    const { errors } = await propose(context, "txn", { ops }, labeled);
-    if (errors.length === 0) break;
+    const { errors } = await commitWithRecordRoom(context, request.prefix, () =>
+      propose(context, "txn", { ops }, labeled),
+    );
+    if (errors.length === 0) {
+      const { changeId } = parseWriter({ writer: changeLabel, index: 0 });
+      const firstIndex = changeId && findFirstIndex(context.state, "", changeId);
+      if (firstIndex) await recordProgress(context, request, firstIndex);
+      break;
+    }
     const failed = new Set(errors.map(({ opIndex }) => opIndex));
     pending = pending.filter((_, at) => !failed.has(at));
   }

@@ -425,6 +425,18 @@ describe("kv apply, import, restore and undo [slow]", () => {
     });
   }
 
+  it("refuses to undo only the repeat of an apply that the history has lost", async () => {
+    const yaml = (valueBytes: number) => generateKeys("a", 501, valueBytes);
+    await interrupt("apply -yes lost/ -", yaml(1));
+    await displaceRecentHistory();
+    await apply("lost/", yaml(1));
+    assert.match((await run("undo -yes lost/")).err, /Cannot undo the change that began at/);
+    await displaceRecentHistory();
+    await apply("lost/", yaml(2));
+    await print("undo -yes lost/");
+    await print("apply -check lost/ -", yaml(1));
+  });
+
   it("undoes an interrupted apply with a repeat that lists the keys in another order", async () => {
     const source = generateKeys("a", 501, 1);
     await interrupt("apply -yes order/ -", source);

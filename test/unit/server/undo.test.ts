@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { LOCK_FLAGS } from "../../../src/lib/util/net/lock-flags.ts";
 import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import {
@@ -13,7 +14,7 @@ import type { ServerContext } from "../../../src/server/context.ts";
 import { buildChangeLabel } from "../../../src/server/history/change-label.ts";
 import { restoreKeys } from "../../../src/server/history/endpoints.ts";
 import { UndoReader } from "../../../src/server/history/undo.ts";
-import { encodeCommand } from "../../../src/server/state/index.ts";
+import { encodeCommand, readCommandType } from "../../../src/server/state/index.ts";
 import { UNLIMITED_QUOTA } from "../../support/unlimited-quota.ts";
 import { bytes, key, SESSION, StoreHarness } from "./state/harness.ts";
 
@@ -234,9 +235,12 @@ describe("the writes of a restore", () => {
     const store = new Store().commit("a=old b=old");
     const hooks = {
       beforeCommit: (): unknown => undefined,
+      isFull: (): boolean => false,
       onReadBarrier: (): unknown => undefined,
     };
     const propose = async (entry: Uint8Array) => {
+      if (hooks.isFull() && readCommandType(entry) === "txn")
+        throw new KvorumError("quota", "full");
       hooks.beforeCommit();
       return store.store.apply(++store.index, entry);
     };
@@ -288,6 +292,21 @@ describe("the writes of a restore", () => {
     const writes = [{ verb: "delete-cas", key: UPGRADE_HOLD_KEY, index: store.index }];
     assert.deepEqual(await restore({ prefix: "", writes }), [UPGRADE_HOLD_KEY]);
     assert.equal(read(UPGRADE_HOLD_KEY), "held");
+  });
+
+  it("may use the room of their own record, which stays if that does not help", async () => {
+    const { store, hooks, restore, read } = createLeader();
+    await restore({ operation: "op", hasMore: true });
+    const countRecords = () => store.store.tables.objects.rows.configEntries.size;
+    const finish = (maxRecords: number) => {
+      hooks.isFull = () => countRecords() > maxRecords;
+      const write = { verb: "cas", key: "p/c", value: bytes("new"), flags: 0n, index: 0 };
+      return restore({ operation: "op", writes: [write] });
+    };
+    await assert.rejects(finish(-1), { code: "quota" });
+    assert.equal(countRecords(), 1);
+    await finish(0);
+    assert.deepEqual([read("p/c"), countRecords()], ["new", 0]);
   });
 
   it("can be repeated and undone", async () => {

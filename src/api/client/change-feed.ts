@@ -103,6 +103,8 @@ export class ChangeFeed {
   #position: ChangePosition | undefined;
   /** The token for which the position is valid. */
   #token: string | undefined;
+  /** Whether a token has ever reached the agent. A proxy that always drops it hides no known key. */
+  #hasDeliveredToken = false;
   /** Whether the current attempt has received an event. */
   #hasEvents = false;
   /** Blocking queries replace the stream until `end` aborts. */
@@ -179,7 +181,12 @@ export class ChangeFeed {
         kind === "kv"
           ? buildKvUrlPath(name).replace("/v1/", "/v1/changes/")
           : `/v1/changes/service/${encodeURIComponent(name)}`,
-      query: { ...query, index: this.#position?.index, epoch: this.#position?.epoch ?? "" },
+      query: {
+        ...query,
+        index: this.#position?.index,
+        epoch: this.#position?.epoch ?? "",
+        "check-auth": kind === "kv" && Boolean(token),
+      },
       readsAhead,
       probe: (signal) => this.#probe(signal),
       getPatienceMs: () => (this.#position ? PATIENCE_MS.resuming : PATIENCE_MS.listing),
@@ -199,7 +206,8 @@ export class ChangeFeed {
       if (signal.aborted) break;
       const denial = data["MissingPermission"]
         ? createDenialError(asString(data["MissingPermission"]))
-        : this.#hiddenRows && (await this.#findHiddenRows([event], signal));
+        : (this.#findDroppedToken(data) ??
+          (this.#hiddenRows && (await this.#findHiddenRows([event], signal))));
       if (event.type === "reset") {
         reset = event;
         this.#position = undefined;
@@ -218,6 +226,16 @@ export class ChangeFeed {
       }
     }
     if (this.#hasEvents) throw new TransportError("The stream has ended", { cause: signal.reason });
+  }
+
+  /** Returns a denial if ACLs hide keys because the token no longer reaches the agent. */
+  #findDroppedToken({ HasToken }: JsonObject): KvorumError | undefined {
+    this.#hasDeliveredToken ||= HasToken === true;
+    if (HasToken !== false || !this.#hasDeliveredToken) return undefined;
+    return new KvorumError(
+      "permission-denied",
+      "Permission denied: the token no longer reaches the agent. Let the proxy pass X-Consul-Token on",
+    );
   }
 
   /** Records events. Returns a denial if they complete a listing in which ACLs hide known rows. */

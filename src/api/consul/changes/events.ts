@@ -23,6 +23,8 @@ import { translateInstanceAddresses } from "../translate-addresses.ts";
 export interface EventFormat {
   /** Makes IDs `INDEX-EPOCH`. It is optional because existing clients read an ID as an index. */
   readonly hasEpochInIds: boolean;
+  /** The field `HasToken` of `synced` events, if they have it. */
+  readonly hasToken?: boolean;
   readonly hasLifetimes: boolean;
   readonly translatesAddresses: boolean;
 }
@@ -42,7 +44,8 @@ export function formatSyncedEvent(
   format: EventFormat,
   missingPermission = "",
 ): string {
-  const fields = missingPermission && `,"MissingPermission":${quoteJson(missingPermission)}`;
+  let fields = missingPermission && `,"MissingPermission":${quoteJson(missingPermission)}`;
+  if (format.hasToken !== undefined) fields += `,"HasToken":${format.hasToken}`;
   return formatEventAt("synced", position, format, fields);
 }
 

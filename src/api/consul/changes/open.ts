@@ -37,7 +37,7 @@ interface StreamRequest {
 export async function openChangeStream(
   call: HttpApiRequest,
   { backend, platform, clientLimits }: RouteContext,
-  { subject, options, after, format }: StreamRequest,
+  { subject, options, after, format: requested }: StreamRequest,
 ): Promise<RouteResponse> {
   const source = new ChangeSource(backend, subject, options);
   let head: ChangePage;
@@ -50,6 +50,9 @@ export async function openChangeStream(
     if (!isEventSource || !isTransient(error)) throw error;
     return bytesResponse(CONTENT_TYPE, Buffer.from(formatEndEvent(error)), HEADERS);
   }
+  const hasToken = options.token !== "";
+  const reportsToken = call.query.has("check-auth") && (hasToken || head.isPartlyDenied);
+  const format = reportsToken ? { ...requested, hasToken } : requested;
   const feed = {
     id: source.id + JSON.stringify(format),
     clock: platform.clock,

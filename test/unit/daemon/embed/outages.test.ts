@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { type Agent, Client, loadConfig, type Mirror, startAgent } from "../../../../src/index.ts";
 import { asJsonObject, asString } from "../../../../src/lib/util/json.ts";
+import { ANONYMOUS_TOKEN_ID } from "../../../../src/model/index.ts";
 import { forwardTo, startProxy } from "../../../support/agent-proxy.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
@@ -251,6 +252,33 @@ describe("the library under adverse conditions [slow]", () => {
     assert.deepEqual([mirror.size, mirror.error?.code], [1, "permission-denied"]);
     switchTo(forwardTo(agent));
     await waitFor(() => String(mirror.get("key")?.value) === "missed");
+  });
+
+  it("reports a dropped token if anonymous callers may read a part of the prefix", async (t) => {
+    await createToken("public", 'key "part/public" { policy = "read" }');
+    const setAnonymous = (Policies: object[]) =>
+      admin.json("PUT", `/v1/acl/token/${ANONYMOUS_TOKEN_ID}`, {
+        body: JSON.stringify({ Policies }),
+      });
+    await setAnonymous([{ Name: "public" }]);
+    t.after(() => setAnonymous([]));
+    for (const key of ["part/public", "part/private"]) await admin.kv.put(key, "old");
+    const { address, switchTo } = await startProxy(t, forwardTo(agent));
+    using client = new Client({ address, token });
+    await using mirror = await client.mirror("part/");
+    switchTo((request, response) => {
+      delete request.headers["x-consul-token"];
+      forwardTo(agent)(request, response);
+    });
+    await admin.kv.put("part/private", "missed");
+    await waitFor(() => mirror.error !== undefined);
+    await waitFor(() => mirror.error?.code !== "unavailable");
+    assert.deepEqual([mirror.size, mirror.error?.code], [2, "permission-denied"]);
+    await using alwaysAnonymous = await client.mirror("part/");
+    assert.deepEqual([alwaysAnonymous.size, alwaysAnonymous.error], [1, undefined]);
+    switchTo(forwardTo(agent));
+    await waitFor(() => String(mirror.get("part/private")?.value) === "missed");
+    assert.equal(mirror.error, undefined);
   });
 
   it("rejects tryLock when a proxy answers the write with a page", async (t) => {

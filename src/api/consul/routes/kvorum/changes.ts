@@ -51,6 +51,11 @@ export const changeRoutes: readonly Route[] = [
       pathParam("prefix", "The key prefix, which may be empty"),
       queryParam("previous", "presence", "Report each deleted key by itself, with its last entry"),
       queryParam("expiry", "presence", "Add ExpiresAfter to the entries of keys that expire"),
+      queryParam(
+        "check-auth",
+        "presence",
+        "Add HasToken to `synced`, unless a request without a token may read the whole prefix",
+      ),
       ...STREAM_PARAMETERS,
     ],
     responses: RESPONSES,

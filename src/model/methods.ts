@@ -655,7 +655,7 @@ export const RPC_METHODS = {
    * caught up and is stable.
    */
   "Operator.RaftAddPeer": defineMethod(
-    ACTION,
+    { ...ACTION, isIdempotent: true },
     { address: stringSchema },
     returns<{ readonly id: string }>(),
   ),

@@ -29,6 +29,8 @@ export interface WriteMark {
 export interface IssuedMark extends WriteMark {
   /** A lower bound on the time since the epoch began. Servers of 0.6.0 omit it. */
   readonly minEpochAgeMs?: number;
+  /** The datacenter that stores global ACL objects, if that is another. Servers of 0.6.0 omit it. */
+  readonly aclPrimary?: string;
 }
 
 export interface WriteId extends WriteMark {

@@ -47,16 +47,20 @@ export async function removePeer(
   request: MethodRequest<"Operator.RaftRemovePeer">,
 ): Promise<void> {
   const { id, address, byAddress = address !== "" } = request;
-  const { servers } = context.raft.status().configuration;
-  const matches = servers.filter((known) =>
+  const { configuration, configurationIndex } = context.raft.status();
+  const matches = configuration.servers.filter((known) =>
     byAddress ? known.address === address : known.id === id,
   );
   // A dead server can share its address with its replacement, which must stay.
   const liveNames = getLiveServerNames(context);
   const server = matches.find((known) => !liveNames.has(known.id)) ?? matches[0];
   if (server === undefined && !byAddress && (await acceptServerLoss(context, id))) return;
-  if (server === undefined)
+  if (server === undefined) {
+    // A caller that repeats a removal takes this error for success, so the removal must be committed.
+    await context.raft.waitApplied(configurationIndex, context.settings.rpcHoldTimeoutMs);
+    if (!context.raft.holdsLease()) await context.raft.readBarrier();
     throw unknownServerError(byAddress ? `address "${address}"` : `id "${id}"`);
+  }
   context.logger.warn("Removing server as requested by an operator", {
     server: server.name,
     id: server.id,

@@ -41,7 +41,7 @@ import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
 import { createMissingBuiltInPolicies } from "./acl/built-in-policies.ts";
 import { login, logout } from "./acl/login.ts";
-import { addressToPrimary, shouldForwardAclDelete, shouldForwardAclWrite } from "./acl/primary.ts";
+import { addressToPrimary, shouldForwardToPrimary } from "./acl/primary.ts";
 import { deleteAcl, writeAcl } from "./acl/table.ts";
 import {
   deregisterFromCatalog,
@@ -151,16 +151,20 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
     await logVersions.waitForMinimum();
     return logVersions.common;
   },
-  "Status.WriteMark": ({ context }) => readWriteMark(context),
+  "Status.WriteMark": async ({ context }) => {
+    const mark = await readWriteMark(context);
+    const aclPrimary = context.access.settings.primary;
+    return mark && aclPrimary ? { ...mark, aclPrimary } : mark;
+  },
   "Acl.Write": async ({ context, replicator }, request, origin) => {
     const { primary } = replicator;
     if (primary === undefined) await createMissingBuiltInPolicies(context);
-    return primary !== undefined && shouldForwardAclWrite(context, request)
+    return primary !== undefined && shouldForwardToPrimary(context, "Acl.Write", request)
       ? primary.call("Acl.Write", addressToPrimary(request))
       : writeAcl(context, origin, request);
   },
   "Acl.Delete": async ({ context, replicator }, request, origin) =>
-    shouldForwardAclDelete(context, request)
+    shouldForwardToPrimary(context, "Acl.Delete", request)
       ? (replicator.primary?.call("Acl.Delete", addressToPrimary(request)) ??
         deleteAcl(context, origin, request))
       : deleteAcl(context, origin, request),

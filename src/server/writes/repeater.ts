@@ -18,6 +18,7 @@ import {
   type WriteOptions,
 } from "../../model/index.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
+import { findPrimaryFor } from "../endpoints/acl/primary.ts";
 import { MarkCache } from "./marks.ts";
 
 /** The pause before the third and later attempts. The backend itself waits for a leader. */
@@ -65,6 +66,7 @@ class WriteRepeater {
     method: M,
     request: WriteRequest,
     onCancel: CancelCallbackRegistrar,
+    isRedirected = false,
   ): Promise<MethodResponse<M>> {
     const { clock } = this.#platform;
     const { datacenter, callerKey } = request.options;
@@ -72,10 +74,17 @@ class WriteRepeater {
     const cancel = onCancel && new CallCancellation();
     if (cancel !== undefined) onCancel?.(cancel.fire);
     const cached = callerKey?.mark ? callerKey : this.#marks.find(datacenter, startedAt);
-    let mark = cached?.mark;
+    let mark: IssuedMark | undefined = cached?.mark;
     // A caller's key must not be ignored just because the servers were older a moment ago.
     if (cached === undefined || (callerKey && !mark))
       mark = await this.#marks.fetch(datacenter, cancel?.onCancel);
+    if (mark?.aclPrimary !== undefined && !isRedirected) {
+      const primary = await findPrimaryFor(this.#backend, method, request as never);
+      if (primary !== undefined) {
+        const options = { ...request.options, datacenter: primary };
+        return this.write(method, { ...request, options }, cancel?.onCancel, true);
+      }
+    }
     const slot = this.#takeSlot();
     let isRepeat = false;
     try {

@@ -14,9 +14,11 @@ import {
   callBackend,
   parseDurationParamMs,
   parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
   WRITE_PARAMETERS,
 } from "../reads.ts";
+import { removePeer } from "../remove-peer.ts";
 import type { HttpApiRequest } from "../request.ts";
 import {
   emptyResponse,
@@ -69,10 +71,11 @@ export const operatorRoutes: readonly Route[] = [
         );
       if (byId && byAddress)
         throw createBadRequestError("Must specify only one of ?id or ?address");
-      await callBackend(call, context, "Operator.RaftRemovePeer", {
+      await removePeer(context.backend, {
         id: call.query.get("id"),
         address: call.query.get("address"),
         byAddress,
+        options: parseWriteOptions(call, context),
       });
       return emptyResponse(200);
     },

@@ -11,7 +11,7 @@ import type {
   TableChange,
 } from "../../../../src/model/index.ts";
 import type { ServerContext } from "../../../../src/server/context.ts";
-import { shouldForwardAclDelete } from "../../../../src/server/endpoints/acl/primary.ts";
+import { shouldForwardToPrimary } from "../../../../src/server/endpoints/acl/primary.ts";
 import { readAcl } from "../../../../src/server/endpoints/acl/read.ts";
 import { AclReplicator } from "../../../../src/server/leader/acl-replication.ts";
 import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
@@ -94,7 +94,7 @@ describe("AclReplicator", () => {
       ["dc1", true, 0],
     );
     const deletes = (id: string): boolean =>
-      shouldForwardAclDelete(context, { table: "aclTokens", id, options: WRITE });
+      shouldForwardToPrimary(context, "Acl.Delete", { table: "aclTokens", id, options: WRITE });
     assert.deepEqual([deletes("global"), deletes("ours")], [true, false]);
   });
 });

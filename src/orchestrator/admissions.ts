@@ -1,7 +1,7 @@
-import { timingSafeEqual } from "node:crypto";
 import type { FairQueue } from "../lib/platform/index.ts";
 import { appendToGroup } from "../lib/util/collections/maps.ts";
 import { KvorumError } from "../lib/util/errors.ts";
+import { isSameSecret } from "../lib/util/same-secret.ts";
 import {
   type ClusterRow,
   generateSwarmId,
@@ -196,17 +196,12 @@ function buildAdmissionResult(
 }
 
 function getRoleForSecret({ joinSecrets }: ClusterRow, secret: string): NodeRole {
-  if (sameSecret(secret, joinSecrets.manager)) return "manager";
-  if (sameSecret(secret, joinSecrets.worker)) return "worker";
+  if (isSameSecret(secret, joinSecrets.manager)) return "manager";
+  if (isSameSecret(secret, joinSecrets.worker)) return "worker";
   throw new KvorumError(
     "permission-denied",
     "A valid join token is necessary to join this cluster",
   );
-}
-
-function sameSecret(actual: string, expected: string): boolean {
-  const [a, b] = [Buffer.from(actual), Buffer.from(expected)];
-  return a.length === b.length && timingSafeEqual(a, b);
 }
 
 /**

@@ -1,5 +1,6 @@
 // Signs the tokens of tasks and the grants of pod templates. See src/model/key-access/README.md.
-import { createHash, createHmac, timingSafeEqual } from "node:crypto";
+import { createHash, createHmac } from "node:crypto";
+import { isSameSecret } from "../../../lib/util/same-secret.ts";
 import {
   findTaskWithToken,
   getTokenTaskId,
@@ -60,9 +61,4 @@ export function findApprovedKeyAccess(
 
 function sign(key: string, statement: readonly unknown[]): string {
   return createHmac("sha256", key).update(JSON.stringify(statement)).digest("base64url");
-}
-
-function isSameSecret(a: string, b: string): boolean {
-  const [left, right] = [Buffer.from(a), Buffer.from(b)];
-  return left.length === right.length && timingSafeEqual(left, right);
 }

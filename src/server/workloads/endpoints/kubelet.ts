@@ -1,5 +1,6 @@
-import { createHash, createHmac, timingSafeEqual } from "node:crypto";
+import { createHmac } from "node:crypto";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { isSameSecret } from "../../../lib/util/same-secret.ts";
 import {
   ANONYMOUS_SECRET,
   getResource,
@@ -63,7 +64,10 @@ export async function authorizeKubeletRequest(
   if (secret === undefined || bearer === "" || bearer === ANONYMOUS_SECRET)
     return "unauthenticated";
   const expiresAt = Number(TICKET.exec(bearer)?.[1]);
-  if (expiresAt > platform.clock.wall() && isSame(bearer, signTicket(secret, nodeId, expiresAt)))
+  if (
+    expiresAt > platform.clock.wall() &&
+    isSameSecret(bearer, signTicket(secret, nodeId, expiresAt))
+  )
     return "allowed";
   const authority = await access.loadKubernetes();
   const caller = authority.authenticate(bearer);
@@ -78,9 +82,4 @@ export async function authorizeKubeletRequest(
 function signTicket(secret: string, nodeId: string, expiresAt: number): string {
   const text = `kubelet.${Math.floor(expiresAt)}.${nodeId}`;
   return `${text}.${createHmac("sha256", secret).update(text).digest("base64url")}`;
-}
-
-function isSame(a: string, b: string): boolean {
-  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
-  return timingSafeEqual(digest(a), digest(b));
 }

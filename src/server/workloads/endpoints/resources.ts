@@ -1,6 +1,6 @@
-import { createHash, timingSafeEqual } from "node:crypto";
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
+import { isSameSecret } from "../../../lib/util/same-secret.ts";
 import {
   buildResourcePrefix,
   getResource,
@@ -73,8 +73,7 @@ export async function announceKubernetesServer(
 ): Promise<undefined> {
   const { secret, agentId, host, port } = request;
   const cluster = context.state.workloads.cluster().value;
-  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
-  if (!cluster?.kubernetes || !timingSafeEqual(digest(secret), digest(cluster.kubernetes.token)))
+  if (!cluster?.kubernetes || !isSameSecret(secret, cluster.kubernetes.token))
     throwPermissionDenied();
   const ids = new Set<string>(context.raft.status().configuration.servers.map(({ id }) => id));
   const others = (cluster.kubernetes.servers ?? []).filter(

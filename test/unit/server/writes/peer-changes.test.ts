@@ -23,7 +23,7 @@ describe("a change of the Raft peers [slow]", () => {
         removePeer(backend, { id: "", address, byAddress: true, options: WRITE });
 
       await backend.call("Operator.RaftAddPeer", { address, options: WRITE });
-      await cluster.waitForVoters(3);
+      assert.equal(countServers(), 3);
       await remove();
       assert.deepEqual([countServers(), failing.size], [2, 0]);
       await assert.rejects(remove(), { code: "unknown-server" });

@@ -1,7 +1,8 @@
-import { createHash, timingSafeEqual } from "node:crypto";
+import { createHash } from "node:crypto";
 import { type Clock, TimeSlicer } from "../../../../lib/platform/index.ts";
 import { LruCache } from "../../../../lib/util/collections/lru-cache.ts";
 import { KvorumError } from "../../../../lib/util/errors.ts";
+import { isSameSecret } from "../../../../lib/util/same-secret.ts";
 import { ALLOW_ALL, type Authorizer } from "../../../../model/acl/index.ts";
 import { ANONYMOUS_SECRET } from "../../../../model/index.ts";
 import { getResourceInfo, RESOURCE_KINDS } from "../../../../model/kubernetes/index.ts";
@@ -86,8 +87,7 @@ export class KubernetesAuthority {
     const account = this.reviewToken(bearer);
     if (typeof account !== "string") return { user: account.user };
     if (this.#tenants !== undefined) return this.#authenticateAclToken(bearer);
-    const isAdmin =
-      Boolean(adminToken) && timingSafeEqual(digest(bearer), digest(adminToken ?? ""));
+    const isAdmin = Boolean(adminToken) && isSameSecret(bearer, adminToken ?? "");
     return isAdmin ? ADMINISTRATOR : undefined;
   }
 

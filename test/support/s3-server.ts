@@ -16,12 +16,15 @@ export const S3_ENV = {
 };
 
 /** Starts MinIO with a bucket named `backups`. The caller must run under `inNamespace`. */
-export async function startS3Server(directory: string): Promise<RunningProgram> {
+export async function startS3Server(
+  directory: string,
+  host = "127.0.0.1",
+): Promise<RunningProgram> {
   assert.equal(execFileSync("ip", ["route"]).toString(), "", "the namespace has no route out");
   mkdirSync(join(directory, "s3", "backups"), { recursive: true });
   const server = new RunningProgram({
     command: MINIO,
-    args: ["server", "--quiet", "--address", "127.0.0.1:9000", join(directory, "s3")],
+    args: ["server", "--quiet", "--address", `${host}:9000`, join(directory, "s3")],
     logFile: join(directory, "s3.log"),
     env: {
       HOME: directory,

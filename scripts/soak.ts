@@ -1,0 +1,64 @@
+// Runs a secured cluster under steady load and network faults. See scripts/soak/README.md.
+import { spawnSync } from "node:child_process";
+import { resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { parseDurationMs } from "../src/lib/util/duration.ts";
+import { getErrorMessage } from "../src/lib/util/errors.ts";
+import { findMissingNetworkRequirement } from "../test/support/network.ts";
+import { PROGRAM } from "../test/support/programs.ts";
+import { MINIO } from "../test/support/s3-server.ts";
+import { POSTGRES_BIN } from "./soak/patroni.ts";
+import { runSoak, type SoakOptions } from "./soak/run.ts";
+
+const USAGE =
+  "Usage: npm run soak -- [--program PATH] [--duration 1h] [--fault-interval 5m] [--rate 5]";
+const INSIDE = "KVORUM_SOAK_IN_NAMESPACE";
+const PREPARE = 'mount -t tmpfs tmpfs /run && ip link set lo up && exec tini -- "$@"';
+
+function parseOptions(): SoakOptions {
+  const { values } = parseArgs({
+    options: {
+      program: { type: "string", default: PROGRAM },
+      duration: { type: "string", default: "1h" },
+      "fault-interval": { type: "string", default: "5m" },
+      rate: { type: "string", default: "5" },
+    },
+  });
+  const durationMs = parseDurationMs(values.duration);
+  const faultIntervalMs = parseDurationMs(values["fault-interval"]);
+  const rate = Number(values.rate);
+  if (![durationMs, faultIntervalMs, rate].every((value) => value > 0))
+    throw new Error("The duration, the fault interval and the rate must be positive");
+  return { program: resolve(values.program), durationMs, faultIntervalMs, rate };
+}
+
+function checkRequirements(program: string): void {
+  const tools = [program, MINIO, "patroni", `${POSTGRES_BIN}/initdb`, "nft", "tini"];
+  const missing =
+    findMissingNetworkRequirement() ??
+    tools.find((tool) => spawnSync("sh", ["-c", 'command -v "$0"', tool]).status !== 0);
+  if (missing !== undefined)
+    throw new Error(`The soak test needs ${missing}; see scripts/soak/README.md`);
+}
+
+/** Runs this command again without a route out. All its processes end when this one does. */
+function runInNamespaces(): number {
+  // The handlers of the test helpers could not run while this process waits.
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.removeAllListeners(signal);
+  const unshare = ["unshare", "--net", "--ipc", "--pid", "--mount-proc", "--kill-child=KILL"];
+  const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+  const args = ["--pdeathsig=KILL", ...unshare, "sh", "-c", PREPARE, "sh", ...command];
+  // The user's own tokens, addresses and AWS credentials must not reach the cluster.
+  const { PATH, HOME, TMPDIR, PEERS, XDG_CACHE_HOME } = process.env;
+  const env = { PATH, HOME, TMPDIR, PEERS, XDG_CACHE_HOME, [INSIDE]: "1" };
+  return spawnSync("setpriv", args, { env, stdio: ["ignore", "inherit", "inherit"] }).status ?? 1;
+}
+
+if (process.env[INSIDE] !== undefined) process.exit((await runSoak(parseOptions())) ? 0 : 1);
+try {
+  checkRequirements(parseOptions().program);
+} catch (error) {
+  console.error(`${getErrorMessage(error)}\n${USAGE}`);
+  process.exit(2);
+}
+process.exit(runInNamespaces());

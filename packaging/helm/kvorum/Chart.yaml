@@ -1,5 +1,5 @@
 apiVersion: v2
 name: kvorum
-description: Kvorum servers, a replicated key/value store with service discovery
+description: Kvorum, a replicated key/value store with service discovery
 version: 0.7.0
 appVersion: 0.7.0

@@ -42,5 +42,28 @@ acl:
   # A Secret whose entry "token" is a UUID. It enables ACLs, and becomes the management token.
   secretName: ""
 
-# Further agent settings, which override those of the chart.
+# Further settings of the servers, which override those of the chart.
 config: {}
+
+# Refuses an upgrade while replacing one more server would cost the quorum.
+checkQuorum: true
+
+clients:
+  # Runs a client agent on each node. Applications register their services through it.
+  enabled: false
+  # Each agent keeps its identity and registrations on its node, in HOSTPATH/NAMESPACE/RELEASE.
+  hostPath: /var/lib/kvorum-agents
+  resources:
+    requests: { cpu: 50m, memory: 128Mi }
+    limits: { memory: 512Mi }
+  nodeSelector: {}
+  # A pod can reach only the agent of its own node, so tainted nodes need one too.
+  tolerations: [{ operator: Exists }]
+  tls:
+    # Required with tls.secretName: a Secret like that one, for the name RELEASE-agent.
+    secretName: ""
+  acl:
+    # Required with acl.secretName: a Secret whose entry "token" is the agents' own token.
+    secretName: ""
+  # Further settings of the client agents.
+  config: {}

@@ -1,5 +1,4 @@
-{{- $config := mergeOverwrite (include "kvorum.config" . | fromYaml) .Values.config }}
-{{- $scheme := include "kvorum.scheme" . | upper }}
+{{- $config := mergeOverwrite (include "kvorum.serverConfig" . | fromYaml) .Values.config }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -16,20 +15,9 @@ spec:
     metadata:
       labels: {{- include "kvorum.labels" . | nindent 8 }}
     spec:
-      automountServiceAccountToken: false
-      # Service links would add variables that start with KVORUM_.
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 70
-      imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+      {{- include "kvorum.pod" . | nindent 6 }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
       tolerations: {{ toJson .Values.tolerations }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 100
-        runAsGroup: 1000
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           {{- if .Values.separateNodes }}
@@ -47,8 +35,7 @@ spec:
           {{- end }}
       containers:
         - name: kvorum
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          args: [agent]
+          {{- include "kvorum.container" . | nindent 10 }}
           {{- with .Values.backup.secretName }}
           envFrom:
             - secretRef: { name: {{ quote . }} }
@@ -66,38 +53,11 @@ spec:
             {{- end }}
             - name: KVORUM_LOCAL_CONFIG
               value: {{ toJson $config | quote }}
-          ports:
-            - { name: api, containerPort: {{ include "kvorum.port" . }} }
-          # A server loads its data before it opens the API. Allow ten minutes for that.
-          startupProbe:
-            httpGet: { path: /livez, port: api, scheme: {{ $scheme }} }
-            periodSeconds: 2
-            timeoutSeconds: 5
-            failureThreshold: 300
-          livenessProbe:
-            httpGet: { path: /livez, port: api, scheme: {{ $scheme }} }
-            timeoutSeconds: 5
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: { path: /readyz, port: api, scheme: {{ $scheme }} }
-            periodSeconds: 3
-            timeoutSeconds: 5
           # Keep serving until the nodes have removed this pod from the Service.
           lifecycle:
             preStop:
               exec: { command: [sleep, "5"] }
           resources: {{ toJson .Values.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-          volumeMounts:
-            - { name: data, mountPath: /consul/data }
-            - { name: config, mountPath: /consul/config }
-            - { name: tmp, mountPath: /tmp }
-            {{- if .Values.tls.secretName }}
-            - { name: tls, mountPath: /consul/tls, readOnly: true }
-            {{- end }}
       volumes:
         - { name: config, emptyDir: { medium: Memory } }
         - { name: tmp, emptyDir: {} }

@@ -17,6 +17,7 @@ import { getCachePath } from "./load.cjs";
 import { KUBERNETES_NOTICE, noticesOf } from "./notices.mjs";
 import { exitOnWindows } from "./portability.mjs";
 import { putFile } from "./put-file.mjs";
+import { describePackages, formatSbom, SBOM } from "./sbom.mjs";
 import { buildUi } from "./ui.mjs";
 
 exitOnWindows();
@@ -265,19 +266,20 @@ exports.main = (argv) => {
 `,
 );
 put("index.js", files.get("index.js"));
-const inputs = [cli, library, s3Sdk, worker, passwordWorker, ...helpers].flatMap(({ metafile }) =>
-  Object.keys(metafile.inputs),
-);
-putFile(
-  join(dist, NOTICES),
-  noticesOf(root, [...inputs, ...(await buildUi(root))], [KUBERNETES_NOTICE]),
-);
+const bundles = [agent, cli, quick, library, s3Sdk, worker, passwordWorker, ...helpers];
+const inputs = [
+  ...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)),
+  ...(await buildUi(root)),
+];
+putFile(join(dist, NOTICES), noticesOf(root, inputs, [KUBERNETES_NOTICE]));
+const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+putFile(join(dist, SBOM), formatSbom(manifest, describePackages(root, inputs)));
 putFile(
   join(dist, IGNORE),
   ["*.map", ".*", ...before.filter((name) => !created.includes(name))].join("\n"),
 );
 putFile(join(dist, STAMP), created.join("\n"));
-const retained = new Set([...created, ...before, STAMP, NOTICES, ...OTHERS]);
+const retained = new Set([...created, ...before, STAMP, NOTICES, SBOM, ...OTHERS]);
 for (const name of readdirSync(dist))
   if (!retained.has(name) && !name.startsWith("."))
     rmSync(join(dist, name), { recursive: true, force: true });

@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { listPackageDirectories } from "./sbom.mjs";
 
 export const KUBERNETES_NOTICE = `Kubernetes API schemas 1.34.3 (Apache-2.0)
 
@@ -12,11 +13,7 @@ under the Apache License 2.0: https://www.apache.org/licenses/LICENSE-2.0
  * to `root`. `others` are further notices.
  */
 export function noticesOf(root, inputs, others) {
-  const directories = new Set(
-    inputs.flatMap((path) => /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
-  );
-  return [...directories]
-    .sort()
+  return listPackageDirectories(inputs)
     .map((directory) => {
       const { name, version, license } = JSON.parse(
         readFileSync(join(root, directory, "package.json"), "utf8"),

@@ -11,6 +11,7 @@ import { writeDeclarations } from "./declarations.mjs";
 import { directImports } from "./direct-imports.mjs";
 import { noticesOf } from "./notices.mjs";
 import { getNpmCommand } from "./portability.mjs";
+import { describePackages, formatSbom, SBOM } from "./sbom.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const readSource = (name) => readFileSync(join(root, name), "utf8");
@@ -67,6 +68,7 @@ try {
   writeFileSync(join(work, "types/package.json"), '{ "type": "commonjs" }\n');
   writeFileSync(join(work, "client.d.ts"), 'export * from "./types/client.js";\n');
   writeFileSync(join(work, "LICENSE"), noticesOf(root, inputs, [readSource("LICENSE")]));
+  writeFileSync(join(work, SBOM), formatSbom(manifest, describePackages(root, inputs)));
   writeFileSync(join(work, "README.md"), readSource("packaging/client/README.md"));
   writeFileSync(join(work, "package.json"), JSON.stringify(manifest, undefined, 2));
   mkdirSync(target, { recursive: true });

@@ -2,7 +2,8 @@
 //
 // Writes a self-contained archive including Node, a Debian package (on Debian) and SHA256SUMS to
 // FOLDER (default `release`). --fast lowers the compression level. The output is reproducible for a
-// given commit and Node version. Nothing is downloaded: it uses node_modules and the running Node.
+// given commit and Node version. Nothing is downloaded: it uses node_modules and the running Node,
+// or the one in KVORUM_RELEASE_NODE, which must have the reference version.
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -12,6 +13,7 @@ import { parseArgs } from "node:util";
 import { KVORUM_VERSION } from "../src/model/version.ts";
 import { writeArchive } from "./release/archive.ts";
 import { debianArchitecture, writeDebianPackage } from "./release/debian.ts";
+import { inspectRuntime } from "./release/runtime.ts";
 import {
   listFilesRecursively,
   normalizeMetadata,
@@ -27,12 +29,14 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { fast: { type: "boolean", default: false } },
 });
+const runtime = inspectRuntime(process.env["KVORUM_RELEASE_NODE"] || process.execPath);
 const target = resolve(positionals[0] ?? join(ROOT, "release"));
 const level = values.fast ? 1 : 6;
 const work = mkdtempSync(join(tmpdir(), "kvorum-release-"));
 const time = releaseTime();
 try {
-  execFileSync(process.execPath, [join(ROOT, "scripts/prepare.mjs")], {
+  // Only the Node that writes the code cache can use it.
+  execFileSync(runtime.executable, [join(ROOT, "scripts/prepare.mjs")], {
     cwd: ROOT,
     stdio: ["ignore", 2, 2],
   });
@@ -52,7 +56,7 @@ try {
 async function archive(): Promise<string> {
   const name = `kvorum-${KVORUM_VERSION}-${process.platform}-${process.arch}`;
   const directory = join(work, name);
-  putProgram(directory);
+  putProgram(directory, runtime);
   putShare(join(directory, "share"), { zsh: "zsh/site-functions" });
   for (const unit of UNITS)
     put(join(directory, "share/kvorum", unit), join(ROOT, "packaging", unit));
@@ -69,7 +73,7 @@ function debianPackage(): string {
   const file = join(target, `kvorum_${KVORUM_VERSION}_${debianArchitecture}.deb`);
   const directory = join(work, "debian");
   mkdirSync(directory);
-  writeDebianPackage(file, { version: KVORUM_VERSION, directory, time, level });
+  writeDebianPackage(file, { version: KVORUM_VERSION, runtime, directory, time, level });
   return file;
 }
 

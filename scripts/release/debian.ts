@@ -4,6 +4,7 @@ import { chmodSync, lstatSync, mkdirSync, readFileSync, rmSync, symlinkSync } fr
 import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
+import type { Runtime } from "./runtime.ts";
 import {
   listFilesRecursively,
   normalizeMetadata,
@@ -12,7 +13,6 @@ import {
   putShare,
   putText,
   ROOT,
-  RUNTIME,
   UNITS,
 } from "./tree.ts";
 
@@ -30,6 +30,7 @@ export const debianArchitecture = ARCHITECTURES[process.arch] ?? process.arch;
 
 export interface DebianOptions {
   readonly version: string;
+  readonly runtime: Runtime;
   /** An empty build directory. */
   readonly directory: string;
   /** Modification time of all files, in Unix seconds. */
@@ -41,10 +42,10 @@ export interface DebianOptions {
 /** Builds the Debian package using only `dpkg-deb`. */
 export function writeDebianPackage(
   file: string,
-  { version, directory, time, level }: DebianOptions,
+  { version, runtime, directory, time, level }: DebianOptions,
 ): void {
   const documents = join(directory, "usr/share/doc/kvorum");
-  putProgram(join(directory, "usr/lib/kvorum"));
+  putProgram(join(directory, "usr/lib/kvorum"), runtime);
   putShare(join(directory, "usr/share"), { zsh: "zsh/vendor-completions" });
   mkdirSync(join(directory, "usr/bin"));
   symlinkSync("../lib/kvorum/bin/kvorum", join(directory, "usr/bin/kvorum"));
@@ -69,7 +70,7 @@ export function writeDebianPackage(
 
   const files = listFilesRecursively(directory);
   const bytes = files.reduce((sum, path) => sum + lstatSync(join(directory, path)).size, 0);
-  putText(join(directory, "DEBIAN/control"), control(version, Math.ceil(bytes / 1024)));
+  putText(join(directory, "DEBIAN/control"), control(version, runtime, Math.ceil(bytes / 1024)));
   putText(join(directory, "DEBIAN/conffiles"), `/${SETTINGS}\n`);
   const sums = files
     .filter((path) => path !== SETTINGS && lstatSync(join(directory, path)).isFile())
@@ -89,13 +90,13 @@ export function writeDebianPackage(
   );
 }
 
-function control(version: string, kilobytes: number): string {
+function control(version: string, runtime: Runtime, kilobytes: number): string {
   return `Package: kvorum
 Version: ${version}
 Architecture: ${debianArchitecture}
 Maintainer: ${maintainer()}
 Installed-Size: ${kilobytes}
-Depends: libc6 (>= ${neededLibc()}), libgcc-s1, libstdc++6, passwd
+Depends: libc6 (>= ${neededLibc(runtime)}), libgcc-s1, libstdc++6, passwd
 Recommends: iproute2, iptables, conntrack, wireguard-tools
 Suggests: docker.io, restic
 Section: net
@@ -130,10 +131,12 @@ function maintainer(): string {
   return `${username} <${username}@${hostname()}>`;
 }
 
-/** Returns the minimum glibc version that this Node binary requires. */
-function neededLibc(): string {
-  const found = readFileSync(RUNTIME, "latin1").matchAll(/\0GLIBC_2\.(\d+)(?=\0)/g);
-  return `2.${Math.max(...[...found].map(([, minor]) => Number(minor)))}`;
+/** Returns the minimum glibc version that Node and its libraries require. */
+function neededLibc({ executable, libraries }: Runtime): string {
+  const found = [executable, ...libraries].flatMap((file) => [
+    ...readFileSync(file, "latin1").matchAll(/\0GLIBC_2\.(\d+)(?=\0)/g),
+  ]);
+  return `2.${Math.max(...found.map(([, minor]) => Number(minor)))}`;
 }
 
 function copyright(): string {

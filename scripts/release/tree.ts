@@ -2,34 +2,30 @@ import { execFileSync } from "node:child_process";
 import {
   chmodSync,
   copyFileSync,
-  existsSync,
   lstatSync,
   lutimesSync,
   mkdirSync,
   readdirSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import {
   buildBashCompletion,
   buildFishCompletion,
   buildZshCompletion,
 } from "../../src/cli/completion/scripts.ts";
+import type { Runtime } from "./runtime.ts";
 
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 export const UNITS = ["kvorum.service", "kvorum-tasks.service"];
-/** The Node executable that a release contains. */
-export const RUNTIME = process.env["KVORUM_RELEASE_NODE"] || process.execPath;
 const FILE = 0o644;
 const PROGRAM = 0o755;
 
 /**
  * Installs a relocatable copy of the program: the npm package, its dependencies and Node.
  */
-export function putProgram(directory: string): void {
-  if (execFileSync(RUNTIME, ["-p", "process.config.variables.node_shared"]).includes("true"))
-    throw new Error(`${RUNTIME} needs libnode.so; set KVORUM_RELEASE_NODE to an official Node`);
+export function putProgram(directory: string, runtime: Runtime): void {
   const listed = execFileSync("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"], {
     cwd: ROOT,
     encoding: "utf8",
@@ -43,8 +39,19 @@ export function putProgram(directory: string): void {
     chmodSync(join(directory, "node_modules", path), FILE);
   for (const name of listFilesRecursively(join(ROOT, "packaging/libexec")))
     put(join(directory, "libexec", name), join(ROOT, "packaging/libexec", name));
-  put(join(directory, "runtime/node"), RUNTIME);
-  put(join(directory, "runtime/LICENSE"), nodeLicence());
+  putRuntime(directory, runtime);
+  const packages = JSON.stringify(runtime.packages);
+  execFileSync(process.execPath, [join(ROOT, "scripts/complete-sbom.mjs"), directory, packages]);
+}
+
+function putRuntime(directory: string, { executable, libraries, licenseText }: Runtime): void {
+  put(join(directory, "runtime/node"), executable);
+  putText(join(directory, "runtime/LICENSE"), licenseText);
+  for (const library of libraries) {
+    const copy = join(directory, "lib", basename(library));
+    put(copy, library);
+    chmodSync(copy, FILE);
+  }
 }
 
 /** Installs the man page, shell completions and alert rules in a `share` directory. */
@@ -87,23 +94,6 @@ export function releaseTime(): number {
   return Number(
     execFileSync("git", ["log", "-1", "--format=%ct"], { cwd: ROOT, encoding: "utf8" }),
   );
-}
-
-function nodeLicence(): string {
-  const beside = resolve(dirname(RUNTIME), "..");
-  const found = [
-    "LICENSE",
-    "share/doc/node/LICENSE",
-    "share/doc/nodejs/LICENSE",
-    "share/doc/nodejs/copyright",
-  ]
-    .map((name) => join(beside, name))
-    .find(existsSync);
-  if (found === undefined)
-    throw new Error(
-      `Node's license must be included in the release, but was not found in ${beside}`,
-    );
-  return found;
 }
 
 /** Returns the sorted relative paths of all files in a directory tree. */

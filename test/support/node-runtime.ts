@@ -1,6 +1,6 @@
 // Some builds of Node, such as conda-forge's, load libraries from their own installation.
 import { execFileSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync } from "node:fs";
+import { copyFileSync, mkdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
 /** Lists the libraries that a Node executable finds relative to itself. */
@@ -16,11 +16,4 @@ export function copyNode(directory: string): void {
   copyFileSync(process.execPath, join(directory, "node"));
   for (const path of listOwnLibraries(process.execPath))
     copyFileSync(path, join(libraries, basename(path)));
-}
-
-/** Returns a Node that is a single file, as a release needs. Falls back to the running one. */
-export function findStandaloneNode(): string {
-  const onPath = (process.env["PATH"] ?? "").split(":").map((path) => join(path, "node"));
-  const installed = [process.execPath, ...onPath].filter((node) => existsSync(node));
-  return installed.find((node) => listOwnLibraries(node).length === 0) ?? process.execPath;
 }

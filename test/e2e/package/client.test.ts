@@ -58,6 +58,7 @@ describe("the client-only package installed in an empty directory", () => {
         /\.node"|__require\(|(from |import\()"(?!node:|\.\/)\w/,
         path,
       );
+    assert.equal(JSON.parse(read("kvorum-client/sbom.cdx.json")).bomFormat, "CycloneDX");
     assert.match(read("kvorum-client/LICENSE"), /Permission is hereby granted/);
   });
 

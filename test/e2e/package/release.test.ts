@@ -6,6 +6,8 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
+  rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
@@ -14,8 +16,8 @@ import { promisify } from "node:util";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { findStandaloneNode } from "../../support/node-runtime.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
+import { findCurrentProgram } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { installDebianRoot } from "../docker/base-image.ts";
 
@@ -26,8 +28,45 @@ const missingForDebian = !existsSync("/usr/bin/dpkg-query")
     ? undefined
     : "root";
 
+function buildRelease(target: string, node: string): Promise<unknown> {
+  return run(process.execPath, ["--import", "tsx", "scripts/release.ts", "--fast", target], {
+    cwd: ROOT,
+    env: { ...process.env, KVORUM_RELEASE_NODE: node },
+  });
+}
+
+function readJson(...path: readonly string[]) {
+  return JSON.parse(readFileSync(join(...path), "utf8"));
+}
+
+/** Lists the directories of shipped packages, without using the build's own list. */
+function listShippedPackages(unpacked: string): ReadonlySet<string> {
+  const maps = readFileSync(join(ROOT, "dist/.built"), "utf8").match(/^.*\.map$/gm) ?? [];
+  assert(maps.length > 0);
+  const bundled: string[] = maps.flatMap((name) => readJson(ROOT, "dist", name).sources);
+  const copied = readdirSync(unpacked, { recursive: true, encoding: "utf8" });
+  const directories = [...bundled, ...copied].flatMap(
+    (path) => /(node_modules\/(@[^/]+\/)?[^@/]+\/)+/.exec(path)?.[0] ?? [],
+  );
+  // The UI, the S3 client and the password worker have no source maps.
+  const others = ["preact", "@xterm/xterm", "@aws-sdk/client-s3", "@smithy/core", "bcryptjs"];
+  return new Set([...directories, ...others.map((name) => `node_modules/${name}`)]);
+}
+
+/** Makes the installed package look like a running server of 0.4.0. The result stops that server. */
+function imitateOldServer(root: string): () => void {
+  const status = join(root, "var/lib/dpkg/status");
+  const version = /(?<=^Package: kvorum\n(?:.+\n)*?)Version: .*/m;
+  writeFileSync(status, readFileSync(status, "utf8").replace(version, "Version: 0.4.0"));
+  writeFileSync(join(root, "usr/bin/systemctl"), "#!/bin/sh\necho 7\n", { mode: 0o755 });
+  mkdirSync(join(root, "proc/7/fd"), { recursive: true });
+  symlinkSync("/var/lib/kvorum/raft/log/LOCK", join(root, "proc/7/fd/3"));
+  return () => rmSync(join(root, "proc/7"), { recursive: true });
+}
+
 describe("a release", () => {
   let directory = "";
+  let unpacked = "";
   const findArtifact = (ending: string): string => {
     const name = readdirSync(join(directory, "one")).find((file) => file.endsWith(ending));
     assert(name !== undefined, `a release has a file that ends in ${ending}`);
@@ -36,13 +75,11 @@ describe("a release", () => {
 
   before(async () => {
     directory = createTempDirectory("release");
-    const release = (name: string) =>
-      run(
-        process.execPath,
-        ["--import", "tsx", "scripts/release.ts", "--fast", join(directory, name)],
-        { cwd: ROOT, env: { ...process.env, KVORUM_RELEASE_NODE: findStandaloneNode() } },
-      );
-    await Promise.all([release("one"), release("two")]);
+    const node = findCurrentProgram("release-node", "node") ?? process.execPath;
+    await Promise.all(["one", "two"].map((name) => buildRelease(join(directory, name), node)));
+    unpacked = join(directory, "unpacked");
+    mkdirSync(unpacked);
+    execFileSync("tar", ["-xzf", findArtifact(".tar.gz"), "-C", unpacked, "--strip-components=1"]);
   });
   after(() => removeDirectory(directory));
 
@@ -56,11 +93,33 @@ describe("a release", () => {
     });
   });
 
+  for (const [title, peer, reason] of [
+    ["another major version of Node", "node20", /because it is Node 20\./],
+    ["a Node that depends on the builder's directories", "node24", /because its libraries use \//],
+  ] as const)
+    it(`refuses ${title}`, async (t) => {
+      const node = findCurrentProgram(peer, "node");
+      if (node === undefined) return cannotRun(t, peer);
+      await assert.rejects(buildRelease(join(directory, peer), node), reason);
+    });
+
+  it("contains Node 24, and an SBOM that names it and every shipped package", () => {
+    const node = join(unpacked, "runtime/node");
+    const nodeVersion = execFileSync(node, ["-p", "process.versions.node"]).toString().trim();
+    assert.match(nodeVersion, /^24\./);
+    const sbom = readJson(unpacked, "dist/sbom.cdx.json");
+    const components: readonly Record<"name" | "version", string>[] = sbom.components;
+    const listed = new Set(components.map(({ name, version }) => `${name}@${version}`));
+    assert(listed.has(`nodejs@${nodeVersion}`));
+    for (const path of listShippedPackages(unpacked)) {
+      const { name, version } = readJson(ROOT, path, "package.json");
+      assert(listed.has(`${name}@${version}`), `the SBOM names ${name}@${version}`);
+    }
+    assert(!components.some(({ name }) => name === "esbuild"), "the SBOM omits build tools");
+  });
+
   it("runs from an empty directory on a machine without Node", async () => {
-    const empty = join(directory, "empty");
-    mkdirSync(empty);
-    execFileSync("tar", ["-xzf", findArtifact(".tar.gz"), "-C", empty, "--strip-components=1"]);
-    const kvorum = join(empty, "bin/kvorum");
+    const kvorum = join(unpacked, "bin/kvorum");
     const address = `${await freeLoopback()}.1`;
     const env = { PATH: join(directory, "nothing"), KVORUM_HTTP_ADDR: `${address}:8500` };
     const agent = new RunningProgram({
@@ -83,7 +142,10 @@ describe("a release", () => {
       );
     });
     assert.equal((await run(kvorum, ["kv", "get", "greeting"], { env })).stdout, "hello\n");
-    assert.equal(realpathSync(`/proc/${agent.pid}/exe`), realpathSync(join(empty, "runtime/node")));
+    assert.equal(
+      realpathSync(`/proc/${agent.pid}/exe`),
+      realpathSync(join(unpacked, "runtime/node")),
+    );
     await agent.terminate();
   });
 
@@ -105,14 +167,18 @@ describe("a release", () => {
     if (missingForDebian !== undefined)
       return cannotRun(t, `${missingForDebian} (installing the package for Debian)`);
     const root = join(directory, "root");
+    // The dynamic loader needs /proc to find the libraries beside Node.
     const inside = (...words: readonly string[]): string =>
-      execFileSync("chroot", [root, ...words], {
+      execFileSync("unshare", ["--pid", "--fork", "--mount-proc", `--root=${root}`, ...words], {
         encoding: "utf8",
         env: { PATH: "/usr/sbin:/usr/bin" },
       });
     installDebianRoot(root, ["passwd", "libstdc++6"]);
     const dpkg = (...words: readonly string[]): string =>
-      execFileSync("dpkg", [`--root=${root}`, ...words], { encoding: "utf8", stdio: "pipe" });
+      execFileSync("unshare", ["--net", "dpkg", `--root=${root}`, ...words], {
+        encoding: "utf8",
+        stdio: "pipe",
+      });
 
     dpkg("--install", findArtifact(".deb"));
     for (const name of [
@@ -140,6 +206,11 @@ describe("a release", () => {
       for (const [, program = ""] of text.matchAll(/^Exec\w+=[-+]*(\S+)/gm))
         inside("test", "-x", program);
     }
+
+    const stopServer = imitateOldServer(root);
+    assert.throws(() => dpkg("--install", findArtifact(".deb")), /a running server of 0\.4\.0/);
+    assert.match(dpkg("--status", "kvorum"), /install ok installed.*Version: 0\.4\.0/s);
+    stopServer();
 
     inside("chmod", "600", "/etc/kvorum/kvorum.hcl");
     dpkg("--install", findArtifact(".deb"));

@@ -1,0 +1,44 @@
+// Lists the contents of a package as a CycloneDX software bill of materials (SBOM).
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
+export const SBOM = "sbom.cdx.json";
+
+/** Returns the sorted directories of the npm packages that contain these files. */
+export function listPackageDirectories(paths) {
+  // A path with a colon is a virtual module of an esbuild plugin.
+  const pattern = /^(?:[^:]*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/;
+  return [...new Set(paths.flatMap((path) => pattern.exec(path)?.[0] ?? []))].sort();
+}
+
+/** Returns a component for each npm package that contains one of the files below `root`. */
+export function describePackages(root, paths) {
+  return listPackageDirectories(paths).map((directory) => {
+    const manifest = JSON.parse(readFileSync(join(root, directory, "package.json"), "utf8"));
+    return describeComponent("npm", manifest);
+  });
+}
+
+/** Returns a component. Scanners look up advisories by its package URL, of the type `purlType`. */
+export function describeComponent(purlType, { name, version, license }) {
+  return {
+    type: "library",
+    name,
+    version,
+    purl: `pkg:${purlType}/${name.replace("@", "%40")}@${version}`,
+    licenses: typeof license === "string" ? [{ expression: license }] : [],
+  };
+}
+
+/** Returns the text of an SBOM. It has no timestamp, so that builds are reproducible. */
+export function formatSbom({ name, version }, components) {
+  const byPurl = new Map(components.map((component) => [component.purl, component]));
+  const document = {
+    bomFormat: "CycloneDX",
+    specVersion: "1.5",
+    version: 1,
+    metadata: { component: { type: "application", name, version } },
+    components: [...byPurl.keys()].sort().map((purl) => byPurl.get(purl)),
+  };
+  return `${JSON.stringify(document, undefined, 2)}\n`;
+}

@@ -1,4 +1,4 @@
-import type { LogOptions, Job } from "../../lib/platform/index.ts";
+import type { Job, LogOptions } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NetworkCoordinateCache } from "./coordinates.ts";

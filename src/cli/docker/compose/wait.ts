@@ -129,6 +129,8 @@ export async function waitForServices(
     printDeliveryProgress(terminal, contents, printedProgress);
     for (const { row } of states) printAnonymousVolumes(terminal, row, contents, knownVolumes);
     for (const { row, state } of states) {
+      if (reported.get(row.id) !== state && state === "ready")
+        warnOfMissingVerdict(terminal, row, options.before);
       if (reported.get(row.id) !== state && ["started", "ready", "completed"].includes(state))
         terminal.print(`Service ${row.spec.Name} ${describeState(row, state, contents)}`);
       reported.set(row.id, state);
@@ -145,10 +147,7 @@ export async function waitForServices(
       return 1;
     }
     const waiting = states.filter((each) => !hasReachedGoal(each, goal));
-    if (waiting.length === 0) {
-      for (const { row } of states) warnOfMissingVerdict(terminal, row, options.before);
-      return 0;
-    }
+    if (waiting.length === 0) return 0;
     const now = realClock.now();
     if (!waiting.every((each) => isStalled(each, states))) lastActive = now;
     const hasTimedOut = timeoutMs > 0 && now - start >= timeoutMs;

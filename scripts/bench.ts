@@ -3,7 +3,7 @@
 //
 // Prints the median results after each section and again at the end. With --peer (a
 // Consul-compatible executable), both programs run in alternating rounds and the ratio Kvorum/peer
-// is printed. With --etcd, `deployed`, `keys`, `streams` and `availability` also measure etcd. Both
+// is printed. With --etcd, `deployed`, `keys` and `streams` also measure etcd. Both
 // default to the installed program; `none` excludes it.
 //
 // With --page, each published section runs three times with default settings, and its results
@@ -20,7 +20,7 @@ import { benchAgents } from "./bench/agents.ts";
 import { benchAvailability } from "./bench/availability/index.ts";
 import type { BenchContext } from "./bench/contestants.ts";
 import { benchCosts } from "./bench/cpu-cost.ts";
-import { benchDeployed, benchMixed } from "./bench/deployed/index.ts";
+import { benchDeployed, benchHeavy, benchMixed } from "./bench/deployed/index.ts";
 import { benchDiscovery } from "./bench/discovery.ts";
 import { benchDns } from "./bench/dns.ts";
 import { benchEncryption } from "./bench/encryption.ts";
@@ -57,6 +57,7 @@ import { benchWaiting } from "./bench/waiting.ts";
 const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>> = {
   deployed: benchDeployed,
   mixed: benchMixed,
+  heavy: benchHeavy,
   rates: benchRates,
   costs: benchCosts,
   keys: benchKeys,

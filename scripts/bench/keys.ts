@@ -1,4 +1,3 @@
-import { Api } from "../../test/support/api.ts";
 import { getProgramFamily } from "../../test/support/programs.ts";
 import { sleep } from "../../test/support/until.ts";
 import {
@@ -9,9 +8,8 @@ import {
   withClusters,
 } from "./contestants.ts";
 import { processorMs } from "./cpu-cost.ts";
-import { Etcd, etcdLocker, etcdPut, etcdRequests, etcdStreamed, etcdWatch } from "./etcd.ts";
-import { fill, keyName } from "./fill.ts";
-import type { LoadJob } from "./load.ts";
+import { Etcd } from "./etcd.ts";
+import { fill } from "./fill.ts";
 import { locker, measureLockWaits } from "./locks.ts";
 import {
   measureFanOut,
@@ -31,7 +29,11 @@ const IDLE_MS = 8_000;
 /** A 99.9th percentile needs this much longer rounds. */
 const TAIL_ROUND_FACTOR = 5;
 
-type Operations = Readonly<Record<"put" | "get" | "list", LoadJob["operation"]>>;
+const OPERATIONS = {
+  put: "put",
+  get: "get",
+  list: { path: "/v1/kv/bench/list/?recurse" },
+} as const;
 
 const WORKLOADS = [
   { name: "put", connections: 1, label: "KV write, 1 connection" },
@@ -40,13 +42,12 @@ const WORKLOADS = [
   { name: "list", connections: 16, label: "KV list of 1,000 keys (cached), 16 connections" },
 ] as const;
 
-/** A key-value cluster under test, independent of its API. */
+/** A key-value cluster under test. */
 interface Store {
   readonly at: number;
   readonly used: () => number;
   /** Returns the leader's address. */
   readonly leader: () => Promise<string>;
-  readonly operations: Operations;
   /**
    * Returns the scenario for the watch benchmark. Returns `undefined` if `onOneStream` is set and
    * the store cannot multiplex watches on one stream.
@@ -56,18 +57,11 @@ interface Store {
   readonly locker: () => Promise<() => Promise<() => Promise<void>>>;
 }
 
-/**
- * Benchmarks the operations that etcd also supports, on three servers: put, get, list, watch and
- * lock.
- */
+/** Measures puts, gets, lists, watches and locks on three servers. etcd takes part only idle. */
 export async function benchKeys(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
-    await using etcd = bench.etcd === undefined ? undefined : await Etcd.form(bench.etcd);
-    await measureIdle(bench, standings, etcd);
-    const stores = await Promise.all([
-      ...standings.map(createStore),
-      ...(etcd === undefined ? [] : [etcdStore(etcd)]),
-    ]);
+    await measureIdle(bench, standings);
+    const stores = await Promise.all(standings.map(createStore));
     const note = (store: Store, name: string, unit: string, value: number): void =>
       bench.figures.add(store.at, name, unit, unit === "per second" ? "more" : "less", value);
     for (const { name, connections, label } of WORKLOADS) {
@@ -77,7 +71,7 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
         const before = store.used();
         const job = {
           host,
-          operation: store.operations[name],
+          operation: OPERATIONS[name],
           query: "",
           connections,
           seconds: bench.seconds * (measuresTail ? TAIL_ROUND_FACTOR : 1),
@@ -138,10 +132,10 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
 }
 
 async function measureIdle(
-  { figures, rounds }: BenchContext,
+  { figures, rounds, etcd: etcdProgram }: BenchContext,
   standings: readonly RunningContestant[],
-  etcd: Etcd | undefined,
 ): Promise<void> {
+  await using etcd = etcdProgram === undefined ? undefined : await Etcd.form(etcdProgram);
   const clusters = standings.map(({ at, cluster: { servers } }) => ({
     at,
     used: () => processorMs(servers),
@@ -171,7 +165,6 @@ async function createStore({ at, cluster, program }: RunningContestant): Promise
     at,
     used,
     leader: async () => (await cluster.leader()).address,
-    operations: { put: "put", get: "get", list: { path: "/v1/kv/bench/list/?recurse" } },
     news: async (onOneStream) => {
       if (onOneStream && getProgramFamily(program) === "consul") return undefined;
       const { api } = server;
@@ -192,45 +185,5 @@ async function createStore({ at, cluster, program }: RunningContestant): Promise
       };
     },
     locker: () => locker(server.api),
-  };
-}
-
-async function etcdStore(etcd: Etcd): Promise<Store> {
-  const host = await etcd.leader();
-  const api = new Api(host);
-  const value = (): Uint8Array => crypto.getRandomValues(new Uint8Array(VALUE_BYTES));
-  const names = Array.from({ length: KEYS }, (_, n) => keyName("load", n));
-  for (let n = 0; n < LISTED; n++)
-    await etcdPut(
-      api,
-      keyName("list", n),
-      Buffer.from(value()).toString("base64").slice(0, VALUE_BYTES),
-    );
-  for (const name of names) await etcdPut(api, name, "0");
-  const used = (): number => etcd.used();
-  return {
-    at: ETCD_COLUMN,
-    used,
-    leader: () => etcd.leader(),
-    operations: {
-      put: { requests: names.map((name) => etcdRequests.put(name, value())) },
-      get: { requests: names.map(etcdRequests.get) },
-      list: { requests: [etcdRequests.list("bench/list/")] },
-    },
-    news: async (onOneStream) => ({
-      watchers: WATCHERS,
-      watch: async (onResponse) => {
-        if (onOneStream) return etcdStreamed(host, "watched", WATCHERS, onResponse);
-        const ends = await Promise.all(
-          Array.from({ length: WATCHERS }, () => etcdWatch(host, "watched", onResponse)),
-        );
-        return () => {
-          for (const end of ends) end();
-        };
-      },
-      change: () => etcdPut(api, "watched", String(performance.now())),
-      used,
-    }),
-    locker: () => etcdLocker(api),
   };
 }

@@ -34,11 +34,9 @@ const PAGE_SECTIONS: Readonly<Record<string, PageSection>> = {
   deployed: {},
   start: {},
   keys: {},
-  costs: {},
+  heavy: {},
   dns: {},
-  waiting: {},
   streams: { usesManyKeys: true },
-  expiry: {},
   ingress: {},
   mixed: {},
   availability: {

@@ -106,7 +106,7 @@ export function openWatchStream(
 }
 
 /** Calls `found` for each occurrence of the text in the stream. */
-export function onEach(stream: Readable, text: string, found: () => void): void {
+function onEach(stream: Readable, text: string, found: () => void): void {
   let rest = "";
   stream.setEncoding("latin1").on("data", (chunk: string) => {
     const parts = (rest + chunk).split(text);

@@ -1,9 +1,9 @@
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { sleep, until } from "../../../test/support/until.ts";
-import { type BenchContext, ETCD_COLUMN } from "../contestants.ts";
+import type { BenchContext } from "../contestants.ts";
 import { FAULTS } from "./faults.ts";
 import { observe } from "./observe.ts";
-import { type System, startAgents, startEtcd } from "./systems.ts";
+import { type System, startAgents } from "./systems.ts";
 
 /** Requests count for this long after a fault, because a server's return can disturb them too. */
 export const RECOVERY_SECONDS = 5;
@@ -33,12 +33,12 @@ export async function benchAvailability(bench: BenchContext): Promise<void> {
         await inject(targets);
         await sleep(RECOVERY_SECONDS * 1000);
       });
-      const lostSessions = await system.countLostSessions?.();
+      const lostSessions = await system.countLostSessions();
       const record = (figure: string, unit: string, value: number): void =>
         bench.figures.add(column, `${fault}${suffix}: ${figure}`, unit, "less", value);
       record("slow", "s", slowSeconds);
       record("failed", "requests", failures.length);
-      if (lostSessions !== undefined) record("lost", "sessions", lostSessions);
+      record("lost", "sessions", lostSessions);
       if (failures.length > 0)
         console.error(`${fault}, ${name}${suffix}: the first failure was ${failures[0]}`);
     });
@@ -58,17 +58,13 @@ async function warmUp(systems: readonly System[]): Promise<void> {
   });
 }
 
-function listEntrants({ contestants, etcd }: BenchContext): readonly Entrant[] {
+function listEntrants({ contestants }: BenchContext): readonly Entrant[] {
   const entrants: Entrant[] = [];
   for (const { name, at: column, program } of contestants) {
     entrants.push({ name, column, suffix: "", start: (scope) => startAgents(scope, program) });
     if (column === 0) continue;
     const start: Entrant["start"] = (scope) => startAgents(scope, program, TUNED_SETTINGS);
     entrants.push({ name, column, suffix: TUNED_SUFFIX, start });
-  }
-  if (etcd !== undefined) {
-    const start: Entrant["start"] = (scope) => startEtcd(scope, etcd);
-    entrants.push({ name: "etcd", column: ETCD_COLUMN, suffix: "", start });
   }
   return entrants;
 }

@@ -9,7 +9,6 @@ const COLUMNS = [
   { title: "Kvorum", field: "ours", suffix: "" },
   { title: "Consul", field: "theirs", suffix: "" },
   { title: "Consul, `raft_multiplier = 1`", field: "theirs", suffix: TUNED_SUFFIX },
-  { title: "etcd", field: "etcd", suffix: "" },
 ] as const;
 
 export const AVAILABILITY_SUMMARY = `One of three servers fails for ${FAULT_SECONDS} s, while three

@@ -12,7 +12,6 @@ import {
 import { ServerProcess } from "../../../test/support/server-process.ts";
 import { until, untilSucceeds } from "../../../test/support/until.ts";
 import { runCommand } from "../deployed/workloads.ts";
-import { Etcd } from "../etcd.ts";
 
 export const REQUEST_TIMEOUT_MS = 10_000;
 const SERVERS = 3;
@@ -37,7 +36,7 @@ export interface System {
   chooseTargets(): Promise<FaultTargets>;
   /** The put and the get of each application. */
   readonly operations: readonly Operation[];
-  countLostSessions?(): Promise<number>;
+  countLostSessions(): Promise<number>;
 }
 
 interface RaftConfiguration {
@@ -105,33 +104,6 @@ export async function startAgents(scope: Scope, program: string, settings = {}):
       return [...sessions].filter((id) => !remaining.some(({ ID }) => ID === id)).length;
     },
   };
-}
-
-/** Starts etcd. It has no client agents, so the applications use the server that no fault affects. */
-export async function startEtcd(scope: Scope, program: string): Promise<System> {
-  const network = scope.use(new Network(SERVERS));
-  const etcd = scope.use(await Etcd.form(program, undefined, network));
-  const servers = etcd.servers.map(({ host, process }, at) => ({
-    host,
-    ...toMachine(network, at, process),
-  }));
-  let endpoint = await etcd.leader();
-  const chooseTargets = async (): Promise<FaultTargets> => {
-    const leaderHost = await etcd.leader();
-    const leader = servers.find(({ host }) => host === leaderHost);
-    const [follower, spared] = servers.filter((server) => server !== leader);
-    assert.ok(leader !== undefined && follower !== undefined && spared !== undefined);
-    endpoint = spared.host;
-    return { leader, follower };
-  };
-  const call = (method: string, request: object): Promise<unknown> =>
-    send(endpoint, "POST", `/v3/kv/${method}`, JSON.stringify(request));
-  const keys = Array.from({ length: APPLICATIONS }, (_, at) => btoa(`key${at}`));
-  const operations = keys.flatMap((key) => [
-    () => call("put", { key, value: btoa(createValue()) }),
-    () => call("range", { key }),
-  ]);
-  return { chooseTargets, operations };
 }
 
 function toMachine(network: Network, host: number, process: RunningProgram): Machine {

@@ -2,14 +2,24 @@ import { resolve } from "node:path";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { sleep } from "../../../test/support/until.ts";
 import { alternate, type BenchContext, ETCD_COLUMN } from "../contestants.ts";
+import { median } from "../results.ts";
 import { type Certificates, createCertificates } from "./certificates.ts";
 import { startFloor } from "./floor.ts";
 import { startSecuredEtcd } from "./secured-etcd.ts";
 import { Site } from "./site.ts";
-import { MIXED_WORKLOADS, type Target, WORKLOADS, type Workload } from "./workloads.ts";
+import {
+  BUSY_NEIGHBOR,
+  HEAVY_WORKLOADS,
+  MIXED_WORKLOADS,
+  type Target,
+  WORKLOADS,
+  type Workload,
+} from "./workloads.ts";
 
 /** Shorter rounds depend on where a garbage collection or a snapshot falls. */
 const MIN_DEPLOYED_ROUND_SECONDS = 3;
+const HEAVY_WARM_UP_SECONDS = 2;
+const QUIET_PAUSE_MS = 20;
 const REST_MS = 30_000;
 
 interface Entrant {
@@ -74,6 +84,49 @@ export async function benchMixed(bench: BenchContext): Promise<void> {
   }
 }
 
+/** Measures large values, transactions and small puts beside a busy neighbor, in the same setup. */
+export async function benchHeavy(bench: BenchContext): Promise<void> {
+  await using scope = new Scope();
+  const { sites, agents } = await startSites(bench, scope);
+  for (const workload of HEAVY_WORKLOADS) {
+    for (const site of sites) await site.load(workload, HEAVY_WARM_UP_SECONDS);
+    await alternate(bench.rounds, agents, (entrant) =>
+      measure(bench, entrant, workload, workload.name),
+    );
+  }
+  await alternate(bench.rounds, [...sites.entries()], ([column, site]) =>
+    measureBusyNeighbor(bench, site, column),
+  );
+}
+
+async function measureBusyNeighbor(bench: BenchContext, site: Site, column: number): Promise<void> {
+  if (column > 0) await site.moveClientToLeader();
+  const seconds = getRoundSeconds(bench);
+  const [count, waitsMs] = await Promise.all([
+    site.load(BUSY_NEIGHBOR, seconds),
+    timeQuietPuts(site, seconds),
+  ]);
+  const { figures } = bench;
+  const { name } = BUSY_NEIGHBOR;
+  figures.add(column, `${name}: its transactions`, "per second", "more", count / seconds);
+  figures.add(column, `${name}: median wait of a small put`, "ms", "less", median(waitsMs));
+  figures.add(column, `${name}: longest wait of a small put`, "ms", "less", Math.max(...waitsMs));
+}
+
+async function timeQuietPuts(site: Site, seconds: number): Promise<number[]> {
+  const endAt = performance.now() + seconds * 1000;
+  const waitsMs: number[] = [];
+  while (performance.now() < endAt) {
+    await sleep(QUIET_PAUSE_MS);
+    waitsMs.push(await site.timePut());
+  }
+  return waitsMs;
+}
+
+function getRoundSeconds({ seconds }: BenchContext): number {
+  return Math.max(MIN_DEPLOYED_ROUND_SECONDS, Math.ceil(seconds));
+}
+
 async function startSites(
   bench: BenchContext,
   scope: Scope,
@@ -100,7 +153,7 @@ async function measure(
   const { column, target } = entrant;
   const pinned = column > 0 && target instanceof Site ? target : undefined;
   await pinned?.moveClientToLeader();
-  const seconds = Math.max(MIN_DEPLOYED_ROUND_SECONDS, Math.ceil(bench.seconds));
+  const seconds = getRoundSeconds(bench);
   const beforeMs = target.cpuTimeMs();
   const count = await target.load(workload, seconds);
   const costUs = (1000 * (target.cpuTimeMs() - beforeMs)) / count;

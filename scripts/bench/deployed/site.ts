@@ -116,6 +116,13 @@ export class Site implements Target {
     return sendLoad({ host, directory }, workload, seconds);
   }
 
+  /** Writes a small key through the client, and returns the latency in milliseconds. */
+  async timePut(): Promise<number> {
+    const startedAt = performance.now();
+    await this.#client.api.json("PUT", "/v1/kv/app/quiet", { body: String(startedAt) });
+    return performance.now() - startedAt;
+  }
+
   cpuTimeMs(): number {
     return this.#agents.reduce((sum, { process }) => sum + process.cpuTimeMs(), 0);
   }

@@ -1,6 +1,6 @@
 // The requests of the deployed setup, and the programs that send them.
 import { execFile } from "node:child_process";
-import { randomInt } from "node:crypto";
+import { randomBytes, randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -47,6 +47,19 @@ export const MIXED_WORKLOADS: readonly Workload[] = [
   },
 ];
 
+/** The get reads the key that the put has written. */
+export const HEAVY_WORKLOADS: readonly Workload[] = [
+  { name: "Put of 400 KB", kind: "largePut", connections: 4 },
+  { name: "Get of 400 KB", kind: "largeGet", connections: 4 },
+  { name: "Transaction of 64 sets", kind: "transaction", connections: 8 },
+];
+
+export const BUSY_NEIGHBOR: Workload = {
+  name: "Busy neighbor",
+  kind: "transaction",
+  connections: 64,
+};
+
 /** A running system under test. */
 export interface Target extends AsyncDisposable {
   /** Sends requests for this long, and returns their number. Rejects if any fails. */
@@ -59,12 +72,22 @@ const PICK = `math.random(0, ${FOLDER_SIZE - 1})`;
 const FOLDER = `"/v1/kv/app/" .. ${PICK} .. "/"`;
 const PUT = `wrk.format("PUT", ${FOLDER} .. ${PICK}, nil, "${VALUE.slice(9)}" .. math.random(1e9))`;
 const GET = `wrk.format("GET", ${FOLDER} .. ${PICK})`;
+/** Each value is 99 bytes in base64, and ends in random digits so that the key changes. */
+const TRANSACTION = `(function()
+  local set = '{"KV":{"Verb":"set","Key":"app/%d/%d","Value":"${btoa(VALUE.slice(7))}%d"}}'
+  local sets = {}
+  for key = 1, 64 do sets[key] = set:format(${PICK}, key, math.random(1e7, 9e7)) end
+  return "[" .. table.concat(sets, ",") .. "]"
+end)()`;
 const mixWithGets = (share: number, request: string): string =>
   `math.random() < ${share} and wrk.format(${request}) or ${GET}`;
 /** Lua expressions for wrk. */
 const REQUESTS = {
   put: PUT,
   get: GET,
+  largePut: `wrk.format("PUT", "/v1/kv/app/large", nil, large .. math.random(1e9))`,
+  largeGet: `wrk.format("GET", "/v1/kv/app/large")`,
+  transaction: `wrk.format("PUT", "/v1/txn", nil, ${TRANSACTION})`,
   ttl: mixWithGets(0.05, `"PUT", "/v1/agent/check/pass/service:app", nil, ""`),
   register: mixWithGets(0.01, `"PUT", "/v1/agent/service/register", nil, '${REGISTRATION}'`),
   status: mixWithGets(0.05, `"GET", "/v1/status/leader"`),
@@ -87,6 +110,8 @@ export async function sendLoad(
       : [
           `math.randomseed(${randomInt(2 ** 30)})`,
           `wrk.headers["X-Consul-Token"] = "${APPLICATION_TOKEN}"`,
+          // Random text, because LevelDB would compress a repeated character to almost nothing.
+          kind === "largePut" ? `large = "${randomBytes(300_000).toString("base64")}"` : "",
           `function request() return ${REQUESTS[kind]} end`,
         ];
   writeFileSync(file, `${lines.join("\n")}\n`);
@@ -100,6 +125,7 @@ export async function sendLoad(
       ])
     : runCommand("wrk", [
         "-t1",
+        "--timeout=30",
         `-c${connections}`,
         `-d${seconds}`,
         `-s${file}`,

@@ -17,6 +17,8 @@ export type JsonStream = PageStream<Buffer>;
 export interface JsonListFormat<Row> {
   /** Returns the JSON text of a row, or an empty string to omit the row. */
   readonly writeRow: (row: Row) => string;
+  /** A faster equivalent of `writeRow` for a whole page, with a comma before each row. */
+  readonly writePage?: (rows: readonly Row[]) => Buffer;
   /** The text before the first row and after the last. The defaults are `[` and `]`. */
   readonly open?: string;
   readonly close?: string | (() => string);
@@ -65,22 +67,26 @@ export function encodeJsonList<Row>(
 /** Encodes the rows of a page, each preceded by a comma. */
 function encodePage<Row>(
   page: readonly Row[],
-  { writeRow, sharesPages }: JsonListFormat<Row>,
+  { writeRow, writePage, sharesPages }: JsonListFormat<Row>,
 ): Buffer {
   const known = sharedChunks.get(writeRow)?.get(page);
   if (known !== undefined && known !== null) return known;
-  let text = "";
-  for (const row of page) {
-    const json = writeRow(row);
-    if (json !== "") text += `,${json}`;
-  }
-  const chunk = Buffer.from(text);
+  const chunk = writePage?.(page) ?? writeRows(page, writeRow);
   if (sharesPages === true) {
     const chunks = sharedChunks.get(writeRow) ?? new WeakMap();
     sharedChunks.set(writeRow, chunks.set(page, known === null ? chunk : null));
     if (known === null) sharedBlocks.set(chunk, undefined);
   }
   return chunk;
+}
+
+function writeRows<Row>(rows: readonly Row[], writeRow: (row: Row) => string): Buffer {
+  let text = "";
+  for (const row of rows) {
+    const json = writeRow(row);
+    if (json !== "") text += `,${json}`;
+  }
+  return Buffer.from(text);
 }
 
 /** Indents a stream as `indentJson` would indent its whole text, and appends a newline. */

@@ -28,7 +28,7 @@ export { convertDurationsToNs } from "./durations.ts";
 export { type GoFieldDecoder, UnknownFieldError } from "./go-struct.ts";
 export { writeKeyringResponses } from "./gossip.ts";
 export { writeKvEntry, writeKvKeyList, writeSingleKvEntryList } from "./kv.ts";
-export { KvListCache } from "./kv-lists.ts";
+export { KvListCache, writeKvPage } from "./kv-lists.ts";
 export * from "./local.ts";
 export * from "./operator.ts";
 export { decodePreparedQuery, writePreparedQuery } from "./query.ts";

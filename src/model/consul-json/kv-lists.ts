@@ -1,7 +1,6 @@
 import { LruCache } from "../../lib/util/collections/lru-cache.ts";
-import { JsonByteWriter } from "../../lib/util/encoding/json-bytes.ts";
+import { compileLiteral, JsonByteWriter } from "../../lib/util/encoding/json-bytes.ts";
 import { flattenString } from "../../lib/util/flat-string.ts";
-import { quoteJsonBytes } from "../../lib/util/json.ts";
 import type { KvEntry } from "../kv.ts";
 
 /** An encoded list and the end offset of each entry in it. */
@@ -25,6 +24,24 @@ const ENTRY_OVERHEAD_BYTES = 160;
  */
 const MISSES_PER_REPLACEMENT = 16;
 
+const LOCK_INDEX = compileLiteral('{"LockIndex":');
+const KEY = compileLiteral(',"Key":');
+const NO_FLAGS = compileLiteral(',"Flags":0');
+const VALUE = compileLiteral(',"Value":"');
+const CREATE_INDEX = compileLiteral(',"CreateIndex":');
+const MODIFY_INDEX = compileLiteral(',"ModifyIndex":');
+
+const out = new JsonByteWriter();
+
+/** Encodes a page of a large list, with a comma before each entry. */
+export function writeKvPage(entries: readonly KvEntry[]): Buffer {
+  for (const entry of entries) {
+    out.ascii(",");
+    writeEntry(entry);
+  }
+  return out.take();
+}
+
 /**
  * Encodes lists of KV entries as JSON and stores the results in an LRU cache. If a cached list has
  * changed, only its new or modified entries are encoded again.
@@ -33,7 +50,6 @@ export class KvListCache {
   /** Cached lists by name. */
   readonly #cache: LruCache<string, EncodedList>;
   readonly #maxBytes: number;
-  readonly #out = new JsonByteWriter();
   /**
    * A weak reference to the most recent list that was too large to cache. Requests can reuse the
    * list until it is garbage-collected.
@@ -69,7 +85,6 @@ export class KvListCache {
   }
 
   #encode(name: string, entries: readonly KvEntry[], before: EncodedList | undefined): EncodedList {
-    const out = this.#out;
     const ends = new Uint32Array(entries.length);
     const known = before?.entries ?? [];
     // Entries from another agent are new copies. Retain the cached ones, to avoid GC promotion.
@@ -82,7 +97,7 @@ export class KvListCache {
       while (seen < known.length && (known[seen] as KvEntry).key < entry.key) seen += 1;
       const same = before === undefined ? 0 : countEqualEntries(before, seen, entries, at);
       if (before === undefined || same === 0) {
-        writeEntry(out, entry);
+        writeEntry(entry);
         ends[at] = out.size;
         at += 1;
         continue;
@@ -159,27 +174,24 @@ function isSame(a: KvEntry, b: KvEntry): boolean {
   return isSameWrite && a.session === b.session && a.key === b.key && a.value === b.value;
 }
 
-function writeEntry(
-  out: JsonByteWriter,
-  { lockIndex, key, flags, value, session, createIndex, modifyIndex }: KvEntry,
-): void {
-  out.ascii('{"LockIndex":');
+function writeEntry(entry: KvEntry): void {
+  const { lockIndex, key, flags, value, session, createIndex, modifyIndex } = entry;
+  out.literal(LOCK_INDEX);
   out.whole(lockIndex);
-  out.ascii(',"Key":');
-  out.text(quoteJsonBytes(key));
-  out.ascii(',"Flags":');
-  if (flags === 0n) out.ascii("0");
-  else out.ascii(String(flags));
+  out.literal(KEY);
+  out.quoted(key);
+  if (flags === 0n) out.literal(NO_FLAGS);
+  else out.ascii(`,"Flags":${flags}`);
   if (value.length === 0) out.ascii(',"Value":null');
   else {
-    out.ascii(',"Value":"');
+    out.literal(VALUE);
     out.base64(value);
     out.ascii('"');
   }
   if (session !== "") out.ascii(`,"Session":"${session}"`);
-  out.ascii(',"CreateIndex":');
+  out.literal(CREATE_INDEX);
   out.whole(createIndex);
-  out.ascii(',"ModifyIndex":');
+  out.literal(MODIFY_INDEX);
   out.whole(modifyIndex);
   out.ascii("}");
 }

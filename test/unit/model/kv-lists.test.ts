@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type ByteString, utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
-import { type KvEntry, KvListCache, writeKvEntry } from "../../../src/model/index.ts";
+import { type KvEntry, KvListCache, writeKvEntry, writeKvPage } from "../../../src/model/index.ts";
 import { createSeededRandom } from "../../support/numbers.ts";
 
 const ROUNDS = 300;
@@ -33,6 +33,20 @@ describe("KvListCache", () => {
     smallCache.write("l", entries);
     assert.notEqual(smallCache.write("k", entries), first);
     assert.deepEqual(smallCache.write("k", entries), first);
+  });
+});
+
+describe("writeKvPage", () => {
+  it("matches entry-by-entry encoding for every byte of a key and many sizes of a value", () => {
+    const entries = Array.from({ length: 512 }, (_, at) => ({
+      ...createEntry("", "".padEnd(at, "\xff\0a\x80"), at),
+      key: `k${String.fromCharCode(at % 256)}` as ByteString,
+    }));
+    // The large page makes the writer replace its buffer.
+    for (const page of [entries, [createEntry("k", "v".repeat(2 ** 20), 1)], entries]) {
+      const expected = page.map((entry) => `,${writeKvEntry(entry)}`).join("");
+      assert.ok(writeKvPage(page).equals(Buffer.from(expected)));
+    }
   });
 });
 

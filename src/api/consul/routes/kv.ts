@@ -13,6 +13,7 @@ import {
   type MethodResponse,
   writeKvEntry,
   writeKvKeyList,
+  writeKvPage,
   writeSingleKvEntryList,
 } from "../../../model/index.ts";
 import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
@@ -164,6 +165,7 @@ function createEntriesFormat(prefix: ByteString): KeyListFormat<KvEntry> {
   return {
     getKey: ({ key }) => key,
     writeRow: writeKvEntry,
+    writePage: writeKvPage,
     writeWhole: (entries) => lists.write(prefix, entries),
     sharesPages: true,
     maxWholeRows: MAX_WHOLE_KEY_LIST_ROWS,

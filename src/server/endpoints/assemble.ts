@@ -9,7 +9,12 @@ import type {
   PagedMethodName,
 } from "../../model/index.ts";
 import { sortByNetworkDistanceInSteps } from "../reads/near.ts";
-import { MIN_ROW_BYTES, READ_PAGE_BYTES, type StateStore } from "../state/index.ts";
+import {
+  MIN_LIGHT_ROW_BYTES,
+  MIN_ROW_BYTES,
+  READ_PAGE_BYTES,
+  type StateStore,
+} from "../state/index.ts";
 import { paginateInstancesInSteps } from "./instance-page.ts";
 import type { ReadMethodName, ReadMethodValue } from "./reads.ts";
 
@@ -75,7 +80,10 @@ export function assemblePages<T>(
 }
 
 /** Splits rows into pages of the usual size. Yields one empty page if there are no rows. */
-export function* splitBySize<Row>(rows: readonly Row[]): Generator<readonly Row[]> {
+export function* splitBySize<Row>(
+  rows: readonly Row[],
+  minRowBytes = MIN_ROW_BYTES,
+): Generator<readonly Row[]> {
   let start = 0;
   let bytes = 0;
   for (let at = 0; at < rows.length; at++) {
@@ -84,7 +92,7 @@ export function* splitBySize<Row>(rows: readonly Row[]): Generator<readonly Row[
       start = at;
       bytes = 0;
     }
-    bytes += Math.max(MIN_ROW_BYTES, estimateSize(rows[at]));
+    bytes += Math.max(minRowBytes, estimateSize(rows[at]));
   }
   yield rows.slice(start);
 }
@@ -169,6 +177,6 @@ function* mergeServiceTags(pages: Iterable<ServiceTags>): Generator<ServiceTags 
     yield;
   }
   const sorted = yield* sortInSteps([...merged], ([a], [b]) => compareStrings(a, b));
-  for (const page of splitBySize(sorted))
+  for (const page of splitBySize(sorted, 2 * MIN_LIGHT_ROW_BYTES))
     yield Object.fromEntries(page.map(([name, tags]) => [name, [...tags]]));
 }

@@ -92,7 +92,9 @@ export class CatalogReader {
       WATCH_TOPICS.serviceNames,
       ...(filtered ? [WATCH_TOPICS.nodes] : []),
     );
-    const instances = selectRows(tables.services.rows, "", scan, {
+    // In order of name, a service is on few pages, which leaves little to filter and merge.
+    const rows = scan?.isProbe === false ? tables.services.by.name : tables.services.rows;
+    const instances = selectRows(rows, "", scan, {
       select: (instance) =>
         !filtered || matchesNodeMeta(findNode(tables, instance.node), nodeMeta)
           ? instance

@@ -6,7 +6,7 @@ import {
   type MetricsReport,
 } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { quoteJson, writeJson } from "../../../lib/util/json.ts";
+import { quoteJson, writeJson, writeLargeJson } from "../../../lib/util/json.ts";
 import type { Authorizer } from "../../../model/acl/index.ts";
 import { memberFilterType } from "../../../model/filter/index.ts";
 import type { AgentMember } from "../../../model/index.ts";
@@ -26,7 +26,7 @@ export const agentRoutes: readonly Route[] = [
     parameters: [],
     responses: { 200: "Config, DebugConfig, Coord, Member, Stats, Meta" },
     async handle(_call, context) {
-      return jsonResponse(writeJson(await context.agent.self()));
+      return jsonResponse(writeLargeJson(await context.agent.self()));
     },
   },
   {
@@ -230,7 +230,7 @@ function acceptsPrometheus(accept: string): boolean {
 function writeReport(report: MetricsReport): string {
   const series = (items: MetricsReport["Counters"]) =>
     items.map((one) => ({ ...one, Labels: { ...one.Labels } }));
-  return writeJson({
+  return writeLargeJson({
     ...report,
     Gauges: report.Gauges.map((one) => ({ ...one, Labels: { ...one.Labels } })),
     Counters: series(report.Counters),

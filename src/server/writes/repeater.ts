@@ -39,7 +39,7 @@ interface WriteRequest {
 /** Returns a backend that gives each write an identity, and repeats it until its outcome is known. */
 export function repeatWrites(
   backend: RpcBackend,
-  platform: Pick<Platform, "clock" | "random">,
+  platform: Pick<Platform, "clock" | "random" | "log">,
 ): RpcBackend {
   const repeater = new WriteRepeater(backend, platform);
   return interceptCalls(backend, (method, request, onCancel) =>
@@ -51,12 +51,13 @@ export function repeatWrites(
 
 class WriteRepeater {
   readonly #backend: RpcBackend;
-  readonly #platform: Pick<Platform, "clock" | "random">;
+  readonly #platform: Pick<Platform, "clock" | "random" | "log">;
   readonly #marks: MarkCache;
   /** Bounded by the peak number of concurrent writes, which the listeners limit. */
   readonly #freeSlots: Slot[] = [];
+  #hasIgnoredKey = false;
 
-  constructor(backend: RpcBackend, platform: Pick<Platform, "clock" | "random">) {
+  constructor(backend: RpcBackend, platform: Pick<Platform, "clock" | "random" | "log">) {
     this.#backend = backend;
     this.#platform = platform;
     this.#marks = new MarkCache(backend, platform.clock);
@@ -85,6 +86,7 @@ class WriteRepeater {
         return this.write(method, { ...request, options }, cancel?.onCancel, true);
       }
     }
+    if (callerKey && !mark) this.#reportIgnoredKey();
     const slot = this.#takeSlot();
     let isRepeat = false;
     try {
@@ -127,6 +129,15 @@ class WriteRepeater {
 
   #createWriter(): string {
     return Buffer.from(this.#platform.random.bytes((WRITER_LENGTH * 3) / 4)).toString("base64url");
+  }
+
+  #reportIgnoredKey(): void {
+    this.#platform.log.logger[this.#hasIgnoredKey ? "debug" : "warn"](
+      "Idempotency-Key has no effect until the upgrade from 0.5.0 is finalized",
+      undefined,
+      { isEvidence: true },
+    );
+    this.#hasIgnoredKey = true;
   }
 }
 

@@ -20,6 +20,7 @@ const KEY = { writer: "caller", requestHash: 7, mark: undefined };
 /** An agent whose servers fail with the given errors, and then succeed. Marks count from 1. */
 class Agent {
   readonly attempts: (WriteId | undefined)[] = [];
+  readonly warnings: string[] = [];
   nowMs = 1_000_000;
   hasOldServers = false;
   epoch = { epoch: "e", minEpochAgeMs: 3_600_000 };
@@ -42,7 +43,8 @@ class Agent {
       now: () => this.nowMs,
       after: (_ms: number, run: () => void) => setImmediate(run),
     };
-    const platform = { clock, random: { bytes: randomBytes } } as unknown as Platform;
+    const log = { logger: { warn: (text: string) => this.warnings.push(text), debug: () => {} } };
+    const platform = { clock, log, random: { bytes: randomBytes } } as unknown as Platform;
     this.#backend = repeatWrites({ call } as RpcBackend, platform);
   }
 
@@ -57,6 +59,15 @@ class Agent {
 }
 
 describe("the ID of a write", () => {
+  it("causes one warning if the servers ignore a caller's key", async () => {
+    const agent = new Agent();
+    agent.hasOldServers = true;
+    await agent.write();
+    assert.equal(agent.warnings.length, 0);
+    for (const _ of [1, 2]) await agent.write({ callerKey: KEY });
+    assert.equal(agent.warnings.length, 1);
+  });
+
   it("has a separate slot for each concurrent write, and counts the writes of a slot", async () => {
     const agent = new Agent();
     await Promise.all([agent.write(), agent.write()]);

@@ -134,7 +134,7 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     await deploy(mountPoint).catch((error: unknown) => assert.match(String(error), UNMOUNTED));
     await waitForProblem(UNMOUNTED);
     await assert.rejects(site.shell(`kvorum volume restore ${mountPoint}`), /--force/);
-    assert.equal(await runOnHost("ls -A pgdisk"), "stray");
+    assert.equal(await runOnHost("ls -A pgdisk"), "stray\n");
     await runOnHost("rm pgdisk/stray; mount --bind disk pgdisk");
     assert.equal(await countRows(), "100");
     await site.shell(`kvorum volume backup ${mountPoint}`);

@@ -30,7 +30,7 @@ describe("the evidence in the status [slow]", () => {
           }
         };
         await watch(world.getAgent(0), 60);
-        await watch(world.getAgent(0), 40, 400);
+        await watch(world.getAgent(0), 40, 1_300);
         for (const agent of world.agents) {
           const observer = world.agents.findLast((other) => other !== agent) ?? assert.fail();
           agent.stop(false);

@@ -40,9 +40,13 @@ export function dispatchFrame(
       calls.replied(id, fields[1], fields[2] === true);
       return true;
     case FRAME_KIND.page:
-      if (!(fields[1] instanceof Uint8Array))
-        throw new KvorumError("corrupt", "Cannot read frame: not a page");
-      calls.page(id, fields[1]);
+      calls.page(id, calls.keptPages.resolve(fields[1]));
+      return true;
+    case FRAME_KIND.keepPage:
+      calls.keptPages.keep(id, fields[1]);
+      return true;
+    case FRAME_KIND.dropPage:
+      calls.keptPages.drop(id);
       return true;
     case FRAME_KIND.fail:
       calls.failed(id, fields[1], fields[2], fields[3]);

@@ -27,6 +27,8 @@ export const FRAME_KIND = {
   creditDown: 18,
   retire: 19,
   page: 20,
+  keepPage: 21,
+  dropPage: 22,
 } as const;
 
 export const FRAME_HEADER_BYTES = 5;

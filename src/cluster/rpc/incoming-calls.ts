@@ -19,6 +19,7 @@ import {
 } from "../../model/index.ts";
 import { CALL_FORMS, type ResponseForm } from "./compact/calls.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
+import { PageSender } from "./kept-pages.ts";
 import * as limits from "./limits.ts";
 import type { RpcMetrics } from "./metrics.ts";
 import { PLAIN_PAGES } from "./page-codec.ts";
@@ -65,6 +66,7 @@ export class IncomingCalls {
   readonly #uploads = new Map<number, IncomingStream>();
   readonly #downloads = new Map<number, OutgoingStream | OutgoingPages>();
   readonly #replies = new ReplyWriter();
+  readonly #pageSender: PageSender;
   readonly #pacer: ReplyPacer;
   /** The downloads that have ended, but whose last bytes may not have reached the peer. */
   #unconfirmedEnds = 0;
@@ -72,6 +74,7 @@ export class IncomingCalls {
 
   constructor(options: IncomingCallsOptions) {
     this.#options = options;
+    this.#pageSender = new PageSender(options.outbox);
     this.#pacer = new ReplyPacer(options.outbox, options.clock, (id, value) =>
       this.#respond(id, value),
     );
@@ -181,7 +184,8 @@ export class IncomingCalls {
     const isPacked = support === "packed" && isStateRead(response);
     const first = isPacked ? { value: undefined, firstPage: encode(response.value) } : undefined;
     const reply = encodeMessage([id, { ...response, ...first, more: undefined }, true], "Answer");
-    const out = new OutgoingPages(more, isPacked ? encode : encodeMsgpack);
+    using _list = isPacked ? this.#pageSender.openList() : undefined;
+    const out = new OutgoingPages(more, isPacked ? encode : encodeMsgpack, this.#pageSender);
     this.#downloads.set(id, out);
     await outbox.sendInOrder(FRAME_KIND.reply, reply);
     let end: readonly unknown[] = [id];

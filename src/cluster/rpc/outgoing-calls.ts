@@ -13,6 +13,7 @@ import {
 import { CALL_FORMS, type ResponseForm } from "./compact/calls.ts";
 import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
+import { KeptPages } from "./kept-pages.ts";
 import * as limits from "./limits.ts";
 import { PLAIN_PAGES } from "./page-codec.ts";
 import { PageTurns } from "./page-turns.ts";
@@ -45,6 +46,7 @@ export interface CallOptions {
 
 /** Tracks the outgoing calls and streams of one connection. */
 export class OutgoingCalls {
+  readonly keptPages = new KeptPages();
   readonly #outbox: RpcSendQueue;
   readonly #deadlines: DeadlineScheduler;
   readonly #clock: Clock;
@@ -259,7 +261,10 @@ export class OutgoingCalls {
       this.#clock,
       this.#turns.createRunner({ caller, kind: method }),
       {
-        grant: () => this.#outbox.urgent(FRAME_KIND.creditDown, encodeMsgpack([id, 1])),
+        grant: () => {
+          this.#outbox.batchUntilEndOfTick(this.#clock);
+          this.#outbox.bulk(FRAME_KIND.creditDown, encodeMsgpack([id, 1]));
+        },
         abandon: () => this.#cancel(id),
       },
     );

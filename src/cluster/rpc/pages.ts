@@ -8,7 +8,8 @@ import {
   type PagedMethodName,
   streamResponsePages,
 } from "../../model/index.ts";
-import { encodeMessage, FRAME_KIND } from "./frames.ts";
+import { encodeMessage } from "./frames.ts";
+import type { PageSender } from "./kept-pages.ts";
 import { MAX_RPC_MESSAGE_BYTES, PAGE_WINDOW } from "./limits.ts";
 import type { PageCodec } from "./page-codec.ts";
 import type { PageRunner } from "./page-turns.ts";
@@ -16,7 +17,8 @@ import type { RpcSendQueue } from "./send-queue.ts";
 
 /**
  * How a caller can receive a large reply. With `packed`, a read's first page is encoded like the
- * others, in the field `firstPage`, and all pages are compact if the call is.
+ * others, in the field `firstPage`, all pages are compact if the call is, and the caller keeps
+ * pages on request (`kept-pages.ts`).
  */
 export type PageSupport = "none" | "plain" | "packed";
 
@@ -87,11 +89,13 @@ export class IncomingPages implements PageStream<unknown> {
 export class OutgoingPages {
   readonly #pages: PageStream<unknown>;
   readonly #encode: PageCodec["encode"];
+  readonly #sender: PageSender;
   #credit = PAGE_WINDOW;
   #aborted = false;
   #wake: (() => void) | undefined;
 
-  constructor(pages: PageStream<unknown>, encode: PageCodec["encode"]) {
+  constructor(pages: PageStream<unknown>, encode: PageCodec["encode"], sender: PageSender) {
+    this.#sender = sender;
     this.#pages = pages;
     this.#encode = encode;
   }
@@ -124,11 +128,13 @@ export class OutgoingPages {
 
   /** Sends one page. Its encoded form can be collected as soon as this returns. */
   async #send(id: number, page: unknown, outbox: RpcSendQueue, clock: Clock): Promise<void> {
-    const body = await runPageStep(clock, () => encodeMessage([id, this.#encode(page)], "Answer"));
+    const bytes = await runPageStep(clock, () => this.#encode(page));
     // Keep the queue short, because forwarded writes and their replies wait in it too.
     while (outbox.isBacklogged) await outbox.waitForProgress();
     if (this.#aborted) throw new CancelledError();
-    await outbox.sendInOrder(FRAME_KIND.page, body);
+    // Most pages of many watchers are short references, which can share one write.
+    outbox.batchUntilEndOfTick(clock);
+    await this.#sender.send(id, bytes);
   }
 }
 

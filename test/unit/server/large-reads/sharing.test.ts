@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { IncomingCalls } from "../../../../src/cluster/rpc/incoming-calls.ts";
+import { KeptPages } from "../../../../src/cluster/rpc/kept-pages.ts";
 import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { collectPages } from "../../../../src/lib/util/page-stream.ts";
 import { streamResponsePages } from "../../../../src/model/index.ts";
@@ -66,6 +67,16 @@ describe("readers of one large list [slow]", () => {
       await Promise.all(checks);
     });
   }
+
+  for (const method of ["KV.List", "Health.ServiceNodes"] as const)
+    it(`get the recurring pages of ${method} from the leader by reference`, async (t) => {
+      const resolve = t.mock.method(KeptPages.prototype, "resolve");
+      const count = async (server: "leader" | "follower") =>
+        (await collectPages(await open(method, server))).flat().length;
+      const counts = await Promise.all(Array.from({ length: 8 }, () => count("follower")));
+      assert.deepEqual(new Set(counts), new Set([await count("leader")]));
+      assert.ok(resolve.mock.calls.some(({ arguments: [field] }) => typeof field === "number"));
+    });
 
   it("read each page of their view once while the catalog changes", async (t) => {
     const openHealth = () => open("Health.ServiceNodes", "leader");

@@ -35,7 +35,8 @@ describe("a server from before the previous release", () => {
   function meetOutdatedServer() {
     const time = { nowMs: 0 };
     const errors: string[] = [];
-    const logger = { error: (message: string) => void errors.push(message) } as unknown as Logger;
+    const error = (message: string): void => void errors.push(message);
+    const logger = { error, debug: () => undefined } as unknown as Logger;
     const servers = new OutdatedServers({ now: () => time.nowMs } as Clock, logger);
     assert.match(servers.check(PEER, OUTDATED_VERSION) ?? "", ADVICE);
     return { servers, time, errors };

@@ -1,8 +1,10 @@
 // Lists the contents of a package as a CycloneDX software bill of materials (SBOM).
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
 
 export const SBOM = "sbom.cdx.json";
+const MANIFEST = "package.json";
 
 /** Returns the sorted directories of the npm packages that contain these files. */
 export function listPackageDirectories(paths) {
@@ -11,12 +13,24 @@ export function listPackageDirectories(paths) {
   return [...new Set(paths.flatMap((path) => pattern.exec(path)?.[0] ?? []))].sort();
 }
 
-/** Returns a component for each npm package that contains one of the files below `root`. */
+/**
+ * Returns a component for each npm package that contains one of the files below `root`, and for its
+ * dependencies. A package such as tldts inlines those, so the bundler does not see them.
+ */
 export function describePackages(root, paths) {
-  return listPackageDirectories(paths).map((directory) => {
-    const manifest = JSON.parse(readFileSync(join(root, directory, "package.json"), "utf8"));
-    return describeComponent("npm", manifest);
-  });
+  const files = new Set(listPackageDirectories(paths).map((path) => join(root, path, MANIFEST)));
+  const components = [];
+  for (const file of files) {
+    const manifest = JSON.parse(readFileSync(file, "utf8"));
+    components.push(describeComponent("npm", manifest));
+    // A name such as `buffer` would be taken for Node's own module, which has no search path.
+    const searched = createRequire(file).resolve.paths("any-package");
+    for (const name of Object.keys(manifest.dependencies ?? {})) {
+      const found = searched.map((path) => join(path, name, MANIFEST)).find(existsSync);
+      if (found !== undefined) files.add(found);
+    }
+  }
+  return components;
 }
 
 /** Returns a component. Scanners look up advisories by its package URL, of the type `purlType`. */

@@ -10,16 +10,19 @@ under the Apache License 2.0: https://www.apache.org/licenses/LICENSE-2.0
 
 /**
  * Returns the license notices of the bundled packages. `inputs` are esbuild's input paths, relative
- * to `root`. `others` are further notices.
+ * to `root`. `others` are further notices. Packages with the same text share one copy of it.
  */
 export function noticesOf(root, inputs, others) {
-  return listPackageDirectories(inputs)
-    .map((directory) => {
-      const { name, version, license } = JSON.parse(
-        readFileSync(join(root, directory, "package.json"), "utf8"),
-      );
-      return `${name} ${version} (${license})\n\n${licenceIn(join(root, directory)) ?? `Its package holds no text of the licence.`}\n`;
-    })
+  const headingsByText = new Map();
+  for (const directory of listPackageDirectories(inputs)) {
+    const { name, version, license } = JSON.parse(
+      readFileSync(join(root, directory, "package.json"), "utf8"),
+    );
+    const text = licenceIn(join(root, directory)) ?? "Its package holds no text of the licence.";
+    headingsByText.set(text, `${headingsByText.get(text) ?? ""}${name} ${version} (${license})\n`);
+  }
+  return [...headingsByText]
+    .map(([text, headings]) => `${headings}\n${text}\n`)
     .concat(others)
     .join(`\n${"-".repeat(80)}\n\n`);
 }

@@ -38,7 +38,7 @@ describe("a follower that lags behind the leader", () => {
     cluster = await TestCluster.start(3, {
       access: { ...access, enabled: true, tokens: { ...access.tokens, master: MASTER } },
     });
-    const client = { name: "client", datacenter: "dc1" } as never;
+    const client = { hello: { name: "client", datacenter: "dc1" } } as never;
     for (const call of serve.mock.calls)
       agentBackends.set((call.this as RpcTransport).self.id, call.arguments[1]?.(client));
     serve.mock.restore();

@@ -36,6 +36,7 @@ const PAGE_SECTIONS: Readonly<Record<string, PageSection>> = {
   keys: {},
   heavy: {},
   dns: {},
+  waiting: {},
   streams: { usesManyKeys: true },
   ingress: {},
   mixed: {},

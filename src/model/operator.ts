@@ -141,6 +141,12 @@ export interface ServerStats {
   readonly uncleanRestarts?: number;
   /** The peers to which the last attempt to connect has failed. */
   readonly dialErrors?: readonly { readonly id: string; readonly error: string }[];
+  /** The peers whose TCP connection is unusually slow, or loses packets. */
+  readonly poorLinks?: readonly {
+    readonly id: string;
+    readonly roundTripMs: number;
+    readonly lostPercent: number;
+  }[];
   /** Whether `Internal.Warnings` has anything to return. */
   readonly hasWarnings?: boolean;
 }

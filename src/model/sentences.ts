@@ -8,7 +8,7 @@ export const COMPOSED_SENTENCES = {
     'The keys under "{prefix}" are at or near their limit. Delete some, or raise limits.kv_prefix_quota_bytes',
   "commits-stalled": "A write has waited at least {n} s for these servers: {names}",
   "server-behind":
-    "It responds, but has not stored a write on its disk for at least {n} s. The disk is stalled or too slow, or the server is still catching up",
+    "It responds, but has not stored a write on its disk for at least {n} s. The disk is stalled or too slow, the network is congested, or the server is still catching up",
   "fix-check-isolation":
     "Check the network first: the servers that do not answer here may still have a leader. Make sure that they are off before you recover. To see a plan, run on a server: {command}",
   "fix-recover":
@@ -32,6 +32,8 @@ export const COMPOSED_SENTENCES = {
   "server-clock-ahead": "Its clock is {n} s ahead of the other servers",
   "server-clock-behind": "Its clock is {n} s behind the other servers",
   "server-cannot-reach": "It cannot reach {node}: {text}",
+  "server-poor-link":
+    "The network to {node} has a round trip of {n} ms, and loses {percent}% of the packets",
   "server-unreached": "{node} cannot reach it: {text}",
   "server-without-gossip":
     "It runs and answers on its RPC port, but gossip reports it as failed. Check its gossip key, and its gossip port for TCP and UDP",

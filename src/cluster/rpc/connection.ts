@@ -2,6 +2,7 @@ import {
   type Connection,
   type ConnectionHandlers,
   getListBudget,
+  type LinkQuality,
   type TlsPeer,
 } from "../../lib/platform/index.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
@@ -54,6 +55,8 @@ export class RpcConnection {
   /** The dial target, or `undefined` for an incoming connection. */
   readonly dialed: DialTarget | undefined;
   readonly remote: string;
+  /** Whether the peer has said that it is stopping because of its disk. */
+  hasPeerDiskFailed = false;
   readonly #host: RpcConnectionOwner<RpcConnection>;
   readonly #connection: Connection;
   readonly #outbox: RpcSendQueue;
@@ -193,6 +196,14 @@ export class RpcConnection {
     if (this.#outbox.urgentBytes > limits.MAX_QUEUED_RAFT_BYTES) return false;
     this.#outbox.urgent(FRAME_KIND.raft, message);
     return true;
+  }
+
+  measureLink(): LinkQuality | undefined {
+    return this.#connection.measureLink?.(this.#host.clock.now());
+  }
+
+  announceDiskFailure(): void {
+    this.#outbox.urgent(FRAME_KIND.diskFailed, encodeMsgpack([]));
   }
 
   sendAddressBook(entries: unknown): void {
@@ -401,6 +412,7 @@ export class RpcConnection {
     if (kind === FRAME_KIND.ping) this.#outbox.urgent(FRAME_KIND.pong, encodeMsgpack([]));
     else if (kind === FRAME_KIND.book) this.#onAddressBook(fields);
     else if (kind === FRAME_KIND.retire) this.#retirement.onPeerRetire();
+    else if (kind === FRAME_KIND.diskFailed) this.hasPeerDiskFailed = true;
     else if (kind === FRAME_KIND.pong) this.#serving.handlePong();
     else if (!dispatchFrame(this.#frameTargets, kind, fields)) {
       // Ignore unknown frame kinds. A peer with a newer version may send them and does not require

@@ -29,6 +29,7 @@ export const FRAME_KIND = {
   page: 20,
   keepPage: 21,
   dropPage: 22,
+  diskFailed: 23,
 } as const;
 
 export const FRAME_HEADER_BYTES = 5;

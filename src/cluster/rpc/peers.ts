@@ -103,6 +103,7 @@ class Peer {
   #failures = 0;
   #attempt = 0;
   #lastError: string | undefined;
+  #hasDiskFailed = false;
   #closed = false;
 
   constructor(id: NodeId, host: PeerDependencies) {
@@ -120,11 +121,13 @@ class Peer {
 
   /** Why the last dial failed, unless there has been a connection since. */
   get lastError(): string | undefined {
-    return this.#lastError;
+    if (this.#lastError === undefined || !this.#hasDiskFailed) return this.#lastError;
+    return `it stopped because its disk failed or was full (${this.#lastError})`;
   }
 
   attach(link: RpcConnection): void {
     this.#lastError = undefined;
+    this.#hasDiskFailed = false;
     this.#links.push(link);
     this.#failures = 0;
     this.#backoff?.[Symbol.dispose]();
@@ -136,6 +139,7 @@ class Peer {
 
   /** Removes a closed connection. If it was the last one, reports the peer as unreachable. */
   detach(link: RpcConnection): void {
+    this.#hasDiskFailed ||= link.hasPeerDiskFailed;
     const at = this.#links.indexOf(link);
     if (at < 0) return;
     this.#links.splice(at, 1);

@@ -2,6 +2,7 @@ import {
   type Clock,
   type Connection,
   type ConnectionHandlers,
+  type LinkQuality,
   type Listener,
   type Logger,
   sleepUnlessAborted,
@@ -263,6 +264,16 @@ export class RpcTransport implements AsyncDisposable {
   /** Returns why a server cannot be reached, if the last attempt to connect has failed. */
   getDialError(id: NodeId): string | undefined {
     return this.#peers.find(id)?.lastError;
+  }
+
+  measureLink(id: NodeId): LinkQuality | undefined {
+    return this.#peers.find(id)?.link?.measureLink();
+  }
+
+  /** Tells the other servers why this one is about to stop, so that `status` can say so. */
+  announceDiskFailure(): void {
+    for (const link of this.#links.all())
+      if (link.hello !== undefined && link.purpose === "cluster") link.announceDiskFailure();
   }
 
   /** Returns a server's log version, or 0 if there is no connection to it. */

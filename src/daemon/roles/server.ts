@@ -366,6 +366,7 @@ async function startRaftNode(
       rpc.outdatedServers.findAdvice(servers) !== undefined,
     onDiskFailure: (error) => {
       logger.error("The disk failed, stopping this server", { error });
+      rpc.announceDiskFailure();
       stopping.begin("disk");
     },
   });

@@ -61,6 +61,14 @@ export interface Connection {
    * fails, the connection closes with the error. Simulated connections do not implement this.
    */
   secure?(handshake: TlsHandshakeOptions): void;
+  /** Returns what the kernel has recently measured. `now` is the monotonic time. */
+  measureLink?(now: number): LinkQuality | undefined;
+}
+
+export interface LinkQuality {
+  readonly roundTripMs: number;
+  readonly sentPackets: number;
+  readonly lostPackets: number;
 }
 
 /** Options for upgrading a connection to TLS. */

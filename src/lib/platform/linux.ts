@@ -24,6 +24,7 @@ export const IPV6_RECVPKTINFO = 49;
 export const TCP_KEEPIDLE = 4;
 export const TCP_KEEPINTVL = 5;
 export const TCP_KEEPCNT = 6;
+export const TCP_INFO = 11;
 
 // falloc.h
 export const FALLOC_FL_COLLAPSE_RANGE = 8;

@@ -4,6 +4,7 @@ import { KVORUM_VERSION, LOG_VERSION } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { listKnownWarnings } from "../overview/known-warnings.ts";
 import { listLocalProblems } from "../overview/local-problems.ts";
+import { listPoorLinks } from "../overview/poor-links.ts";
 import { listRestartAges } from "../overview/restarts.ts";
 import { getDataCondition } from "../verification/problems.ts";
 
@@ -75,6 +76,7 @@ export function getServerStats(context: ServerContext): ServerStats {
       const error = rpc.getDialError(id);
       return error === undefined ? [] : { id, error };
     }),
+    poorLinks: listPoorLinks(context),
     hasWarnings: listKnownWarnings(context).length > 0,
     // A server that has lost its data must not pass for a new one, which could bootstrap a cluster.
     empty: status.lastLogIndex === 0 && context.raft.fault === undefined,

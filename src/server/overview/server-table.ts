@@ -52,6 +52,11 @@ function listNotes(
     const n = Math.round(Math.abs(offsetMs) / 1_000);
     notes.push(explain(offsetMs > 0 ? "server-clock-ahead" : "server-clock-behind", { n }));
   }
+  for (const { id, roundTripMs: n, lostPercent: percent } of stats.poorLinks ?? []) {
+    const peer = survey.find((server) => server.id === id);
+    if (peer !== undefined)
+      notes.push(explain("server-poor-link", { node: peer.name, n, percent }));
+  }
   // The observer's errors are in the rows of the servers that it cannot reach.
   if (stats.name === observer) return notes;
   for (const { id, error: text } of stats.dialErrors ?? []) {

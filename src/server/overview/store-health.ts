@@ -120,11 +120,15 @@ function listServers(context: ServerContext, evidence: StoreEvidence) {
 export function getQuorum(context: ServerContext, evidence: StoreEvidence): OverviewQuorum {
   const { replication } = evidence;
   const { leader = findRemoteLeader(context, evidence.survey) } = context.raft.status();
+  // Gossip and replication miss a stopped server only after seconds, in which an operator could
+  // stop the next one.
+  const hasMissedSurvey = (id: string): boolean =>
+    evidence.survey?.some((each) => each.id === id && each.stats === undefined) === true;
   const servers = listServers(context, evidence).map((server) => ({
     Name: server.name,
     Leader: server.isLeader,
     Voter: server.isVoter,
-    Healthy: server.isAlive && canCommit(replication, server.id),
+    Healthy: server.isAlive && canCommit(replication, server.id) && !hasMissedSurvey(server.id),
   }));
   const voters = servers.filter(({ Voter }) => Voter);
   const spare = countSpareVoters(voters.length, voters.filter(({ Healthy }) => Healthy).length);

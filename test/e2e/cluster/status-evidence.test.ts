@@ -44,6 +44,7 @@ describe("faults that a single look at a server misses", { timeout: 400_000 }, (
     }
     await waitForStatus(observer, /warning +s2: Server unhealthy.*\n +Restarts after a crash.*: 3/);
     await faulty.stop();
+    assert.doesNotMatch((await observer.try(["status"])).out, /tolerates 1/);
     await faulty.start();
     await waitForVoters(observer, 3);
     await waitForStatus(observer, /^OK(?!.*Notes)/s);

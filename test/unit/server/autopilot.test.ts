@@ -139,7 +139,7 @@ class Leader {
     return {
       raft,
       members,
-      rpc: { call, getDialError: ignore },
+      rpc: { call, getDialError: ignore, measureLink: ignore },
       verifier: {},
       leadership: { view: {} },
       replication: { peerStats: [], getHealth: () => this.replication },

@@ -1,8 +1,14 @@
 import type { Socket } from "node:net";
 import { assert } from "../../util/assert.ts";
 import { formatAddress } from "../dial/index.ts";
-import type { Connection, ConnectionHandlers, TlsHandshakeOptions } from "../interfaces.ts";
+import type {
+  Connection,
+  ConnectionHandlers,
+  LinkQuality,
+  TlsHandshakeOptions,
+} from "../interfaces.ts";
 import { enableSharedReadBuffer } from "../internals/shared-read-buffer.ts";
+import { LinkMeter } from "./link-meter.ts";
 import type { TlsPeer } from "./tls-context.ts";
 
 /** A TCP connection that can be upgraded to TLS. */
@@ -13,6 +19,7 @@ export class SocketConnection implements Connection {
   #handlers: ConnectionHandlers | undefined;
   #failure: Error | undefined;
   #isHandshaking = false;
+  #meter: LinkMeter | undefined;
 
   constructor(socket: Socket) {
     this.#socket = socket;
@@ -43,6 +50,11 @@ export class SocketConnection implements Connection {
     for (const chunk of chunks) hasRoom = this.write(chunk);
     this.#socket.uncork();
     return hasRoom;
+  }
+
+  measureLink(now: number): LinkQuality | undefined {
+    this.#meter ??= new LinkMeter();
+    return this.#meter.measure(this.#socket, now);
   }
 
   end(): void {

@@ -136,6 +136,28 @@ it("compose ps counts uptime from the launch, not from the first passing health 
   assert.match(out, /^Up 5 minutes/);
 });
 
+it("compose ps names each replica's own image during a rollout", async () => {
+  const createRevision = (tag: string) => ({
+    Labels: { [STACK_SERVICE_LABEL]: "app", "com.docker.stack.image": `web:${tag}` },
+    TaskTemplate: { ContainerSpec: { Image: `kvorum.invalid/web:shop.${tag.repeat(64)}` } },
+  });
+  const current = createRevision("3");
+  const versions = [{ spec: createRevision("2") }];
+  const { out } = await compose("ps --format {{.Image}}", {
+    services: [{ ...createService("app", current), versions, endpoint: { ports: [] } }],
+    tasks: [1, 2, 3].map((slot) =>
+      createTask("app", {
+        slot,
+        createdAt: 0,
+        spec: createRevision(`${slot}`).TaskTemplate,
+        serviceLabels: current.Labels,
+      }),
+    ),
+  });
+  // The first revision has left the history, so only its reference is known.
+  assert.equal(out, `kvorum.invalid/web:shop.${"1".repeat(64)}\nweb:2\nweb:3\n`);
+});
+
 describe("a service with an edited project file [slow]", () => {
   it("makes restart fail with the reason if a failed dependency holds the update", async () => {
     const DependsOn = [{ Service: "shop_db", Condition: "completed" }];

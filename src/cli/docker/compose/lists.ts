@@ -1,6 +1,5 @@
 // The commands that print facts about projects: `ls`, `top`, `port` and `images`.
 
-import { STACK_IMAGE_LABEL } from "../../../api/compose/index.ts";
 import { parseRfc3339Time, realClock } from "../../../lib/platform/index.ts";
 import { mapConcurrently } from "../../../lib/util/async/concurrency-limiter.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
@@ -19,7 +18,7 @@ import { formatHumanDuration, truncateId } from "../display.ts";
 import { EngineResponseError } from "../engine-api.ts";
 import { runTaskAction } from "../stream-api.ts";
 import { formatDockerTable } from "../table.ts";
-import { getComposeServiceName, PROJECT_FLAGS } from "./project.ts";
+import { getComposeImageName, getComposeServiceName, PROJECT_FLAGS } from "./project.ts";
 import {
   findRunningReplica,
   INDEX_FLAG,
@@ -99,8 +98,9 @@ export const composeImagesCommand: DockerCommand = {
     const { flags, terminal } = call;
     const isJson = wantsJson(flags);
     const { answers, exitCode } = await askReplicas<ImageSummary>(call, "image");
-    const rows = answers.map(({ task, value }) => {
-      const { name, tag } = splitImageReference(task.serviceLabels[STACK_IMAGE_LABEL] ?? "");
+    const rows = answers.map(({ service, task, value }) => {
+      const image = getComposeImageName(service, task.spec.ContainerSpec?.Image ?? "");
+      const { name, tag } = splitImageReference(image);
       return {
         ID: value.id,
         ContainerName: `${task.serviceName}.${task.slot || task.nodeId}`,

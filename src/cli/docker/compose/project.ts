@@ -9,6 +9,7 @@ import {
   isProjectObject,
   loadComposeProject,
   type ProjectOptions,
+  STACK_IMAGE_LABEL,
   STDIN_PATH,
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
@@ -134,4 +135,15 @@ export async function readDeployedProject(call: DockerCommandContext): Promise<D
 /** Returns the name that a service has in its Compose file. */
 export function getComposeServiceName({ spec }: ServiceRow): string {
   return spec.Labels[STACK_SERVICE_LABEL] ?? spec.Name;
+}
+
+/**
+ * Returns the Compose file's name for a task's image, or the reference if no kept version has it.
+ * The task's labels cannot tell, because a replacement of an old task gets the newest ones.
+ */
+export function getComposeImageName(service: ServiceRow, reference: string): string {
+  const version = [service, ...service.versions].find(
+    ({ spec }) => spec.TaskTemplate.ContainerSpec?.Image === reference,
+  );
+  return version?.spec.Labels[STACK_IMAGE_LABEL] ?? reference;
 }

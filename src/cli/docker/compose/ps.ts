@@ -1,4 +1,4 @@
-import { isTaskLive, listNewestTasks, STACK_IMAGE_LABEL } from "../../../api/compose/index.ts";
+import { isTaskLive, listNewestTasks } from "../../../api/compose/index.ts";
 import { formatGoTime, realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
@@ -17,7 +17,12 @@ import {
 import type { DockerCommand } from "../command.ts";
 import { capitalize, compareNaturally, formatHumanDuration, truncateId } from "../display.ts";
 import { printList } from "../format.ts";
-import { getComposeServiceName, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
+import {
+  getComposeImageName,
+  getComposeServiceName,
+  PROJECT_FLAGS,
+  readDeployedProject,
+} from "./project.ts";
 import { describeOutage } from "./stranded.ts";
 import { readClusterInventory } from "./workload-api.ts";
 
@@ -206,7 +211,7 @@ function formatPort({
 }
 
 /** Returns an image's name as the Compose file has it. */
-function getShortImageName({ spec }: ServiceRow, image: string): string {
+function getShortImageName(service: ServiceRow, image: string): string {
   if (parseDeliveredImage(image) === undefined) return image.replace(/@.*/, "");
-  return spec.Labels[STACK_IMAGE_LABEL] ?? image;
+  return getComposeImageName(service, image);
 }

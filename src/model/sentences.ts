@@ -46,12 +46,12 @@ export const COMPOSED_SENTENCES = {
   "leader-silent": "The leader has not reported on the cluster, so problems may be missing",
   "server-lost":
     "It was removed after it failed, and the cluster has {n} of its {wanted} voters. Start it again, or add another server",
-  "requests-failing": "Requests through {names} keep failing: {reason}",
-  "request-no-task": "no task is ready",
+  "requests-failing": "Recent requests through {names} failed repeatedly. Last failure: {reason}",
+  "request-no-task": "no task was ready",
   "request-unreachable":
-    "no task answers on port {port}. Check the target port, that the application listens on 0.0.0.0, and the network",
-  "request-timeout": "clients give up before a task responds",
-  "request-server-error": "the tasks respond with server errors (5xx)",
+    "no task answered on port {port}. Check the target port, that the application listens on 0.0.0.0, and the network",
+  "request-timeout": "the client gave up before a task responded",
+  "request-server-error": "a task responded with a server error (5xx)",
   "overlay-drops":
     "Network {name} loses packets between {node} and {names}. Check the link, and that UDP port {port} is open between the nodes",
   "overlay-drops-large":
@@ -749,7 +749,7 @@ export const RECOGNIZED_SENTENCES = {
   "data-missing-here": "the data of volume {volume} is missing on this node",
   "volume-conflict":
     "two services write to {volume}, which can corrupt a database: {text}. Remove one, or if they are meant to share it, label one kvorum.volumes.multi-writer=true",
-  "directory-missing": "the directory {text} is missing on node {node}",
+  "directory-missing": "the data in {text} is missing on node {node}",
   "directory-replaced":
     "the data of {text} is missing on node {node}, and an empty directory is in its place",
   "backup-blocks-tasks":

@@ -323,12 +323,12 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "它在故障后被移除，集群现有 {n} 个投票者，原为 {wanted} 个。请重新启动它，或添加另一台服务器",
   },
   "requests-failing": {
-    ru: "Запросы через {names} постоянно завершаются ошибкой: {reason}",
-    zh: "经由 {names} 的请求持续失败：{reason}",
+    ru: "Недавние запросы через {names} неоднократно завершались ошибкой. Последняя ошибка: {reason}",
+    zh: "近期经由 {names} 的请求多次失败。最近一次失败：{reason}",
   },
   "request-no-task": {
-    ru: "нет готовых задач",
-    zh: "没有就绪的任务",
+    ru: "не было готовых задач",
+    zh: "当时没有就绪的任务",
   },
   "request-unreachable": {
     ru: "ни одна задача не отвечает на порту {port}. Проверьте целевой порт, сеть и то, что приложение слушает 0.0.0.0",
@@ -1425,8 +1425,8 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "两个服务同时写入 {volume}，可能损坏数据库：{text}。请删除其中一个；若有意共享，请为其中一个添加标签 kvorum.volumes.multi-writer=true",
   },
   "directory-missing": {
-    ru: "на узле {node} нет каталога {text}",
-    zh: "节点 {node} 缺少目录 {text}",
+    ru: "на узле {node} нет данных {text}",
+    zh: "节点 {node} 缺少 {text} 的数据",
   },
   "backup-blocks-tasks": {
     ru: "его задачи остановлены для резервного копирования, которое ожидает: {text}. Чтобы запустить их, выполните: {command}",

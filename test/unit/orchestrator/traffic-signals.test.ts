@@ -76,6 +76,20 @@ describe("the nodes' traffic signals", () => {
     assert.deepEqual(list(), []);
   });
 
+  it("describe the last failure as past, because the tasks may be ready again", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await swarm.deploy("web", {});
+    const { store, report } = open(swarm);
+    const upstream = `${swarm.view.idOf("services", "web")}:80`;
+    report("h1", {
+      requests: [{ upstream, total: 35, failed: 18, verdict: "failing", cause: "no-task" }],
+    });
+    assert.equal(
+      store.listServiceProblems([])[0]?.Message,
+      "Recent requests through h1 failed repeatedly. Last failure: no task was ready",
+    );
+  });
+
   it("name a service with failing requests, under its outage if it has one", async () => {
     await using swarm = await VolumeSwarm.create();
     await swarm.deploy("web", {});
@@ -92,7 +106,7 @@ describe("the nodes' traffic signals", () => {
       [problem?.Service, problem?.Code, problem?.Severity],
       ["web", "route-broken", "critical"],
     );
-    assert.match(problem?.Message ?? "", /through h1, h2 keep failing: no task answers on port 80/);
+    assert.match(problem?.Message ?? "", /through h1, h2 .*: no task answered on port 80/);
     assert.deepEqual(store.countRequests(new Set([id])), { total: 29, failed: 9 });
     const outage = { ...buildNodeProblem("crash-loop", ""), Service: "web" };
     assert.equal(store.listServiceProblems([outage])[0]?.CausedBy, "service/web/failing");

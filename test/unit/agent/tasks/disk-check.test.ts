@@ -32,7 +32,8 @@ const NAMED = { spec: { Name: "data", LocalName: "data", Labels: {} } };
 const BINDING = { nodeId: "n1", agentId: "a1", hostname: "h1", index: 1 };
 const EMPTY = "rm srv/data/rows";
 const REPLACE = "mv srv/data old; mkdir srv/data";
-const UNMOUNTED = /is missing on node h1.*mount its disk at .*\/srv, .*adopt --empty data/;
+const UNMOUNTED =
+  /the data .* is missing on node h1.*mount its disk at .*\/srv, .*adopt --empty data/;
 const VANISHED = /is missing on node h1.*put the files back.*adopt --empty data/;
 
 /** Creates a host with real files and a fake /proc. `data` links to a directory on the disk `srv`. */

@@ -4,8 +4,8 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
-import { parseAllDocuments } from "yaml";
-import { ROOT } from "../../architecture/files.ts";
+import { parse, parseAllDocuments } from "yaml";
+import { ROOT, readProjectFile } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
@@ -72,6 +72,10 @@ it("the chart sends a pod only to the client agent of its own node", (t) => {
   assert.equal(objects.get("Service/store-agent").internalTrafficPolicy, "Local");
   const serverSelector = Object.entries(objects.get("Service/store").selector);
   assert(serverSelector.some(([name, value]) => labels[name] !== value));
+});
+
+it("the chart's quorum check is opt-in", () => {
+  assert.equal(parse(readProjectFile("packaging/helm/kvorum/values.yaml")).checkQuorum, false);
 });
 
 it("the chart requires separate credentials for client agents", (t) => {

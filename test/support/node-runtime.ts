@@ -9,11 +9,10 @@ function listOwnLibraries(node: string): readonly string[] {
   return paths.filter((path) => path.includes("/../lib/"));
 }
 
-/** Copies the running Node into `directory`, and its own libraries into `lib` beside it. */
-export function copyNode(directory: string): void {
+/** Copies a Node executable into `directory`, and its own libraries into `lib` beside it. */
+export function copyNode(directory: string, node: string = process.execPath): void {
   const libraries = join(dirname(directory), "lib");
   for (const path of [directory, libraries]) mkdirSync(path, { recursive: true });
-  copyFileSync(process.execPath, join(directory, "node"));
-  for (const path of listOwnLibraries(process.execPath))
-    copyFileSync(path, join(libraries, basename(path)));
+  copyFileSync(node, join(directory, "node"));
+  for (const path of listOwnLibraries(node)) copyFileSync(path, join(libraries, basename(path)));
 }

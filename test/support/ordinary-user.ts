@@ -8,7 +8,7 @@ import { copyNode } from "./node-runtime.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "./processes.ts";
 import { until } from "./until.ts";
 
-const NOBODY = 65_534;
+export const NOBODY = 65_534;
 const isRoot = process.getuid?.() === 0;
 /**
  * A command prefix that drops root privileges. It also sets the parent-death signal again, because
@@ -26,6 +26,17 @@ const DROP_PRIVILEGES = isRoot
   : [];
 
 /**
+ * Copies the build and the Node binary into `home`, because the originals may be in a directory that
+ * only root can read.
+ */
+export function copyProgram(home: string, node?: string): void {
+  for (const name of ["bin", "dist", "package.json"])
+    cpSync(join(ROOT, name), join(home, name), { recursive: true });
+  execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), home]);
+  copyNode(join(home, "runtime"), node);
+}
+
+/**
  * A dev agent and a shell that run without root privileges. If the tests run as root, the agent and
  * the shell run as the user `nobody`.
  */
@@ -39,12 +50,7 @@ export class OrdinaryUser implements AsyncDisposable {
   /** Installs the program in the user's home directory, for `run`. */
   async install(): Promise<void> {
     const home = this.#home;
-    // Copy the build and the Node binary, because the originals may be in a directory that only
-    // root can read.
-    for (const name of ["bin", "dist", "package.json"])
-      cpSync(join(ROOT, name), join(home, name), { recursive: true });
-    execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), home]);
-    copyNode(join(home, "runtime"));
+    copyProgram(home);
     if (isRoot) chownSync(home, NOBODY, NOBODY);
     chmodSync(home, 0o755);
     this.address = `${await freeLoopback()}.1`;

@@ -143,4 +143,15 @@ describe("a project whose database has no agent", { timeout: 900_000 }, () => {
     });
     await cluster.shell("kvorum compose restart worker");
   });
+
+  step("ends the hold when the database's container ends on a machine that answers", async () => {
+    const restartWorker = () => cluster.shell("kvorum compose restart worker");
+    await home.start();
+    await untilSucceeds("the database is back", () => visit(INSERT_PATH), DEADLINE_MS);
+    await home.stopAgent();
+    await waitForHome("down");
+    await assert.rejects(restartWorker(), /cannot reach shop_db/);
+    await home.engine("kill", ...(await listContainers("db")));
+    await untilSucceeds("the hold has ended", restartWorker, DEADLINE_MS, 3_000);
+  });
 });

@@ -8,6 +8,7 @@ import { getChildPid, type RunningProgram } from "../../support/processes.ts";
 import { findCurrentProgram, findPeerProgram, PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { Host, type HostRequestOptions } from "../docker/host.ts";
+import type { ServiceUser } from "./service-user.ts";
 
 const { version } = JSON.parse(readProjectFile("package.json")) as { readonly version: string };
 const PROGRAMS = [
@@ -29,6 +30,8 @@ const SESSION = `cd; touch .variables; . ./.variables; rm -f .output; set -ao pi
 /** A machine of the manual, with a shell and a simulated service manager. */
 export class Machine {
   readonly host: Host;
+  /** If set, the agent runs without root, as the Debian package's does. */
+  serviceUser: ServiceUser | undefined;
   readonly #home: string;
   readonly #hasEngine: boolean;
   #agent: RunningProgram | undefined;
@@ -83,10 +86,14 @@ export class Machine {
   async startAgent(flags = ["-config-dir=/etc/kvorum"]): Promise<void> {
     const offset = this.#agent?.log().length ?? 0;
     const args = flags.map((flag) => this.#relocate(flag));
+    const ownPaths = ["/etc/kvorum", "/var/lib/kvorum", "/mnt/backups"].map((path) =>
+      this.#relocate(path),
+    );
+    const program = (await this.serviceUser?.prepare(this.host, ownPaths)) ?? [PROGRAM];
     const agent = this.host.spawn("agent", [
       "env",
       ...this.#environment,
-      PROGRAM,
+      ...program,
       "agent",
       ...args,
     ]);

@@ -22,6 +22,7 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import {
+  findMissingDirectory,
   hasSlotExhaustedRestarts,
   isRunning,
   isSlowToStart,
@@ -214,7 +215,10 @@ function listSlotFailures(state: ServiceState, slot: readonly TaskRow[]): readon
 /** Reports whether a task is overdue, and its node has reported why it cannot prepare the task. */
 function isBlockedOnNode(task: TaskRow, now: number): boolean {
   const { state, error } = task.status;
-  return shouldTaskRun(task) && state === "preparing" && error !== "" && isSlowToStart(task, now);
+  // A supervised task checks its data while it is starting.
+  const hasReason =
+    (state === "preparing" && error !== "") || findMissingDirectory(task) !== undefined;
+  return shouldTaskRun(task) && hasReason && isSlowToStart(task, now);
 }
 
 function isCrashLoop(

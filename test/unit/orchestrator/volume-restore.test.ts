@@ -205,6 +205,21 @@ describe("a volume with backups", () => {
     assert.match(getProblem()?.Remedies?.[0]?.Text ?? "", /kvorum volume restore \/srv\/data@h/);
   });
 
+  it("has its missing directory reported although the previous task has failed", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await swarm.deploy("db", { project: "shop", mounts: [bind("/srv/data")] });
+    await swarm.run(500);
+    const task = omitStoreMetadata(listRows(swarm.view.tasks)[0] ?? assert.fail());
+    const failed = { ...task.status, state: "failed", exitCode: 255, error: "exited" } as const;
+    const previous = { ...task, id: "previous", desiredState: "shutdown", status: failed } as const;
+    const error = encodeError(explainCode("directory-missing", { text: "/srv/data", node: "h1" }));
+    const status = { ...task.status, state: "starting", ...error } as const;
+    for (const put of [previous, { ...task, status }])
+      swarm.write([{ table: "tasks", seen: undefined, put }]);
+    const { problems } = runAllSteps(summarizeWorkloads(swarm.view, swarm.clock.wall()));
+    assert.match(problems.map(({ Message }) => Message).join(), /data is missing on node h1/);
+  });
+
   it("keeps its series when an earlier snapshot is restored", async () => {
     await using swarm = await VolumeSwarm.create();
     await swarm.deploy("db", SWARM_SERVICE);

@@ -1,7 +1,6 @@
-import type { FairQueue } from "../lib/platform/index.ts";
+import { type FairQueue, isSameSecret } from "../lib/platform/index.ts";
 import { appendToGroup } from "../lib/util/collections/maps.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { isSameSecret } from "../lib/util/same-secret.ts";
 import {
   type ClusterRow,
   generateSwarmId,

@@ -130,6 +130,7 @@ export { signalGroup, startProcess } from "./process/processes.ts";
 export { formatCommandOutput, TailBuffer } from "./process/tail-buffer.ts";
 export { SystemRandom } from "./random.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
+export { isSameSecret } from "./same-secret.ts";
 export { realClock } from "./time/clock.ts";
 export { onClockJump, WallClockMonitor } from "./time/clock-jumps.ts";
 export { getNextCronTime, requiresBothCronDays } from "./time/cron.ts";

@@ -1,6 +1,6 @@
 // Signs the tokens of tasks and the grants of pod templates. See src/model/key-access/README.md.
 import { createHash, createHmac } from "node:crypto";
-import { isSameSecret } from "../../../lib/util/same-secret.ts";
+import { isSameSecret } from "../../../lib/platform/index.ts";
 import {
   findTaskWithToken,
   getTokenTaskId,

@@ -1,6 +1,6 @@
 import { createHmac } from "node:crypto";
+import { isSameSecret } from "../../../lib/platform/index.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
-import { isSameSecret } from "../../../lib/util/same-secret.ts";
 import {
   ANONYMOUS_SECRET,
   getResource,

@@ -1,6 +1,5 @@
-import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { isSameSecret, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { isSameSecret } from "../../../lib/util/same-secret.ts";
 import {
   buildResourcePrefix,
   getResource,

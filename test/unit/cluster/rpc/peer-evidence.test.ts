@@ -3,12 +3,12 @@ import { describe, it } from "node:test";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { listPoorLinks } from "../../../../src/server/overview/poor-links.ts";
 import { until } from "../../../support/until.ts";
-import { createFakeBackend, READ, startRpc } from "./helpers.ts";
+import { createFakeBackend, startRpc } from "./helpers.ts";
 
 async function connect(scope: Scope) {
   const [observer, peer] = [await startRpc(scope, 1), await startRpc(scope, 2)];
   peer.serve(createFakeBackend({}));
-  const call = () => assert.rejects(observer.call(peer.self, "Status.Leader", { options: READ }));
+  const call = () => assert.rejects(observer.call(peer.self, "Status.Leader", { datacenter: "" }));
   await call();
   return { observer, peer, call };
 }

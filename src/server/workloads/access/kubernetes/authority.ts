@@ -1,8 +1,7 @@
 import { createHash } from "node:crypto";
-import { type Clock, TimeSlicer } from "../../../../lib/platform/index.ts";
+import { type Clock, isSameSecret, TimeSlicer } from "../../../../lib/platform/index.ts";
 import { LruCache } from "../../../../lib/util/collections/lru-cache.ts";
 import { KvorumError } from "../../../../lib/util/errors.ts";
-import { isSameSecret } from "../../../../lib/util/same-secret.ts";
 import { ALLOW_ALL, type Authorizer } from "../../../../model/acl/index.ts";
 import { ANONYMOUS_SECRET } from "../../../../model/index.ts";
 import { getResourceInfo, RESOURCE_KINDS } from "../../../../model/kubernetes/index.ts";

@@ -51,7 +51,7 @@ export class GossipRateLimitedLog {
       this.#log.warn(message, fields, options);
     } else {
       state.suppressed++;
-      this.#log.debug(message, fields, options ?? { isEvidence: true });
+      this.#log.debug(message, fields, { isEvidence: true, ...options, isSuppressed: true });
     }
   }
 }

@@ -257,6 +257,8 @@ export interface LogOptions {
    * Set it on a debug line for a throttled repeat, or for a failure that matters only if it lasts.
    */
   readonly isEvidence: boolean;
+  /** Counts the line without logging it, for a rate limit that must hold at every log level. */
+  readonly isSuppressed?: boolean;
 }
 
 export interface LoggedWarning {

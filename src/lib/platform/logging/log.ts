@@ -64,6 +64,7 @@ export class ProcessLogBroadcaster implements LogBroadcaster {
       ...content,
       level: isCounted ? this.#warnings.record(content) : level,
     };
+    if (options?.isSuppressed) return;
     for (const listener of this.#listeners)
       if (isLevelAtLeast(line.level, listener.level)) listener.onLine(line);
   }

@@ -303,6 +303,7 @@ export class AntiEntropy implements Disposable {
     // Compare with the latest local node info, because the node metadata may have changed during
     // the queries.
     this.#nodeInSync = found.value !== undefined && isSameCatalogNode(found.value.node, this.#node);
+    if (found.value !== undefined) await this.#claimName(found.value.node);
     if (!this.#hasCompared) adoptCatalogStatuses(local, checks, this.#options.isTakeover);
     this.#hasCompared = true;
     markCatalogDifferences(local, {
@@ -310,6 +311,18 @@ export class AntiEntropy implements Disposable {
       checks: checks as readonly LocalCheck[],
     });
     return { isFailed: isMarkedFailed(checks) };
+  }
+
+  /**
+   * Registers the node first if another machine has its name, because a sync would delete that
+   * machine's services. The servers refuse this while the other machine is alive.
+   */
+  async #claimName({ id, address }: Pick<LocalNodeInfo, "id" | "address">): Promise<void> {
+    if (id === "" || id === this.#node.id || address === this.#node.address) return;
+    await this.#register({ service: undefined, checks: [], token: "" }).catch((error: unknown) => {
+      // A service's own token may still be allowed to register the node.
+      if (!isDenial(error)) throw error;
+    });
   }
 
   async #write(): Promise<void> {

@@ -73,6 +73,30 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.checks.keys()], ["serfHealth"]);
   });
 
+  it("removes nothing from another machine's node of its name, until the name is free", async (t) => {
+    const catalog = new OneNodeCatalog();
+    const holder = await startAgent({ catalog });
+    await holder.agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
+    await holder.clock.pass(0);
+    catalog.node = { ...NODE, id: "another", address: "192.0.2.9" };
+    const { call } = catalog.backend;
+    const refusal = t.mock.method(
+      catalog.backend,
+      "call",
+      async (...args: Parameters<typeof call>) => {
+        if (args[0] === "Catalog.Register")
+          throw new KvorumError("internal", "The name is reserved");
+        return call(...args);
+      },
+    );
+    const { clock } = await startAgent({ catalog });
+    await clock.pass(60_000);
+    assert.deepEqual([...catalog.services.keys()], ["web"]);
+    refusal.mock.restore();
+    await clock.pass(60_000);
+    assert.deepEqual([...catalog.services.keys()], []);
+  });
+
   it("restores externally removed or changed entries at the next full sync", async () => {
     const { agent, catalog, clock } = await startAgent();
     await agent.registerService(service("a", { tags: ["v1"] }), KEEP_EXISTING_CHECKS);

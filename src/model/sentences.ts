@@ -92,6 +92,8 @@ export const COMPOSED_SENTENCES = {
   "agent-certificate-ends": "Its agent's certificate is not valid after {time}",
   "fix-read-log": "To see the cause, follow the log on {node}: {command}",
   "fix-start-node": "Start the agent on {node}. With the package, run there: {command}",
+  "fix-restart-node":
+    "The agent on {node} accepts connections, so it runs. If its log shows that it hangs, restart it. With the package, run there: {command}",
   "fix-list-members": "To see which servers are running, run: {command}",
   "fix-accept-size": "To accept the smaller cluster, run: {command}",
   "fix-agent-certificate":

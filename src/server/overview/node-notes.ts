@@ -1,8 +1,13 @@
-// Describes each failed client agent by this server's last error in reaching it.
+// Describes each failed agent by this server's last error in reaching it.
 
 import { ConnectError } from "../../lib/platform/index.ts";
 import { getSystemErrorCode } from "../../lib/util/errors.ts";
-import { type Explanation, explain, type NodeNote } from "../../model/index.ts";
+import {
+  type ClusterProblem,
+  type Explanation,
+  explain,
+  type NodeNote,
+} from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 
 const MAX_LISTED_NODES = 10;
@@ -20,8 +25,26 @@ export function listNodeNotes(
     .slice(0, MAX_LISTED_NODES);
 }
 
+/** Replaces the advice to start an agent if its gossip port shows that it is running. */
+export function adviseForRunningAgent(
+  { members }: ServerContext,
+  problem: ClusterProblem,
+): ClusterProblem {
+  const { Node: node, Remedies: remedies } = problem;
+  const error = members.getContactError(node);
+  if (remedies === undefined || error === undefined || findConnectError(error)) return problem;
+  const restart = explain("fix-restart-node", { node, command: "sudo systemctl restart kvorum" });
+  const Remedies = remedies.map((each) => (each.Code === "fix-start-node" ? restart : each));
+  return { ...problem, Remedies };
+}
+
+/** Returns `undefined` if the attempt failed only after the connection was established. */
+function findConnectError(error: Error): ConnectError | undefined {
+  return [error, error.cause].find((each) => each instanceof ConnectError);
+}
+
 function explainContactError(error: Error): Explanation {
-  const failure = [error, error.cause].find((each) => each instanceof ConnectError);
+  const failure = findConnectError(error);
   if (failure === undefined) return explain("node-exchange-failed", { text: error.message });
   const isRefused = getSystemErrorCode(failure.cause) === "ECONNREFUSED";
   return explain(isRefused ? "node-port-closed" : "node-address-silent", { text: failure.message });

@@ -40,7 +40,7 @@ import { listCheckProblems } from "./check-problems.ts";
 import { omitJobsDuringOutages } from "./job-problems.ts";
 import { fetchClusterReport, listLeaderProblems } from "./leader-problems.ts";
 import { addNextStep } from "./next-step.ts";
-import { listNodeNotes } from "./node-notes.ts";
+import { adviseForRunningAgent, listNodeNotes } from "./node-notes.ts";
 import { presentSurvey } from "./server-table.ts";
 import {
   blameGossip,
@@ -285,7 +285,9 @@ async function inspectCluster(
   ];
   const running = findRunningServers(listAnsweringServers(context, evidence), failing);
   const restated = found.map((each) =>
-    each.Code === "node-down" && running.has(each.Node) ? blameGossip(each) : each,
+    each.Code === "node-down" && running.has(each.Node)
+      ? blameGossip(each)
+      : adviseForRunningAgent(context, each),
   );
   // Most of these commands need `operator:read`.
   const advised = canReadOperator

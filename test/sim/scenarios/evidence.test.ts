@@ -105,6 +105,25 @@ describe("the evidence in the status [slow]", () => {
       ]);
     }));
 
+  it("advises restarting a frozen agent, and starting a stopped one", () =>
+    runScenario({ seed: 1, clients: 2 }, async (world) => {
+      const [server, client, stopped] = [world.getAgent(2), world.getAgent(3), world.getAgent(4)];
+      world.pause(server, 100_000);
+      world.pause(client, 100_000);
+      stopped.stop(false);
+      await world.scheduler.sleep(90_000);
+      const { Problems } = await readOverview(world.getAgent(0));
+      const advice = Problems.map(({ Node, Remedies = [] }) => `${Node} ${Remedies[0]?.Code}`);
+      assert.deepEqual(
+        advice.sort(),
+        [
+          `${server.name} fix-restart-node`,
+          `${client.name} fix-restart-node`,
+          `${stopped.name} fix-start-node`,
+        ].sort(),
+      );
+    }));
+
   it("has a warning of servers and clients once, for those who may read their logs", () => {
     const loggers = new Map<string, Logger>();
     const extendPlatform: FeatureRun["extendPlatform"] = ({ agent }, { log }) => {

@@ -31,18 +31,32 @@ export async function readAroundBadBlocks(
   } catch (error) {
     if (!isBadBlockError(error)) throw error;
   }
-  const content = Buffer.alloc(sizeBytes);
-  const readRange = async (offset: number, blocks: number): Promise<void> => {
+  return readRangeAroundBadBlocks(files, path, 0, sizeBytes);
+}
+
+/** Reads from `start` up to `end` or the end of the file, with zeros in place of bad blocks. */
+export async function readRangeAroundBadBlocks(
+  files: FileSystem,
+  path: string,
+  start: number,
+  end: number,
+): Promise<Buffer> {
+  const clampedEnd = Math.min(end, (await files.size(path)) ?? 0);
+  if (clampedEnd <= start) return Buffer.alloc(0);
+  const alignedStart = start - (start % DISK_BLOCK_BYTES);
+  const content = Buffer.alloc(clampedEnd - alignedStart);
+  const readBlocks = async (offset: number, blocks: number): Promise<void> => {
     try {
-      (await files.readAt(path, offset, blocks * DISK_BLOCK_BYTES)).copy(content, offset);
+      const bytes = await files.readAt(path, offset, blocks * DISK_BLOCK_BYTES);
+      bytes.copy(content, offset - alignedStart);
     } catch (error) {
       if (!isBadBlockError(error)) throw error;
       if (blocks <= 1) return;
       const half = Math.floor(blocks / 2);
-      await readRange(offset, half);
-      await readRange(offset + half * DISK_BLOCK_BYTES, blocks - half);
+      await readBlocks(offset, half);
+      await readBlocks(offset + half * DISK_BLOCK_BYTES, blocks - half);
     }
   };
-  await readRange(0, Math.ceil(sizeBytes / DISK_BLOCK_BYTES));
-  return content;
+  await readBlocks(alignedStart, Math.ceil(content.length / DISK_BLOCK_BYTES));
+  return content.subarray(start - alignedStart);
 }

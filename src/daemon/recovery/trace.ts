@@ -11,6 +11,7 @@ import { assert } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { extendLogHash, type StateStore } from "../../server/state/index.ts";
 import { type Base, chooseBase, type Findings, loadBase } from "./base.ts";
+import { CommandPool } from "./command-pool.ts";
 import { ForkError } from "./fork-error.ts";
 import { findConfiguration } from "./histories.ts";
 import type { Source } from "./sources/source.ts";
@@ -111,9 +112,10 @@ async function readMergedLog(
 ): Promise<MergedLog> {
   const withLogs = sources.filter(({ log }) => log !== undefined);
   const inputs: Parameters<typeof mergeLogs>[0][number][] = [];
+  const commands = new CommandPool();
   for (const source of withLogs) {
-    const records = logs.includes(source) ? await source.readRecords?.() : undefined;
-    inputs.push({ records: records ?? [], head: source.log?.head, snapshots: source.snapshots });
+    const records = logs.includes(source) ? await commands.readLog(source) : [];
+    inputs.push({ records, head: source.log?.head, snapshots: source.snapshots });
   }
   const merged = mergeLogs(inputs);
   for (const source of withLogs) {

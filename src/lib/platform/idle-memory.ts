@@ -3,6 +3,7 @@
 import { Session } from "node:inspector/promises";
 import { getHeapStatistics } from "node:v8";
 import type { Clock } from "./interfaces.ts";
+import { loadSystemCalls } from "./system-calls.ts";
 import { sleepUnlessAborted } from "./time/sleep.ts";
 
 export const IDLE_PERIOD_MS = 10_000;
@@ -31,8 +32,14 @@ const THIS_PROCESS: CollectableProcess = {
   collect: collectGarbage,
 };
 
-/** Runs a full collection, which blocks the event loop, and returns the free memory to the system. */
-export async function collectGarbage(): Promise<void> {
+/** Runs a full collection, and also returns the memory of freed buffers to the system. */
+export async function releaseMemory(): Promise<void> {
+  await collectGarbage();
+  (await loadSystemCalls())?.trimMalloc();
+}
+
+/** Runs a full collection, which blocks the event loop, and shrinks V8's heap. */
+async function collectGarbage(): Promise<void> {
   if (!process.features.inspector) return;
   const session = new Session();
   try {

@@ -51,6 +51,8 @@ export interface SystemCalls {
    */
   readonly memory: (bytes: number) => NativeMemory;
   readonly whenReadable: (fd: number, run: () => void) => { close(): void };
+  /** Returns the free pages of glibc's heap to the system. Does nothing with another C library. */
+  readonly trimMalloc: () => void;
 }
 
 export interface NativeMemory {
@@ -108,6 +110,13 @@ async function load(): Promise<SystemCalls | undefined> {
         };
       },
       whenReadable: (fd, run) => koffi.node.poll(fd, { readable: true }, run),
+      trimMalloc: () => {
+        try {
+          libc.func("int malloc_trim(size_t)")(0);
+        } catch {
+          // Only glibc has this function.
+        }
+      },
     };
   } catch {
     return undefined; // koffi is missing or does not support this system.

@@ -42,7 +42,7 @@ export async function readIntactData(
   const readable = { list: (path: string) => files.list(path), read };
   const marked = decodeMark((await read(join(raftDir, "synced"))) ?? Buffer.alloc(0));
   const log = await readIntactLog(readable, raftDir, keys);
-  const snapshots = await findSnapshots(readable, directory, keys);
+  const snapshots = await findSnapshots(files, directory, keys);
   const markers = await readMarkers(files, directory);
   const entries = log.records.map(({ entry }) => entry);
   const configured = findLatest([

@@ -7,8 +7,10 @@ import {
   CIPHERTEXT_BLOCK_BYTES,
   type DataKeyring,
   ENCRYPTED_FILE_HEADER_BYTES,
+  PLAINTEXT_BLOCK_BYTES,
   readEncryptionKeyId,
 } from "../encryption/data-keys.ts";
+import { readRangeAroundBadBlocks } from "../read-errors.ts";
 import { decodeStoredSnapshot, type StoredSnapshot } from "../snapshot-meta.ts";
 
 /** The bit-reversed polynomial of zlib's CRC-32. */
@@ -30,9 +32,12 @@ export interface SnapshotContent {
   readonly correctedBits: number;
 }
 
+/** Returns the plaintext from `start` up to `end` or the end of the file. */
+type RangeReader = (start: number, end: number) => Promise<Buffer>;
+
 /** Lists the snapshots of a data directory, including those that were set aside as damaged. */
 export async function findSnapshots(
-  files: Pick<FileSystem, "list" | "read">,
+  files: FileSystem,
   dataDir: string,
   keys: DataKeyring,
 ): Promise<FoundSnapshot[]> {
@@ -42,9 +47,9 @@ export async function findSnapshots(
     const [, term, index] = /^(?:damaged-)?(\d+)-(\d+)-\d+$/.exec(name) ?? [];
     if (index === undefined) continue;
     const path = join(parent, name);
-    const read = async (file: string): Promise<Buffer> =>
-      decrypt((await files.read(join(path, file))) ?? Buffer.alloc(0), keys);
-    const stored = await read("meta.json")
+    const open = (file: string): Promise<RangeReader> => openFile(files, join(path, file), keys);
+    const stored = await open("meta.json")
+      .then((read) => read(0, Number.POSITIVE_INFINITY))
       .then(decodeStoredSnapshot)
       .catch(() => undefined);
     found.push({
@@ -53,36 +58,52 @@ export async function findSnapshots(
       index: asLogIndex(Number(index)),
       meta: stored?.meta,
       contentId: stored && `${index}-${stored.sizeBytes}-${crc32(stored.blockCrcs.join())}`,
-      read: async () => splitIntoBlocks(await read("state.bin"), stored),
+      read: async () => readBlocks(await open("state.bin"), stored),
     });
   }
   return found;
 }
 
-/** Decrypts a file whatever its damage, which then affects only the same bits of the result. */
-function decrypt(stored: Buffer, keys: DataKeyring): Buffer {
-  if (readEncryptionKeyId(stored) === 0) return stored;
-  const header = stored.subarray(0, ENCRYPTED_FILE_HEADER_BYTES);
-  const parts: Buffer[] = [];
-  for (let at = header.length; at < stored.length; at += CIPHERTEXT_BLOCK_BYTES) {
-    const block = stored.subarray(at, at + CIPHERTEXT_BLOCK_BYTES);
-    parts.push(keys.openDamagedBlock(header, parts.length, block) ?? Buffer.alloc(0));
-  }
-  return Buffer.concat(parts);
+/** The reader decrypts despite damage, which then affects only the same bits of the result. */
+async function openFile(files: FileSystem, path: string, keys: DataKeyring): Promise<RangeReader> {
+  const readStored: RangeReader = (start, end) => readRangeAroundBadBlocks(files, path, start, end);
+  const header = await readStored(0, ENCRYPTED_FILE_HEADER_BYTES);
+  if (readEncryptionKeyId(header) === 0) return readStored;
+  const locate = (number: number): number => header.length + number * CIPHERTEXT_BLOCK_BYTES;
+  return async (start, end) => {
+    const first = Math.floor(start / PLAINTEXT_BLOCK_BYTES);
+    const stored = await readStored(locate(first), locate(Math.ceil(end / PLAINTEXT_BLOCK_BYTES)));
+    const parts: Buffer[] = [];
+    for (let at = 0; at < stored.length; at += CIPHERTEXT_BLOCK_BYTES) {
+      const block = stored.subarray(at, at + CIPHERTEXT_BLOCK_BYTES);
+      parts.push(keys.openDamagedBlock(header, first + parts.length, block) ?? Buffer.alloc(0));
+    }
+    const offset = first * PLAINTEXT_BLOCK_BYTES;
+    return Buffer.concat(parts).subarray(start - offset, end - offset);
+  };
 }
 
-function splitIntoBlocks(content: Buffer, stored: StoredSnapshot | undefined): SnapshotContent {
-  if (stored === undefined) return { blocks: [content], correctedBits: 0 };
+/** Reads each block into a buffer of its own, so that it can be released once it is decoded. */
+async function readBlocks(
+  read: RangeReader,
+  stored: StoredSnapshot | undefined,
+): Promise<SnapshotContent> {
+  if (stored === undefined)
+    return { blocks: [await read(0, Number.POSITIVE_INFINITY)], correctedBits: 0 };
+  const blocks: (Buffer | undefined)[] = [];
   let correctedBits = 0;
-  const blocks = stored.blockCrcs.map((crc, number) => {
-    const end = Math.min(stored.sizeBytes, (number + 1) * stored.blockBytes);
-    if (end > content.length) return undefined;
-    const block = content.subarray(number * stored.blockBytes, end);
-    if (crc32(block) === crc) return block;
-    const corrected = correctSingleBit(block, crc);
-    if (corrected !== undefined) correctedBits++;
-    return corrected;
-  });
+  for (const [number, crc] of stored.blockCrcs.entries()) {
+    const start = number * stored.blockBytes;
+    const end = Math.min(stored.sizeBytes, start + stored.blockBytes);
+    const block = await read(start, end);
+    if (block.length < end - start) blocks.push(undefined);
+    else if (crc32(block) === crc) blocks.push(block);
+    else {
+      const corrected = correctSingleBit(block, crc);
+      if (corrected !== undefined) correctedBits++;
+      blocks.push(corrected);
+    }
+  }
   return { blocks, correctedBits };
 }
 

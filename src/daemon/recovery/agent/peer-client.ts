@@ -64,7 +64,7 @@ export class PeerClient {
     const readable = sources.map((source) => ({
       ...source,
       damage: source.damage.map((text) => `${this.peer.name}: ${text}`),
-      readRecords: async () => (await this.#read<EntryRecord>(source.name)).items,
+      readRecords: () => this.#readRecords(source.name),
       snapshots: source.snapshots.map((snapshot) => ({
         ...snapshot,
         path: `${this.peer.name}:${snapshot.path}`,
@@ -72,6 +72,10 @@ export class PeerClient {
       })),
     }));
     return { sources: readable, unseen };
+  }
+
+  async *#readRecords(source: string): AsyncGenerator<readonly EntryRecord[]> {
+    for await (const { items } of this.#readPages<EntryRecord>(source)) yield items;
   }
 
   async #readSnapshot(source: string, path: string): Promise<SnapshotContent> {
@@ -82,14 +86,20 @@ export class PeerClient {
     return { blocks, correctedBits };
   }
 
-  async #read<Item>(source: string, snapshot?: string): Promise<Page<Item>> {
+  async #read<Item>(source: string, snapshot?: string): Promise<Omit<Page<Item>, "isLast">> {
+    const pages: Page<Item>[] = [];
+    for await (const page of this.#readPages<Item>(source, snapshot)) pages.push(page);
+    const correctedBits = pages[0]?.correctedBits ?? 0;
+    return { items: pages.flatMap(({ items }) => items), correctedBits };
+  }
+
+  async *#readPages<Item>(source: string, snapshot?: string): AsyncGenerator<Page<Item>> {
     let page = (await this.#call({ step: "read", source, snapshot })) as Page<Item>;
-    const pages = [page];
+    yield page;
     while (!page.isLast) {
       page = (await this.#call({ step: "next" })) as Page<Item>;
-      pages.push(page);
+      yield page;
     }
-    return { ...page, items: pages.flatMap(({ items }) => items) };
   }
 
   #call(request: Omit<PeerRequest, "from" | "secret">): Promise<unknown> {

@@ -1,6 +1,7 @@
 // The part of a recovery that runs on each of the other servers. `peer-client.ts` calls it.
 
 import { lineageSchema } from "../../../cluster/raft/index.ts";
+import type { EntryRecord } from "../../../cluster/storage/index.ts";
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { BadRequestError, ignoreOperationalError } from "../../../lib/util/errors.ts";
 import type { MethodRequest } from "../../../model/index.ts";
@@ -142,10 +143,13 @@ export class PeerSession {
       return paginate(chunks, 0, ({ length }) => length);
     }
     const source = this.#sources.find((each) => each.name === name);
-    if (path === undefined && source?.readRecords !== undefined)
-      return paginate(await source.readRecords(), 0, ({ entry }) =>
+    if (path === undefined && source?.readRecords !== undefined) {
+      const batches: (readonly EntryRecord[])[] = [];
+      for await (const batch of source.readRecords()) batches.push(batch);
+      return paginate(batches.flat(), 0, ({ entry }) =>
         entry.kind === "command" ? entry.data.length : 0,
       );
+    }
     const snapshot = source?.snapshots.find((each) => each.path === path);
     if (snapshot === undefined)
       throw new BadRequestError("The recovery has not examined this source");

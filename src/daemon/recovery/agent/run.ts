@@ -47,9 +47,10 @@ export async function runRecovery(
     for (const { name } of running) paused.add(name);
     return running.length > 0;
   };
-  // Each round pauses at least one more server, because a log can grow until its server is paused.
-  for (;;) {
+  /** Returns `undefined` after pausing more servers, whose logs may have grown until then. */
+  const runRound = async (): Promise<Outcome | Installer | undefined> => {
     const pausedBeforeTrace = new Set(paused);
+    if (paused.has(server.name)) await server.platform.collectGarbage?.();
     await onProgress("Examining the servers and the backup");
     const servers = await Promise.all([
       examineServer(server),
@@ -62,7 +63,7 @@ export async function runRecovery(
     const isDown = survey.sources.every(
       ({ condition, leaderId }) => condition !== "leader" && !leaderId,
     );
-    if (request.isConfirmed && isDown && (await pause(survey.sources))) continue;
+    if (request.isConfirmed && isDown && (await pause(survey.sources))) return undefined;
     if (paused.has(server.name)) await server.platform.collectGarbage?.();
     const plan = await planRecovery(survey, {
       ...request,
@@ -72,7 +73,7 @@ export async function runRecovery(
     });
     const outcome = findReasonToStop(plan, request);
     const affected = plan.kind === "continue" ? plan.released : survey.sources;
-    if (outcome === undefined && (await pause(affected))) continue;
+    if (outcome === undefined && (await pause(affected))) return undefined;
     await printPlan(reporter, survey, plan, request);
     if (outcome !== undefined) return outcome;
     assert(
@@ -88,6 +89,11 @@ export async function runRecovery(
       "Done. The servers now join by themselves. Follow that with `kvorum status`.",
     );
     return "done";
+  };
+  // A round is a function of its own, so that its plan is garbage during the next one.
+  for (;;) {
+    const result = await runRound();
+    if (result !== undefined) return result;
   }
 }
 

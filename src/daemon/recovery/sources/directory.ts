@@ -68,7 +68,9 @@ async function openSource(
     ...label,
     ...(await summarize(await read(), newestEpoch, format?.logVersion)),
     // Read the entries again when they are needed, so that only one log is in memory at a time.
-    readRecords: async () => (await read()).records,
+    async *readRecords() {
+      yield (await read()).records;
+    },
   };
 }
 
@@ -102,8 +104,9 @@ async function summarize(
 /** Returns the highest log version of a source's readable data, or `undefined` if it has none. */
 export async function inferLogVersion(source: Source): Promise<number | undefined> {
   let version = 0;
-  for (const { entry } of (await source.readRecords?.()) ?? [])
-    if (entry.kind === "command") version = Math.max(version, getEntryLogVersion(entry.data));
+  for await (const records of source.readRecords?.() ?? [])
+    for (const { entry } of records)
+      if (entry.kind === "command") version = Math.max(version, getEntryLogVersion(entry.data));
   for (const snapshot of source.snapshots) {
     const [first] = (await snapshot.read()).blocks;
     if (first !== undefined) version = Math.max(version, getSnapshotClusterVersion(first));

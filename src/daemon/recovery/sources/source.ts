@@ -46,7 +46,8 @@ export interface Source extends SourceSummary {
   readonly snapshots: readonly SourceSnapshot[];
   /** For a backup, the ID in the names of its objects. */
   readonly stateEpoch?: string;
-  readRecords?(): Promise<readonly EntryRecord[]>;
+  /** Reads the log in batches, so that the caller can drop the entries that it already has. */
+  readRecords?(): AsyncIterable<readonly EntryRecord[]>;
   /** Lists the objects of a continuous backup that can have commands after `index`. */
   listLogs?(index: number): readonly BackupLog[];
 }

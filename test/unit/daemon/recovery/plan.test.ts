@@ -79,8 +79,8 @@ describe("the plan of a recovery", () => {
   });
 
   it("fails instead of offering a choice if the only log differs from its reported end", async () => {
-    const records = await server("s1", "x1").readRecords?.();
-    const source = { ...server("s1", "a1"), readRecords: async () => records ?? [] };
+    const readRecords = server("s1", "x1").readRecords ?? assert.fail();
+    const source = { ...server("s1", "a1"), readRecords };
     await assert.rejects(plan([source]), { name: "ForkError" });
   });
 

@@ -9,6 +9,7 @@ import {
   mergeLogs,
   openDataDirectory,
   openTrustedStorage,
+  readIntactData,
 } from "../../../../src/cluster/storage/index.ts";
 import { decodeSegment, encodeSegment } from "../../../../src/cluster/storage/record.ts";
 import { salvage } from "../../../../src/daemon/recovery/index.ts";
@@ -164,6 +165,15 @@ describe("salvage [slow]", () => {
     const { state, uncertain } = await salvage(cluster);
     assert.equal(hashState(state), hashState(intact.state));
     assert.match(uncertain.join(), /single wrong bits/);
+  });
+
+  it("reads each block of a snapshot into a buffer that can be released by itself", async () => {
+    await using fixture = await StorageFixture.create();
+    const { directories } = await writeCluster(fixture, { servers: 1, isCompacted: true });
+    const { snapshots } = await readIntactData(fixture.platform.files, directories[0] ?? "");
+    const { blocks } = (await snapshots[0]?.read()) ?? assert.fail();
+    assert.ok(blocks.length > 1 && !blocks.includes(undefined));
+    assert.equal(new Set(blocks.map((block) => block?.buffer)).size, blocks.length);
   });
 
   it("names the keys of a lost block, and takes them from other damaged snapshots", async () => {

@@ -56,7 +56,9 @@ export function server(
       newestEpoch: undefined,
     },
     snapshots: [],
-    readRecords: async () => records.filter(({ entry }) => entry.index !== lostIndex),
+    async *readRecords() {
+      for (const record of records) if (record.entry.index !== lostIndex) yield [record];
+    },
   };
 }
 

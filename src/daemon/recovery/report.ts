@@ -16,6 +16,9 @@ import { HOLD_NOTICE, needsUpgradeHold } from "./precautions.ts";
 import type { Source, Survey, UnseenSource } from "./sources/source.ts";
 import { traceHistory } from "./trace.ts";
 
+const EARLY_STOP_NOTICE =
+  "The stop time is before the first dated write, so the store may be empty afterward. Check its date and time zone.";
+
 /** A line of text, or the rows of a table. */
 export type ReportItem = string | readonly (readonly string[])[];
 
@@ -236,6 +239,7 @@ function describeInstall(survey: Survey, plan: InstallPlan): string[] {
     `Plan: continue on this server from entry ${trace.index}, written at ${formatTime(trace.timeMs)}.`,
     ...findings,
     ...(trace.hasPassedPoint ? ["All later writes are undone."] : []),
+    ...(trace.hasPassedPoint && trace.timeMs === 0 ? [EARLY_STOP_NOTICE] : []),
     ...describeReleased(released),
     ...(needsUpgradeHold(survey.sources[0]) ? [HOLD_NOTICE] : []),
     ...(isComplete && !trace.hasPassedPoint ? ["No acknowledged write is missing."] : []),

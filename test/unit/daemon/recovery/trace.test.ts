@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { printPlan } from "../../../../src/daemon/recovery/report.ts";
 import { command } from "../../cluster/storage/fixture.ts";
 import { put, raiseVersion } from "../backup/commands.ts";
 import { backup, inEpoch, plan, recover, server, snapshot } from "./sources.ts";
@@ -219,6 +220,19 @@ describe("a recovery with a stop time", () => {
       assert.deepEqual([keys, trace.timeMs, trace.missing, trace.uncertain], ["ab", 3_000, [], []]);
       assert.equal(judge(server("s2", "a1 b1 c1")), undefined);
     });
+
+  it("warns in its plan only if that time precedes the first write", async () => {
+    const sources = [server("s1", "a1 b1")];
+    const hasWarning = async (atMs: number) => {
+      const request = { keep: "", from: [], isConfirmed: false, isForced: false, atMs };
+      const lines: unknown[] = [];
+      const print = (...items: unknown[]) => lines.push(...items);
+      const reporter = { print, onProgress: async () => {} };
+      await printPlan(reporter, { sources, unseen: [] }, await plan(sources, { atMs }), request);
+      return lines.join("\n").includes("may be empty");
+    };
+    assert.deepEqual([await hasWarning(1_000), await hasWarning(2_000)], [true, false]);
+  });
 
   it("fails if every snapshot is later", async () => {
     const source = { ...backup("b", "a1 b1"), snapshots: [snapshot("a1 b1")] };

@@ -93,7 +93,7 @@ export const COMPOSED_SENTENCES = {
   "fix-read-log": "To see the cause, follow the log on {node}: {command}",
   "fix-start-node": "Start the agent on {node}. With the package, run there: {command}",
   "fix-restart-node":
-    "The agent on {node} accepts connections, so it runs. If it stays unresponsive, restart it. With the package, run there: {command}",
+    "The agent on {node} accepts connections, so it runs. Check its data directory and gossip key, or restart it if it hangs. With the package, run there: {command}",
   "fix-list-members": "To see which servers are running, run: {command}",
   "fix-accept-size": "To accept the smaller cluster, run: {command}",
   "fix-agent-certificate":

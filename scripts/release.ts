@@ -63,6 +63,7 @@ async function archive(): Promise<string> {
   put(join(directory, "share/kvorum/kvorum.hcl"), join(ROOT, "packaging/kvorum.hcl"));
   for (const page of listFilesRecursively(join(ROOT, "docs")))
     put(join(directory, "docs", page), join(ROOT, "docs", page));
+  put(join(directory, "CHANGELOG.md"), join(ROOT, "CHANGELOG.md"));
   normalizeMetadata(directory, time);
   const file = join(target, `${name}.tar.gz`);
   await writeArchive(file, { directory, name, time, level });

@@ -158,7 +158,7 @@ function maskVolatile(text: string): string {
       .replace(/(to index|_index =) \d+/g, "$1 N")
       .replace(/^ID +\d+-\d+-\d+$/m, "ID N")
       .replace(/^Size +\d+$/m, "Size N")
-      .replace(/(goroutines|_queue|_time|last_snapshot_term) = \d+/g, "$1 = N")
+      .replace(/(goroutines|_queue|_time|health_score|last_snapshot_term) = \d+/g, "$1 = N")
   );
 }
 

@@ -138,11 +138,11 @@ describe("a large list of workloads, read through a follower [slow]", () => {
     });
 
   it("is complete at the start of a watch", async () => {
-    const next = await api.watch(`${CORE}/configmaps`, "sendInitialEvents=true");
-    await assertYields(ROWS - 500, async () => {
+    await assertYields(ROWS, async () => {
+      const next = await api.watch(`${CORE}/configmaps`, "sendInitialEvents=true");
       for (let at = 0; at < ROWS; at++) assert.equal(await next(), `ADDED c${pad(at)}`);
+      assert.deepEqual([await next(), await next()], ["ADDED first", "BOOKMARK"]);
     });
-    assert.deepEqual([await next(), await next()], ["ADDED first", "BOOKMARK"]);
   });
 
   for (const route of Object.keys(READ_ROUTES).filter((name) => /^GET \/\w+s$/.test(name)))

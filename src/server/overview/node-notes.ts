@@ -30,9 +30,10 @@ export function adviseForRunningAgent(
   { members }: ServerContext,
   problem: ClusterProblem,
 ): ClusterProblem {
-  const { Node: node, Remedies: remedies } = problem;
+  const { Node: node, Remedies: remedies = [] } = problem;
+  if (!remedies.some(({ Code }) => Code === "fix-start-node")) return problem;
   const error = members.getContactError(node);
-  if (remedies === undefined || error === undefined || findConnectError(error)) return problem;
+  if (error === undefined || findConnectError(error)) return problem;
   const restart = explain("fix-restart-node", { node, command: "sudo systemctl restart kvorum" });
   const Remedies = remedies.map((each) => (each.Code === "fix-start-node" ? restart : each));
   return { ...problem, Remedies };

@@ -80,7 +80,11 @@ describe("the overview of a cluster without the orchestrator", () => {
         status: () => ({ ...status, configuration: { servers } }),
         listLowDisks: () => ["lost"],
       },
-      members: { members: () => [], servers: () => [{ id: self.id, status: "alive" }] },
+      members: {
+        members: () => [],
+        servers: () => [{ id: self.id, status: "alive" }],
+        getContactError: () => undefined,
+      },
       state: new StateStore({ pause: async () => undefined }),
     } as unknown as ServerContext;
     const request = { service: "", workloads: false, conditions: true, options: WRITE };

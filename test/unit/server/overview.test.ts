@@ -117,7 +117,12 @@ function createLeaderContext(state: object): ServerContext {
       status: () => ({ configuration: { servers: [] }, leader: { address: "s1" } }),
       listLowDisks: () => [],
     },
-    members: { pooled: true, members: () => [], servers: () => [] },
+    members: {
+      pooled: true,
+      members: () => [],
+      servers: () => [],
+      getContactError: () => undefined,
+    },
     state,
   } as unknown as ServerContext;
 }

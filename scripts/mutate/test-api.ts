@@ -36,7 +36,12 @@ export const beforeEach = (hook: Body): void => void current.beforeEach.push(hoo
 export const afterEach = (hook: Body): void => void current.afterEach.push(hook);
 export { mock };
 
-const CONTEXT: object = { after, mock, signal: new AbortController().signal };
+const CONTEXT: object = {
+  after,
+  mock,
+  signal: new AbortController().signal,
+  diagnostic: (): void => undefined,
+};
 
 function addEntry(args: Declaration, isSuite: boolean): void {
   current.entries.push({ name: args[0], isSuite, body: args.length === 2 ? args[1] : args[2] });

@@ -61,6 +61,13 @@ describe("the orchestrator's tables", () => {
     assert.equal(store.workloads.view().idOf("secrets", "db"), "b");
   });
 
+  it("refuse an atomic batch in which two rows take the same name", () => {
+    const { store, write } = bound(new Fixture());
+    const { conflicts } = write([secret("a", "db", 0), secret("b", "db", 0)], true);
+    assert.deepEqual(conflicts, [{ at: 1, why: "name" }]);
+    assert.deepEqual(store.workloads.list("secrets").value, []);
+  });
+
   it("wake a node's agent for assignment changes but not for its own status reports", () => {
     const { store, write } = bound(new Fixture());
     write([task("t1", { nodeId: "n1" })]);

@@ -3,10 +3,10 @@ import type { Source } from "./sources/source.ts";
 
 /** Keeps each command in memory once, however many logs have it. */
 export class CommandPool {
-  /** The latest distinct command at each index. */
+  /** Maps each log index to the command that was last read there. */
   readonly #commands = new Map<number, Uint8Array>();
 
-  /** Returns a source's records. Those that repeat a known command refer to its bytes. */
+  /** Reads a source's log. A command that is already in the pool reuses the pool's buffer. */
   async readLog(source: Source): Promise<readonly EntryRecord[]> {
     const records: EntryRecord[] = [];
     for await (const batch of source.readRecords?.() ?? [])

@@ -25,7 +25,7 @@ export function listNodeNotes(
     .slice(0, MAX_LISTED_NODES);
 }
 
-/** Replaces the advice to start an agent if its gossip port shows that it is running. */
+/** Advises a restart instead of a start if the failed agent's gossip port accepts connections. */
 export function adviseForRunningAgent(
   { members }: ServerContext,
   problem: ClusterProblem,

@@ -64,7 +64,10 @@ export async function findSnapshots(
   return found;
 }
 
-/** The reader decrypts despite damage, which then affects only the same bits of the result. */
+/**
+ * Returns a reader of the file's plaintext. It decrypts without authentication, so a damaged bit of
+ * ciphertext changes only the same bit of plaintext.
+ */
 async function openFile(files: FileSystem, path: string, keys: DataKeyring): Promise<RangeReader> {
   const readStored: RangeReader = (start, end) => readRangeAroundBadBlocks(files, path, start, end);
   const header = await readStored(0, ENCRYPTED_FILE_HEADER_BYTES);

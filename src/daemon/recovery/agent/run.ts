@@ -90,7 +90,7 @@ export async function runRecovery(
     );
     return "done";
   };
-  // A round is a function of its own, so that its plan is garbage during the next one.
+  // Each round is a separate call, so its plan can be garbage-collected before the next round.
   for (;;) {
     const result = await runRound();
     if (result !== undefined) return result;

@@ -17,8 +17,8 @@ const files = {
   },
 } as Partial<FileSystem> as FileSystem;
 
-describe("a range of a file with a bad block", () => {
-  it("has zeros exactly in that block, wherever the range starts and ends", async () => {
+describe("readRangeAroundBadBlocks", () => {
+  it("replaces only the bad block with zeros, for aligned and unaligned ranges", async () => {
     const expected = Buffer.from(CONTENT).fill(0, BAD_START, BAD_END);
     const offsets = [0, 40, BAD_START - 1, BAD_START + 1, BAD_END, CONTENT.length + 1];
     for (const start of offsets)

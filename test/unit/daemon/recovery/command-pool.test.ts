@@ -9,8 +9,8 @@ async function readCommands(pool: CommandPool, source: Source) {
   return records.map(({ entry }) => (entry.kind === "command" ? entry.data : assert.fail()));
 }
 
-describe("the commands of several logs", () => {
-  it("share their bytes only where the logs agree", async () => {
+describe("CommandPool", () => {
+  it("reuses a buffer only for an identical command at the same index", async () => {
     const pool = new CommandPool();
     const first = await readCommands(pool, server("s1", "a1 b1"));
     const second = await readCommands(pool, server("s2", "a1 x1 c1"));

@@ -4,8 +4,8 @@ import { mayLoseWrites, needsUpgradeHold } from "../../../../src/daemon/recovery
 import { LOG_VERSION, PREVIOUS_RELEASE } from "../../../../src/model/index.ts";
 import { recover, server } from "./sources.ts";
 
-describe("the precautions of a recovery", () => {
-  it("delay locks if an entry is missing, a log is given up, or both", async () => {
+describe("a recovery", () => {
+  it("delays new locks if a log entry is missing or a server's log is discarded", async () => {
     const complete = await recover([server("s1", "a1")]);
     const check = (missing: string[], released: typeof complete.released) => {
       const trace = { ...complete.trace, missing, uncertain: [] };
@@ -18,7 +18,7 @@ describe("the precautions of a recovery", () => {
     );
   });
 
-  it("hold the upgrade only on a server with the previous data format", () => {
+  it("holds the upgrade only on a server with the previous data format", () => {
     const source = server("s1", "a1");
     const holds = [PREVIOUS_RELEASE.logVersion, LOG_VERSION, undefined].map((version) =>
       needsUpgradeHold({ ...source, log: source.log && { ...source.log, version } }),

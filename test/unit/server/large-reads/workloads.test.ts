@@ -143,6 +143,7 @@ describe("a large list of workloads, read through a follower [slow]", () => {
       for (let at = 0; at < ROWS; at++) assert.equal(await next(), `ADDED c${pad(at)}`);
       assert.deepEqual([await next(), await next()], ["ADDED first", "BOOKMARK"]);
     });
+    assert.ok(counter.maxPerTurn < 800, `${counter.maxPerTurn} rows in one turn`);
   });
 
   for (const route of Object.keys(READ_ROUTES).filter((name) => /^GET \/\w+s$/.test(name)))

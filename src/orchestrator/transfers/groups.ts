@@ -12,7 +12,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { listBoundSlots, listRows } from "../control/index.ts";
-import { isTaskLive, isTaskTerminal } from "../plan/index.ts";
+import { compilePlacement, isTaskLive, isTaskTerminal } from "../plan/index.ts";
 
 /** Volumes on one node that must move together, because replicas mount several of them. */
 export interface VolumeGroup {
@@ -71,6 +71,9 @@ function* listReplicaGroups(
     // Volume rows record no slots for a global service, and a drain removes its task. Match the
     // service by name instead.
     if (isGlobal && rows.some((row) => row.service === service.spec.Name)) localSlots.add(0);
+    // A global service that cannot run on this node waits for its claim to move.
+    const isPinned =
+      isGlobal && (localSlots.size > 0 || compilePlacement(taskView.placement)(node));
     const seen = new Set<string>();
     for (const slot of new Set([...localSlots, ...claimSlots])) {
       const task = { slot, spec, serviceId: service.id };
@@ -86,7 +89,7 @@ function* listReplicaGroups(
       seen.add(ids);
       const untracked = storage.find(({ localName }) => !byLocalName.has(localName));
       const name = `service ${service.spec.Name}`;
-      const obstacle = isGlobal
+      const obstacle = isPinned
         ? `the global ${name} mounts it`
         : untracked && `${name} also mounts ${untracked.localName}, which is not in use yet`;
       const tasks = view

@@ -408,6 +408,35 @@ describe("a move [slow]", () => {
     );
   });
 
+  it("takes a claim to a global service only if the service's constraints exclude its node", async () => {
+    await using world = await startDatabase();
+    const { service: _, ...claim } = omitStoreMetadata(world.row("data"));
+    const put = { ...claim, id: "claim", spec: { Name: "claim", LocalName: "claim", Labels: {} } };
+    world.machine("n1").volumes.set("claim", { labels: {}, writes: 7 });
+    world.swarm.write([{ table: "volumes", seen: undefined, put }]);
+    const constrain = (constraint: string) => ({
+      Mode: { Global: {} },
+      Suspended: true,
+      TaskTemplate: {
+        ForceUpdate: 0,
+        ContainerSpec: { Image: "logs:1" },
+        Volumes: [{ Name: "claim", Persistent: { Name: "claim" } }],
+        Placement: { Constraints: [constraint] },
+      },
+    });
+    const move = { ...MOVE, volume: "claim" };
+    world.swarm.addService("logs", constrain("node.id!=n3"));
+    await assert.rejects(
+      world.transfers.start(move, SAFE_TO_REPEAT),
+      /the global service logs mounts it/,
+    );
+    world.swarm.setService("logs", constrain("node.id==n2"));
+    await world.transfers.start(move, SAFE_TO_REPEAT);
+    await world.runUntil("the move ends", () => !isTransferActive(world.row("claim")));
+    assert.equal(world.row("claim").binding?.nodeId, "n2");
+    assert.equal(world.machine("n2").volumes.get("claim")?.writes, 7);
+  });
+
   it("stops no task if the target's engine has an unreported volume of that name", async () => {
     await using world = await startDatabase();
     await world.transfers.start(MOVE, SAFE_TO_REPEAT);

@@ -115,7 +115,10 @@ class VolumesRun implements FeatureRun {
     );
     const isDue = redeployedMs === undefined || now - redeployedMs > REDEPLOY_INTERVAL_MS;
     if (isDue && (await owner.deploy())) this.#redeployedMs.set(owner, now);
-    for (const task of isDue ? tasks : []) await this.#operator.adoptFromEarlierNamespace(task);
+    for (const task of isDue ? tasks : []) {
+      await this.#operator.adoptFromEarlierNamespace(task);
+      await this.#operator.gatherUnboundClaim(task);
+    }
     if (this.#waits.excuses(owner.workload, tasks, view)) return undefined;
     const states = tasks.map(({ id, status }) => `${id} ${status.state} ${status.error}`);
     return `${name} does not run: ${states.join(", ")}`;

@@ -74,6 +74,26 @@ export class VolumeOperator {
     }
   }
 
+  /**
+   * Follows the remedy of a global task whose claim has no node, but has data on another node. A
+   * move leaves such data if its target is unreachable until the claim has been deleted.
+   */
+  async gatherUnboundClaim({ nodeId, status, spec }: TaskRow): Promise<void> {
+    const sentences = listSentences(readError(status));
+    const reason = sentences.find(({ Code }) => Code === "own-volumes-on-node");
+    const volume = spec.Volumes?.find(({ Persistent }) => Persistent)?.Persistent?.Name;
+    if (reason === undefined || volume === undefined) return;
+    const volumes = await this.#user.listVolumes();
+    if (!volumes.some(({ name, state }) => name === volume && state === "unbound")) return;
+    const node = String(reason.Params?.["node"]);
+    await this.#run(`volume adopt --node ${node} ${volume}`, (client) =>
+      client.adopt(volume, node, this.#chooseCopy(volume, node)),
+    );
+    await this.#run(`volume move ${volume} ${nodeId}`, (client) =>
+      client.startTransfer({ kind: "move", volume, node: nodeId }),
+    );
+  }
+
   /** Returns the newest copy of a claim if a node has several, as `--from` requires. */
   #chooseCopy(claim: string, node: string): string | undefined {
     const copies = this.#world.agents

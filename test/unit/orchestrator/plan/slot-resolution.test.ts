@@ -105,7 +105,7 @@ function resolve(scenario: Scenario): string {
   const task = { ...PLACED, spec, ...scenario.task } as unknown as TaskRow;
   const slot = earlierTask ? [{ ...task, ...earlierTask }] : [];
   const result = resolveSlot({ ...createCluster(scenario), service, slot, now: 0 }, task);
-  if (result.kind === "in-doubt") return JSON.stringify(result.error);
+  if (result.kind === "in-doubt") return JSON.stringify(result);
   return result.kind === "bound" ? result.node.nodeId : "new";
 }
 
@@ -374,6 +374,12 @@ describe("a slot with a declared volume", () => {
       record("b", { previousClaim: "claim", binding: place("b", 9) }),
     ],
   });
+
+  check(
+    "advises adopting the data before moving it to the node of a global task",
+    /own-volumes-on-node.*kvorum volume adopt --node a claim && kvorum volume move claim b/,
+    { ...claim, nodes: { a: copy }, task: { nodeId: "b" } },
+  );
 
   const ofOtherTenant = {
     spec: {

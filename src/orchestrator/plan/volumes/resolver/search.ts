@@ -15,7 +15,7 @@ import {
   type VolumeRow,
 } from "../../../../model/workload/index.ts";
 import type { ServiceDraft } from "../../draft.ts";
-import { compilePlacement, type NodePredicate } from "../../placement/constraint.ts";
+import { compilePlacement } from "../../placement/constraint.ts";
 import { listSearchedDevices } from "../../placement/devices.ts";
 import { isTaskScheduled } from "../../placement/node-loads.ts";
 import { shouldTaskRun } from "../../states.ts";
@@ -36,6 +36,7 @@ import { describeSilence, doubt, listHostnames, type SlotDoubt, toRef } from "./
 /** One volume or directory of a task, and the nodes that have data for it. */
 interface Finding {
   readonly name: string;
+  readonly isDeclared: boolean;
   readonly holders: readonly DataHolder[];
 }
 
@@ -60,9 +61,14 @@ export function searchData(
   if (unbound.length + storage.length === 0) return known.bound;
   const isEligible = compilePlacement(getTaskView(task.spec).placement);
   const findings: readonly Finding[] = [
-    ...unbound.map((row) => ({ name: row.spec.Name, holders: listAdoptableCopies(context, row) })),
+    ...unbound.map((row) => ({
+      name: row.spec.Name,
+      isDeclared: true,
+      holders: listAdoptableCopies(context, row),
+    })),
     ...storage.map((one) => ({
       name: one.localName,
+      isDeclared: false,
       holders: listSlotHolders(context, task, one, isEligible),
     })),
   ];
@@ -79,7 +85,7 @@ export function searchData(
   if (silent.length > 0) return describeSilence(silent, findings[0]?.name ?? "");
   const [foreign] = unbound.flatMap((row) => checkEarlierNamespace(context, row) ?? []);
   if (foreign !== undefined) return foreign;
-  return found.length === 0 ? known.bound : chooseHolder(context, found, known.bound, isEligible);
+  return found.length === 0 ? known.bound : chooseHolder(context, task, found, known.bound);
 }
 
 /**
@@ -118,9 +124,9 @@ function checkEarlierNamespace(context: VolumeContext, row: VolumeRow): SlotDoub
 /** Returns the one node that has all the data, or asks the user to choose. */
 function chooseHolder(
   { service }: VolumeContext,
+  task: TaskRow,
   found: readonly Finding[],
   bound: VolumeNodeRef | undefined,
-  isEligible: NodePredicate,
 ): VolumeNodeRef | SlotDoubt {
   const [{ name, holders } = { name: "", holders: [] }] = found;
   const lacks = (node: VolumeNodeRef): Finding | undefined =>
@@ -130,21 +136,9 @@ function chooseHolder(
   const expected = bound ?? (first && toRef(first));
   const elsewhere = expected && lacks(expected);
   if (expected !== undefined && elsewhere !== undefined)
-    return doubt(
-      explain("data-split", {
-        volume: elsewhere.name,
-        text: listHostnames(elsewhere.holders),
-        node: expected.hostname,
-      }),
-      explain("fix-gather", {
-        command: `kvorum volume move ${elsewhere.name} ${expected.hostname}`,
-      }),
-      explain("fix-without-volume", {
-        volume: elsewhere.name,
-        command: `kvorum volume adopt --empty --node ${expected.hostname} ${elsewhere.name}`,
-      }),
-    );
+    return describeDataElsewhere(task, elsewhere, expected);
   if (bound !== undefined) return bound;
+  const isEligible = compilePlacement(getTaskView(task.spec).placement);
   const eligible = preferHolders(complete, ({ node }) => isEligible(node));
   const candidates = preferHolders(eligible, ({ row }) => row !== undefined);
   const [chosen] = preferHolders(candidates, ({ node }) => node.status.state === "ready");
@@ -170,6 +164,28 @@ function chooseHolder(
     );
   const reasons = [explain("volume-ambiguous", copies), describeLastMove(candidates)];
   return doubt(joinExplanations(reasons), explain("fix-constrain-copy", { command }), sharing);
+}
+
+/** Explains that a task must run on a node that lacks the data for one of its volumes. */
+function describeDataElsewhere(
+  task: TaskRow,
+  { name, isDeclared, holders }: Finding,
+  { hostname }: VolumeNodeRef,
+): SlotDoubt {
+  const text = listHostnames(holders);
+  const move = `kvorum volume move ${name} ${hostname}`;
+  // A declared volume cannot move until it has a node.
+  const adopt = `kvorum volume adopt --node ${holders.length === 1 ? text : "NODE"} ${name}`;
+  return doubt(
+    task.nodeId === ""
+      ? explain("data-split", { volume: name, text, node: hostname })
+      : explain("own-volumes-on-node", { node: text }),
+    explain("fix-gather", { command: isDeclared ? `${adopt} && ${move}` : move }),
+    explain("fix-without-volume", {
+      volume: name,
+      command: `kvorum volume adopt --empty --node ${hostname} ${name}`,
+    }),
+  );
 }
 
 /** Names the copy that a forgotten move has made last, if the copies' labels show one. */

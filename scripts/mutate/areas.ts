@@ -29,6 +29,11 @@ export const AREAS: readonly Area[] = [
     tests: ["daemon/roles/server-", "daemon/roles/sole-bootstrap"],
   },
   {
+    name: "lifecycle",
+    sources: ["daemon/lifecycle/*", "daemon/lifecycle/joining/"],
+    tests: ["daemon/lifecycle/", "cluster/storage/repair"],
+  },
+  {
     name: "backups",
     sources: ["daemon/backup/"],
     tests: ["daemon/backup/", "daemon/roles/backups"],

@@ -103,6 +103,11 @@ describe("the guard of a container's data", () => {
     assert.deepEqual(await guard.admitStart(), ["check local", "ask to use data"]);
   });
 
+  it("checks the other attached volumes if the assignment lacks the record of one", async () => {
+    const volumes = ROWS.filter(({ id }) => id !== "directory");
+    assert.deepEqual(await createGuard([], ATTACHED, volumes).checkVolumes(), ["check local"]);
+  });
+
   it("asks the leader before creating a task volume that has a record", async () => {
     const guard = createGuard([]);
     assert.deepEqual(await guard.createTaskVolume("data"), [

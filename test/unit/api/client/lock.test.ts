@@ -100,6 +100,20 @@ describe("a lock", () => {
       assert.equal(lock.lost.aborted, true);
     });
 
+  it("does not count a rate limit against the caller's retries", async () => {
+    const { route, lock } = await hold({ retries: 1 });
+    await route.run(5_000, 429);
+    assert.equal(lock.lost.aborted, false);
+  });
+
+  it("is not reported as lost after its release", async () => {
+    const { route, lock } = await hold({});
+    const released = lock.release();
+    await route.run(30_000);
+    await released;
+    assert.equal(lock.lost.aborted, false);
+  });
+
   for (const limit of [1, 2]) {
     it(`with limit ${limit} can be tried once, which leaves nothing behind`, async () => {
       const key = `tried-${limit}`;

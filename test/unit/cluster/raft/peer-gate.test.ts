@@ -30,12 +30,17 @@ function untilAllHave(world: World, commands: readonly string[]): Promise<void> 
   );
 }
 
-function damage(world: World, name: string, epoch?: string): { storage: RaftStorage } {
+function damage(
+  world: World,
+  name: string,
+  epoch?: string,
+  replacedBy?: "recovery",
+): { storage: RaftStorage } {
   world.setDisk(name, new FakeDisk());
   const storage = world.at(name).disk.open();
   const load = async () => ({
     ...(await storage.log.load()),
-    damage: { description: "bad", epoch },
+    damage: { description: "bad", epoch, replacedBy },
   });
   return { storage: { ...storage, log: { ...storage.log, load } } };
 }
@@ -88,20 +93,24 @@ describe("Raft's epochs", () => {
     await assert.rejects(world.recover("a", []), { code: "bad-request" });
   });
 
-  it("refills a damaged server from a later epoch only after `followEpoch`", async () => {
-    const world = await form();
-    const { epoch: previous = "" } = world.node("a").status().configuration;
-    for (const name of NAMES) world.kill(name);
-    await world.recover("a", ["a"]);
-    await world.start("b", damage(world, "b", previous));
-    const leader = world.node("a");
-    await world.until(() => leader.holdsLease());
-    await world.finish(leader.changeMembership({ kind: "add-learner", ...voter("b") }));
-    await world.clock.run(3_000);
-    assert.equal(world.at("b").disk.hardState.term, 0);
-    world.node("b").followEpoch(leader.status().configuration.epoch ?? "");
-    await world.until(() => world.at("b").machine.list.join() === "first");
-  });
+  for (const state of ["damaged", "replaced"])
+    it(`refills a ${state} server from a later epoch only after followEpoch`, async () => {
+      const world = await form();
+      const { epoch: previous = "" } = world.node("a").status().configuration;
+      for (const name of NAMES) world.kill(name);
+      await world.recover("a", ["a"]);
+      await world.start(
+        "b",
+        damage(world, "b", previous, state === "replaced" ? "recovery" : undefined),
+      );
+      const leader = world.node("a");
+      await world.until(() => leader.holdsLease());
+      await world.finish(leader.changeMembership({ kind: "add-learner", ...voter("b") }));
+      await world.clock.run(3_000);
+      assert.equal(world.at("b").disk.hardState.term, 0);
+      world.node("b").followEpoch(leader.status().configuration.epoch ?? "");
+      await world.until(() => world.at("b").machine.list.join() === "first");
+    });
 
   for (const payload of ["entries", "a snapshot"])
     it(`keeps committed entries that a leader with an old disk contradicts with ${payload}`, async () => {
@@ -212,6 +221,18 @@ describe("Raft's admission", () => {
     });
     assert.deepEqual(grants, [false, true]);
   });
+
+  for (const kind of ["heartbeat", "commit"])
+    it(`suspects its disk only if a ${kind} message commits beyond its log`, async () => {
+      const world = await form();
+      const { term, lastLogIndex, configuration } = world.node("b").status();
+      const faults = [lastLogIndex, lastLogIndex + 1].map((commit) => {
+        const fields = kind === "heartbeat" ? { sent: 0, read: 0 } : {};
+        world.inject("b", "a", { kind, term, commit, epoch: configuration.epoch ?? "", ...fields });
+        return world.node("b").fault?.kind;
+      });
+      assert.deepEqual(faults, [undefined, "damaged"]);
+    });
 
   it("remembers across a restart that a heartbeat has exposed an old copy of its disk", async () => {
     const world = await form();

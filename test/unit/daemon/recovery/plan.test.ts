@@ -156,6 +156,11 @@ describe("the plan of a recovery", () => {
     assert.equal(ofBackups.judge(server("unseen", "a1 x2")), undefined);
   });
 
+  it("does not list a backup among the servers whose logs it releases", async () => {
+    const { released } = await recover(FORKS["two backups that overlap"](), { keep: "one" });
+    assert.deepEqual(released, []);
+  });
+
   it("contains the logs of earlier epochs only if its snapshot is exact", async () => {
     const old = server("old", "a1");
     const { lineage } = await recover([old]);

@@ -32,3 +32,22 @@ describe("the growth estimate counts each check's copy of its service's tags", (
     assert.ok(bytes > MIN_GROWTH_BYTES, `${bytes} bytes`);
   });
 });
+
+describe("the growth estimate of a row that already exists", () => {
+  it("counts only the difference in size", () => {
+    const harness = new StoreHarness();
+    const register = (tagBytes: number) => ({
+      node: node("n1"),
+      skipNodeUpdate: false,
+      service: service("web", { tags: ["x".repeat(tagBytes)] }),
+      checks: [],
+    });
+    harness.run("catalog.register", register(TAG_BYTES));
+    const estimate = (tagBytes: number) =>
+      sum(
+        estimateGrowth(harness.store.tables, "catalog.register", register(tagBytes), () => false),
+      );
+    assert.ok(estimate(TAG_BYTES) < TAG_BYTES / 10, `${estimate(TAG_BYTES)} bytes`);
+    assert.ok(estimate(2 * TAG_BYTES) >= TAG_BYTES, `${estimate(2 * TAG_BYTES)} bytes`);
+  });
+});

@@ -223,6 +223,19 @@ describe("receipts", () => {
     assert.deepEqual([replica.send("a", {}, READ), replica.send("a")], ["applied", "applied"]);
   });
 
+  it("count the memory of each row in a result, and not only its text", () => {
+    const replica = new Replica();
+    replica.set("k", "v");
+    const read = (count: number): Command => ({
+      type: "txn",
+      body: { ops: Array(count).fill({ kind: "kv", op: { verb: "get", key: key("k") } }) },
+    });
+    replica.send("few", {}, read(100));
+    replica.send("many", {}, read(20_000));
+    assert.equal((replica.send("few") as TxnResponse).results.length, 100);
+    assert.equal(replica.send("many"), undefined);
+  });
+
   it("drop a result that is too large or purged, and still recognize its write", () => {
     const replica = new Replica();
     replica.set("k", "x".repeat(3_000_000));

@@ -30,6 +30,16 @@ describe("the restore of a volume that has never moved", () => {
     assert.deepEqual([row.binding?.nodeId, row.data], ["n2", "required"]);
   });
 
+  it("marks each node that the data has left as stale once, and never the current one", () => {
+    const listStale = (saved: object, current: object) =>
+      restoreVolume(saved, current).staleCopies?.map(({ nodeId }) => nodeId);
+    const staleCopies = [{ ...bindTo("n1"), since: 1 }];
+    assert.equal(listStale({}, {}), undefined);
+    assert.deepEqual(listStale({}, { binding: bindTo("n2") }), ["n1"]);
+    assert.deepEqual(listStale({}, { binding: bindTo("n2"), staleCopies }), ["n1"]);
+    assert.equal(listStale({ binding: bindTo("") }, {}), undefined);
+  });
+
   it("keeps the current node of a volume that is still unused", () => {
     const { binding, data } = restoreVolume({}, { binding: bindTo("n2") });
     assert.deepEqual([binding?.nodeId, data], ["n2", undefined]);

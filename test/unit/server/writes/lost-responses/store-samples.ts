@@ -53,6 +53,12 @@ export const STORE_SAMPLES: SampleTable = {
         ops: [{ kind: "service", verb: "delete", service: REGISTRATION.service, index: 0 }],
       };
     },
+    "txn.remove (delete-cas)": async (server) => {
+      await register(server);
+      const { service } = REGISTRATION;
+      const index = server.node.state.catalog.nodeServices("n1").value?.services[0]?.modifyIndex;
+      return { ops: [{ kind: "service", verb: "delete-cas", service, index }] };
+    },
   },
   "Session.Create": {
     "session.create": async (server) => {

@@ -65,3 +65,18 @@ describe("leaving a cluster", () => {
     assert.deepEqual(readAll(), AGENT_FILES);
   });
 });
+
+describe("an agent without a data directory", () => {
+  it("touches no file, since every path would be relative to its working directory", async () => {
+    const files = new Proxy({} as never, {
+      get: (_target, method) => assert.fail(`called ${String(method)} on the file system`),
+    });
+    const membership = new MembershipFile(files, "");
+    assert.equal(await membership.read(), undefined);
+    await membership.write({ role: "manager", nodeId: "n1", datacenter: "dc1" } as never);
+    const rollBack = await membership.checkpoint();
+    await rollBack();
+    await membership.deleteReplica({ files } as never);
+    await membership.deleteClusterState();
+  });
+});

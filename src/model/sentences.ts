@@ -498,6 +498,8 @@ export const RECOGNIZED_SENTENCES = {
   "update-rolled-back": "update rolled back due to failure or early termination of task {task}",
   "rollback-paused": "rollback paused due to failure or early termination of task {task}",
   "update-checks-requests": "update in progress, comparing the requests of both revisions",
+  "update-doubts-requests":
+    "update in progress, comparing the requests of both revisions; the new one fails more so far",
   "requests-pass": "update in progress, the new revision serves its requests",
   "no-verdict":
     "too few comparable requests for a verdict on the new revision ({failed} of {total} failed)",

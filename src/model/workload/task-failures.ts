@@ -130,7 +130,8 @@ export function findRequestFailure(status?: { message: string }): Explanation | 
 
 /** Reports whether an update can still fail, because it has not compared enough requests. */
 export function awaitsVerdict(status: ServiceRow["updateStatus"]): boolean {
-  return readMessage(status)?.Code === "update-checks-requests";
+  const code = readMessage(status)?.Code;
+  return code === "update-checks-requests" || code === "update-doubts-requests";
 }
 
 /**

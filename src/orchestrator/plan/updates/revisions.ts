@@ -4,6 +4,7 @@ import {
   encodeMessage,
   explain,
   joinExplanations,
+  readMessage,
 } from "../../../model/index.ts";
 import {
   FIRST_REVISION,
@@ -22,7 +23,7 @@ import type { NodeLookup } from "../placement/node-loads.ts";
 import { getJobSchedule } from "../placement/schedule.ts";
 import { isTaskLive } from "../states.ts";
 import type { StoreMetadata } from "../store-metadata.ts";
-import { recordHealth, toVersionHealth } from "./revision-health.ts";
+import { recordHealth, toVersionHealth, wasRejected } from "./revision-health.ts";
 import {
   classifySpecChange,
   haveSameJobWorkload,
@@ -89,13 +90,14 @@ export function applyServiceSpecUpdate(
   const isRunStateOnly = deepEqual(before, spec) && !deepEqual(service.spec, spec);
   const specIndex = change === "none" ? service.specIndex : nextSpecIndex(service);
   const isStillPromoted = change === "scheduling" && service.promotedIndex === service.specIndex;
+  const read = change === "workload" ? readFinalHistory : readHistory;
   return {
     ...service,
     ...(isRunStateOnly ? {} : asPrevious(service)),
     spec,
     specIndex,
     ...(isStillPromoted ? { promotedIndex: specIndex } : {}),
-    versions: isScaledOnly ? service.versions : addVersion(readHistory(service, context)),
+    versions: isScaledOnly ? service.versions : addVersion(read(service, context)),
     updateStatus: statusAfterEdit(service, spec, change),
     job: jobAfterEdit(service, spec, context, isUpdateForced(service.spec, spec)),
   };
@@ -270,6 +272,19 @@ function jobAfterEdit(
 function getCompletions(spec: ServiceSpec): number {
   const { mode } = getServiceView(spec);
   return mode.kind === "replicated-job" ? mode.completions : 1;
+}
+
+/**
+ * Returns the history for an edit that replaces the revision. If the comparison of requests has
+ * found nothing against the revision yet, its tasks alone decide its health.
+ */
+function readFinalHistory(service: ServiceRow, context: RevisionContext): VersionHistory {
+  const history = readHistory(service, context);
+  const isUnchallenged =
+    readMessage(service.updateStatus)?.Code === "update-checks-requests" && !wasRejected(service);
+  if (!isUnchallenged) return history;
+  const updateStatus = createUpdateStatus("updating", explain("update-running"), context.at);
+  return { ...history, current: readHistory({ ...service, updateStatus }, context).current };
 }
 
 /** Returns the versions with their health records, which it first brings up to date. */

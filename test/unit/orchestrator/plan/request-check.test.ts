@@ -190,6 +190,64 @@ describe("a release that fails its requests [slow]", () => {
   });
 });
 
+describe("a rollback after a release was superseded during its trial [slow]", () => {
+  async function supersedeAndRollBack(site: RoutedSite): Promise<readonly string[]> {
+    await site.run(15_000);
+    assert.deepEqual(site.routedImages, ["app:2"]);
+    assert.match(site.status.message, /comparing the requests/);
+    site.swarm.setImage("web", "app:3");
+    site.swarm.listRequests = () => [];
+    assert.equal(await site.finish(), "completed");
+    site.swarm.rollBack("web");
+    await site.finish();
+    return site.routedImages;
+  }
+  const options = { count: 1, hasHealthCheck: false };
+
+  it("returns to it if too few requests had arrived", async () => {
+    await using site = await RoutedSite.deploy(GOOD, options);
+    site.perSecond = 0.1;
+    assert.deepEqual(await supersedeAndRollBack(site), ["app:2"]);
+  });
+
+  it("returns to it if the leader had no request counts", async () => {
+    await using site = await RoutedSite.deploy(GOOD, options);
+    site.swarm.listRequests = () => undefined;
+    assert.deepEqual(await supersedeAndRollBack(site), ["app:2"]);
+  });
+
+  for (const outcome of ["failed", "refused"] as const)
+    it(`skips it if its requests had ${outcome}, also under a new leader`, async () => {
+      const respond: Application = ({ isNew }) => (isNew ? outcome : "succeeded");
+      await using site = await RoutedSite.deploy(respond, options);
+      await site.run(8_000);
+      site.swarm.listRequests = () => undefined;
+      site.swarm.electLeader();
+      assert.deepEqual(await supersedeAndRollBack(site), ["app:1"]);
+    });
+
+  it("skips it if it failed, and still served when its successor was superseded too", async () => {
+    await using site = await RoutedSite.deploy(BROKEN, options);
+    await site.run(15_000);
+    site.swarm.listRequests = () => undefined;
+    site.swarm.setImage("web", "app:3");
+    await site.run(500);
+    assert.match(site.status.message, /comparing the requests/);
+    site.swarm.setImage("web", "app:4");
+    const healthy = site.swarm.service("web").versions.filter(({ unhealthy }) => !unhealthy);
+    const images = healthy.map(({ spec }) => spec.TaskTemplate.ContainerSpec?.Image);
+    assert.deepEqual(images, ["app:1"]);
+  });
+
+  it("skips it if it was rejected before", async () => {
+    await using site = await RoutedSite.deploy(BROKEN, options);
+    await site.finish();
+    site.perSecond = 0;
+    site.retry();
+    assert.deepEqual(await supersedeAndRollBack(site), ["app:1"]);
+  });
+});
+
 describe("a rollout with routed requests completes [slow]", () => {
   async function assertCompletes(respond: Application, options: SiteOptions): Promise<void> {
     await using site = await RoutedSite.deploy(respond, options);

@@ -356,6 +356,20 @@ describe("the store quota", () => {
     assert.ok(await generate("team-b", 0), "another tenant's upkeep in a full store");
   });
 
+  it("limits a namespace as soon as a policy makes it a tenant", async () => {
+    await using bench = new Bench();
+    const data = { text: "x".repeat(20_000) };
+    const add = (name: string) =>
+      batch(resource("ConfigMap", name, { metadata: { name, namespace: "team" }, data }));
+    for (let at = 0; bench.sizeBytes < 0.85 * QUOTA_BYTES; at++)
+      assert.ok(await bench.submit("swarm.write", add(`a${at}`)));
+    assert.ok(bench.admits("swarm.write", add("next")));
+    const rules = 'kubernetes_namespace "team" { policy = "write" }';
+    const put = { id: "p", name: "p", description: "", rules, datacenters: [] };
+    bench.harness.run("acl.write", batch({ table: "aclPolicies" as const, seen: undefined, put }));
+    assert.equal(bench.admits("swarm.write", add("next")), false);
+  });
+
   it("warns after refusing a tenant's write, until that tenant has room again", async () => {
     await using bench = new Bench();
     const rules = 'kubernetes_namespace "team" { policy = "write" }';

@@ -294,6 +294,19 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
     assert.equal((await cluster.send(token, "PUT", `${path}/r`, role)).status, 200);
   });
 
+  it("refuses an aggregation rule, which could collect any rule, from a limited account", async () => {
+    const token = await cluster.createAccount("collect");
+    const rules = [allow("create", "clusterroles", { apiGroups: ["rbac.authorization.k8s.io"] })];
+    await cluster.grant("collect", ...rules);
+    await cluster.bind("collect", "collect");
+    const create = async (fields: object) => {
+      const role = { metadata: { name: "collector" }, ...fields };
+      return (await cluster.send(token, "POST", `${RBAC}/clusterroles?dryRun=All`, role)).status;
+    };
+    const aggregationRule = { clusterRoleSelectors: [{ matchLabels: { team: "shop" } }] };
+    assert.deepEqual([await create({ rules }), await create({ aggregationRule })], [201, 403]);
+  });
+
   it("aggregates a labeled role into view, edit and admin, until it is deleted", async () => {
     const token = await cluster.createAccount("sum");
     await cluster.bind("sum", "admin");

@@ -381,6 +381,16 @@ describe("a server with ACLs [slow]", { timeout: 120_000 }, () => {
     return node.backend.call("Swarm.Admit", { admission, options: WRITE });
   }
 
+  it("issues no ACL token to a member that enrolls without a join token", async () => {
+    const { Config } = await manage<{ Config: { NodeID: string } }>("GET", "agent/self");
+    const admission = {
+      ...{ secret: "", agentName: "", agentId: Config.NodeID, address: "127.0.0.1" },
+      ...{ managerAddress: "", availability: "active" },
+    } as const;
+    const admitted = await node.backend.call("Swarm.Admit", { admission, options: WRITE });
+    assert.equal(admitted.access, undefined);
+  });
+
   it("sends the routing table, which has the keys of certificates, to no reader or tenant", async () => {
     const { nodeId } = await admit("10.0.0.3");
     const poll = async (token: string) =>

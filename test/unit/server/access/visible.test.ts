@@ -51,6 +51,18 @@ describe("the ACL filters", () => {
     assert.deepEqual(result.value, [{ ...value[0], token: "<hidden>" }]);
   });
 
+  it("refuse a tenant the description of a release that exceeds its namespace", async () => {
+    const { access } = createAccess('kubernetes_namespace "team" { policy = "read" }');
+    const ID = "helm/team/shop";
+    const describeRelease = async (ExceedsNamespace: boolean) => {
+      const request = { target: ID, options } as MethodRequest<"Application.Describe">;
+      const read = () => ({ value: { ID, ExceedsNamespace, Objects: [] } }) as never;
+      return access.call("Application.Describe", request, read);
+    };
+    await assert.doesNotReject(describeRelease(false));
+    await assert.rejects(describeRelease(true), { code: "permission-denied" });
+  });
+
   it("leave a list of policies as it is", () => {
     const { access } = createAccess('acl = "read"');
     const value = { rows: { aclPolicies: [] } };

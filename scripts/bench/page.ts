@@ -85,10 +85,9 @@ export class ResultsPage {
     const section = PAGE_SECTIONS[name] ?? {};
     const { summary = "", method = "" } = section;
     const render = section.render ?? ((shown) => renderTable(shown, SECTION_PEERS[name]));
-    const runCount = rows[0]?.ours.length;
-    if (runCount === undefined) throw new Error(`Section ${name} has no results`);
+    if (rows.length === 0) throw new Error(`Section ${name} has no results`);
 
-    const source = `${this.#listVersions(name, rows)}: ${describeRuns(runCount)}`;
+    const source = `${this.#listVersions(name, rows)}: ${describeRuns(countPublishedRuns(name))}`;
     const { rounds, seconds, manyKeys } = this.#settings;
     const size = section.usesManyKeys ? ` --keys ${manyKeys}` : "";
     const options = section.runsOnce ? "" : ` --rounds ${rounds} --seconds ${seconds}${size}`;

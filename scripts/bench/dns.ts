@@ -18,9 +18,12 @@ const SERVICES_PER_TRANSACTION = 60;
 const WRITERS = 8;
 const TCP_CONNECTIONS = 16;
 
+/** A list to cycle through, or a function that returns the next query. */
+type Questions = readonly Buffer[] | (() => Buffer);
+
 interface Kind {
   readonly name: string;
-  readonly questions: readonly Buffer[];
+  readonly questions: Questions;
   /** Whether the benchmark page includes this query type. */
   readonly onPage?: true;
 }
@@ -50,12 +53,12 @@ const KINDS: readonly Kind[] = [
     questions: buildQueries(CASE_VARIANTS, (n) => `A ${randomizeCase("web.service.consul", n)}`),
   },
   {
-    name: "A, cycling through 10,000 services",
+    name: "A, cycling through 10,000 services (mostly cached)",
     onPage: true,
     questions: buildQueries(MANY_NAMES, (n) => `A s${n}.service.consul`),
   },
   {
-    name: "SRV, cycling through 10,000 services",
+    name: "SRV, cycling through 10,000 services (mostly cached)",
     onPage: true,
     questions: buildQueries(MANY_NAMES, (n) => `SRV s${n}.service.consul edns=1232`),
   },
@@ -67,9 +70,9 @@ const KINDS: readonly Kind[] = [
     ),
   },
   {
-    name: "A, cycling through 10,000 nonexistent names",
+    name: "A, a new nonexistent name each time",
     onPage: true,
-    questions: buildQueries(MANY_NAMES, (n) => `A none${n}.service.consul`),
+    questions: buildUniqueQueries((n) => `A none${n}.service.consul`),
   },
 ];
 
@@ -186,13 +189,16 @@ interface Rate {
 
 async function overUdp(
   server: ServerProcess,
-  questions: readonly Buffer[],
+  questions: Questions,
   seconds: number,
 ): Promise<Rate> {
   let answered = 0;
   let asked = 0;
   const sockets = Array.from({ length: SOCKETS }, () => dgram.createSocket("udp4"));
-  const next = (): Buffer => questions[asked++ % questions.length] ?? Buffer.alloc(0);
+  const next =
+    typeof questions === "function"
+      ? questions
+      : (): Buffer => questions[asked++ % questions.length] ?? Buffer.alloc(0);
   let before = 0;
   const lost = setInterval(() => {
     // If no response arrived during this interval, assume that all in-flight queries were lost and
@@ -264,6 +270,12 @@ function computeRate(answered: number, ms: number, processorMs: number): Rate {
 
 function buildQueries(count: number, text: (n: number) => string): readonly Buffer[] {
   return Array.from({ length: count }, (_, n) => encodeTestQuery(text(n)));
+}
+
+/** Returns a source of queries that never repeat, so that no cache can answer them. */
+function buildUniqueQueries(text: (n: number) => string): Questions {
+  let count = 0;
+  return () => encodeTestQuery(text(count++));
 }
 
 /** Randomizes the case of a name from the given bits, as resolvers do (0x20 encoding). */

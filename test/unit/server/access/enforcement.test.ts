@@ -384,8 +384,12 @@ describe("a server with ACLs [slow]", { timeout: 120_000 }, () => {
   it("issues no ACL token to a member that enrolls without a join token", async () => {
     const { Config } = await manage<{ Config: { NodeID: string } }>("GET", "agent/self");
     const admission = {
-      ...{ secret: "", agentName: "", agentId: Config.NodeID, address: "127.0.0.1" },
-      ...{ managerAddress: "", availability: "active" },
+      secret: "",
+      agentName: "",
+      agentId: Config.NodeID,
+      address: "127.0.0.1",
+      managerAddress: "",
+      availability: "active",
     } as const;
     const admitted = await node.backend.call("Swarm.Admit", { admission, options: WRITE });
     assert.equal(admitted.access, undefined);

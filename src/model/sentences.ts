@@ -220,6 +220,8 @@ export const COMPOSED_SENTENCES = {
   "fix-node-drained": "Remove {node} from the cluster or, to use it again, run: {command}",
   "fix-consul-server":
     "It is a Consul server, and should stay stopped while Kvorum is the active store. To check, run: {command}",
+  "node-replaced": "A running node with another ID has taken this node's name",
+  "fix-node-replaced": "Remove the earlier node: {command}",
   "fix-node-down": "If {node} is gone for good, run: {command}",
 
   // Remedies.

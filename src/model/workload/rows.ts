@@ -113,7 +113,7 @@ export interface NodeRow extends Row {
   readonly spec: NodeSpec;
   /** The row's `modifyIndex` just before the last user update. See `ServiceRow.changedOn`. */
   readonly changedOn?: number;
-  /** The agent's name and ID in gossip and the catalog. */
+  /** The agent's name when it joined, to which its ACL token is bound, and its ID. */
   readonly agentName: string;
   readonly agentId: string;
   /** The agent's current role. `spec.Role` is the desired role. */

@@ -13,9 +13,9 @@ import { formatNodeRemoval, getNodeStatusCode, hasLeftCluster } from "../plan/in
 
 const MAX_LISTED_NODES = 5;
 
-/** Returns the node's name in the catalog. */
+/** Returns the node's name in the catalog. After a rename, `agentName` is the earlier name. */
 export function getNodeName(node: NodeRow | undefined): string {
-  return node?.agentName || (node?.description?.Hostname ?? "");
+  return node?.description?.Hostname || (node?.agentName ?? "");
 }
 
 /** Lists the names of the first few nodes, for a sentence. */
@@ -47,6 +47,7 @@ function hasLostEngine({ description }: NodeRow): boolean {
 export function listNodeProblems(
   node: NodeRow,
   mayBeRestarting = false,
+  namesakes: readonly NodeRow[] = [],
 ): readonly ClusterProblem[] {
   const { status, description, updatedAt } = node;
   const Node = getNodeName(node);
@@ -54,7 +55,13 @@ export function listNodeProblems(
   const condition = getNodeCondition(node);
   if (condition === "restarting" || hasLeftCluster(node)) return [];
   if (condition === "down") {
-    const command = formatNodeRemoval(node);
+    const command = formatNodeRemoval(node, namesakes);
+    if (namesakes.some((other) => other.status.state !== "down")) {
+      const text = toProblemText(explain("node-replaced"));
+      const Remedies = [explain("fix-node-replaced", { command })];
+      const Code = "node-down";
+      return [{ ...subject, Code, Severity: "warning", ...text, Since: updatedAt, Remedies }];
+    }
     const Remedies = [suggestAgentStart(Node), explain("fix-node-down", { node: Node, command })];
     const text = toProblemText(status.wasStopped ? explain("agent-stopped") : readMessage(status));
     const Severity = status.wasStopped && mayBeRestarting ? "warning" : "critical";

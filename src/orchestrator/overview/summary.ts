@@ -23,6 +23,7 @@ import {
   hasLeftCluster,
   isTaskScheduled,
   isTaskTerminal,
+  listNamesakes,
   suggestRemedies,
 } from "../plan/index.ts";
 import { summarizeBackups } from "./backups.ts";
@@ -95,7 +96,7 @@ export function* summarizeWorkloads(
       tasks.length === 0 && now - row.updatedAt < getRestartGraceMs(view.cluster?.spec);
     problems.push(
       ...listDrainProblems(row, tasks.length),
-      ...listNodeProblems(row, mayBeRestarting),
+      ...listNodeProblems(row, mayBeRestarting, listNamesakes(view, row)),
     );
     yield;
   }

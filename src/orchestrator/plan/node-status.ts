@@ -1,3 +1,4 @@
+import { appendToGroup } from "../../lib/util/collections/maps.ts";
 import {
   type Explanation,
   encodeMessage,
@@ -6,8 +7,12 @@ import {
   readMessage,
 } from "../../model/index.ts";
 import type { NodeRow, NodeState, NodeStatusCode } from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 
 type Status = NodeRow["status"];
+
+/** Groups the nodes once for each version of their table. */
+const nodesByName = new WeakMap<object, Map<string, NodeRow[]>>();
 
 const STATUSES: Readonly<
   Record<NodeStatusCode, { readonly state: NodeState; readonly message: Explanation }>
@@ -43,9 +48,28 @@ export function hasLeftCluster({ status }: NodeRow): boolean {
   return getNodeStatusCode(status) === "left";
 }
 
+/**
+ * Returns the other nodes with the name of a node that is down. A machine that joins again with an
+ * empty data directory is such a node.
+ */
+export function listNamesakes({ nodes }: WorkloadStateView, node: NodeRow): readonly NodeRow[] {
+  const name = node.description?.Hostname;
+  if (node.status.state !== "down" || !name) return [];
+  const named = nodesByName.get(nodes.root) ?? new Map<string, NodeRow[]>();
+  if (!nodesByName.has(nodes.root)) {
+    for (const [, row] of nodes.entries())
+      appendToGroup(named, row.description?.Hostname ?? "", row);
+    nodesByName.set(nodes.root, named);
+  }
+  return named.get(name)?.filter(({ id }) => id !== node.id) ?? [];
+}
+
 /** Returns the shell command that removes a lost node. A manager must be demoted first. */
-export function formatNodeRemoval({ id, spec, description }: NodeRow): string {
-  const name = description?.Hostname || id;
+export function formatNodeRemoval(
+  { id, spec, description }: NodeRow,
+  namesakes: readonly NodeRow[],
+): string {
+  const name = (namesakes.length === 0 && description?.Hostname) || id;
   const demotion = spec.Role === "manager" ? `kvorum node demote ${name} && ` : "";
   return `${demotion}kvorum node rm ${name}`;
 }

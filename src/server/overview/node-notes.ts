@@ -16,7 +16,12 @@ export function listNodeNotes(
   { members }: ServerContext,
   canReadNode: (name: string) => boolean,
 ): readonly NodeNote[] {
-  const failed = members.members().filter(({ server, status }) => !server && status === "failed");
+  const all = members.members();
+  // Gossip keeps the earlier name of a renamed agent as a failed member.
+  const aliveIds = new Set(all.flatMap(({ id, status }) => (status === "alive" ? id : [])));
+  const failed = all.filter(
+    ({ id, server, status }) => !server && status === "failed" && !aliveIds.has(id),
+  );
   return failed
     .flatMap(({ name }) => {
       const error = members.getContactError(name);

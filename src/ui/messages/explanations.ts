@@ -494,6 +494,14 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Это сервер Consul, и он должен оставаться остановленным, пока активное хранилище — Kvorum. Чтобы проверить, выполните: {command}",
     zh: "它是 Consul 服务器，在 Kvorum 为活动存储期间应保持停止。要检查，请运行：{command}",
   },
+  "node-replaced": {
+    ru: "Имя этого узла занял работающий узел с другим ID",
+    zh: "另一个 ID 不同且正在运行的节点已占用此节点的名称",
+  },
+  "fix-node-replaced": {
+    ru: "Удалите прежний узел: {command}",
+    zh: "请删除先前的节点：{command}",
+  },
   "fix-node-down": {
     ru: "Если {node} утрачен, выполните: {command}",
     zh: "如果 {node} 已永久下线，请运行：{command}",

@@ -562,6 +562,33 @@ describe("the workload summary", () => {
     assert.match(remedy?.Text ?? "", /node demote n1 && kvorum node rm n1$/);
   });
 
+  it("lists a renamed node under its current name, which the catalog has", async () => {
+    await using swarm = createSwarm(0);
+    swarm.addNode("new", { agentName: "old" });
+    await swarm.run(200);
+    assert.equal(summarize(swarm).nodes[0]?.Name, "new");
+    swarm.setMemberStatus("new", "failed");
+    await swarm.run(1_000);
+    assert.deepEqual(listCodes(swarm), ["new node-down critical"]);
+  });
+
+  it("advises removing by ID a node whose name a running node has taken", async () => {
+    await using swarm = createSwarm(1);
+    swarm.setMemberStatus("n1", "failed");
+    await swarm.run(1_000);
+    const { description } = swarm.view.nodes.get("n1") ?? assert.fail("no node");
+    swarm.addNode("n1-wiped", { agentName: "n1", description });
+    swarm.addNode("id-of-other", { agentName: "n1", description });
+    swarm.setMemberStatus("id-of-other", "failed");
+    await swarm.run(1_000);
+    assert.deepEqual(listCodes(swarm), ["n1 node-down warning", "n1 node-down warning"]);
+    const remedies = summarize(swarm).problems.flatMap(({ Remedies = [] }) => Remedies);
+    assert.deepEqual(remedies.map(({ Text }) => Text).sort(), [
+      "Remove the earlier node: kvorum node rm id-of-other",
+      "Remove the earlier node: kvorum node rm n1",
+    ]);
+  });
+
   it("reports a lost Docker Engine only on a node that had one", async () => {
     await using swarm = createSwarm(1);
     const description = swarm.view.nodes.get("n1")?.description ?? assert.fail("no description");
@@ -570,7 +597,12 @@ describe("the workload summary", () => {
       ["never", ""],
     ] as const)
       swarm.addNode(name, {
-        description: { ...description, Engine: { EngineVersion }, EngineOutage: "lost" },
+        description: {
+          ...description,
+          Hostname: name,
+          Engine: { EngineVersion },
+          EngineOutage: "lost",
+        },
       });
     assert.deepEqual(listCodes(swarm), ["had engine-down critical"]);
   });

@@ -111,7 +111,7 @@ export const listTaskRows: UiListHandler = (call, context, add) => {
 };
 
 function getNodeName(node: NodeRow | undefined): string {
-  return node?.agentName || (node?.description?.Hostname ?? "");
+  return node?.description?.Hostname || (node?.agentName ?? "");
 }
 
 function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): UiListRow {

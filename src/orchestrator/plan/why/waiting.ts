@@ -9,7 +9,7 @@ import {
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
-import { formatNodeRemoval } from "../node-status.ts";
+import { formatNodeRemoval, listNamesakes } from "../node-status.ts";
 import { isTaskScheduled } from "../placement/node-loads.ts";
 import { explainLostReach } from "../reach.ts";
 import { groupBySlot } from "../service-tasks.ts";
@@ -54,5 +54,6 @@ export function suggestBlockedSlotFix(
   const service = view.services.get(task.serviceId);
   if (service === undefined || getServiceView(service.spec).identity === "none") return [];
   const name = node.description?.Hostname || node.id;
-  return [explain("fix-lost-task", { node: name, command: formatNodeRemoval(node) })];
+  const command = formatNodeRemoval(node, listNamesakes(view, node));
+  return [explain("fix-lost-task", { node: name, command })];
 }

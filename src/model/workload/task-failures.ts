@@ -130,8 +130,12 @@ export function findRequestFailure(status?: { message: string }): Explanation | 
 
 /** Reports whether an update can still fail, because it has not compared enough requests. */
 export function awaitsVerdict(status: ServiceRow["updateStatus"]): boolean {
-  const code = readMessage(status)?.Code;
-  return code === "update-checks-requests" || code === "update-doubts-requests";
+  return readMessage(status)?.Code === "update-checks-requests";
+}
+
+/** Reports whether an update awaits its verdict, and the latest comparison found it failing. */
+export function hasFailingRequests(status: ServiceRow["updateStatus"]): boolean {
+  return awaitsVerdict(status) && readMessage(status)?.Params?.["failing"] === 1;
 }
 
 /**

@@ -2,7 +2,6 @@
 import { isWithinWindow } from "../../../lib/util/wall-time.ts";
 import { type Explanation, explain, findPart, readMessage } from "../../../model/index.ts";
 import {
-  awaitsVerdict,
   getContainerView,
   type RequestCounts,
   type RequestSignal,
@@ -14,7 +13,7 @@ import type { ServiceDraft } from "../draft.ts";
 import { REQUEST_CHECK_INTERVAL_MS } from "../limits.ts";
 import { hasLastHealthySpec, isLastHealthy, wasRejected } from "./revision-health.ts";
 import { isServing } from "./stranded-slots.ts";
-import { setUpdateMessage } from "./update-status.ts";
+import { setFailingRequests, setUpdateMessage } from "./update-status.ts";
 
 /** A revision passes after this many requests. A service with fewer in five minutes is idle. */
 const MIN_REQUESTS = 10;
@@ -40,8 +39,7 @@ export function checkRequests(draft: ServiceDraft, deadlineMs: number): RequestV
   draft.scheduleReplan(context.now + REQUEST_CHECK_INTERVAL_MS);
 
   const isOnTrial = !findPart(readMessage(service.updateStatus), "requests-pass", "no-verdict");
-  if (isOnTrial && !awaitsVerdict(service.updateStatus))
-    setUpdateMessage(draft, explain("update-checks-requests"));
+  if (isOnTrial) setUpdateMessage(draft, explain("update-checks-requests"));
   const signals = context.listRequests(service.id);
   const { startTimes, isConcurrent, hasTraffic, isRefusing, current, baseline } = collectEvidence(
     draft,
@@ -53,11 +51,7 @@ export function checkRequests(draft: ServiceDraft, deadlineMs: number): RequestV
   const hasTimeLeft = startTimes.every(isYoung(deadlineMs));
 
   const looksWorse = getRate(current) - getRate(baseline) >= MIN_RATE_DIFFERENCE;
-  if (isOnTrial) {
-    // An edit that replaces the revision reads this from the status, since it has no counts.
-    const code = looksWorse || isRefusing ? "update-doubts-requests" : "update-checks-requests";
-    setUpdateMessage(draft, explain(code));
-  }
+  if (isOnTrial) setFailingRequests(draft, looksWorse || isRefusing);
   if (looksWorse && isSignificant(current, baseline)) {
     const warmUpMs = getContainerView(view.task.main).healthCheck ? MIN_TRIAL_MS : PATIENCE_MS;
     if (hasTimeLeft && startTimes.some(isYoung(warmUpMs))) return "wait";

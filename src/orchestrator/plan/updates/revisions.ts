@@ -4,12 +4,13 @@ import {
   encodeMessage,
   explain,
   joinExplanations,
-  readMessage,
 } from "../../../model/index.ts";
 import {
+  awaitsVerdict,
   FIRST_REVISION,
   getRevisionHealth,
   getServiceView,
+  hasFailingRequests,
   type JobRun,
   type ServiceRow,
   type ServiceSpec,
@@ -275,14 +276,13 @@ function getCompletions(spec: ServiceSpec): number {
 }
 
 /**
- * Returns the history for an edit that replaces the revision. If the comparison of requests has
- * found nothing against the revision yet, its tasks alone decide its health.
+ * Returns the version history for an update that replaces the current revision. If that revision
+ * still awaits its verdict and has no failing requests, its health depends only on its tasks.
  */
 function readFinalHistory(service: ServiceRow, context: RevisionContext): VersionHistory {
   const history = readHistory(service, context);
-  const isUnchallenged =
-    readMessage(service.updateStatus)?.Code === "update-checks-requests" && !wasRejected(service);
-  if (!isUnchallenged) return history;
+  const isSuspect = hasFailingRequests(service.updateStatus) || wasRejected(service);
+  if (isSuspect || !awaitsVerdict(service.updateStatus)) return history;
   const updateStatus = createUpdateStatus("updating", explain("update-running"), context.at);
   return { ...history, current: readHistory({ ...service, updateStatus }, context).current };
 }

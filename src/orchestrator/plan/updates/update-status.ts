@@ -10,6 +10,7 @@ import {
 import {
   findRequestFailure,
   getServiceView,
+  hasFailingRequests,
   type ServiceRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
@@ -46,6 +47,17 @@ export function beginUpdate(draft: ServiceDraft): void {
 export function setUpdateMessage(draft: ServiceDraft, message: Explanation): void {
   const { updateStatus } = draft.service;
   if (updateStatus === undefined || updateStatus.message === message.Text) return;
+  draft.changeService({ updateStatus: { ...updateStatus, ...encodeMessage(message) } });
+}
+
+/**
+ * Records whether the new revision currently fails more requests than the old one. The flag is a
+ * parameter of the message, because older clients wait only for this message's code and text.
+ */
+export function setFailingRequests(draft: ServiceDraft, isFailing: boolean): void {
+  const { updateStatus } = draft.service;
+  if (updateStatus === undefined || hasFailingRequests(updateStatus) === isFailing) return;
+  const message = { ...explain("update-checks-requests"), Params: { failing: Number(isFailing) } };
   draft.changeService({ updateStatus: { ...updateStatus, ...encodeMessage(message) } });
 }
 

@@ -190,11 +190,12 @@ describe("a release that fails its requests [slow]", () => {
   });
 });
 
-describe("a rollback after a release was superseded during its trial [slow]", () => {
+describe("a rollback after a revision was replaced before its verdict [slow]", () => {
   async function supersedeAndRollBack(site: RoutedSite): Promise<readonly string[]> {
     await site.run(15_000);
     assert.deepEqual(site.routedImages, ["app:2"]);
-    assert.match(site.status.message, /comparing the requests/);
+    // The CLI of earlier releases keeps waiting only while the status has this code.
+    assert.equal(site.status.messageCode?.code, "update-checks-requests");
     site.swarm.setImage("web", "app:3");
     site.swarm.listRequests = () => [];
     assert.equal(await site.finish(), "completed");
@@ -204,20 +205,20 @@ describe("a rollback after a release was superseded during its trial [slow]", ()
   }
   const options = { count: 1, hasHealthCheck: false };
 
-  it("returns to it if too few requests had arrived", async () => {
+  it("returns to a revision that had received too few requests", async () => {
     await using site = await RoutedSite.deploy(GOOD, options);
     site.perSecond = 0.1;
     assert.deepEqual(await supersedeAndRollBack(site), ["app:2"]);
   });
 
-  it("returns to it if the leader had no request counts", async () => {
+  it("returns to a revision for which the leader had no request counts", async () => {
     await using site = await RoutedSite.deploy(GOOD, options);
     site.swarm.listRequests = () => undefined;
     assert.deepEqual(await supersedeAndRollBack(site), ["app:2"]);
   });
 
   for (const outcome of ["failed", "refused"] as const)
-    it(`skips it if its requests had ${outcome}, also under a new leader`, async () => {
+    it(`skips a revision with ${outcome} requests, even after a leader change`, async () => {
       const respond: Application = ({ isNew }) => (isNew ? outcome : "succeeded");
       await using site = await RoutedSite.deploy(respond, options);
       await site.run(8_000);
@@ -226,7 +227,7 @@ describe("a rollback after a release was superseded during its trial [slow]", ()
       assert.deepEqual(await supersedeAndRollBack(site), ["app:1"]);
     });
 
-  it("skips it if it failed, and still served when its successor was superseded too", async () => {
+  it("skips a failing revision that keeps serving during two further updates", async () => {
     await using site = await RoutedSite.deploy(BROKEN, options);
     await site.run(15_000);
     site.swarm.listRequests = () => undefined;
@@ -239,7 +240,7 @@ describe("a rollback after a release was superseded during its trial [slow]", ()
     assert.deepEqual(images, ["app:1"]);
   });
 
-  it("skips it if it was rejected before", async () => {
+  it("skips a revision that an earlier rollout had rejected", async () => {
     await using site = await RoutedSite.deploy(BROKEN, options);
     await site.finish();
     site.perSecond = 0;

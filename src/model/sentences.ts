@@ -221,7 +221,7 @@ export const COMPOSED_SENTENCES = {
   "fix-consul-server":
     "It is a Consul server, and should stay stopped while Kvorum is the active store. To check, run: {command}",
   "node-replaced": "A running node with another ID has taken this node's name",
-  "fix-node-replaced": "Remove the earlier node: {command}",
+  "fix-node-replaced": "If the earlier node is gone for good, run: {command}",
   "fix-node-down": "If {node} is gone for good, run: {command}",
 
   // Remedies.
@@ -500,8 +500,6 @@ export const RECOGNIZED_SENTENCES = {
   "update-rolled-back": "update rolled back due to failure or early termination of task {task}",
   "rollback-paused": "rollback paused due to failure or early termination of task {task}",
   "update-checks-requests": "update in progress, comparing the requests of both revisions",
-  "update-doubts-requests":
-    "update in progress, comparing the requests of both revisions; the new one fails more so far",
   "requests-pass": "update in progress, the new revision serves its requests",
   "no-verdict":
     "too few comparable requests for a verdict on the new revision ({failed} of {total} failed)",

@@ -8,6 +8,14 @@ const ARCHITECTURES: ReadonlyMap<string, string> = new Map([
   ["aarch64", "arm64"],
 ]);
 
+/**
+ * Returns the node's current name, which is also its name in the catalog. The agent reports it as
+ * its host name. Before the first report, returns the name with which the node joined.
+ */
+export function getNodeName(node: NodeRow | undefined): string {
+  return node?.description?.Hostname || (node?.agentName ?? "");
+}
+
 /** Converts the kernel's name of an architecture to the name that images use, such as `amd64`. */
 export function normalizeArchitecture(architecture: string): string {
   return ARCHITECTURES.get(architecture) ?? architecture;

@@ -113,8 +113,9 @@ export interface NodeRow extends Row {
   readonly spec: NodeSpec;
   /** The row's `modifyIndex` just before the last user update. See `ServiceRow.changedOn`. */
   readonly changedOn?: number;
-  /** The agent's name when it joined, to which its ACL token is bound, and its ID. */
+  /** The agent's name at join time. Its ACL token is bound to this name, even after a rename. */
   readonly agentName: string;
+  /** The agent's ID in gossip and the catalog. */
   readonly agentId: string;
   /** The agent's current role. `spec.Role` is the desired role. */
   readonly observedRole?: NodeRole;

@@ -1,5 +1,6 @@
 import { type ClusterProblem, explain, toProblemText } from "../../model/index.ts";
 import {
+  getNodeName,
   getVolumeDisplayName,
   getVolumeLocalName,
   type NodeReport,
@@ -9,7 +10,6 @@ import {
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { RoutingTablePublisher } from "../routing/routing-publisher.ts";
-import { getNodeName } from "./node.ts";
 
 /** A node repeats its report of full volumes every 10 s. */
 const FULL_VOLUME_TTL_MS = 25_000;

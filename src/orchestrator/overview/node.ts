@@ -7,16 +7,11 @@ import {
   suggestAgentStart,
   toProblemText,
 } from "../../model/index.ts";
-import type { NodeCondition, NodeRow } from "../../model/workload/index.ts";
+import { getNodeName, type NodeCondition, type NodeRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { formatNodeRemoval, getNodeStatusCode, hasLeftCluster } from "../plan/index.ts";
 
 const MAX_LISTED_NODES = 5;
-
-/** Returns the node's name in the catalog. After a rename, `agentName` is the earlier name. */
-export function getNodeName(node: NodeRow | undefined): string {
-  return node?.description?.Hostname || (node?.agentName ?? "");
-}
 
 /** Lists the names of the first few nodes, for a sentence. */
 export function formatNodeNames({ nodes }: WorkloadStateView, ids: readonly string[]): string {
@@ -56,14 +51,12 @@ export function listNodeProblems(
   if (condition === "restarting" || hasLeftCluster(node)) return [];
   if (condition === "down") {
     const command = formatNodeRemoval(node, namesakes);
-    if (namesakes.some((other) => other.status.state !== "down")) {
-      const text = toProblemText(explain("node-replaced"));
-      const Remedies = [explain("fix-node-replaced", { command })];
-      const Code = "node-down";
-      return [{ ...subject, Code, Severity: "warning", ...text, Since: updatedAt, Remedies }];
-    }
-    const Remedies = [suggestAgentStart(Node), explain("fix-node-down", { node: Node, command })];
-    const text = toProblemText(status.wasStopped ? explain("agent-stopped") : readMessage(status));
+    const isReplaced = namesakes.some((other) => other.status.state !== "down");
+    const Remedies = isReplaced
+      ? [explain("fix-node-replaced", { command })]
+      : [suggestAgentStart(Node), explain("fix-node-down", { node: Node, command })];
+    const cause = status.wasStopped ? explain("agent-stopped") : readMessage(status);
+    const text = toProblemText(isReplaced ? explain("node-replaced") : cause);
     const Severity = status.wasStopped && mayBeRestarting ? "warning" : "critical";
     return [{ ...subject, Code: "node-down", Severity, ...text, Since: updatedAt, Remedies }];
   }

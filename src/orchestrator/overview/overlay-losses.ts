@@ -1,8 +1,8 @@
 import { groupBy } from "../../lib/util/collections/maps.ts";
 import { type ClusterProblem, explain, toProblemText } from "../../model/index.ts";
-import type { OverlayLoss, TrafficSignals } from "../../model/workload/index.ts";
+import { getNodeName, type OverlayLoss, type TrafficSignals } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { formatNodeNames, getNodeName } from "./node.ts";
+import { formatNodeNames } from "./node.ts";
 
 interface BrokenPath extends OverlayLoss {
   readonly receiverId: string;

@@ -1,5 +1,6 @@
 import type { ClusterProblem, ProblemCode } from "../../model/index.ts";
 import {
+  getNodeName,
   isTaskNodeUnreachable,
   isTaskServing,
   ROUTE_LABEL,
@@ -9,7 +10,6 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { groupBySlot, isRunning, isTaskLive, TaskSpecMatcher } from "../plan/index.ts";
-import { getNodeName } from "./node.ts";
 
 /** A replica with a health check counts as a server once it has run for this long. */
 const MIN_SERVER_UPTIME_MS = 5 * 60_000;

@@ -17,6 +17,7 @@ import {
   findRequestFailure,
   findRolloutFailure,
   getExpectedWait,
+  getNodeName,
   getTaskCondition,
   isOneOff,
   isTaskNodeUnreachable,
@@ -57,13 +58,7 @@ import { findMissingGlobalTasks } from "./global.ts";
 import { attributeToCronJob, listJobFailures } from "./jobs.ts";
 import { findMissingAccount, findStalledUpdate } from "./kubernetes.ts";
 import { MAX_CLAIM_LOOKUPS, MAX_STOP_DELAY_MS, RECENT_ROLLBACK_WINDOW_MS } from "./limits.ts";
-import {
-  findOutageId,
-  getNodeCondition,
-  getNodeName,
-  hasRestartingNode,
-  isEngineOutageId,
-} from "./node.ts";
+import { findOutageId, getNodeCondition, hasRestartingNode, isEngineOutageId } from "./node.ts";
 import {
   buildServiceProblem,
   getServiceState,

@@ -1,8 +1,8 @@
 import { groupBy } from "../../lib/util/collections/maps.ts";
 import { type ClusterProblem, explain, toProblemText } from "../../model/index.ts";
-import type { TrafficSignals } from "../../model/workload/index.ts";
+import { getNodeName, type TrafficSignals } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { formatNodeNames, getNodeName } from "./node.ts";
+import { formatNodeNames } from "./node.ts";
 
 /**
  * Returns a warning for each node whose web port has stopped answering its neighbors, unless

@@ -4,9 +4,8 @@ import {
   readError,
   toProblemText,
 } from "../../model/index.ts";
-import { isTaskNodeUnreachable, type TaskRow } from "../../model/workload/index.ts";
+import { getNodeName, isTaskNodeUnreachable, type TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { getNodeName } from "./node.ts";
 
 /** Returns the error with which a task's node keeps failing to stop it, if there is one. */
 export function findStopFailure({ status }: TaskRow): Explanation | undefined {

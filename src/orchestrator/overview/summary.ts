@@ -9,6 +9,7 @@ import type {
   Rollout,
 } from "../../model/index.ts";
 import {
+  getNodeName,
   isTaskServing,
   type NodeRow,
   type ServiceCondition,
@@ -35,7 +36,6 @@ import { MAX_PROBLEMS_WITH_REMEDIES } from "./limits.ts";
 import { listClosedServices } from "./load-balancers.ts";
 import {
   getNodeCondition,
-  getNodeName,
   isDraining,
   isEngineOutageId,
   listDrainProblems,

@@ -5,15 +5,16 @@ import {
   quote,
   toProblemText,
 } from "../../model/index.ts";
-import type {
-  NodeRow,
-  RequestCounts,
-  RoutingUpdateRequest,
-  TrafficSignals,
+import {
+  getNodeName,
+  type NodeRow,
+  type RequestCounts,
+  type RoutingUpdateRequest,
+  type TrafficSignals,
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { REQUEST_CHECK_INTERVAL_MS, type RequestSource } from "../plan/index.ts";
-import { getNodeCondition, getNodeName } from "./node.ts";
+import { getNodeCondition } from "./node.ts";
 import { listOverlayProblems } from "./overlay-losses.ts";
 import { listRequestProblems } from "./request-failures.ts";
 import { listSilentPortProblems } from "./silent-ports.ts";

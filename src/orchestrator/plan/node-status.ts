@@ -1,4 +1,5 @@
 import { appendToGroup } from "../../lib/util/collections/maps.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
 import {
   type Explanation,
   encodeMessage,
@@ -6,13 +7,22 @@ import {
   joinExplanations,
   readMessage,
 } from "../../model/index.ts";
-import type { NodeRow, NodeState, NodeStatusCode } from "../../model/workload/index.ts";
+import {
+  getNodeName,
+  type NodeRow,
+  type NodeState,
+  type NodeStatusCode,
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 
 type Status = NodeRow["status"];
 
-/** Groups the nodes once for each version of their table. */
-const nodesByName = new WeakMap<object, Map<string, NodeRow[]>>();
+/** Indexes the nodes by name. The index is cached for each snapshot of the node table. */
+const indexNodesByName = memoizeByObject((nodes: WorkloadStateView["nodes"]) => {
+  const index = new Map<string, NodeRow[]>();
+  for (const [, node] of nodes.entries()) appendToGroup(index, getNodeName(node), node);
+  return index;
+});
 
 const STATUSES: Readonly<
   Record<NodeStatusCode, { readonly state: NodeState; readonly message: Explanation }>
@@ -49,19 +59,13 @@ export function hasLeftCluster({ status }: NodeRow): boolean {
 }
 
 /**
- * Returns the other nodes with the name of a node that is down. A machine that joins again with an
- * empty data directory is such a node.
+ * Returns the other nodes that have the same name as `node`, or none unless `node` is down. Names
+ * repeat when a machine rejoins with an empty data directory, because it gets a new node ID.
  */
 export function listNamesakes({ nodes }: WorkloadStateView, node: NodeRow): readonly NodeRow[] {
-  const name = node.description?.Hostname;
-  if (node.status.state !== "down" || !name) return [];
-  const named = nodesByName.get(nodes.root) ?? new Map<string, NodeRow[]>();
-  if (!nodesByName.has(nodes.root)) {
-    for (const [, row] of nodes.entries())
-      appendToGroup(named, row.description?.Hostname ?? "", row);
-    nodesByName.set(nodes.root, named);
-  }
-  return named.get(name)?.filter(({ id }) => id !== node.id) ?? [];
+  if (node.status.state !== "down") return [];
+  const named = indexNodesByName(nodes).get(getNodeName(node)) ?? [];
+  return named.filter(({ id }) => id !== node.id);
 }
 
 /** Returns the shell command that removes a lost node. A manager must be demoted first. */

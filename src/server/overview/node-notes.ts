@@ -17,7 +17,7 @@ export function listNodeNotes(
   canReadNode: (name: string) => boolean,
 ): readonly NodeNote[] {
   const all = members.members();
-  // Gossip keeps the earlier name of a renamed agent as a failed member.
+  // After a rename, gossip still lists the old name as failed, with the ID of the live agent.
   const aliveIds = new Set(all.flatMap(({ id, status }) => (status === "alive" ? id : [])));
   const failed = all.filter(
     ({ id, server, status }) => !server && status === "failed" && !aliveIds.has(id),

@@ -499,8 +499,8 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "另一个 ID 不同且正在运行的节点已占用此节点的名称",
   },
   "fix-node-replaced": {
-    ru: "Удалите прежний узел: {command}",
-    zh: "请删除先前的节点：{command}",
+    ru: "Если прежний узел утрачен, выполните: {command}",
+    zh: "如果先前的节点已永久下线，请运行：{command}",
   },
   "fix-node-down": {
     ru: "Если {node} утрачен, выполните: {command}",
@@ -752,10 +752,6 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "update-checks-requests": {
     ru: "идёт обновление, сравниваются запросы к обеим ревизиям",
     zh: "正在更新，并比较两个修订版本的请求",
-  },
-  "update-doubts-requests": {
-    ru: "идёт обновление, сравниваются запросы к обеим ревизиям; у новой пока больше ошибок",
-    zh: "正在更新，并比较两个修订版本的请求；目前新修订版本的失败更多",
   },
   "requests-pass": {
     ru: "идёт обновление, новая ревизия справляется с запросами",

@@ -562,7 +562,7 @@ describe("the workload summary", () => {
     assert.match(remedy?.Text ?? "", /node demote n1 && kvorum node rm n1$/);
   });
 
-  it("lists a renamed node under its current name, which the catalog has", async () => {
+  it("lists a renamed node under its new name", async () => {
     await using swarm = createSwarm(0);
     swarm.addNode("new", { agentName: "old" });
     await swarm.run(200);
@@ -572,7 +572,7 @@ describe("the workload summary", () => {
     assert.deepEqual(listCodes(swarm), ["new node-down critical"]);
   });
 
-  it("advises removing by ID a node whose name a running node has taken", async () => {
+  it("suggests removing a down node by its ID if a running node has the same name", async () => {
     await using swarm = createSwarm(1);
     swarm.setMemberStatus("n1", "failed");
     await swarm.run(1_000);
@@ -581,11 +581,11 @@ describe("the workload summary", () => {
     swarm.addNode("id-of-other", { agentName: "n1", description });
     swarm.setMemberStatus("id-of-other", "failed");
     await swarm.run(1_000);
-    assert.deepEqual(listCodes(swarm), ["n1 node-down warning", "n1 node-down warning"]);
+    assert.deepEqual(listCodes(swarm), ["n1 node-down critical", "n1 node-down critical"]);
     const remedies = summarize(swarm).problems.flatMap(({ Remedies = [] }) => Remedies);
     assert.deepEqual(remedies.map(({ Text }) => Text).sort(), [
-      "Remove the earlier node: kvorum node rm id-of-other",
-      "Remove the earlier node: kvorum node rm n1",
+      "If the earlier node is gone for good, run: kvorum node rm id-of-other",
+      "If the earlier node is gone for good, run: kvorum node rm n1",
     ]);
   });
 

@@ -8,6 +8,7 @@ import {
 } from "../../../model/index.ts";
 import {
   CONDITION_STATUSES,
+  getNodeName,
   getTaskCondition,
   isTaskNodeUnreachable,
   isTaskServing,
@@ -109,10 +110,6 @@ export const listTaskRows: UiListHandler = (call, context, add) => {
     if (under === "" || task.serviceName === under) add(taskRow(task, node));
   });
 };
-
-function getNodeName(node: NodeRow | undefined): string {
-  return node?.description?.Hostname || (node?.agentName ?? "");
-}
 
 function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): UiListRow {
   const { id, serviceName, slot, status, desiredState, reason } = task;

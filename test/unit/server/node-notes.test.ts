@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { listNodeNotes } from "../../../src/server/overview/node-notes.ts";
 
-it("has a note on a failed agent, but not on the earlier name of a renamed one", () => {
+it("reports a failed agent, but not the old name of a renamed agent", () => {
   const pool = [
     { name: "old", id: "1", status: "failed" },
     { name: "new", id: "1", status: "alive" },

@@ -356,7 +356,7 @@ describe("the store quota", () => {
     assert.ok(await generate("team-b", 0), "another tenant's upkeep in a full store");
   });
 
-  it("limits a namespace as soon as a policy makes it a tenant", async () => {
+  it("applies the tenant limit to a namespace as soon as an ACL policy grants writes to it", async () => {
     await using bench = new Bench();
     const data = { text: "x".repeat(20_000) };
     const add = (name: string) =>

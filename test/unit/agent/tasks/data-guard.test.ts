@@ -103,7 +103,7 @@ describe("the guard of a container's data", () => {
     assert.deepEqual(await guard.admitStart(), ["check local", "ask to use data"]);
   });
 
-  it("checks the other attached volumes if the assignment lacks the record of one", async () => {
+  it("still checks the remaining volumes when one is missing from the assignment", async () => {
     const volumes = ROWS.filter(({ id }) => id !== "directory");
     assert.deepEqual(await createGuard([], ATTACHED, volumes).checkVolumes(), ["check local"]);
   });

@@ -156,7 +156,7 @@ describe("the plan of a recovery", () => {
     assert.equal(ofBackups.judge(server("unseen", "a1 x2")), undefined);
   });
 
-  it("does not list a backup among the servers whose logs it releases", async () => {
+  it("releases no server when all sources are backups", async () => {
     const { released } = await recover(FORKS["two backups that overlap"](), { keep: "one" });
     assert.deepEqual(released, []);
   });

@@ -51,7 +51,7 @@ describe("the ACL filters", () => {
     assert.deepEqual(result.value, [{ ...value[0], token: "<hidden>" }]);
   });
 
-  it("refuse a tenant the description of a release that exceeds its namespace", async () => {
+  it("deny a tenant access to a release that has objects outside its namespace", async () => {
     const { access } = createAccess('kubernetes_namespace "team" { policy = "read" }');
     const ID = "helm/team/shop";
     const describeRelease = async (ExceedsNamespace: boolean) => {

@@ -202,6 +202,7 @@ export function findWriteOutage(
 }
 
 function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): ClusterProblem {
+  const now = context.platform.clock.wall();
   const period = findLeaderlessPeriod(context, evidence.survey);
   const causes = listServers(context, evidence).flatMap(({ id, name, label }) => {
     // Without a leader, no token may work. So show the error, with the name redacted.
@@ -229,7 +230,7 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
     ...(causes.length > 0 && toProblemText(joinExplanations(causes))),
     Remedies,
     ...(!evidence.canReadNode(context.settings.nodeName) && explainMissingData(context)),
-    ...(period && { Since: context.platform.clock.wall() - period.durationMs }),
+    ...(period && { Since: now - period.durationMs }),
     ...(period?.isSinceStart && { MayBeOlder: true }),
   };
 }

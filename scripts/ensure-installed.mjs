@@ -6,6 +6,7 @@ import { spawnSync } from "node:child_process";
 import {
   existsSync,
   linkSync,
+  lstatSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -108,35 +109,22 @@ function packagesMatch() {
   });
 }
 
+/** Reports whether the build is newer than every file that can be one of its inputs. */
 function buildIsFresh() {
   if (!existsSync(join(root, "dist", "main.cjs")) || !existsSync(stamp)) return false;
-  const built = statSync(stamp).mtimeMs;
-  const inputs = [
-    "package.json",
-    "package-lock.json",
-    "bin/kvorum",
-    ...[
-      "build.mjs",
-      "external-packages.mjs",
-      "compile.mjs",
-      "load.cjs",
-      "load-chunks.cjs",
-      "agent-bundle.mjs",
-      "direct-imports.mjs",
-    ].map((name) => `scripts/${name}`),
-  ].map((name) => join(root, name));
-  return [...inputs, ...sourcesBelow(join(root, "src"))].every(
-    (path) => statSync(path).mtimeMs <= built,
-  );
+  const builtAt = statSync(stamp).mtimeMs;
+  const manifests = ["package.json", "package-lock.json"].map((name) => join(root, name));
+  const sources = ["bin", "scripts", "src"].flatMap((name) => listTree(join(root, name)));
+  return [...manifests, ...sources].every((path) => lstatSync(path).mtimeMs <= builtAt);
 }
 
-function sourcesBelow(directory) {
-  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+/** Lists files and directories. A directory's mtime changes when a file in it is deleted. */
+function listTree(directory) {
+  const paths = readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
     const path = join(directory, entry.name);
-    // Include the directory itself, because its mtime changes when a file in it is deleted.
-    if (entry.isDirectory()) return [path, ...sourcesBelow(path)];
-    return /\.(tsx?|css)$/.test(entry.name) ? [path] : [];
+    return entry.isDirectory() ? listTree(path) : [path];
   });
+  return [directory, ...paths];
 }
 
 function readJson(path) {

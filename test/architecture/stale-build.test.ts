@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import {
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { describe, it, type TestContext } from "node:test";
+import { createTempDirectory } from "../support/processes.ts";
+import { ROOT } from "./files.ts";
+
+const INPUTS = ["src/model/schemas.json", "src/lib/worker.mjs", "scripts/ui.mjs", "bin/kvorum"];
+const LOCK = JSON.stringify({ packages: {} });
+
+/** Creates a checkout whose build is current, and whose build script only records that it ran. */
+function createCheckout(t: TestContext): string {
+  const root = createTempDirectory("stale-build");
+  t.after(() => rmSync(root, { recursive: true }));
+  const files = {
+    ...Object.fromEntries(INPUTS.map((name) => [name, ""])),
+    "package.json": "{}",
+    "package-lock.json": LOCK,
+    "node_modules/.package-lock.json": LOCK,
+    "scripts/build.mjs": 'import fs from "node:fs"; fs.writeFileSync("dist/main.cjs", "new");',
+    "dist/main.cjs": "old",
+    "dist/.built": "",
+  };
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, name)), { recursive: true });
+    writeFileSync(join(root, name), text);
+  }
+  for (const name of ["scripts/ensure-installed.mjs", "scripts/portability.mjs"])
+    copyFileSync(join(ROOT, name), join(root, name));
+  for (const name of readdirSync(root, { recursive: true, encoding: "utf8" }))
+    utimesSync(join(root, name), 1_000, 1_000);
+  return root;
+}
+
+function prepare(root: string): string {
+  execFileSync(process.execPath, [join(root, "scripts/ensure-installed.mjs")], { stdio: "pipe" });
+  return readFileSync(join(root, "dist/main.cjs"), "utf8");
+}
+
+describe("preparing a checkout [slow]", () => {
+  it("keeps a build that is as new as its inputs", (t) => {
+    assert.equal(prepare(createCheckout(t)), "old");
+  });
+
+  for (const name of INPUTS)
+    it(`rebuilds after an edit of ${name}`, (t) => {
+      const root = createCheckout(t);
+      writeFileSync(join(root, name), "edited");
+      assert.equal(prepare(root), "new");
+    });
+});

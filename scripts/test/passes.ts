@@ -85,7 +85,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
 
 /** The earlier releases to build before a pass starts. */
 export const REQUIRED_BUILDS: Partial<Record<Pass, readonly OldBuild[]>> = {
-  upgrade: [UNSUPPORTED_PEER_BUILD, OLDEST_PEER_BUILD, PREVIOUS_BUILD],
+  upgrade: [UNSUPPORTED_PEER_BUILD, OLDEST_PEER_BUILD, "format-11", PREVIOUS_BUILD],
   compatibility: OLD_BUILDS,
 };
 

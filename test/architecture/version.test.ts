@@ -17,6 +17,7 @@ const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.5.0": 10,
   "0.6.0": 11,
   "0.7.0": 11,
+  "0.8.0": 11,
 };
 
 describe("the version", () => {

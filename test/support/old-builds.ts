@@ -10,7 +10,7 @@ import { cannotRun } from "./missing.ts";
 
 /**
  * The commits of earlier builds. Most report version 0.1.0, so each is named after the newest data
- * format that it writes.
+ * format that it writes. A later release with the same format is named after its version.
  */
 const COMMITS = {
   "format-1": "2c957f3",
@@ -24,13 +24,14 @@ const COMMITS = {
   "format-9": "a09e5dec",
   "format-10": "f55b5a88",
   "format-11": "3d65b4e1",
+  "0.7.0": "197a4014",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
 /** All earlier builds, oldest first. */
 export const OLD_BUILDS = Object.keys(COMMITS) as readonly OldBuild[];
 /** The last build of the previous release. */
-export const PREVIOUS_BUILD: OldBuild = "format-11";
+export const PREVIOUS_BUILD: OldBuild = "0.7.0";
 /** The oldest build whose servers can share a cluster with this one. */
 export const OLDEST_PEER_BUILD: OldBuild = "format-10";
 /** The newest build whose servers cannot. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { Cluster, getVoterIds } from "../../support/cluster.ts";
-import { OLDEST_PEER_BUILD, oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
+import { OLDEST_PEER_BUILD, oldProgram } from "../../support/old-builds.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
@@ -39,7 +39,7 @@ it(
   OPTIONS,
   async (t) => {
     const old = await oldProgram(t, OLDEST_PEER_BUILD);
-    const previous = await oldProgram(t, PREVIOUS_BUILD);
+    const previous = await oldProgram(t, "format-11");
     if (old === undefined || previous === undefined) return;
     // With these settings, each release also reads Raft snapshots of the other.
     const config = { raft_snapshot_threshold: 64, raft_trailing_logs: 16 };
@@ -50,15 +50,15 @@ it(
     await using writers = new Writers(cluster, 2, 30);
 
     await restart(cluster, first, PROGRAM);
-    await waitForStatus(first, /Versions: 0.7.0 on s1; 0.5.0 on s2, s3\n/);
+    await waitForStatus(first, /Versions: 0.8.0 on s1; 0.5.0 on s2, s3\n/);
     assert.match((await tryCli(PROGRAM, first, ...FINALIZE)).stderr, /Not every server runs/);
 
     await restart(cluster, others[0] ?? assert.fail(), previous);
-    await waitForStatus(first, /Versions: 0.7.0 on s1; 0.6.0 on s2; 0.5.0 on s3\n/);
+    await waitForStatus(first, /Versions: 0.8.0 on s1; 0.6.0 on s2; 0.5.0 on s3\n/);
 
     for (const server of others) await restart(cluster, server, PROGRAM);
     await writers.progress(150);
-    await waitForStatus(first, /0.7.0 on s1, s2, s3\nUpgrade: +held; you can go back to 0.5.0/);
+    await waitForStatus(first, /0.8.0 on s1, s2, s3\nUpgrade: +held; you can go back to 0.5.0/);
     assert.deepEqual(cluster.servers.map(readFormat), Array(3).fill(PREVIOUS_FORMAT));
 
     for (const server of cluster.servers) await restart(cluster, server, old);
@@ -95,7 +95,7 @@ it("a sole, encrypted server can go back before and after finalizing", OPTIONS, 
   assert(!existsSync(automaticSnapshot));
 
   await restart(cluster, server, PROGRAM);
-  assert.equal(await cli(PROGRAM, server, ...FINALIZE), "The upgrade to 0.7.0 is final");
+  assert.equal(await cli(PROGRAM, server, ...FINALIZE), "The upgrade to 0.8.0 is final");
   assert.equal(readFormat(server), LATEST_DATA_FORMAT_VERSION);
   assert.doesNotMatch((await tryCli(PROGRAM, server, "status")).stdout, /Upgrade:/);
 
@@ -180,6 +180,6 @@ it("finalize-upgrade refuses while a recovery has left an old server out", OPTIO
   await cli(PROGRAM, survivor, "recover", `-data-dir=${survivor.dataDirectory}`, "-yes");
 
   lost.start([`-retry-join=${survivor.address}`]);
-  await waitForStatus(survivor, /Versions: 0.7.0 on s1; 0.5.0 on s2\n/);
+  await waitForStatus(survivor, /Versions: 0.8.0 on s1; 0.5.0 on s2\n/);
   assert.match((await tryCli(PROGRAM, survivor, ...FINALIZE)).stderr, /Not every server runs/);
 });

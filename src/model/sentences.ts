@@ -19,10 +19,12 @@ export const COMPOSED_SENTENCES = {
   "serving-disk": "Writes to its data directory keep taking more than a second",
   "serving-cpu":
     "The process keeps pausing, which delays its requests. The machine is overloaded or swapping, or the CPU limit is too low",
-  "serving-errors": "{n}% of recent requests are affected. The last of them failed with an error",
+  "serving-errors":
+    "{n}% of recent requests of one kind are affected. The last of them failed with an error",
   "serving-overload":
-    "{n}% of recent requests are affected. The last of them was refused because a queue was full",
-  "serving-slow": "{n}% of recent requests are affected. The last of them took more than a second",
+    "{n}% of recent requests of one kind are affected. The last of them was refused because a queue was full",
+  "serving-slow":
+    "{n}% of recent requests of one kind are affected. The last of them took more than a second",
   "reload-failed":
     "The agent has not applied all of its configuration files, and may fail to start with them. Correct them, and reload again",
   "serving-limit":

@@ -1,5 +1,5 @@
 import type { Clock } from "../../lib/platform/index.ts";
-import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, FIXED_LIMIT_DETAIL, KvorumError } from "../../lib/util/errors.ts";
 import type { CheckDefinition } from "../../model/index.ts";
 
 /** Allows one worker per core of a large machine, and a second set of them during a reload. */
@@ -56,7 +56,11 @@ export class ServiceOwners {
     for (const [name] of expired) this.#leases.delete(name);
     const isNew = !this.#leases.has(owner);
     if (isNew && this.#leases.size >= MAX_OWNERS)
-      throw new KvorumError("too-many-requests", `A service can have at most ${MAX_OWNERS} owners`);
+      throw new KvorumError(
+        "too-many-requests",
+        `A service can have at most ${MAX_OWNERS} owners`,
+        { detail: FIXED_LIMIT_DETAIL },
+      );
     this.#leases.set(owner, now + ttlMs);
     return isNew || expired.length > 0;
   }

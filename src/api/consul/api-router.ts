@@ -82,8 +82,7 @@ function handleCall(endpoint: HttpEndpoint, context: HttpContext): Middleware<Re
     const startedAt = routeContext.platform.clock.now();
     enableHalfOpenProbes(ctx.res);
     const response = await dispatchApiRequest(endpoint, call, ctx.req, routeContext, gate);
-    // Other routes, such as those of snapshots and logs, may take long.
-    if (endpoint.byMethod.get(call.method)?.recordsOutcome) recordOutcome(call, startedAt, context);
+    recordOutcome(endpoint.byMethod.get(call.method), call, startedAt, context);
     const pretty = routeContext.config.alwaysPretty || call.query.has("pretty");
     try {
       await setRouteResponse(ctx, response, pretty, context);

@@ -79,8 +79,8 @@ export interface Route {
    * stream nothing but large lists.
    */
   readonly allowsFastPath?: boolean;
-  /** Whether a failed or slow request counts toward the `api-degraded` problem. */
-  readonly recordsOutcome?: boolean;
+  /** If set, failed and slow requests count toward the `api-degraded` problem under this name. */
+  readonly requestKind?: string;
   /** Handles a request. A thrown `KvorumError` is converted to a response by `errors.ts`. */
   readonly handle: (call: HttpApiRequest, context: RouteContext) => MaybeAsync<RouteResponse>;
 }

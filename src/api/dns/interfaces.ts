@@ -94,5 +94,13 @@ export interface DnsRegistrations {
   checksOf(serviceId: string): readonly { readonly checkId: string; readonly status: string }[];
 }
 
-/** Is told of a lookup in this datacenter that found nothing, as happens if ACLs hide the name. */
-export type EmptyLookupListener = (resource: "node" | "service", name: string) => void;
+/** A lookup in this datacenter that found nothing, as happens if ACLs hide the name. */
+export interface EmptyLookup {
+  readonly resource: "node" | "service";
+  readonly name: string;
+  /** Whether the server said that it has hidden rows, which it never tells an anonymous caller. */
+  readonly isFiltered: boolean;
+}
+
+/** Returns the reason if the agent's token is at fault for an empty lookup. */
+export type EmptyLookupExplainer = (lookup: EmptyLookup) => string | undefined;

@@ -1,4 +1,4 @@
-// Counts the lookups on the servers that fail or are slow through no fault of the DNS client.
+// Counts the lookups that fail or are slow through no fault of the DNS client.
 
 import type { Clock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -8,33 +8,72 @@ import {
   type RequestOutcomes,
   SLOW_OPERATION_MS,
 } from "../../model/index.ts";
-import type { CatalogLookup } from "./lookups.ts";
+import type { EmptyLookupExplainer } from "./interfaces.ts";
+import type { CatalogLookup, FetchedLookup } from "./lookups.ts";
 import type { DnsIdentity } from "./settings.ts";
 
 interface LookupOutcomeOptions {
   readonly identity: DnsIdentity;
   readonly clock: Pick<Clock, "now">;
   readonly outcomes?: RequestOutcomes | undefined;
+  readonly explainEmptyLookup?: EmptyLookupExplainer | undefined;
 }
 
-const SLOW_LOOKUP: RequestFault = { kind: "slow", detail: "DNS lookup" };
+type InternalLookup = Exclude<CatalogLookup, { kind: "elsewhere" }>;
 
-/** Records how a lookup ends. Skips external names and other datacenters. */
-export function recordLookupOutcome(
+const REQUEST_KINDS: Readonly<Record<InternalLookup["kind"], string>> = {
+  instances: "DNS lookup",
+  node: "DNS node lookup",
+  query: "DNS query lookup",
+  reverse: "DNS reverse lookup",
+};
+
+/** Records how a lookup on the servers ends. Skips external names and other datacenters. */
+export function recordRemoteLookup(
   lookup: CatalogLookup,
-  pending: Promise<unknown>,
-  { identity, clock, outcomes }: LookupOutcomeOptions,
+  pending: Promise<FetchedLookup>,
+  options: LookupOutcomeOptions,
 ): void {
+  const { identity, clock, outcomes } = options;
   if (outcomes === undefined || lookup.kind === "elsewhere") return;
   if (lookup.kind !== "reverse" && lookup.datacenter !== identity.datacenter) return;
+  const requestKind = REQUEST_KINDS[lookup.kind];
   const startedAt = clock.now();
   pending.then(
-    () => outcomes.record(clock.now() - startedAt >= SLOW_OPERATION_MS ? SLOW_LOOKUP : undefined),
+    (fetched) => {
+      const isSlow = clock.now() - startedAt >= SLOW_OPERATION_MS;
+      const denial = findDenial(lookup, fetched, options);
+      outcomes.record(requestKind, denial ?? (isSlow ? { kind: "slow" } : undefined));
+    },
     (error: unknown) => {
       const fault = classifyLookupError(error);
-      if (fault) outcomes.record({ kind: fault.kind, detail: `DNS lookup: ${fault.detail}` });
+      if (fault) outcomes.record(requestKind, fault);
     },
   );
+}
+
+/** Records a lookup in a server's own state. */
+export function recordLocalLookup(
+  lookup: InternalLookup,
+  fetched: FetchedLookup,
+  options: LookupOutcomeOptions,
+): void {
+  options.outcomes?.record(REQUEST_KINDS[lookup.kind], findDenial(lookup, fetched, options));
+}
+
+/** Returns a fault if the agent's own token has emptied the result. */
+function findDenial(
+  lookup: InternalLookup,
+  { found, meta }: FetchedLookup,
+  { explainEmptyLookup }: LookupOutcomeOptions,
+): RequestFault | undefined {
+  const isFiltered = meta?.filteredByAcls === true;
+  let detail: string | undefined;
+  if (lookup.kind === "node" && found.kind === "node" && found.node === undefined)
+    detail = explainEmptyLookup?.({ resource: "node", name: lookup.node, isFiltered });
+  if (lookup.kind === "instances" && found.kind === "instances" && found.instances.length === 0)
+    detail = explainEmptyLookup?.({ resource: "service", name: lookup.service, isFiltered });
+  return detail === undefined ? undefined : { kind: "errors", detail };
 }
 
 /** Counts a denial too, because a DNS lookup uses the agent's token. */

@@ -20,13 +20,13 @@ import type {
   DnsReadMethod,
   DnsRegistrations,
   DnsRpcBackend,
-  EmptyLookupListener,
+  EmptyLookupExplainer,
   LocalPreparedQueryResult,
 } from "./interfaces.ts";
 import { LastAnswers } from "./last-answers.ts";
 import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
 import { LookupCache } from "./lookup-cache.ts";
-import { recordLookupOutcome } from "./lookup-outcomes.ts";
+import { recordLocalLookup, recordRemoteLookup } from "./lookup-outcomes.ts";
 import {
   type CatalogLookup,
   FAILED_LOOKUP,
@@ -43,7 +43,7 @@ import { SharedLookups } from "./shared-lookups.ts";
 export interface LookupResolverOptions {
   readonly identity: DnsIdentity;
   readonly outcomes?: RequestOutcomes | undefined;
-  readonly onEmptyLookup?: EmptyLookupListener | undefined;
+  readonly explainEmptyLookup?: EmptyLookupExplainer | undefined;
   /** Local server state, or `undefined` on a client agent. */
   readonly local: DnsLocalStateReader | undefined;
   readonly backend: DnsRpcBackend;
@@ -170,7 +170,7 @@ export class LookupResolver {
         : this.#local(local, "Health.ServiceNodes", instancesRequest(lookup, settings));
     if (read === undefined) return undefined;
     const found = toLookupResult(lookup, read.value);
-    this.#reportIfEmpty(lookup, read.value);
+    recordLocalLookup(lookup, { found, meta: read.meta }, this.#options);
     sources.reads(this.#lookups.put(key, found, now, read.watch));
     return found;
   }
@@ -303,7 +303,7 @@ export class LookupResolver {
     const { local, identity } = this.#options;
     const fetch = (): Promise<FetchedLookup | undefined> => {
       const pending = this.#fetch(lookup, settings);
-      recordLookupOutcome(lookup, pending, this.#options);
+      recordRemoteLookup(lookup, pending, this.#options);
       return pending.catch((error: unknown) => this.#handleError(lookup, error));
     };
     // A server also answers from its own state, so its last remote result may not be its newest.
@@ -347,12 +347,10 @@ export class LookupResolver {
             options: buildReadOptions(lookup.datacenter, settings),
           }),
         );
-        this.#reportIfEmpty(lookup, value);
         return { found: { kind: "node", node: value?.node }, meta };
       }
       case "instances": {
         const { value, meta } = await this.#instances(lookup, settings);
-        this.#reportIfEmpty(lookup, value);
         return { found: { kind: "instances", instances: value }, meta };
       }
       case "reverse":
@@ -360,17 +358,6 @@ export class LookupResolver {
       default:
         return assertNever(lookup);
     }
-  }
-
-  #reportIfEmpty(
-    lookup: Extract<CatalogLookup, { kind: "node" | "instances" }>,
-    value: NodeRead | readonly InstanceWithChecks[],
-  ): void {
-    const { onEmptyLookup, identity } = this.#options;
-    const isEmpty = Array.isArray(value) ? value.length === 0 : !value;
-    if (!isEmpty || lookup.datacenter !== identity.datacenter) return;
-    if (lookup.kind === "node") onEmptyLookup?.("node", lookup.node);
-    else onEmptyLookup?.("service", lookup.service);
   }
 
   async #findAddressOwner(name: string, settings: DnsSettings): Promise<LookupResult> {

@@ -8,7 +8,7 @@ import type {
   DnsMemberList,
   DnsRegistrations,
   DnsRpcBackend,
-  EmptyLookupListener,
+  EmptyLookupExplainer,
 } from "./interfaces.ts";
 import { TIME_SLICE_MS } from "./limits.ts";
 import { LookupResolver } from "./lookup-resolver.ts";
@@ -31,7 +31,7 @@ export interface DnsOptions {
   readonly members?: DnsMemberList | undefined;
   readonly registrations?: DnsRegistrations | undefined;
   readonly outcomes?: RequestOutcomes | undefined;
-  readonly onEmptyLookup?: EmptyLookupListener | undefined;
+  readonly explainEmptyLookup?: EmptyLookupExplainer | undefined;
   readonly platform: Platform;
   /** Network to listen on, if different from the process's own. */
   readonly listenOn?: Network;
@@ -66,7 +66,7 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
     backend,
     cache,
     outcomes: options.outcomes,
-    onEmptyLookup: options.onEmptyLookup,
+    explainEmptyLookup: options.explainEmptyLookup,
     members: options.members,
     registrations: options.registrations,
     recursors,

@@ -13,12 +13,11 @@ import type { Scope } from "../../lib/util/scope.ts";
 import {
   formatServingFault,
   RELOAD_FAILURE_TAG,
-  type RequestOutcomes,
   type RpcBackend,
   SERVING_FAULT_TAG,
 } from "../../model/index.ts";
 import { applyDefaultToken } from "./access/default-token.ts";
-import { createDnsDenialLogger } from "./access/dns-denials.ts";
+import { createDnsDenialExplainer } from "./access/dns-denials.ts";
 import { openAgentAcls } from "./access/open.ts";
 import { createAgentApi } from "./agent-api.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
@@ -132,10 +131,10 @@ export async function startAgentComponents(
   const { access } = acls;
   const dns = await startDnsIfConfigured({
     options,
-    outcomes: monitor.lookups,
-    onEmptyLookup:
+    outcomes: monitor,
+    explainEmptyLookup:
       access &&
-      createDnsDenialLogger({
+      createDnsDenialExplainer({
         platform,
         resolveDnsToken: () => access.authorizer(tokens.forDns),
         listNodeNames: () => pools?.lan.members().map(({ name }) => name) ?? [],
@@ -164,13 +163,8 @@ export async function startAgentComponents(
     platform.log.logger
       .named("agent")
       .warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
-  const recordRefusal = (detail: string): void => monitor.refusals.record(detail);
-  if (rpc !== undefined) rpc.onRefusal = recordRefusal;
-  const outcomes: RequestOutcomes = {
-    record: (fault) => monitor.requests.record(fault),
-    recordRefusal,
-  };
-  const common = { outcomes, agent: agentApi, config: buildHttpConfig(config), platform };
+  if (rpc !== undefined) rpc.onRefusal = (detail) => monitor.recordRefusal(detail);
+  const common = { outcomes: monitor, agent: agentApi, config: buildHttpConfig(config), platform };
   const openEndpoint: RunningAgent["openTaskEndpoint"] = (address, namespace) =>
     startTaskEndpoint({ ...common, backend: agent.backend, listenAddresses: [address], namespace });
   const openTaskEndpoint = relay === undefined ? openEndpoint : undefined;

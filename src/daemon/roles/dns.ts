@@ -19,7 +19,7 @@ interface DnsDeps {
   readonly members: DnsOptions["members"];
   readonly registrations: DnsOptions["registrations"];
   readonly outcomes: DnsOptions["outcomes"];
-  readonly onEmptyLookup: DnsOptions["onEmptyLookup"];
+  readonly explainEmptyLookup: DnsOptions["explainEmptyLookup"];
   readonly scope: Scope;
 }
 
@@ -32,7 +32,7 @@ export async function startDnsIfConfigured({
   members,
   registrations,
   outcomes,
-  onEmptyLookup,
+  explainEmptyLookup,
   scope,
 }: DnsDeps): Promise<DnsServer | undefined> {
   const { config, platform } = options;
@@ -56,7 +56,7 @@ export async function startDnsIfConfigured({
       members,
       registrations,
       outcomes,
-      onEmptyLookup,
+      explainEmptyLookup,
       platform,
     }),
   );

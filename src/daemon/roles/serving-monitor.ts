@@ -2,6 +2,7 @@ import { OutcomeWindow, type Platform, VERDICT_SPAN_MS } from "../../lib/platfor
 import {
   formatServingFault,
   type RequestFault,
+  type RequestOutcomes,
   type ServingFault,
   SLOW_OPERATION_MS,
 } from "../../model/index.ts";
@@ -26,12 +27,11 @@ interface ServingMonitorOptions {
  * closes connections when it has no file descriptor, and a request's latency is measured only from
  * the moment that the process reads it.
  */
-export class ServingMonitor implements Disposable {
-  readonly requests: OutcomeWindow<RequestFault>;
-  /** Judged separately, so that many good DNS lookups do not hide failing HTTP requests. */
-  readonly lookups: OutcomeWindow<RequestFault>;
+export class ServingMonitor implements RequestOutcomes, Disposable {
+  /** One window for each kind of request, so that a frequent kind does not hide one that fails. */
+  readonly #requests = new Map<string, OutcomeWindow<RequestFault>>();
   /** Also separate, so that other clients do not hide one that is locked out. */
-  readonly refusals: OutcomeWindow<string>;
+  readonly #refusals: OutcomeWindow<string>;
   readonly #options: ServingMonitorOptions;
   readonly #descriptors: OutcomeWindow<"exhausted">;
   readonly #disk: OutcomeWindow<"slow">;
@@ -43,13 +43,24 @@ export class ServingMonitor implements Disposable {
   constructor(options: ServingMonitorOptions) {
     const { clock } = options.platform;
     this.#options = options;
-    this.requests = new OutcomeWindow(clock);
-    this.lookups = new OutcomeWindow(clock);
-    this.refusals = new OutcomeWindow(clock);
+    this.#refusals = new OutcomeWindow(clock);
     this.#descriptors = new OutcomeWindow(clock);
     this.#disk = new OutcomeWindow(clock);
     this.#cpu = new OutcomeWindow(clock);
     this.#timer = this.#scheduleSample();
+  }
+
+  record(requestKind: string, fault: RequestFault | undefined): void {
+    let outcomes = this.#requests.get(requestKind);
+    if (outcomes === undefined) {
+      outcomes = new OutcomeWindow(this.#options.platform.clock);
+      this.#requests.set(requestKind, outcomes);
+    }
+    outcomes.record(fault);
+  }
+
+  recordRefusal(detail: string): void {
+    this.#refusals.record(detail);
   }
 
   [Symbol.dispose](): void {
@@ -63,7 +74,7 @@ export class ServingMonitor implements Disposable {
       const isLate = platform.clock.now() - dueAt >= LATE_SAMPLE_MS;
       this.#timer = this.#scheduleSample();
       // Without this, time in which nothing is refused would not count.
-      this.refusals.record(undefined);
+      this.#refusals.record(undefined);
       this.#cpu.record(isLate ? "late" : undefined);
       this.#descriptors.record(isOutOfDescriptors() ? "exhausted" : undefined);
       // After a pause of the process, a write may have finished without its callback having run.
@@ -76,13 +87,25 @@ export class ServingMonitor implements Disposable {
   #findFault(): ServingFault | undefined {
     if (this.#descriptors.judge() !== "ok") return { kind: "descriptors" };
     if (this.#disk.judge() !== "ok") return { kind: "disk" };
-    if (this.refusals.judge() !== "ok") return { kind: "limit", detail: this.refusals.cause ?? "" };
+    if (this.#refusals.judge() !== "ok")
+      return { kind: "limit", detail: this.#refusals.cause ?? "" };
     // Some late samples are normal on a busy machine.
     if (this.#cpu.judge() === "failing") return { kind: "cpu" };
-    const outcomes = [this.requests, this.lookups].find((each) => each.judge() !== "ok");
-    if (outcomes?.cause === undefined) return undefined;
-    const { total, failed } = outcomes.countJudged();
-    return { ...outcomes.cause, percent: Math.ceil((100 * failed) / total) };
+    return this.#findRequestFault();
+  }
+
+  /** Returns the fault of the kind of request that has the highest share of failures. */
+  #findRequestFault(): ServingFault | undefined {
+    let worst: Required<ServingFault> | undefined;
+    for (const [requestKind, outcomes] of this.#requests) {
+      const { cause } = outcomes;
+      if (cause === undefined || outcomes.judge() === "ok") continue;
+      const { total, failed } = outcomes.countJudged();
+      const percent = Math.ceil((100 * failed) / total);
+      const detail = cause.detail ? `${requestKind}: ${cause.detail}` : requestKind;
+      if (percent > (worst?.percent ?? 0)) worst = { kind: cause.kind, percent, detail };
+    }
+    return worst;
   }
 
   #report(fault: ServingFault | undefined): void {

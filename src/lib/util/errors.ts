@@ -75,6 +75,9 @@ export class KvorumError extends Error {
 /** The `detail` of an `unavailable` error from a leader whose proposal queue is full. */
 export const LEADER_OVERLOADED_DETAIL = "leader-overloaded";
 
+/** The detail of a `too-many-requests` error for a fixed limit, which says nothing about load. */
+export const FIXED_LIMIT_DETAIL = "fixed-limit";
+
 /** The detail of an `unavailable` error for a feature that one of the servers lacks. */
 export const UPGRADE_REQUIRED_DETAIL = "upgrade-required";
 

@@ -2,6 +2,7 @@
 
 import {
   type ErrorCode,
+  FIXED_LIMIT_DETAIL,
   getErrorMessage,
   KvorumError,
   UPGRADE_REQUIRED_DETAIL,
@@ -21,7 +22,7 @@ const FAULT_KINDS = ["descriptors", "disk", "cpu", "errors", "overload", "slow",
 
 export interface ServingFault {
   readonly kind: (typeof FAULT_KINDS)[number];
-  /** The share of recent requests that failed or were slow, for a `RequestFault`. */
+  /** The share of recent requests of one kind that failed or were slow, for a `RequestFault`. */
   readonly percent?: number;
   /** Describes the last affected request, usually by its error. */
   readonly detail?: string;
@@ -32,8 +33,11 @@ export interface RequestFault extends Pick<ServingFault, "detail"> {
 }
 
 export interface RequestOutcomes {
-  /** Records a failed or slow request, or a success if `fault` is `undefined`. */
-  record(fault: RequestFault | undefined): void;
+  /**
+   * Records a failed or slow request, or a success if `fault` is `undefined`. Each `requestKind` is
+   * judged by itself. It must come from a fixed set, such as the routes, and never from a caller.
+   */
+  record(requestKind: string, fault: RequestFault | undefined): void;
   /** Records a connection that a limit has refused. `detail` names the client and the setting. */
   recordRefusal?(detail: string): void;
 }
@@ -54,7 +58,8 @@ const FAULT_BY_ERROR_CODE: Readonly<Partial<Record<ErrorCode, RequestFault["kind
 export function classifyRequestError(error: unknown): RequestFault | undefined {
   const detail = getErrorMessage(error);
   if (!(error instanceof KvorumError)) return { kind: "errors", detail };
-  if (error.detail === UPGRADE_REQUIRED_DETAIL) return undefined;
+  if (error.detail === UPGRADE_REQUIRED_DETAIL || error.detail === FIXED_LIMIT_DETAIL)
+    return undefined;
   const kind = FAULT_BY_ERROR_CODE[error.code];
   return kind && { kind, detail };
 }

@@ -78,11 +78,12 @@ export function createLocalStateReader(
       const guarded = access.guard(method, request, (watchSet) =>
         READ_HANDLERS[method](state, request, watchSet, scan),
       );
-      const { value, index, shown } = guarded(watch);
+      const { value, index, shown, filteredByAcls } = guarded(watch);
       if (scan.next !== undefined) return undefined;
+      const meta = { index: shown ?? index, ...contact() };
       return {
         value,
-        meta: { index: shown ?? index, ...contact() },
+        meta: filteredByAcls ? { ...meta, filteredByAcls } : meta,
         watch: (changed) => watch.wait(changed),
       };
     },

@@ -429,3 +429,111 @@ describe("an agent's own reports [slow]", () => {
       assert.match(Problems[0]?.Message ?? "", /^100% .*DNS lookup: .*ACL not found/);
     }));
 });
+
+/** Sends requests once a second for 40 s. */
+async function keepRequesting(world: AgentWorld, send: () => Promise<unknown>): Promise<void> {
+  for (let second = 0; second < 40; second++) {
+    await send();
+    await world.scheduler.sleep(1_000);
+  }
+}
+
+async function setAgentToken(agent: WorldAgent, name: string, Token: string): Promise<void> {
+  const { status } = await agent.http("PUT", `/v1/agent/token/${name}`, { body: { Token } });
+  assert.equal(status, 200);
+}
+
+/** Runs a server and a client with ACLs. The client has the services `web` and `db`. */
+function runWithAcls(script: (world: AgentWorld, api: Api) => Promise<void>): Promise<void> {
+  const options = { seed: 1, servers: 1, clients: 1, featureNames: ["acls"] };
+  return runScenario(options, async (world, api) => {
+    for (const Name of ["web", "db"])
+      await world.getAgent(1).http("PUT", "/v1/agent/service/register", { body: { Name } });
+    await expectStatus(world, world.getAgent(0), 0);
+    await script(world, api);
+  });
+}
+
+describe("each kind of request [slow]", () => {
+  const ALL_NODES = 'node_prefix "" { policy = "read" }';
+  const WEB = 'service "web" { policy = "read" }';
+
+  it("is reported if it always fails, although most other requests succeed", () =>
+    runScenario({ seed: 1, servers: 1, clients: 1 }, async (world) => {
+      const [server, client] = [world.getAgent(0), world.getAgent(1)];
+      const register = () =>
+        client.http("PUT", "/v1/agent/service/register", { body: { Name: "web" } });
+      client.disk.full = true;
+      await keepRequesting(world, async () => {
+        for (let count = 0; count < 20; count++) await client.http("GET", "/v1/kv/a");
+        assert.equal((await register()).status, 500);
+      });
+      const { Problems } = await expectStatus(world, server, 0, `api-degraded ${client.name}`);
+      assert.match(Problems[0]?.Message ?? "", /^100% .*PUT \/v1\/agent\/service\/register: /);
+      client.disk.full = false;
+      await keepRequesting(world, register);
+      assert.deepEqual((await readOverview(server)).Problems, []);
+    }));
+
+  for (const [title, rules, lacks] of [
+    ["the anonymous token", undefined, "service"],
+    ["a token without nodes", WEB, "node"],
+    ["a token with only other nodes", `${WEB} node "other" { policy = "read" }`, "node"],
+  ] as const)
+    it(`is reported if ${title} empties DNS answers, on a server and a client`, () =>
+      runWithAcls(async (world, api) => {
+        const token = rules === undefined ? "" : (await api.withRules("dns", rules)).token;
+        const lookUp = () =>
+          Promise.all(world.agents.map((agent) => agent.dns("web.service.consul", "A")));
+        for (const agent of world.agents) await setAgentToken(agent, "dns", token);
+        await keepRequesting(world, lookUp);
+        const expected = world.agents.map(({ name }) => `api-degraded ${name}`);
+        const { Problems } = await expectStatus(world, world.getAgent(0), 0, ...expected);
+        for (const { Message } of Problems)
+          assert.match(Message, new RegExp(`lacks ${lacks}:read; see acl.tokens.dns`));
+        for (const agent of world.agents) await setAgentToken(agent, "dns", api.token);
+        await keepRequesting(world, lookUp);
+        assert.deepEqual((await readOverview(world.getAgent(0))).Problems, []);
+      }));
+
+  it("raises no alarm for callers' mistakes, or for names that a site hides from DNS", () =>
+    runWithAcls(async (world, api) => {
+      const rules = `${ALL_NODES} service_prefix "web" { policy = "read" }`;
+      const { token } = await api.withRules("dns", rules);
+      for (const agent of world.agents) await setAgentToken(agent, "dns", token);
+      await keepRequesting(world, async () => {
+        for (const agent of world.agents) {
+          for (const name of ["db.service", "web2.service", "x.web.service", "x.node", "x.query"])
+            await agent.dns(`${name}.consul`, "A");
+          await agent.http("GET", "/v1/kv/missing");
+          await agent.http("PUT", "/v1/kv/a", { token: "wrong" });
+          await agent.http("DELETE", "/v1/kv/a", { token });
+          await agent.http("GET", "/v1/health/service/web?filter=(");
+          for (const path of ["txn", "session/create", "catalog/register", "agent/check/pass/x"])
+            await agent.http("PUT", `/v1/${path}`, { body: "{" });
+        }
+        assert.deepEqual((await readOverview(world.getAgent(0))).Problems, []);
+      });
+    }));
+});
+
+describe("a failing catalog sync [slow]", () => {
+  for (const [index, role] of ["leader", "follower", "client"].entries())
+    it(`names a ${role} whose agent token was deleted`, () =>
+      runScenario({ seed: 1, clients: 1, featureNames: ["acls"] }, async (world, api) => {
+        const { leader, first, second } = listServers(world);
+        const agent = [leader, first, world.getAgent(3)][index] ?? assert.fail();
+        const { token } = await api.withRules("agent", 'node_prefix "" { policy = "write" }');
+        await setAgentToken(agent, "agent", token);
+        await expectStatus(world, second, 1);
+        const accessor = await api.withToken(token).get("acl/token/self", "AccessorID");
+        await api.delete(`acl/token/${accessor}`);
+        // The next full sync is up to two minutes away.
+        await world.scheduler.sleep(150_000);
+        for (const via of [second, agent]) {
+          const failing = `background-job-failing ${agent.name}`;
+          const { Problems } = await expectStatus(world, via, 1, failing);
+          assert.match(Problems[0]?.Message ?? "", /catalog sync.*ACL not found/);
+        }
+      }));
+});

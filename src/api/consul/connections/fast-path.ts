@@ -146,7 +146,7 @@ class FastExchange implements Exchange, RequestTransportInfo {
           pretty: false,
         });
       }
-      if (route.recordsOutcome) recordOutcome(call, startedAt, this.#context);
+      recordOutcome(route, call, startedAt, this.#context);
       recordRequest(target.endpoint, call, response.status, startedAt, this.#context);
       if (sending === undefined) onDone();
       else void sending.then(onDone);

@@ -100,7 +100,8 @@ export const HTTP_API_ROUTES: readonly Route[] = [
 ];
 
 function serveApplications(route: Route): Route {
-  return { ...route, allowsFastPath: true, recordsOutcome: true };
+  const requestKind = `${route.method} ${route.path.replace(/\*\w+$/, "")}`;
+  return { ...route, allowsFastPath: true, requestKind };
 }
 
 /** Puts the reads that monitoring and clients poll on the fast path. The log is a stream. */

@@ -1,4 +1,4 @@
-import type { EmptyLookupListener } from "../../../api/dns/index.ts";
+import type { EmptyLookup, EmptyLookupExplainer } from "../../../api/dns/index.ts";
 import type { Platform } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import type { Authorizer } from "../../../model/acl/index.ts";
@@ -12,19 +12,32 @@ interface DnsDenialDeps {
   readonly listNodeNames: () => readonly string[];
 }
 
+/** What the token for DNS allowed at its last check. */
+interface DnsPermissions {
+  readonly authorizer: Authorizer;
+  readonly readsAny: Readonly<Record<EmptyLookup["resource"], boolean>>;
+}
+
 /**
- * Logs the empty DNS answers for which the agent's token lacks a permission. The agent must find
- * that out itself, because servers do not tell an anonymous caller that they have hidden rows.
+ * Finds the empty DNS answers for which the agent's token lacks a permission. The agent must find
+ * that out itself, because servers do not tell an anonymous caller that they have hidden rows. All
+ * of them are logged, but only some are faults.
  */
-export function createDnsDenialLogger({
+export function createDnsDenialExplainer({
   platform: { clock, log },
   resolveDnsToken,
   listNodeNames,
-}: DnsDenialDeps): EmptyLookupListener {
+}: DnsDenialDeps): EmptyLookupExplainer {
   const logger = log.logger.named("dns");
   let nextCheckAt = 0;
-  const check = async (resource: "node" | "service", name: string): Promise<void> => {
+  let permissions: DnsPermissions | undefined;
+  const check = async ({ resource, name }: EmptyLookup): Promise<void> => {
     const authorizer = await resolveDnsToken();
+    const readsAny = {
+      node: authorizer.allowsAnyReadUnder("node", ""),
+      service: authorizer.allowsAnyReadUnder("service", ""),
+    };
+    permissions = { authorizer, readsAny };
     const nodes = listNodeNames();
     const hidesAllNodes =
       nodes.length > 0 && !nodes.some((node) => authorizer.allows("node", node, "read"));
@@ -37,10 +50,26 @@ export function createDnsDenialLogger({
       { isEvidence: true, subject: lacks },
     );
   };
-  return (resource, name) => {
-    if (clock.now() < nextCheckAt) return;
-    nextCheckAt = clock.now() + CHECK_INTERVAL_MS;
-    // A token that cannot be resolved fails the lookups too, which are logged.
-    check(resource, name).catch(crashOnBug);
+  return (lookup) => {
+    if (clock.now() >= nextCheckAt) {
+      nextCheckAt = clock.now() + CHECK_INTERVAL_MS;
+      // A token that cannot be resolved fails the lookups too, which are logged.
+      check(lookup).catch(crashOnBug);
+    }
+    const lacks = permissions && findUnreadableResource(lookup, permissions);
+    return lacks && `the ACL token for DNS lacks ${lacks}:read; see acl.tokens.dns`;
   };
+}
+
+/**
+ * Returns the resource that the token must be able to read for the lookup to work. A token that
+ * allows other names, but not this one, is a site's choice, and the name counts as unknown.
+ */
+function findUnreadableResource(
+  { resource, name, isFiltered }: EmptyLookup,
+  { authorizer, readsAny }: DnsPermissions,
+): EmptyLookup["resource"] | undefined {
+  if (!readsAny[resource]) return resource;
+  if (resource === "node" || !authorizer.allows("service", name, "read")) return undefined;
+  return isFiltered || !readsAny.node ? "node" : undefined;
 }

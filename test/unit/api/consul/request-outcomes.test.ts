@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ClientLimitError } from "../../../../src/api/consul/errors.ts";
-import { CancelledError, KvorumError, NoLeaderError } from "../../../../src/lib/util/errors.ts";
+import {
+  CancelledError,
+  FIXED_LIMIT_DETAIL,
+  KvorumError,
+  NoLeaderError,
+} from "../../../../src/lib/util/errors.ts";
 import { start } from "./started.ts";
 import { sendRaw } from "./wire-client.ts";
 
@@ -23,6 +28,12 @@ const CASES: readonly (readonly [
     "",
     [],
   ],
+  [
+    "skips a fixed limit",
+    new KvorumError("too-many-requests", "", { detail: FIXED_LIMIT_DETAIL }),
+    "",
+    [],
+  ],
   ["skips a denial", new KvorumError("permission-denied", "Permission denied"), "", []],
   ["skips a missing leader", new NoLeaderError(), "", []],
   ["skips another datacenter", UNAVAILABLE, "?dc=far", []],
@@ -33,7 +44,10 @@ describe("the record of request outcomes", () => {
   for (const [title, error, query, expected] of CASES)
     it(`${title}, on the fast path and in Koa`, async () => {
       const recorded: string[] = [];
-      const outcomes = { record: (fault = { kind: "ok" }) => void recorded.push(fault.kind) };
+      const outcomes = {
+        record: (requestKind: string, fault = { kind: "ok" }) =>
+          void recorded.push(`${requestKind} ${fault.kind}`),
+      };
       const apply = (): boolean => {
         if (error !== undefined) throw error;
         return true;
@@ -42,6 +56,9 @@ describe("the record of request outcomes", () => {
       const head = `PUT /v1/kv/a${query} HTTP/1.1\r\nHost: x\r\n`;
       await sendRaw(port, `${head}Content-Length: 0\r\n\r\n`);
       await sendRaw(port, `${head}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n`);
-      assert.deepEqual(recorded, [...expected, ...expected]);
+      assert.deepEqual(
+        recorded,
+        [...expected, ...expected].map((kind) => `PUT /v1/kv/ ${kind}`),
+      );
     });
 });

@@ -1,5 +1,4 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { redactUrlQueries } from "../../lib/util/net/redact-url.ts";
 import type { CheckDefinition } from "../../model/index.ts";
 import { startCheck } from "./checks/index.ts";
 import { getCheckKind } from "./checks/kind.ts";
@@ -67,7 +66,7 @@ export class RunningChecks implements Disposable {
         check: id,
         ...(serviceId !== "" && { service: serviceId }),
         ...(!local.discardOutput && {
-          output: redactUrlQueries(output.trim()).slice(0, MAX_LOGGED_OUTPUT_LENGTH),
+          output: output.trim().slice(0, MAX_LOGGED_OUTPUT_LENGTH),
         }),
       },
       { isEvidence: status !== "passing", subject: id },

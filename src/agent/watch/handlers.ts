@@ -4,9 +4,10 @@ import {
   type Logger,
   type OutboundHttpClient,
   type ProcessRunner,
+  redactUrlParts,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { redactUrl, redactUrlQueries } from "../../lib/util/net/redact-url.ts";
+import { getUrlOrigin } from "../../lib/util/net/redact-url.ts";
 import type { WatchHandler } from "./definition.ts";
 import type { WatchHandlerInput } from "./run.ts";
 
@@ -76,13 +77,12 @@ async function callHttpHandler(
   { url, method, headers, timeoutMs, skipVerify }: WatchHandler & { readonly kind: "web" },
   { index, body, signal, web, logger, job }: Invocation,
 ): Promise<void> {
-  const failed = (error: string): void => {
-    // The URL of a webhook is often a secret, and the job's error is gossiped.
-    job.recordFailure(error.replace(/https?:\/\/[^\s"]+/gi, "URL"));
-    logger.error("Failed to invoke http watch handler", {
-      watch: redactUrlQueries(redactUrl(url)),
-      error: redactUrlQueries(error),
-    });
+  // The URL of a webhook is often a secret, and the job's error is gossiped.
+  const watch = getUrlOrigin(url);
+  const failed = (message: string): void => {
+    const error = redactUrlParts(message.replace(/https?:\/\/[^\s"]+/gi, "URL"), url);
+    job.recordFailure(error);
+    logger.error("Failed to invoke http watch handler", { watch, error });
   };
   if (web === undefined) return failed("this agent cannot make HTTP requests");
   try {
@@ -104,16 +104,16 @@ async function callHttpHandler(
       signal,
     });
     const fields = {
-      watch: redactUrlQueries(redactUrl(url)),
+      watch,
       status: response.status,
-      output: formatCommandOutput(response.body),
+      output: redactUrlParts(formatCommandOutput(response.body), url),
     };
     if (response.status >= 200 && response.status < 300)
       return logger.trace("HTTP watch handler succeeded", fields);
     job.recordFailure(`HTTP status ${response.status}`);
     logger.error("HTTP watch handler failed with output", fields, {
       isEvidence: true,
-      subject: fields.watch,
+      subject: watch,
     });
   } catch (error) {
     if (!signal.aborted) failed(getErrorMessage(error));

@@ -97,6 +97,7 @@ export { probeMachine } from "./net/machine-probe.ts";
 export { dialInNamespace, type NamespacedDialTarget } from "./net/namespace-dial.ts";
 export { NamespaceNetwork } from "./net/namespace-network.ts";
 export { RealNetwork } from "./net/network.ts";
+export { redactUrlParts } from "./net/redact-response.ts";
 export { ensureSocketRelay } from "./net/socket-relay.ts";
 export {
   startStandbyServer,

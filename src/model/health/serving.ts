@@ -7,6 +7,7 @@ import {
   KvorumError,
   UPGRADE_REQUIRED_DETAIL,
 } from "../../lib/util/errors.ts";
+import { redactText } from "../../lib/util/net/redact-url.ts";
 import { shortenError } from "./overdue-jobs.ts";
 
 /** The gossip tag with a `ServingFault`, such as `slow:40`. A healthy agent does not have it. */
@@ -66,7 +67,7 @@ export function classifyRequestError(error: unknown): RequestFault | undefined {
 
 export function formatServingFault({ kind, percent, detail }: ServingFault): string {
   const summary = percent === undefined ? kind : `${kind}:${percent}`;
-  return detail ? `${summary} ${shortenError(detail, MAX_DETAIL_LENGTH)}` : summary;
+  return detail ? `${summary} ${shortenError(redactText(detail), MAX_DETAIL_LENGTH)}` : summary;
 }
 
 /** Parses the tag's value. Returns `undefined` if it is invalid, or of an unknown kind. */

@@ -71,8 +71,6 @@ export const MAX_NTFY_MESSAGE_BYTES = 4_000;
 /** How much of a receiver's response is read, and how much of that is shown. */
 export const MAX_RESPONSE_BYTES = 16_384;
 export const MAX_SHOWN_RESPONSE_LENGTH = 300;
-/** Shorter parts of a URL, such as `v1`, are too common in responses to be hidden. */
-export const MIN_SECRET_PART_LENGTH = 6;
 /** Maximum number of problems in a message that get log lines. Each costs a gossip event. */
 export const MAX_PROBLEMS_WITH_LOGS = 5;
 /** Maximum length of a log line in a message. */

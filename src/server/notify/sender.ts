@@ -1,5 +1,9 @@
-import { unescape as percentDecode } from "node:querystring";
-import { type Clock, getRetryAfterMs, type OutboundHttpClient } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  getRetryAfterMs,
+  type OutboundHttpClient,
+  redactUrlParts,
+} from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { ReceiverSpec } from "../../model/index.ts";
@@ -13,12 +17,7 @@ import {
   type Message,
   shortenMessage,
 } from "./formats.ts";
-import {
-  DELIVERY_TIMEOUT_MS,
-  MAX_RESPONSE_BYTES,
-  MAX_SHOWN_RESPONSE_LENGTH,
-  MIN_SECRET_PART_LENGTH,
-} from "./limits.ts";
+import { DELIVERY_TIMEOUT_MS, MAX_RESPONSE_BYTES, MAX_SHOWN_RESPONSE_LENGTH } from "./limits.ts";
 import type { Notice } from "./planner.ts";
 import { toSingleLine } from "./sightings.ts";
 
@@ -54,7 +53,8 @@ export class MessageSender {
       // The HTTP client's message begins with the method and the URL.
       result = { Delivered: false, Response: error.message.replace(/^(Get|Post) "\S*": /, "") };
     }
-    const Response = toSingleLine(hideSecrets(result.Response, spec), MAX_SHOWN_RESPONSE_LENGTH);
+    const redacted = redactUrlParts(result.Response, spec.url, spec.secret);
+    const Response = toSingleLine(redacted, MAX_SHOWN_RESPONSE_LENGTH);
     return { ...result, Response };
   }
 
@@ -115,18 +115,4 @@ export class MessageSender {
       ...(retryAfterMs > 0 && { retryAfterMs }),
     };
   }
-}
-
-/** Masks a receiver's secrets in its response, because servers often quote the request. */
-function hideSecrets(text: string, { url, secret = "" }: ReceiverSpec): string {
-  const { username, password, pathname, search } = new URL(url);
-  const parts = [pathname + search, ...(pathname + search).split(/[/?&=]/)].filter(
-    ({ length }) => length >= MIN_SECRET_PART_LENGTH,
-  );
-  const basic =
-    password && Buffer.from(percentDecode(`${username}:${password}`)).toString("base64");
-  return [secret, password, basic, ...parts]
-    .flatMap((part) => (part === "" ? [] : [part, percentDecode(part)]))
-    .sort((a, b) => b.length - a.length)
-    .reduce((masked, part) => masked.replaceAll(part, "<hidden>"), text);
 }

@@ -1,4 +1,5 @@
 import { getErrorMessage } from "../../util/errors.ts";
+import { redactText } from "../../util/net/redact-url.ts";
 import type { LogFields, LogInput, LogLevel, LogLine } from "../interfaces.ts";
 
 const PADDED: { readonly [K in LogLevel]: string } = {
@@ -57,12 +58,15 @@ function needsQuotes(value: string): boolean {
   return /[ \t\n\r]/.test(value);
 }
 
-/** Replaces a thrown value in the field `error` with its message. */
+/** Replaces a thrown value in the field `error` with its message, and redacts all text. */
 export function toLogFields(input: LogInput): LogFields {
-  const { error } = input;
-  return (
-    typeof error === "object" ? { ...input, error: getErrorMessage(error) } : input
-  ) as LogFields;
+  const fields: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(input)) {
+    const isThrown = name === "error" && typeof value === "object";
+    const shown = isThrown ? getErrorMessage(value) : value;
+    fields[name] = typeof shown === "string" ? redactText(shown) : shown;
+  }
+  return fields as LogFields;
 }
 
 /** Returns the level with this name in any letter case. As in Consul, `err` means `error`. */

@@ -1,3 +1,4 @@
+import { redactText } from "../../util/net/redact-url.ts";
 import type {
   Clock,
   LogBroadcaster,
@@ -23,8 +24,8 @@ interface Listener {
 }
 
 /**
- * Dispatches all log lines to the listeners, and counts the warnings. Any other line below every
- * listener's level costs only a few comparisons.
+ * Redacts all log lines, dispatches them to the listeners, and counts the warnings. Any other line
+ * below every listener's level costs only a few comparisons.
  */
 export class ProcessLogBroadcaster implements LogBroadcaster {
   readonly logger: Logger;
@@ -58,7 +59,12 @@ export class ProcessLogBroadcaster implements LogBroadcaster {
   publish(level: LogLevel, name: string, { message, fields, options }: LogCall): void {
     const isCounted = isEvidence(level, options);
     if (!isCounted && !this.wants(level)) return;
-    const content = { level, name, message, fields: fields && toLogFields(fields) };
+    const content = {
+      level,
+      name,
+      message: redactText(message),
+      fields: fields && toLogFields(fields),
+    };
     const line: LogLine = {
       at: this.#clock.wall(),
       ...content,

@@ -1,6 +1,6 @@
 // Finds the warnings that a process keeps logging. It has no timers, and knows no particular cause.
 
-import { redactUrlQueries } from "../../util/net/redact-url.ts";
+import { redactText } from "../../util/net/redact-url.ts";
 import type { LoggedWarning, LogLevel, LogLine, LogOptions } from "../interfaces.ts";
 import { formatLogText, isLevelAtLeast } from "./log-format.ts";
 
@@ -69,7 +69,7 @@ export class RepeatedWarningTracker {
       .sort(([, a], [, b]) => b.bursts - a.bursts)
       .map(([key, { count, line }]) => ({
         key,
-        text: redactUrlQueries(formatLogText(line)).slice(0, MAX_TEXT_LENGTH),
+        text: formatLogText(line).slice(0, MAX_TEXT_LENGTH),
         count,
       }));
   }
@@ -109,7 +109,8 @@ function hasEnded({ firstAt, burstAt, bursts }: Streak, now: number): boolean {
  * error, the subject counts instead, so that one warning each about three checks is no repeat.
  */
 function getKey({ name, message, fields = {} }: Line, subject: string | undefined): string {
-  if (subject !== undefined) return `${name} ${message} ${subject}`.slice(0, MAX_TEXT_LENGTH);
+  if (subject !== undefined)
+    return `${name} ${message} ${redactText(subject)}`.slice(0, MAX_TEXT_LENGTH);
   const { error } = fields;
   const subjects = Object.values(fields).filter((value) => typeof value === "string");
   const key = `${name} ${message} ${error ?? subjects.join(" ")}`.slice(0, MAX_TEXT_LENGTH);

@@ -135,6 +135,17 @@ describe("agent watches", () => {
     assert.equal(await jobs.waitForError("services watch handler"), 'Post "URL": EOF');
   });
 
+  it("omit the path of an HTTP handler from the log, even if the response quotes it", async (t) => {
+    const path = "https://hooks.test/services/T0/abcdef123";
+    const retained = Buffer.from("Cannot POST /services/T0/abcdef123");
+    const body = { retained, totalBytes: retained.length };
+    t.mock.method(platform.web, "request", async () => ({ status: 500, headers: {}, body }));
+    await startWatches([{ type: "services", handler_type: "http", http_handler_config: { path } }]);
+    await jobs.waitForError("services watch handler");
+    assert.match(log.join("\n"), /HTTP watch handler failed.*hooks\.test.*Cannot POST <hidden>/);
+    assert.doesNotMatch(log.join("\n"), /abcdef123/);
+  });
+
   it("fire after a restart only if the value changed or fire_on_start is set", async () => {
     const definitions = [recordingWatch("a"), recordingWatch("b", { fire_on_start: true })];
     const before = await startWatches(definitions, directory);

@@ -52,13 +52,31 @@ describe("repeated warnings", () => {
     assert.deepEqual(list(), ["2 agent: Failed: second=40"]);
   });
 
-  it("merge the connections of one caller, and mask the query of a URL", () => {
+  it("merge the connections of one caller, and show only the origin of a URL", () => {
     const { logger, eachSecond, list } = createLog();
     const output = "HTTP GET http://web/health?key=secret: 500";
     eachSecond(21, (port) => logger.warn("Failed", { from: `10.0.0.1:${port}`, output }));
     assert.deepEqual(list(), [
-      '21 agent: Failed: from=10.0.0.1:20 output="HTTP GET http://web/health?***: 500"',
+      '21 agent: Failed: from=10.0.0.1:20 output="HTTP GET http://web: 500"',
     ]);
+  });
+
+  it("have no secret in any field, and neither has the log", () => {
+    const { log, logger, eachSecond } = createLog();
+    const lines: unknown[] = [];
+    log.listen("debug", (line) => lines.push(line));
+    const fields = {
+      lacks: 'key "app/x&token=SECRET": write',
+      error: new Error('Post "https://user:SECRET@hooks.test:8443/T0/SECRET?a=SECRET": EOF'),
+    };
+    const options = { isEvidence: true, subject: "app/x?token=SECRET" };
+    eachSecond(25, () => logger.debug("Failed at http://[::1]/SECRET.", fields, options));
+    const warnings = log.listRepeatedWarnings();
+    assert.doesNotMatch(JSON.stringify([lines, warnings]), /SECRET/);
+    assert.equal(
+      warnings[0]?.text,
+      'agent: Failed at http://[::1].: lacks="key \\"app/x&token=<hidden>\\": write" error="Post \\"https://hooks.test:8443\\": EOF"',
+    );
   });
 
   it("include the main caller of an agent that is saturated, but not a high rate alone", () => {

@@ -27,6 +27,7 @@ import { startDnsIfConfigured } from "./dns.ts";
 import { startHostMetrics } from "./host-metrics.ts";
 import { buildHttpConfig } from "./http-config.ts";
 import { getConfiguredCertificate, loadHttpsOptions } from "./https.ts";
+import { startInodeCheck } from "./jobs/inode-check.ts";
 import { startKeyCheck } from "./jobs/key-check.ts";
 import { startVitalChecks } from "./jobs/vital-checks.ts";
 import { startLocalAgent } from "./local-agent.ts";
@@ -219,6 +220,8 @@ function startOptionalTasks(
   if (platform.loopLag !== undefined) scope.use(platform.loopLag.onStall(logStall));
   if (platform.machine !== undefined)
     scope.use(startVitalChecks(platform, platform.machine, agent.pools?.lan.address));
+  if (config.dataDir !== "" && platform.machine !== undefined)
+    startInodeCheck(platform, config.dataDir, scope);
   if (config.hostMetrics && platform.machine !== undefined)
     scope.use(startHostMetrics(platform.machine, platform));
   if (config.autoReload && readConfig !== undefined)

@@ -37,7 +37,7 @@ export { CURRENT_VERSION_LINK } from "./fs/atomic-directory.ts";
 export { getBlockBytes } from "./fs/block-size.ts";
 export { isDirectoryLocked } from "./fs/directory-lock.ts";
 export { runAsDirectoryOwner } from "./fs/directory-owner.ts";
-export { DiskSpaceGuard, getDiskReserveBytes } from "./fs/disk-space.ts";
+export { DiskSpaceGuard, getDiskReserveBytes, isShortOfInodes } from "./fs/disk-space.ts";
 export { LocalFileSystem, measureDiskSpace } from "./fs/files.ts";
 export { releaseMemoryWhenIdle } from "./idle-memory.ts";
 export type * from "./interfaces.ts";

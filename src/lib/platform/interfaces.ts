@@ -191,6 +191,8 @@ export interface DiskSpace {
   readonly capacityBytes: number;
   /** Bytes that an unprivileged process can still write. */
   readonly freeBytes: number;
+  /** Missing if the file system has no fixed number of inodes, such as Btrfs. */
+  readonly inodes?: { readonly total: number; readonly free: number };
 }
 
 export interface FileSystem {

@@ -144,7 +144,7 @@ const PROBLEMS = {
     title: "Disk nearly full",
     area: "cluster",
     meaning:
-      "A server or a local volume is short of [disk space](limits.md#disk-space). A volume is measured only if the agent may enter its directory: as root, or through a `bind` device",
+      "A server or a local volume is short of [disk space](limits.md#disk-space), or any agent or local volume is short of inodes. A volume is measured only if the agent may enter its directory: as root, or through a `bind` device",
     inspection: { command: "df -h", onNode: true },
   },
   "store-full": {

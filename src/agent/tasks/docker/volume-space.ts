@@ -1,6 +1,7 @@
 import {
   type Clock,
   type FileSystem,
+  isShortOfInodes,
   type Job,
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
@@ -28,7 +29,9 @@ export async function watchVolumeSpace(
     for (const volume of listVolumes()) {
       const path = getLocalPath(volume);
       const space = path === "" ? undefined : await files.space(path).catch(crashOnBug);
-      if (space && space.freeBytes < getReserveBytes(space)) full.push(asString(volume["Name"]));
+      if (space === undefined) continue;
+      if (space.freeBytes < getReserveBytes(space) || isShortOfInodes(space))
+        full.push(asString(volume["Name"]));
     }
     if (full.length > 0) await report(full);
   };

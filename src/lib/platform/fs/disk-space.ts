@@ -10,10 +10,18 @@ const MAX_DISK_RESERVE_BYTES = 64 * 1024 * 1024;
 const DISK_RESERVE_RATIO = 1 / 8;
 /** Bytes of a large file that are written between two measurements of the free space. */
 const BYTES_PER_DISK_SPACE_CHECK = 1024 * 1024;
+/** Enough for the files of a large log and its compaction. */
+const MAX_INODE_RESERVE = 1_000;
 
 /** Returns the number of bytes that are kept free for the Raft log on a file system. */
 export function getDiskReserveBytes({ capacityBytes }: DiskSpace): number {
   return Math.min(MAX_DISK_RESERVE_BYTES, Math.floor(capacityBytes * DISK_RESERVE_RATIO));
+}
+
+/** Reports whether a file system will soon be unable to create files. */
+export function isShortOfInodes({ inodes }: DiskSpace): boolean {
+  if (inodes === undefined) return false;
+  return inodes.free < Math.min(MAX_INODE_RESERVE, inodes.total * DISK_RESERVE_RATIO);
 }
 
 export interface DiskSpaceGuardOptions {

@@ -113,11 +113,15 @@ export async function measureDiskSpace(path: string): Promise<DiskSpace | undefi
   const measured = await Promise.all([stat(path), statfs(path)]).catch(() => undefined);
   if (measured === undefined) return undefined;
   const [{ dev }, stats] = measured;
-  const { blocks, bavail } = stats;
+  const { blocks, bavail, files, ffree } = stats;
   const blockBytes = getBlockBytes(stats, path);
-  return blocks === 0
-    ? undefined
-    : { device: dev, capacityBytes: blocks * blockBytes, freeBytes: bavail * blockBytes };
+  if (blocks === 0) return undefined;
+  return {
+    device: dev,
+    capacityBytes: blocks * blockBytes,
+    freeBytes: bavail * blockBytes,
+    ...(files > 0 && ffree >= 0 && { inodes: { total: files, free: ffree } }),
+  };
 }
 
 async function writeFully(file: FileHandle, bytes: Uint8Array): Promise<void> {

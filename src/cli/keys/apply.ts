@@ -4,17 +4,20 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { type CommandContext, failCommand, runWithClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
+import type { FlagSet } from "../flags.ts";
 import { createHiddenKeysError, fetchReadAccess } from "../hidden-by-acls.ts";
 import { fileExists, isDirectory, readFolder, readStdinText, readTextFile } from "../input.ts";
 import { INCOMPLETE_MARK_TITLE, removeIncompleteMarks } from "./incomplete-mark.ts";
+import { parseSettingsDocument } from "./parse-document.ts";
 import { parseKeyTree, type TreeOptions } from "./parse-tree.ts";
 import { isReadOnlyRun, PLAN_FLAGS, runPlan, shouldHideValues } from "./run-plan.ts";
+import type { SourceOptions } from "./source-file.ts";
 import { type KeyTree, parseListStyle, toFolderPrefix, validateTreeKey } from "./tree.ts";
 
 export const kvApplyCommand: Command = {
   usage: "kv apply [options] PREFIX SOURCE",
   argumentMessages: { secrecyFlags: ["check", "hide-values"] },
-  help: "Makes the keys under a prefix match SOURCE, which is a YAML or JSON file, a folder with one file for each key, or - for standard input. Shows the difference and asks first. Existing keys keep their flags, and become permanent. Keys that are locked, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv apply config/ config.yaml\n    $ kvorum kv apply -check -prune config/ config.yaml",
+  help: "Makes the keys under a prefix match SOURCE, which is a YAML or JSON file, a folder with one file for each key, or - for standard input. Shows the difference and asks first. Existing keys keep their flags, and become permanent. Keys that are locked, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv apply config/ config.yaml\n    $ kvorum kv apply -check -prune config/ config.yaml\n\nWith -document, PREFIX is one key, which gets the whole file as JSON:\n\n    $ kvorum kv apply -document shop/settings shop.yaml",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     ...PLAN_FLAGS,
@@ -22,6 +25,11 @@ export const kvApplyCommand: Command = {
       name: "check",
       kind: "bool",
       help: "Like -dry-run, but exits with 2 if any key differs. Shows values only with -hide-values=false.",
+    },
+    {
+      name: "document",
+      kind: "bool",
+      help: "Stores the file as JSON in one key, which keeps its types, names and order.",
     },
     {
       name: "empty-mapping",
@@ -32,6 +40,11 @@ export const kvApplyCommand: Command = {
       name: "lists",
       kind: "string",
       help: "How to store a list: json (one value, the default), numbered (name/0) or brackets (name[0]).",
+    },
+    {
+      name: "print",
+      kind: "bool",
+      help: "With -document, only prints the JSON that would be stored. Needs no agent.",
     },
     { name: "prune", kind: "bool", help: "Also deletes the keys that SOURCE does not have." },
     { name: "yes", kind: "bool", help: "Applies without asking." },
@@ -44,11 +57,19 @@ export const kvApplyCommand: Command = {
         terminal,
         "Error! Expected options, PREFIX and SOURCE, as in: kv apply -yes config/ config.yaml",
       );
+    validateDocumentFlags(name, flags);
+    if (flags.bool("print")) {
+      terminal.print(await readDocument(source, { flags, terminal }));
+      return 0;
+    }
     const isReadOnly = isReadOnlyRun(flags);
     if (source === "-" && !isReadOnly && !flags.bool("yes"))
       return failCommand(terminal, "Error! To apply standard input, add -yes or -dry-run");
-    const prefix = toFolderPrefix(name);
-    const entries = await readSource(source, { flags, terminal });
+    const isDocument = flags.bool("document");
+    const prefix = isDocument ? name.replace(/^\/+/, "") : toFolderPrefix(name);
+    const entries = isDocument
+      ? new Map([["", Buffer.from(await readDocument(source, { flags, terminal }))]])
+      : await readTree(source, { flags, terminal });
     const tree = removeIncompleteMarks(entries);
     const isIncomplete = tree.size < entries.size;
     for (const path of tree.keys()) validateTreeKey(prefix + path);
@@ -70,26 +91,66 @@ export const kvApplyCommand: Command = {
   }),
 };
 
-/** Reads the keys of a source, and warns of each part that gives no key. */
-async function readSource(source: string, { flags, terminal }: CommandContext): Promise<KeyTree> {
-  const onOmitted = (name: string, reason: string): void =>
-    terminal.error(`Warning: ${escapeToSingleLine(name)} gives no key, because ${reason}`);
-  const emptyMapping = flags.has("empty-mapping") ? flags.string("empty-mapping") : undefined;
-  const hidesValues = shouldHideValues(flags);
-  const options: TreeOptions = {
-    lists: parseListStyle(flags),
-    hidesValues,
-    emptyMapping,
-    onOmitted,
+/** Throws `BadRequestError` for a key or an option that does not fit the chosen form. */
+function validateDocumentFlags(key: string, flags: FlagSet): void {
+  if (!flags.bool("document")) {
+    if (flags.bool("print")) throw new BadRequestError("-print needs -document");
+    return;
+  }
+  if (key.endsWith("/"))
+    throw new BadRequestError(
+      `A document is one key, so its name cannot end in /. Use a name such as ${escapeToSingleLine(key)}settings`,
+    );
+  if (flags.bool("prune") || flags.has("lists") || flags.has("empty-mapping"))
+    throw new BadRequestError(
+      "A document is replaced whole, so -prune, -lists and -empty-mapping do not apply",
+    );
+  if (flags.bool("print") && (flags.bool("check") || flags.bool("hide-values")))
+    throw new BadRequestError(
+      "-print shows all values and compares nothing, so omit -check and -hide-values",
+    );
+}
+
+function createSourceOptions({ flags, terminal }: CommandContext): SourceOptions {
+  return {
+    hidesValues: shouldHideValues(flags),
     onWarning: (message) => terminal.error(`Warning: ${escapeToSingleLine(message)}`),
   };
-  if (source === "-") return parseKeyTree(await readStdinText(terminal), "standard input", options);
+}
+
+function resolveSourcePath(source: string, flags: FlagSet): string {
   const path = source.replace(/^@/, "");
   // The user may have passed a file's content in place of its name, so the error must not quote it.
-  if ((hidesValues || path.includes("\n")) && !fileExists(path))
+  if ((shouldHideValues(flags) || path.includes("\n")) && !fileExists(path))
     throw new BadRequestError(
       "Cannot find or open SOURCE. Pass the name of a file or folder, or - for standard input",
     );
+  return path;
+}
+
+/** Returns a source as the text of one JSON value. */
+async function readDocument(source: string, { flags, terminal }: CommandContext): Promise<string> {
+  const options = createSourceOptions({ flags, terminal });
+  if (source === "-")
+    return parseSettingsDocument(await readStdinText(terminal), "standard input", options);
+  const path = resolveSourcePath(source, flags);
+  if (await isDirectory(path))
+    throw new BadRequestError(`${path} is a folder, but -document needs a YAML or JSON file`);
+  return parseSettingsDocument(await readTextFile(path), path, options);
+}
+
+/** Reads the keys of a source, and warns of each part that gives no key. */
+async function readTree(source: string, { flags, terminal }: CommandContext): Promise<KeyTree> {
+  const onOmitted = (name: string, reason: string): void =>
+    terminal.error(`Warning: ${escapeToSingleLine(name)} gives no key, because ${reason}`);
+  const options: TreeOptions = {
+    ...createSourceOptions({ flags, terminal }),
+    lists: parseListStyle(flags),
+    emptyMapping: flags.has("empty-mapping") ? flags.string("empty-mapping") : undefined,
+    onOmitted,
+  };
+  if (source === "-") return parseKeyTree(await readStdinText(terminal), "standard input", options);
+  const path = resolveSourcePath(source, flags);
   if (!(await isDirectory(path))) return parseKeyTree(await readTextFile(path), path, options);
   if (flags.has("lists") || flags.has("empty-mapping"))
     throw new BadRequestError(

@@ -5,11 +5,14 @@ import type { RestoreChange } from "../../api/client/index.ts";
 import type { Terminal } from "../command.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import { MAX_PREVIEW_LENGTH, previewValue } from "../history/common.ts";
+import { listPathChanges, type PathChange } from "./path-changes.ts";
 
 interface DifferenceOptions {
   /** Lifts the limits on the number of keys and lines, and shows new and deleted values whole. */
   readonly showsAll: boolean;
   readonly hidesValues: boolean;
+  /** Compares JSON documents by the paths of their values. */
+  readonly showsPaths: boolean;
   /** Prints one line for each key, in the order of the plan. */
   readonly isOneLine: boolean;
   /** Why the plan skips its superseded keys. */
@@ -50,21 +53,45 @@ function formatChange(change: RestoreChange, options: DifferenceOptions): string
   const before = change.current?.value;
   const after = change.action === "delete" ? undefined : change.entry.value;
   if (after && before?.equals(after)) return `${name} (flags or lifetime)${note}`;
+  const paths = options.showsPaths && !isOneLine ? listPathChanges(before, after) : [];
+  if (paths.length > 0) {
+    const lines = paths.map((path) => formatPathChange(path, options));
+    return formatBlock(name + note, lines, showsAll);
+  }
   if (hidesValues) return name + note;
   const values = [before, after].filter((value) => value !== undefined);
   const isLongText = values.every((value) => isUtf8(value)) && !values.every(fitsOneLine);
   if (isOneLine || !isLongText || (change.action !== "update" && !showsAll)) {
-    const start = isOneLine && before && after ? findPreviewStart(before, after) : 0;
+    const start = isOneLine && before && after ? findPreviewStart(`${before}`, `${after}`) : 0;
     return `${name} ${values.map((value) => previewValue(value, start)).join(" -> ")}${note}`;
   }
   const lines = diffLines(before?.toString() ?? "", after?.toString() ?? "");
-  const shown = lines.slice(0, showsAll ? undefined : MAX_SHOWN_LINES_PER_KEY);
-  if (shown.length < lines.length) shown.push(formatOmission(lines.length - shown.length));
-  return [name + note, ...shown.map((line) => `    ${escapeToSingleLine(line)}`)].join("\n");
+  return formatBlock(name + note, lines, showsAll);
 }
 
-function findPreviewStart(before: Buffer, after: Buffer): number {
-  const [from, to] = [before.toString(), after.toString()];
+function formatBlock(heading: string, lines: readonly string[], showsAll: boolean): string {
+  const shown = lines.slice(0, showsAll ? undefined : MAX_SHOWN_LINES_PER_KEY);
+  if (shown.length < lines.length) shown.push(formatOmission(lines.length - shown.length));
+  return [heading, ...shown.map((line) => `    ${escapeToSingleLine(line)}`)].join("\n");
+}
+
+function formatPathChange(
+  { action, path, before, after }: PathChange,
+  { hidesValues, showsAll }: DifferenceOptions,
+): string {
+  const name = `${MARKS[action]} ${path}`;
+  if (hidesValues) return name;
+  const start = before && after ? findPreviewStart(before, after) : 0;
+  const end = start + MAX_PREVIEW_LENGTH;
+  const preview = (json: string): string =>
+    showsAll || json.length <= MAX_PREVIEW_LENGTH
+      ? json
+      : `${start > 0 ? "..." : ""}${json.slice(start, end)}${json.length > end ? "..." : ""}`;
+  const values = [before, after].filter((json) => json !== undefined);
+  return `${name} ${values.map(preview).join(" -> ")}`;
+}
+
+function findPreviewStart(from: string, to: string): number {
   let common = 0;
   while (common < from.length && from[common] === to[common]) common++;
   return Math.max(0, common - CONTEXT_LENGTH);

@@ -15,5 +15,9 @@ export function addIncompleteMark(tree: KeyTree, reason: string): KeyTree {
 
 /** Returns the keys of a source. A source that combines exports can have a mark in any folder. */
 export function removeIncompleteMarks(tree: KeyTree): KeyTree {
-  return new Map([...tree].filter(([path]) => !path.endsWith(MARK_NAME)));
+  return new Map([...tree].filter(([path]) => !isIncompleteMark(path)));
+}
+
+export function isIncompleteMark(path: string): boolean {
+  return path.endsWith(MARK_NAME);
 }

@@ -112,10 +112,13 @@ async function printUndoCommand(
 }
 
 /** Prints the difference, and warns if the plan omits purged keys or needs several transactions. */
-function showPlan(plan: RestorePlan, { flags, terminal }: CommandContext): void {
+function showPlan(plan: RestorePlan, { flags, terminal, command }: PlanContext): void {
+  // A reverted value may be no document, and then the names within it count as its content.
+  const isReversal = command === "undo" || command === "restore";
   const options = {
     showsAll: isReadOnlyRun(flags),
     hidesValues: shouldHideValues(flags),
+    showsPaths: flags.bool("document") || (isReversal && !shouldHideValues(flags)),
     isOneLine: flags.bool("oneline"),
     conflictReason: flags.bool("add-only") ? "already exists" : "written again since",
   };

@@ -246,10 +246,10 @@ export class Client extends HttpClient {
   }
 
   /**
-   * Reads the document that `kv apply` wrote to a folder, validates it with a function or a Standard
-   * Schema, and keeps it current. The result always has the last valid settings.
+   * Reads the settings that `kv apply` wrote to a folder, or with `document` to one key. Validates
+   * them with a function or a Standard Schema, and always has the last valid ones.
    *
-   * Example: `await using settings = await client.mirrorSettings("shop/", schema);`
+   * Example: `await client.mirrorSettings("shop/settings", schema, { document: true });`
    */
   mirrorSettings<T>(
     prefix: string,

@@ -79,13 +79,13 @@ describe("programs with the installed client package", { timeout: 900_000 }, () 
       return program;
     };
 
-    it(`keep the shop's last valid settings, and follow an undo and a restore, on Node ${version}`, async (t) => {
+    it(`keep the shop's last valid settings, and follow a removal, an undo and a restore, on Node ${version}`, async (t) => {
       if (node === undefined) return cannotRun(t, `Node ${version}`);
       const createToken = (Name: string) => json("PUT acl/token", { Policies: [{ Name }] });
       const [shopToken, usersToken] = await Promise.all(["shop", "users"].map(createToken));
       const proxy = await startProxy(t, forwardTo(agent));
       const HOST = `${await freeLoopback()}.1`;
-      await kvorum(`kv apply -yes shop/ ${cwd}/shop.yaml`);
+      await kvorum(`kv apply -yes -document shop/settings ${cwd}/shop.yaml`);
       start(t, "users.mjs", { HOST, PORT: "9001", KVORUM_HTTP_TOKEN: usersToken.SecretID });
       const shop = start(t, "shop.mjs", {
         HOST,
@@ -102,16 +102,19 @@ describe("programs with the installed client package", { timeout: 900_000 }, () 
         assert.equal(await readGreeting(), greeting);
       };
       const apply = (greeting: string, timeoutMs = "60000") =>
-        kvorum("kv apply -yes shop/ -", `greeting: ${greeting}\ntimeoutMs: ${timeoutMs}`);
+        kvorum(
+          "kv apply -yes -document shop/settings -",
+          `greeting: ${greeting}\ntimeoutMs: ${timeoutMs}`,
+        );
       await waitForGreeting("Welcome");
       await kvorum(`snapshot save ${cwd}/${version}.snap`);
 
       await apply("Broken", "soon");
-      await assertKeeps("Welcome", /Invalid settings: shop\/timeoutMs/);
+      await assertKeeps("Welcome", /Invalid settings: shop\/settings at timeoutMs/);
 
       await kvorum(`acl token update -id=${shopToken.AccessorID} -policy-name=extra`);
       await apply("Hi");
-      await assertKeeps("Welcome", /Missing permission: key_prefix "shop\/"/);
+      await assertKeeps("Welcome", /Missing permission: key_prefix "shop\/settings"/);
       await kvorum(`acl token update -id=${shopToken.AccessorID} -policy-name=shop`);
       await waitForGreeting("Hi");
 
@@ -121,8 +124,10 @@ describe("programs with the installed client package", { timeout: 900_000 }, () 
       proxy.switchTo(forwardTo(agent));
       await waitForGreeting("Howdy");
 
-      await kvorum("kv undo -yes shop/");
-      await waitForGreeting("Hi");
+      await kvorum("kv apply -yes -document shop/settings -", "timeoutMs: 60000");
+      await waitForGreeting("Hello");
+      await kvorum("kv undo -yes shop/settings");
+      await waitForGreeting("Howdy");
       await kvorum(`snapshot restore ${cwd}/${version}.snap`);
       await waitForGreeting("Welcome");
     });

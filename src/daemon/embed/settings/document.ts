@@ -1,72 +1,53 @@
-// The store keeps every scalar as text, so `8080` can be a port or a password. The schema decides:
-// it gets the second reading of a value only where it has rejected the first.
-import { isCoordinationKey, type KvPair, LOCK_FLAGS } from "../../../api/client/index.ts";
-import { type ListStyle, type NestedValue, nestKeys } from "../../../lib/util/nest-keys.ts";
-import { type ReadingChooser, readValue } from "./readings.ts";
+// Reads settings that are one JSON value, as `kv apply -document` stores them.
+import { JsonSyntaxError, parseJsonFile } from "../../../lib/util/encoding/json-parse.ts";
+import { decodeText } from "../../../lib/util/encoding/text-file.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import { FileError } from "../../../lib/util/file-error.ts";
+import { isSetting } from "./flat-keys.ts";
+import type { SettingsLayout } from "./layout.ts";
 import {
-  type Issue,
   runSchema,
   type SettingsDocument,
   type SettingsSchema,
   type Validation,
 } from "./schema.ts";
 
-/** Returns false for the keys of locks and the markers of folders. */
-export function isSetting(entry: KvPair): boolean {
-  if (isCoordinationKey(entry) || entry.flags === LOCK_FLAGS) return false;
-  return !entry.key.endsWith("/") || entry.value.length > 0;
+/** Describes the settings in one key. Throws `BadRequestError` for the name of a folder. */
+export function createDocumentLayout(name: string): SettingsLayout {
+  const key = name.replace(/^\/+/, "");
+  if (key === "" || key.endsWith("/"))
+    throw new BadRequestError(`A document is one key, such as "${key}settings", not a folder`);
+  return {
+    prefix: key,
+    requiredKeys: [key],
+    includes: (entry) => entry.key === key || (entry.key.startsWith(`${key}/`) && isSetting(entry)),
+    async validate(values, schema) {
+      const json = values.get(key);
+      if (json !== undefined) return validateJson(json, schema);
+      // The schema's defaults would silently replace settings that were applied as flat keys.
+      if (values.size > 0) return rejectDocument("it is a folder. Use kv apply -document");
+      const result = await runSchema(schema, {});
+      if ("value" in result) return result;
+      return { ...result, issues: [{ path: "", message: "no such key" }, ...result.issues] };
+    },
+    locate: (path) => (path === "" ? key : `${key} at ${path}`),
+  };
 }
 
-export function nestEntries(
-  prefix: string,
-  entries: readonly KvPair[],
-  lists: ListStyle,
-): NestedValue {
-  const values = entries.map(({ key, value }) => [key.slice(prefix.length), value] as const);
-  return nestKeys(new Map(values), lists);
-}
-
-/** Validates nested keys. The issues of a value cover each reading that the schema rejected. */
-export async function validateTree<T>(
-  tree: NestedValue,
-  schema: SettingsSchema<T>,
-): Promise<Validation<T>> {
-  const rejected = new Map<string, readonly Issue[]>();
-  for (;;) {
-    const ambiguousPaths = new Set<string>();
-    const choose: ReadingChooser = (path, { first, second, forFunction = first }) => {
-      if (schema["~standard"] === undefined) return forFunction;
-      if (second === undefined) return first;
-      if (rejected.has(path)) return second;
-      ambiguousPaths.add(path);
-      return first;
-    };
-    const document = mapLeaves(tree, "", (bytes, path) => readValue(bytes, path, choose));
-    const result = await runSchema(schema, document as SettingsDocument);
-    if ("value" in result) return result;
-    const retried = result.issues.filter(({ path }) => path !== "" && ambiguousPaths.has(path));
-    if (retried.length === 0)
-      return { ...result, issues: result.issues.map((issue) => addEarlierIssues(issue, rejected)) };
-    for (const issue of retried)
-      rejected.set(issue.path, [...(rejected.get(issue.path) ?? []), issue]);
+async function validateJson<T>(json: Buffer, schema: SettingsSchema<T>): Promise<Validation<T>> {
+  try {
+    // Unlike `JSON.parse`, this parser neither rounds an integer nor quotes a secret in its errors.
+    // The clone gives its objects the usual prototype.
+    const document = structuredClone(parseJsonFile(decodeText(json, "the value")));
+    return await runSchema(schema, document as SettingsDocument);
+  } catch (error) {
+    if (error instanceof FileError) return rejectDocument(error.message);
+    if (error instanceof JsonSyntaxError) return rejectDocument(`not JSON: ${error.message}`);
+    if (error instanceof RangeError) return rejectDocument("the value nests too deeply");
+    throw error;
   }
 }
 
-function addEarlierIssues(issue: Issue, rejected: ReadonlyMap<string, readonly Issue[]>): Issue {
-  const messages = (rejected.get(issue.path) ?? []).map(({ message }) => message);
-  const others = messages.filter((message) => message !== issue.message);
-  if (others.length === 0) return issue;
-  return { ...issue, message: `${issue.message} (read as another type: ${others.join(", ")})` };
-}
-
-function mapLeaves(
-  node: NestedValue,
-  path: string,
-  read: (bytes: Buffer, path: string) => unknown,
-): unknown {
-  if (Buffer.isBuffer(node)) return read(node, path);
-  const mapChild = (child: NestedValue, name: string | number): unknown =>
-    mapLeaves(child, path === "" ? String(name) : `${path}/${name}`, read);
-  if (Array.isArray(node)) return node.map(mapChild);
-  return Object.fromEntries([...node].map(([name, child]) => [name, mapChild(child, name)]));
+function rejectDocument(message: string): Validation<never> {
+  return { issues: [{ path: "", message }] };
 }

@@ -1,6 +1,9 @@
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 
-/** The keys under a prefix as nested objects. A value is text, unless it is a list or not UTF-8. */
+/**
+ * A parsed document, or the keys of a folder as nested objects. The value of such a key is text,
+ * unless it is a list or not UTF-8.
+ */
 export type SettingsDocument = Record<string, unknown>;
 
 interface StandardIssue {

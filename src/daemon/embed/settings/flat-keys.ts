@@ -1,0 +1,87 @@
+// The store keeps every scalar as text, so `8080` can be a port or a password. The schema decides:
+// it gets the second reading of a value only where it has rejected the first.
+import { isCoordinationKey, type KvPair, LOCK_FLAGS } from "../../../api/client/index.ts";
+import {
+  type ListStyle,
+  type NestedValue,
+  nestKeys,
+  toFolderPrefix,
+} from "../../../lib/util/nest-keys.ts";
+import type { SettingsLayout } from "./layout.ts";
+import { type ReadingChooser, readValue } from "./readings.ts";
+import {
+  type Issue,
+  runSchema,
+  type SettingsDocument,
+  type SettingsSchema,
+  type Validation,
+} from "./schema.ts";
+
+/** Describes settings that have one key for each value. */
+export function createFlatLayout(folder: string, lists: ListStyle): SettingsLayout {
+  const prefix = toFolderPrefix(folder);
+  return {
+    prefix,
+    requiredKeys: [],
+    includes: isSetting,
+    validate(values, schema) {
+      const names = Array.from(
+        values,
+        ([key, value]) => [key.slice(prefix.length), value] as const,
+      );
+      return validateTree(nestKeys(new Map(names), lists), schema);
+    },
+    locate: (path) => prefix + path,
+  };
+}
+
+/** Returns false for the keys of locks and the markers of folders. */
+export function isSetting(entry: KvPair): boolean {
+  if (isCoordinationKey(entry) || entry.flags === LOCK_FLAGS) return false;
+  return !entry.key.endsWith("/") || entry.value.length > 0;
+}
+
+/** Validates nested keys. The issues of a value cover each reading that the schema rejected. */
+async function validateTree<T>(
+  tree: NestedValue,
+  schema: SettingsSchema<T>,
+): Promise<Validation<T>> {
+  const rejected = new Map<string, readonly Issue[]>();
+  for (;;) {
+    const ambiguousPaths = new Set<string>();
+    const choose: ReadingChooser = (path, { first, second, forFunction = first }) => {
+      if (schema["~standard"] === undefined) return forFunction;
+      if (second === undefined) return first;
+      if (rejected.has(path)) return second;
+      ambiguousPaths.add(path);
+      return first;
+    };
+    const document = mapLeaves(tree, "", (bytes, path) => readValue(bytes, path, choose));
+    const result = await runSchema(schema, document as SettingsDocument);
+    if ("value" in result) return result;
+    const retried = result.issues.filter(({ path }) => path !== "" && ambiguousPaths.has(path));
+    if (retried.length === 0)
+      return { ...result, issues: result.issues.map((issue) => addEarlierIssues(issue, rejected)) };
+    for (const issue of retried)
+      rejected.set(issue.path, [...(rejected.get(issue.path) ?? []), issue]);
+  }
+}
+
+function addEarlierIssues(issue: Issue, rejected: ReadonlyMap<string, readonly Issue[]>): Issue {
+  const messages = (rejected.get(issue.path) ?? []).map(({ message }) => message);
+  const others = messages.filter((message) => message !== issue.message);
+  if (others.length === 0) return issue;
+  return { ...issue, message: `${issue.message} (read as another type: ${others.join(", ")})` };
+}
+
+function mapLeaves(
+  node: NestedValue,
+  path: string,
+  read: (bytes: Buffer, path: string) => unknown,
+): unknown {
+  if (Buffer.isBuffer(node)) return read(node, path);
+  const mapChild = (child: NestedValue, name: string | number): unknown =>
+    mapLeaves(child, path === "" ? String(name) : `${path}/${name}`, read);
+  if (Array.isArray(node)) return node.map(mapChild);
+  return Object.fromEntries([...node].map(([name, child]) => [name, mapChild(child, name)]));
+}

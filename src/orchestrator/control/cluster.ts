@@ -10,6 +10,7 @@ import {
   getAgentCa,
   ISOLATION_FEATURE_LEVEL,
   isMultiHostNetwork,
+  type NodeRole,
   type NodeRow,
   type SwarmSpec,
 } from "../../model/workload/index.ts";
@@ -53,12 +54,15 @@ export async function updateCluster(
     keepsKey
       ? current.unlockKey
       : (unlockKey ?? Buffer.from(random.bytes(UNLOCK_KEY_BYTES)).toString("base64"));
+  // A join token is the CA's public digest and a secret, so an old secret would outlive its CA.
+  const getJoinSecret = (role: NodeRole, isRotated: boolean): string =>
+    isRotated || rotatesCa ? generateSwarmId(random) : current.joinSecrets[role];
   tx.put("clusters", {
     ...omitStoreMetadata(rotatesCa ? await rotateCa(current, tx.now) : current),
     spec,
     joinSecrets: {
-      worker: rotate.workerToken ? generateSwarmId(random) : current.joinSecrets.worker,
-      manager: rotate.managerToken ? generateSwarmId(random) : current.joinSecrets.manager,
+      worker: getJoinSecret("worker", rotate.workerToken),
+      manager: getJoinSecret("manager", rotate.managerToken),
     },
     unlockKey: spec.EncryptionConfig.AutoLockManagers ? getUnlockKey() : "",
   });

@@ -61,7 +61,7 @@ describe("swarm API", () => {
     assert.equal(after["JoinTokens"]?.["Manager"], before["JoinTokens"]?.["Manager"]);
   });
 
-  it("rotates the root CA and updates the join tokens when ForceRotate increases", async () => {
+  it("replaces the root CA and both join secrets when ForceRotate increases", async () => {
     await using swarm = await createSwarm();
     const rotated = async (ForceRotate: number): Promise<JsonResponse> => {
       await swarm.requestOk(
@@ -71,13 +71,17 @@ describe("swarm API", () => {
       return swarm.requestOk("GET /swarm");
     };
     const root = (response: JsonResponse): string => String(response["TLSInfo"]?.["TrustRoot"]);
-    const token = (response: JsonResponse): readonly string[] =>
-      String(response["JoinTokens"]?.["Worker"]).split("-");
+    const token = (response: JsonResponse, role: string): readonly string[] =>
+      String(response["JoinTokens"]?.[role]).split("-");
     const [before, after] = [await swarm.requestOk("GET /swarm"), await rotated(1)];
     assert.notEqual(root(after), root(before));
-    assert.notEqual(token(after)[2], token(before)[2]);
-    assert.equal(token(after)[3], token(before)[3]);
-    assert.equal(root(await rotated(1)), root(after));
+    for (const role of ["Worker", "Manager"]) {
+      assert.notEqual(token(after, role)[2], token(before, role)[2]);
+      assert.notEqual(token(after, role)[3], token(before, role)[3]);
+    }
+    const repeated = await rotated(1);
+    assert.equal(root(repeated), root(after));
+    assert.deepEqual(repeated["JoinTokens"], after["JoinTokens"]);
   });
 
   it("requires a join token when a removed node rejoins, unless the node had left gracefully", async () => {

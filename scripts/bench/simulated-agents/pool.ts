@@ -112,7 +112,6 @@ export class CrowdPool {
         if (member !== undefined)
           for (const message of messages) this.#handleMessage(member, from, message);
       },
-      onSendFailed: () => undefined,
       onStream: (message) => ({ response: this.#handleStream(message) }),
     });
     member = {

@@ -316,10 +316,6 @@ export class GossipPool implements GossipService {
     this.#engine.step({ kind: "datagram", from, messages });
   }
 
-  onSendFailed(to: GossipAddress): void {
-    this.#engine.step({ kind: "send-failed", to });
-  }
-
   onStream(message: StreamMessage): StreamReply {
     switch (message.kind) {
       case "push-pull":

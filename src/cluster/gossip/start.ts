@@ -45,7 +45,6 @@ export async function startGossip(
     },
     {
       onDatagram: (from, messages) => pool?.onDatagram(from, messages),
-      onSendFailed: (to) => pool?.onSendFailed(to),
       onStream: (message) => pool?.onStream(message) ?? { response: undefined },
     },
   );

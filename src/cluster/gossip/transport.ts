@@ -6,7 +6,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { parseUnmappedIp } from "../../lib/util/net/ip.ts";
 import type { DatagramMessage, GossipAddress, StreamMessage } from "./core/index.ts";
-import { formatGossipAddress, formatGossipIp, toGossipAddress } from "./ip.ts";
+import { formatGossipAddress, formatGossipIp } from "./ip.ts";
 import {
   type GossipTransportDeps,
   type StreamReply,
@@ -22,7 +22,6 @@ const MAX_PORT_BIND_ATTEMPTS = 16;
 
 export interface TransportHandlers {
   onDatagram(from: GossipAddress, messages: readonly DatagramMessage[]): void;
-  onSendFailed(to: GossipAddress): void;
   /**
    * Handles a request received over TCP and returns the response, if any. The optional `after`
    * callback runs once the response has been written.
@@ -64,10 +63,10 @@ export class GossipTransport implements AsyncDisposable {
       try {
         const socket = await network.bindDatagrams(formatAddress(host, bound), {
           onMessage: (bytes, from) => receive(bytes, from, deps, handlers),
-          onSendFailed: (to, error) => {
+          // The core treats this as packet loss. A host without a route may well be down.
+          onSendFailed: (_to, error) => {
             deps.metrics.sendFailed.add(1);
             deps.log.warn("send", "Failed to send a datagram", { error });
-            handlers.onSendFailed(toGossipAddress(to.host, to.port));
           },
         });
         return new GossipTransport(deps, socket, listener);

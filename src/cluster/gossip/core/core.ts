@@ -185,8 +185,6 @@ export class GossipCore {
       case "stream-ack":
         this.#finalProber.ack(event.seqNo);
         return this.#prober.streamAck(event.seqNo);
-      case "send-failed":
-        return this.#prober.sendFailed(event.to);
       case "stalled":
         return this.#stalled(event.ms);
       case "update-meta":

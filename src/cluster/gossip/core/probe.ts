@@ -1,5 +1,5 @@
 import type { BroadcastDisseminator } from "./dissemination.ts";
-import { isSameAddress, type MemberRow } from "./members.ts";
+import type { MemberRow } from "./members.ts";
 import type { MembershipMessageHandler } from "./membership-handler.ts";
 import type { AckMessage, IndirectPing, NackMessage, PingMessage } from "./messages.ts";
 import type { GossipCoreState } from "./state.ts";
@@ -152,11 +152,6 @@ export class Prober {
 
   streamAck(seqNo: number): void {
     if (this.#probe?.seqNo === seqNo) this.#probe.streamAcked = true;
-  }
-
-  sendFailed(to: GossipAddress): void {
-    if (this.#probe !== undefined && !this.#probe.indirect && isSameAddress(this.#probe.row, to))
-      this.#end();
   }
 
   #start(): void {

@@ -80,11 +80,6 @@ export type GossipEvent =
   /** A TCP ping was acknowledged. */
   | { readonly kind: "stream-ack"; readonly seqNo: number }
   /**
-   * A datagram could not be sent. The error occurred on this node, so the target member is not
-   * marked as suspect.
-   */
-  | { readonly kind: "send-failed"; readonly to: GossipAddress }
-  /**
    * The process was stalled for `ms` milliseconds. That time does not count toward probe and
    * suspicion timeouts.
    */

@@ -127,20 +127,6 @@ describe("a gossip probe (SWIM §4.1)", () => {
     assert.deepEqual([node.tick(1001).at(-1), node.core.healthScore], ["ping to a", 0]);
   });
 
-  it("is abandoned only if the direct ping could not be sent", () => {
-    for (const [to, nowMs, status] of [
-      ["a", 1, "alive 5"],
-      ["b", 1, "suspect 5"],
-      ["a", 501, "suspect 5"],
-    ] as const) {
-      const node = startProbe();
-      node.tick(nowMs);
-      node.step({ kind: "send-failed", to: addressOf(to) });
-      node.tick(1001);
-      assert.equal(node.status("a"), status);
-    }
-  });
-
   it("is extended by a local stall, which worsens the health score once per interval", () => {
     const node = startProbe();
     assert.deepEqual(node.step({ kind: "stalled", ms: 300 }), ["degraded s"]);

@@ -130,6 +130,16 @@ export const FEATURES = {
   "machine probes": { since: 10, storedFields: { "nodes/status.machineAnswers": "keep" } },
   "kvorum recover": { since: 10, rpcFields: { "Status.Recovery/step": "reject" } },
   "probes of servers": { since: 10, rpcFields: { "Status.Leader/needsContact": "keep" } },
+  // An older server authorizes a sync with the token of the registration alone.
+  "syncs with the node's token": {
+    since: 10,
+    rpcFields: {
+      "Catalog.Register/nodeToken": "keep",
+      "Catalog.Deregister/nodeToken": "keep",
+      "Catalog.NodeServices/byOwner": "keep",
+      "Health.Node/byOwner": "keep",
+    },
+  },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export function hasFeature(logVersion: number, name: keyof typeof FEATURES): boolean {

@@ -210,6 +210,9 @@ export const RPC_METHODS = {
    * Registers a node, service or checks. During anti-entropy, the agent sets `heeds` to a cutoff
    * time for each entry. The server skips any entry that was deregistered after its cutoff time,
    * and returns the IDs of the skipped entries. If `heeds` is absent, the response is empty.
+   *
+   * Anti-entropy also sends `nodeToken`, the agent's own token. If that may write the node, the token
+   * in `options` is needed only to add or change an instance.
    */
   "Catalog.Register": defineMethod(
     { ...URGENT_WRITE, apiMetric: "catalog_register", isUpkeep: true },
@@ -217,6 +220,7 @@ export const RPC_METHODS = {
       registration: registrationSchema,
       heeds: optional(deregistrationCutoffsSchema),
       sentAt: optional(finiteNumberSchema),
+      nodeToken: optional(stringSchema),
     },
     returns<RemovedCatalogIds | undefined>(),
   ),
@@ -225,7 +229,8 @@ export const RPC_METHODS = {
    * node with all of its services and checks. The node's agent sets `byOwner` when it has already
    * removed the entry locally. Without `byOwner`, the removal is permanent: anti-entropy does not
    * restore the entry unless a client registers it with the agent again. The agent also sets
-   * `isExpired` if it removed the service because a check stayed critical.
+   * `isExpired` if it removed the service because a check stayed critical. Either
+   * `nodeToken` or the token in `options` must allow the removal.
    */
   "Catalog.Deregister": defineMethod(
     { ...URGENT_WRITE, apiMetric: "catalog_deregister" },
@@ -235,6 +240,7 @@ export const RPC_METHODS = {
       checkId: stringSchema,
       byOwner: optional(booleanSchema),
       isExpired: optional(booleanSchema),
+      nodeToken: optional(stringSchema),
     },
     returns<void>(),
   ),
@@ -266,15 +272,22 @@ export const RPC_METHODS = {
     serviceQueryFields,
     returns<readonly ServiceWithNode[]>(),
   ),
-  /** `node` is a node name or ID. */
+  /**
+   * `node` is a node name or ID. The node's agent sets `byOwner`, here and in `Health.Node`, to get
+   * all rows of a node that its token may write.
+   */
   "Catalog.NodeServices": defineMethod(
     { ...CATALOG_LIST, pages: listIn("services"), apiMetric: "catalog_node_services" },
-    { node: stringSchema },
+    { node: stringSchema, byOwner: optional(booleanSchema) },
     returns<
       { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined
     >(),
   ),
-  "Health.Node": defineMethod(CATALOG_LIST, { node: stringSchema }, returns<readonly Check[]>()),
+  "Health.Node": defineMethod(
+    CATALOG_LIST,
+    { node: stringSchema, byOwner: optional(booleanSchema) },
+    returns<readonly Check[]>(),
+  ),
   "Health.Checks": defineMethod(
     CACHED_LIST,
     { service: stringSchema, nodeMeta: pairs, near: stringSchema },

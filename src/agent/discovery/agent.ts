@@ -109,10 +109,9 @@ export class LocalAgent implements AsyncDisposable {
         logger: logger.named("anti_entropy"),
         intervalMs:
           settings.fullSyncIntervalMs > 0 ? settings.fullSyncIntervalMs : FULL_SYNC_INTERVAL_MS,
+        nodeToken: () => options.nodeToken?.() ?? "",
         serviceToken: (target) =>
-          (target !== undefined &&
-            this.#registrar.isConfigured(target) &&
-            options.configFileToken?.()) ||
+          (this.#registrar.isConfigured(target) && options.configFileToken?.()) ||
           (options.serviceToken?.() ?? ""),
         drop: (target) => this.#drop(target),
       }),
@@ -256,12 +255,15 @@ export class LocalAgent implements AsyncDisposable {
     return this.#registrar.deregisterCheck(id);
   }
 
+  /** Updates a TTL check. The caller must have checked that `token` may write its service. */
   report(
     checkId: string,
     status: CheckResult["status"],
     text: string,
     owner?: string,
+    token = "",
   ): Promise<void> {
+    if (token !== "") this.#local.renewToken(this.#local.check(checkId)?.serviceId ?? "", token);
     return this.#registrar.report(checkId, status, text, owner);
   }
 

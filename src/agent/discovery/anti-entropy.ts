@@ -4,6 +4,7 @@ import { mapConcurrently } from "../../lib/util/async/concurrency-limiter.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { groupBy } from "../../lib/util/collections/maps.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { isQuotaError, KvorumError } from "../../lib/util/errors.ts";
 import {
   DEFAULT_READ_OPTIONS,
@@ -47,12 +48,14 @@ export interface AntiEntropyOptions {
   readonly members: () => number;
   readonly intervalMs: number;
   readonly isTask?: (serviceId: string) => boolean | undefined;
+  /** Returns the agent's own token, with which it reports on the instances in the catalog. */
+  readonly nodeToken: () => string;
   /**
    * Returns the ACL token to use when a service or check was registered without one. If the result
    * is empty, the agent token is used.
    */
   readonly serviceToken: (
-    registering?: { readonly serviceId: string } | { readonly checkId: string },
+    registering: { readonly serviceId: string } | { readonly checkId: string },
   ) => string;
   /**
    * Removes the local state and files of a service or check that was permanently removed from the
@@ -302,8 +305,9 @@ export class AntiEntropy implements Disposable {
     const consistency = this.#readFromLeader ? "default" : "stale";
     const options: ReadOptions = { ...DEFAULT_READ_OPTIONS, consistency, maxStaleMs: 2_000 };
     this.#readFromLeader = false;
-    const found = await backend.call("Catalog.NodeServices", { node: node.node, options });
-    const { value: checks } = await backend.call("Health.Node", { node: node.node, options });
+    const request = { node: node.node, byOwner: true, options };
+    const found = await backend.call("Catalog.NodeServices", request);
+    const { value: checks } = await backend.call("Health.Node", request);
     // Compare with the latest local node info, because the node metadata may have changed during
     // the queries.
     this.#nodeInSync = found.value !== undefined && isSameCatalogNode(found.value.node, this.#node);
@@ -370,24 +374,18 @@ export class AntiEntropy implements Disposable {
     this.#options.logger.trace("Node is in sync", { node: this.#node.node });
   }
 
-  /**
-   * Writes a service together with the checks that share its token, so that it never appears in the
-   * catalog without them.
-   */
+  /** Writes a service together with its checks, so that it never appears without them. */
   async #writeService(entry: ServiceEntry, checks: readonly CheckEntry[]): Promise<void> {
     const { local, logger } = this.#options;
-    const bundledChecks = checks.filter(
-      ({ value, token }) => token === entry.token && local.check(value.checkId) === value,
-    );
+    const bundledChecks = checks.filter(({ value }) => local.check(value.checkId) === value);
     const removed = await this.#register({
       service: entry,
       checks: bundledChecks,
       token: entry.token || this.#options.serviceToken({ serviceId: entry.value.id }),
     }).catch(async (error: unknown) => {
-      // The leader has already stored the status of the bundled checks.
-      if (isQuotaError(error))
-        await this.#sendCheckStatuses(checks.filter(({ token }) => token !== entry.token));
-      throw error;
+      if (!isDenial(error)) throw error;
+      await this.#sendCheckStatuses(bundledChecks);
+      throw describeDeniedService(entry, error);
     });
     if (removed.services.includes(entry.value.id)) {
       if (local.serviceEntry(entry.value.id) === entry)
@@ -400,20 +398,15 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
-   * Sends the checks of a service whose update the quota refused. They stay out of sync, so that
-   * they are written again after the service.
+   * Sends the checks of a service whose update was denied, because the catalog may have an earlier
+   * version of it. They stay out of sync, so that they are written again with the service.
    */
   async #sendCheckStatuses(checks: readonly CheckEntry[]): Promise<void> {
-    const { logger, serviceToken } = this.#options;
-    for (const entry of checks) {
-      const { checkId } = entry.value;
-      await withAgentTokenFallback(entry.token || serviceToken({ checkId }), (token) =>
-        this.#register({ service: undefined, checks: [entry], token }),
-      ).catch((error: unknown) => {
-        crashOnBug(error);
-        logger.debug("Failed to sync check", { check: checkId, error });
-      });
-    }
+    if (checks.length === 0) return;
+    await this.#register({ service: undefined, checks, token: "" }).catch((error: unknown) => {
+      crashOnBug(error);
+      this.#options.logger.debug("Failed to sync the checks of a denied service", { error });
+    });
   }
 
   async #writeCheck(entry: CheckEntry): Promise<void> {
@@ -422,14 +415,14 @@ export class AntiEntropy implements Disposable {
       value.serviceId === "" ? undefined : this.#options.local.serviceEntry(value.serviceId);
     // the check cannot be written until its service is in sync
     if (service?.inSync === false) return;
-    const send = (token: string): Promise<RemovedCatalogIds> =>
-      this.#register({ service: undefined, checks: [entry], token });
     const token = entry.token || this.#options.serviceToken({ checkId: value.checkId });
-    const removed = await withAgentTokenFallback(token, send).catch((error: unknown) => {
-      const isUnknownService = error instanceof KvorumError && error.code === "unknown-service";
-      if (service === undefined || !isUnknownService) throw error;
-      return undefined;
-    });
+    const removed = await this.#register({ service: undefined, checks: [entry], token }).catch(
+      (error: unknown) => {
+        const isUnknownService = error instanceof KvorumError && error.code === "unknown-service";
+        if (service === undefined || !isUnknownService) throw error;
+        return undefined;
+      },
+    );
     if (removed === undefined) return this.#rewriteLostService(value.serviceId);
     // The check's service was removed from the catalog. Send the service's registration again. The
     // server's response indicates whether the agent must also delete the service locally.
@@ -465,7 +458,7 @@ export class AntiEntropy implements Disposable {
   }
 
   async #register({ service, checks, token }: WriteBatch): Promise<RemovedCatalogIds> {
-    const { backend, local, platform } = this.#options;
+    const { backend, local, nodeToken, platform } = this.#options;
     const node = this.#node;
     const registration = {
       node,
@@ -478,6 +471,7 @@ export class AntiEntropy implements Disposable {
       registration,
       heeds: buildDeregistrationCutoffs(service, checks),
       sentAt: startedAt,
+      nodeToken: nodeToken(),
       options: { datacenter: "", token },
     };
     const removed = await asPromise(() => backend.call("Catalog.Register", request)).catch(
@@ -506,35 +500,26 @@ export class AntiEntropy implements Disposable {
   }
 
   async #deregister(target: RemovalTarget, token: string): Promise<void> {
-    const { backend, local, serviceToken } = this.#options;
-    const expiry = local.isExpired(target.serviceId) && { isExpired: true };
-    const request = { node: this.#node.node, ...target, ...expiry, byOwner: true };
-    await withAgentTokenFallback(token || serviceToken(), (each) =>
-      backend.call("Catalog.Deregister", { ...request, options: { datacenter: "", token: each } }),
-    );
-  }
-}
-
-/**
- * Sends a request with the registration's token. If the request is denied, retries with the agent's
- * token, because the registration's token may have expired or been deleted. If both are denied,
- * rejects with the first error, which has the cause.
- */
-async function withAgentTokenFallback<T>(
-  token: string,
-  send: (token: string) => T,
-): Promise<Awaited<T>> {
-  try {
-    return await send(token);
-  } catch (error) {
-    if (!isDenial(error) || token === "") throw error;
-    return await asPromise(() => send("")).catch((fallbackError: unknown) => {
-      throw isDenial(fallbackError) ? error : fallbackError;
+    const { backend, local, nodeToken } = this.#options;
+    await backend.call("Catalog.Deregister", {
+      node: this.#node.node,
+      ...target,
+      ...(local.isExpired(target.serviceId) && { isExpired: true }),
+      byOwner: true,
+      nodeToken: nodeToken(),
+      options: { datacenter: "", token },
     });
   }
 }
 
-function isDenial(error: unknown): boolean {
+/** Adds the service and the remedy to a denial, because `status` shows only this message. */
+function describeDeniedService({ value }: ServiceEntry, error: KvorumError): KvorumError {
+  const service = quoteGoString(value.id);
+  const message = `${error.message}. Register the service ${service} again, with a token that may write it`;
+  return new KvorumError("permission-denied", message, { cause: error, detail: error.detail });
+}
+
+function isDenial(error: unknown): error is KvorumError {
   return error instanceof KvorumError && error.code === "permission-denied";
 }
 

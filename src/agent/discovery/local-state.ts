@@ -142,6 +142,17 @@ export class LocalState {
     this.#listeners.emit();
   }
 
+  /**
+   * Replaces the token of a service that is out of sync. The token of its registration may have been
+   * revoked since, and only one with `service:write` can return the instance to the catalog.
+   */
+  renewToken(id: string, token: string): void {
+    const entry = this.#services.get(id);
+    if (entry === undefined || entry.inSync || entry.token === token) return;
+    this.#services.set(id, { ...entry, token });
+    this.#listeners.emit();
+  }
+
   /** Adds or replaces a check, under the same rules as `setService`. */
   setCheck(check: LocalCheck, token: string, removalCutoff?: number): void {
     const old = this.#checks.get(check.checkId);

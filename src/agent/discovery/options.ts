@@ -48,6 +48,8 @@ export interface LocalAgentOptions {
   /** Resolves when the agent's listeners are open. Checks wait for it, as they may target one. */
   readonly listening?: Promise<void>;
   readonly backend: Pick<RpcBackend, "call">;
+  /** Returns the token that `backend` uses for the agent's own requests. */
+  readonly nodeToken?: () => string;
   /**
    * Returns `acl.tokens.default`, for services and checks registered without a token. If it is
    * empty, the backend uses the agent token.

@@ -189,9 +189,9 @@ function guardedLocal(
       authorizeExistingCheck(id);
       return local.deregisterCheck(id);
     },
-    async report(checkId, status, text, owner) {
+    async report(checkId, status, text, owner, token) {
       authorizeExistingCheck(checkId);
-      return local.report(checkId, status, text, owner);
+      return local.report(checkId, status, text, owner, token);
     },
     transitions(checkId) {
       const check = local.checks("").find((one) => one.checkId === checkId);

@@ -106,12 +106,13 @@ export interface LocalServiceRegistry {
   deregisterService(id: string, owner?: string): Promise<void>;
   registerCheck(check: CheckDefinition): Promise<void>;
   deregisterCheck(id: string): Promise<void>;
-  /** Updates the status and output of a TTL check. */
+  /** Updates a TTL check. If the catalog lacks its service, `token` registers that again. */
   report(
     checkId: string,
     status: "passing" | "warning" | "critical",
     text: string,
     owner?: string,
+    token?: string,
   ): Promise<void>;
   /**
    * Returns a check's recent status changes, oldest first, or `undefined` if the check does not
@@ -292,7 +293,7 @@ export interface AgentAclService {
    */
   authorizer(token: string): Promise<Authorizer>;
   /** Sets one of the agent's tokens. Rejects with code `not-found` if `name` is unknown. */
-  setToken(name: string, token: string): Promise<void>;
+  setToken(name: string, token: string): Promise<{ readonly isPersisted: boolean }>;
 }
 
 export interface HttpOptions {

@@ -38,6 +38,7 @@ export async function startLocalAgent(
       isTakeover: config.migration.consulDataDir !== "",
       listening,
       backend,
+      nodeToken: () => agent.tokens.forAgent,
       serviceToken: () => agent.tokens.forRequests,
       configFileToken: () => agent.tokens.all.configFileRegistration,
       platform,

@@ -153,6 +153,8 @@ export class AclEnforcer {
     if (!this.appliesTo(request)) return run();
     const checks = getChecks(method, request);
     if (isOpen(checks)) return run();
+    if (checks.isPreauthorized?.({ tokens: this.tokens, state: this.#state }, request))
+      return run();
     const requester = this.#createRequester(getRequestToken(request));
     authorize(checks, requester, request);
     const rejected = rejectDeniedTransaction(method, requester, request);

@@ -28,6 +28,11 @@ export interface MethodAclChecks<M extends MethodName> {
    * If omitted, any caller is allowed.
    */
   readonly authorize?: (requester: AuthorizationContext, request: MethodRequest<M>) => void;
+  /** Reports whether the request needs no check, because of another credential in it. */
+  readonly isPreauthorized?: (
+    context: Pick<AuthorizationContext, "tokens" | "state">,
+    request: MethodRequest<M>,
+  ) => boolean;
   /**
    * Filters the response by the requester's permissions. If omitted, the response is not filtered.
    */

@@ -24,6 +24,7 @@ import {
 } from "./authorization.ts";
 import { createKeyNameFilter } from "./key-names.ts";
 import { filterLeaderProblems } from "./leader-problems.ts";
+import { isFromAgent, isReadOfAgent, isReportOfAgent } from "./node-owner.ts";
 import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
 import { authorizeKvWrite, filterTxnResults } from "./transactions.ts";
 import {
@@ -123,9 +124,10 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Txn.Apply": { allowsTasks: true, filter: filterTxnResults },
   "Txn.Read": { allowsTasks: true, filter: filterTxnResults },
   "Catalog.Register": {
+    isPreauthorized: isReportOfAgent,
     authorize: (requester, { registration }) => authorizeRegistration(requester, registration),
   },
-  "Catalog.Deregister": { authorize: authorizeDeregistration },
+  "Catalog.Deregister": { isPreauthorized: isFromAgent, authorize: authorizeDeregistration },
   "Catalog.Dismiss": {
     authorize: ({ authorizer, state }, { service }) => {
       // Names in the catalog ignore case, but ACL rules do not.
@@ -143,9 +145,17 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Catalog.ServiceNodes": { filter: filterReadableInstances },
   "Catalog.NodeServices": {
-    filter: (requester, found) => found && filterNodeServices(requester, found),
+    filter: (requester, found, request) =>
+      isReadOfAgent(requester, request, found?.node.node)
+        ? found
+        : found && filterNodeServices(requester, found),
   },
-  "Health.Node": { filter: filterReadableChecks },
+  "Health.Node": {
+    filter: (requester, checks, request) =>
+      isReadOfAgent(requester, request, checks[0]?.node)
+        ? checks
+        : filterReadableChecks(requester, checks),
+  },
   "Health.Checks": { filter: filterReadableChecks },
   "Health.State": { filter: filterReadableChecks },
   "Health.ServiceNodes": { filter: filterReadableInstances },

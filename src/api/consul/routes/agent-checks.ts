@@ -106,7 +106,8 @@ export const agentCheckRoutes: readonly Route[] = [
       const status = STATUSES.find((known) => known === input.status);
       if (status === undefined)
         throw new BadRequestError(`Invalid check status: '${input.status}'`);
-      await context.agent.local.report(call.name, status, input.output, call.query.get("owner"));
+      const owner = call.query.get("owner");
+      await context.agent.local.report(call.name, status, input.output, owner, call.token);
       return emptyResponse(200);
     },
   },
@@ -143,7 +144,7 @@ function createTtlRoute(path: Route["path"], status: (typeof STATUSES)[number]):
     },
     async handle(call, context) {
       rejectNamespaceParam(call);
-      await context.agent.local.report(call.name, status, call.query.get("note"));
+      await context.agent.local.report(call.name, status, call.query.get("note"), "", call.token);
       return emptyResponse(200);
     },
   };

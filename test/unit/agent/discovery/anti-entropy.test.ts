@@ -221,24 +221,20 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.services.keys()], ["web"]);
   });
 
-  it("reports the error of a check's own token if the agent's token is denied too", async () => {
+  it("names the service whose token the servers deny", async () => {
     const { logger, clock, list } = createEvidenceLog();
     const { agent, catalog } = await startAgent({ logger, clock });
+    await clock.pass(0);
+    catalog.fault = new KvorumError("permission-denied", "ACL not found");
     await agent.registerService(
       service("web", { token: "own", checks: [TTL] }),
       KEEP_EXISTING_CHECKS,
     );
-    await clock.pass(0);
-    let calls = 0;
-    catalog.asked = () => {
-      const message = calls++ % 2 === 0 ? "ACL not found" : "Permission denied";
-      catalog.fault = new KvorumError("permission-denied", message);
-    };
     for (const status of ["passing", "warning"] as const) {
       await agent.report("service:web", status, "");
-      await clock.pass(10_000);
+      await clock.pass(1_000);
     }
-    assert.match(list(), /Failed to sync.*ACL not found/);
+    assert.match(list(), /Failed to sync.*ACL not found. Register the service \\?"web/);
   });
 
   it("reports a service that it keeps removing from the catalog, but not a single removal", async () => {

@@ -248,3 +248,9 @@ export interface ClusterLoad extends Readonly<Record<LoadGroup, readonly LoadRow
   /** True if ACLs have hidden rows. */
   readonly Partial: boolean;
 }
+
+/** The gossip keys of each pool in Base64, primary first. Only managers receive those of the WAN. */
+export interface GossipKeys {
+  readonly lan: readonly string[];
+  readonly wan: readonly string[];
+}

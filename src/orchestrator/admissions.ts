@@ -1,4 +1,4 @@
-import { type FairQueue, isSameSecret } from "../lib/platform/index.ts";
+import { type FairQueue, isSameSecret, parseAddress } from "../lib/platform/index.ts";
 import { appendToGroup } from "../lib/util/collections/maps.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import {
@@ -141,7 +141,10 @@ function decide(
   const { role, agentName } = joinsWithToken
     ? { role: getRoleForSecret(cluster, admission.secret), agentName: admission.agentName }
     : getMemberIdentity(context, cluster, admission);
-  if (joinsWithToken) rejectDuplicateAgentId(known, admission, role);
+  if (joinsWithToken) {
+    rejectDuplicateAgentId(known, admission, role);
+    rejectDuplicateName(context, admission);
+  }
   const existing = joinsWithToken ? undefined : known[0];
   if (
     !joinsWithToken &&
@@ -260,6 +263,26 @@ function rejectDuplicateAgentId(
   throw new KvorumError(
     "permission-denied",
     `Agent ${agentId} is already in this cluster as node ${taken.id}: make that node leave, or give this agent a unique ID`,
+  );
+}
+
+/**
+ * Rejects a join under the name of a live member on another machine, which gossip would refuse. A
+ * member at the same address is the machine itself, before it was wiped.
+ */
+function rejectDuplicateName(
+  context: OrchestratorContext,
+  { agentName, agentId, address }: NodeAdmissionRequest,
+): void {
+  const holder = context
+    .members()
+    .find(({ name, status }) => name === agentName && status === "alive");
+  if (holder === undefined || holder.id === agentId) return;
+  const { host } = parseAddress(holder.address);
+  if (host === address) return;
+  throw new KvorumError(
+    "permission-denied",
+    `The name "${holder.name}" belongs to the running node at ${host}: give this agent another node_name, or stop that node first`,
   );
 }
 

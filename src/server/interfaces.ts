@@ -6,6 +6,7 @@ import type {
   AutopilotConfig,
   ConfigEntryInput,
   DatacenterCoordinates,
+  GossipKeys,
   JournalPayload,
   KeyringPoolResponse,
   MethodName,
@@ -89,6 +90,8 @@ export interface GossipPoolService {
       "operation" | "key" | "relayFactor" | "localOnly" | "options"
     >,
   ): Promise<readonly KeyringPoolResponse[]>;
+  /** Returns this server's own keys. */
+  listKeys(): GossipKeys;
   /** Returns all datacenters, including the local one, nearest first. */
   datacenters(): readonly string[];
   datacenterCoordinates(): readonly DatacenterCoordinates[];

@@ -42,7 +42,7 @@ export const HEADERS = {
   "X-Kvorum-Next": "Present if another page follows. Pass it unchanged as `after`",
   "X-Kvorum-Total": "The number of matching instances on all pages",
   "X-Kvorum-Warning":
-    "The catalog was changed, but the node has a running agent, which may undo the change",
+    "The catalog was changed, but the node has a running agent, which may undo the change. Or a token that was set on the agent will not survive a restart",
   "X-Kvorum-Missing-Permission": "With status 403: the permission that the token lacks",
 } as const;
 

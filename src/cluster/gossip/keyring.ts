@@ -2,7 +2,7 @@ import { dirname } from "node:path";
 import type { FileSystem } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { decodeText } from "../../lib/util/encoding/text-file.ts";
-import { BadRequestError, getErrorMessage, wrapError } from "../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage, KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { EncryptionSettings } from "./types.ts";
 import { ENCRYPTION_OVERHEAD_BYTES, isValidGossipKey } from "./wire/encryption.ts";
 import type { DecryptionParams, EncryptionParams } from "./wire/envelope.ts";
@@ -84,6 +84,14 @@ export class Keyring {
         assertNever(change);
     }
     return this.#write();
+  }
+
+  /** See `GossipService.replaceOwnKeys`. */
+  async replace(keys: readonly string[]): Promise<void> {
+    if (!this.encrypted || keys.length === 0) return;
+    this.#keys = keys.map(decodeGossipKey);
+    const failure = await this.#write();
+    if (failure !== undefined) throw new KvorumError("disk", failure);
   }
 
   async #write(): Promise<string | undefined> {

@@ -133,6 +133,14 @@ export class GossipPool implements GossipService {
     return this.#deps.keyring.list[0] ?? "";
   }
 
+  get ownKeys(): readonly string[] {
+    return this.#deps.keyring.list;
+  }
+
+  replaceOwnKeys(keys: readonly string[]): Promise<void> {
+    return this.#deps.keyring.replace(keys);
+  }
+
   get stopped(): boolean {
     return this.#stopped;
   }

@@ -217,6 +217,13 @@ export interface GossipService extends AsyncDisposable {
   readonly encrypted: boolean;
   /** The current encryption key in base64, which joining nodes need. Empty if encryption is off. */
   readonly primaryKey: string;
+  /** This node's keys in base64, primary first. */
+  readonly ownKeys: readonly string[];
+  /**
+   * Replaces and saves the keys of this node alone. Does nothing if gossip is unencrypted or `keys`
+   * is empty. Rejects with code `bad-request` or `disk`.
+   */
+  replaceOwnKeys(keys: readonly string[]): Promise<void>;
   /**
    * Returns all members sorted by name, including failed and departed ones that are not yet reaped.
    */

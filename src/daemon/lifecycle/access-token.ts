@@ -42,8 +42,7 @@ export async function runTokenRenewal(
       });
       // A role change restarts the agent with the current token, which must then stay valid.
       if (signal.aborted) return;
-      // Replace the agent token only if an operator has not set a different one.
-      if (agent.tokens.all.agent === token) agent.tokens.set({ agent: next.secretId });
+      agent.tokens.reissue(next.secretId);
       await store(next);
       logger.info("Renewed the access token of this node");
       await revokeNodeToken(agent, token);

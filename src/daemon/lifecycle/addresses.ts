@@ -9,6 +9,8 @@ export const DEFAULT_MANAGER_PORT = "2377";
 export interface ManagerAddresses {
   readonly listen: string;
   readonly advertise: string;
+  /** The agent's own IP address, from which the other two may be derived. */
+  readonly agentAddress: string;
 }
 
 export interface ManagerAddressOptions {
@@ -48,6 +50,7 @@ export function resolveManagerAddresses({
     return {
       listen: listenFor(own),
       advertise: joinHostPort(isUnspecified(listenIp) ? own : listenIp, listenPort),
+      agentAddress: own,
     };
   const [host, port] = splitManagerAddress(advertise, listenPort);
   const ip = resolveHostOrInterface(host, interfaces);
@@ -56,7 +59,32 @@ export function resolveManagerAddresses({
       400,
       "advertise address must be a non-zero IP address or network interface (with optional port number)",
     );
-  return { listen: listenFor(ip), advertise: joinHostPort(ip, port) };
+  return { listen: listenFor(ip), advertise: joinHostPort(ip, port), agentAddress: own };
+}
+
+/**
+ * Returns stored addresses with the agent's previous IP address replaced by its current one. Any
+ * other host was chosen by the operator, and stays.
+ */
+export function followAgentAddress(
+  stored: Omit<ManagerAddresses, "agentAddress"> & Partial<ManagerAddresses>,
+  { own, interfaces }: Pick<ManagerAddressOptions, "own" | "interfaces">,
+): ManagerAddresses {
+  const [listenHost, listenPort] = splitManagerAddress(stored.listen, DEFAULT_MANAGER_PORT);
+  const [host, port] = splitManagerAddress(stored.advertise, listenPort);
+  // Releases before 0.8.0 stored no agent address. Every node must be able to reach the agent's, so
+  // it can stand in for a host that this machine lacks, unless a port is forwarded from there.
+  const isGone = port === listenPort && !interfaces.some(({ address }) => address === host);
+  const previous = stored.agentAddress ?? (isGone ? host : own);
+  if (previous === own)
+    return { listen: stored.listen, advertise: stored.advertise, agentAddress: own };
+  const follow = (ip: string): string => (ip === previous ? own : ip);
+  return resolveManagerAddresses({
+    listen: joinHostPort(follow(listenHost), listenPort),
+    advertise: joinHostPort(follow(host), port),
+    own,
+    interfaces,
+  });
 }
 
 const LISTEN_ERROR_MESSAGES: Readonly<Record<string, string>> = {

@@ -31,8 +31,10 @@ export interface SwarmMembership {
   readonly founds: boolean;
   /** The initial settings of the cluster to bootstrap. */
   readonly founding?: ClusterOptions | undefined;
-  /** The servers' gossip addresses. */
+  /** The gossip addresses of the other servers, as this node last saw them. */
   readonly servers: readonly string[];
+  /** The RPC addresses of those servers. Absent until a node of 0.8.0 or later has seen them. */
+  readonly serverRpcAddresses?: readonly string[];
   /** The Base64 gossip key, or empty if gossip is not encrypted. */
   readonly gossipKey: string;
   /**
@@ -51,6 +53,8 @@ export interface SwarmMembership {
    */
   readonly listen: string;
   readonly advertise: string;
+  /** The agent's own IP address when those two were stored. They follow it when it changes. */
+  readonly agentAddress?: string;
   readonly availability: NodeAdmissionRequest["availability"];
 }
 

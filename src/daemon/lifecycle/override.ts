@@ -37,6 +37,7 @@ export function buildConfigOverride(
       skip_leave_on_interrupt: true,
       performance: { leave_drain_time: "0s" },
       autopilot: { server_stabilization_time: "0s", cleanup_dead_servers: false },
+      ...(access === undefined ? {} : { acl: { enable_token_persistence: true } }),
     },
     settings: {
       ...own,

@@ -226,7 +226,7 @@ async function startWithMembership(
   state: MembershipState,
   { id }: { readonly id: string },
 ): Promise<RunningServer | RunningClient> {
-  const own = buildConfigOverride(state, { id });
+  const own = await keepNodeName(options, state, buildConfigOverride(state, { id }));
   const autoConfig = state === "configured" ? await loadAutoConfig(options) : undefined;
   const override =
     autoConfig === undefined ? own : { drop: [], defaults: {}, settings: autoConfig.settings };
@@ -246,6 +246,7 @@ async function startWithMembership(
     ...options,
     identity,
     swarmState,
+    issuedToken: typeof state === "object" ? state.access?.secretId : undefined,
     config,
     readConfig,
     orchestrator:
@@ -265,6 +266,28 @@ async function startWithMembership(
           startNode: options.startNode,
         })),
   });
+}
+
+/**
+ * Extends an override so that a node keeps the name to which its token is bound. Under another name,
+ * it could not report on its services.
+ */
+async function keepNodeName(
+  { readConfig, platform }: RestartableAgentOptions,
+  state: MembershipState,
+  override: ConfigOverride | undefined,
+): Promise<ConfigOverride | undefined> {
+  if (override === undefined || typeof state !== "object") return override;
+  const { nodeName, access } = state;
+  if (nodeName === undefined || access?.defaultPolicy !== "deny") return override;
+  const configured = (await readConfig(override)).nodeName;
+  if (configured === nodeName) return override;
+  platform.log.logger.warn(
+    "Ignoring node_name, because this node's token is bound to the name with which it joined. To rename the node, let it leave the swarm and join again",
+    { name: nodeName, configured },
+    { isEvidence: true, minRepeats: 1 },
+  );
+  return { ...override, settings: { ...override.settings, node_name: nodeName } };
 }
 
 /** Returns the agent's `auto_config` result, or `undefined` if `auto_config` is disabled. */

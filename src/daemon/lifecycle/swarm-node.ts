@@ -12,6 +12,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
@@ -31,6 +32,7 @@ import type { Reporter } from "../recovery/index.ts";
 import { hasOtherVoter, type RunningClient, type RunningServer } from "../roles/index.ts";
 import { getInsecureAccessWarning, logInsecureAccessWarning } from "./access-warning.ts";
 import {
+  followAgentAddress,
   type ManagerAddresses,
   resolveManagerAddresses,
   splitManagerAddress,
@@ -54,6 +56,7 @@ import {
   NODE_DESCRIPTION_TIMEOUT_MS,
   ROLE_RETRY_DELAY_MS,
 } from "./limits.ts";
+import { followManagers } from "./managers.ts";
 import type { MembershipFile, SwarmMembership } from "./membership.ts";
 import { startDnsCheck } from "./node/dns-check.ts";
 import { NodeTaskManager } from "./node/node-tasks.ts";
@@ -227,15 +230,11 @@ export class SwarmNode implements AsyncDisposable {
 
   /** Returns the addresses at which this node accepts join requests as a manager. */
   addresses(): ManagerAddresses {
-    return (
-      this.membership ??
-      resolveManagerAddresses({
-        listen: this.agent.config.bindAddr,
-        advertise: "",
-        own: this.agent.config.advertiseAddr,
-        interfaces: [],
-      })
-    );
+    const { bindAddr, advertiseAddr: own } = this.agent.config;
+    const { membership } = this;
+    return membership === undefined
+      ? resolveManagerAddresses({ listen: bindAddr, advertise: "", own, interfaces: [] })
+      : followAgentAddress(membership, { own, interfaces: this.interfaces() });
   }
 
   /** Runs membership changes one at a time. */
@@ -411,6 +410,14 @@ export class SwarmNode implements AsyncDisposable {
     );
     scope.spawn("certificate", (signal) => this.#credentials.runCertificateRenewal(agent, signal));
     const { platform, environment, engine, overlay, overlayError } = this.#deps;
+    if (this.membership !== undefined)
+      followManagers(scope, {
+        agent,
+        platform,
+        logger: this.#logger,
+        membership: () => this.membership,
+        store: (changed) => this.#updateMembership(changed),
+      });
     const autolock = this.#startAutolock(agent, scope);
     this.#kubernetes =
       "raft" in agent ? scope.use(new KubernetesListener(agent, platform)) : undefined;
@@ -583,6 +590,8 @@ export class SwarmNode implements AsyncDisposable {
     const listenerOptions = {
       nodeId: admitted.nodeId,
       ...this.addresses(),
+      // Without `init` or `swarm join`, the port may belong to a Docker Engine that is restarting.
+      retries: this.membership !== undefined,
       secured: () => this.#credentials.areUsedBy(agent),
     };
     const listener = await startJoinListener(
@@ -592,14 +601,18 @@ export class SwarmNode implements AsyncDisposable {
     if (listener !== undefined) scope.use(listener);
   }
 
-  /** Persists the node's ID and name, and clears the bootstrap settings after admission. */
+  /** Persists the node's ID, name and addresses, and clears the bootstrap settings. */
   async #recordAdmission({ nodeId }: NodeAdmissionResult): Promise<void> {
-    const { membership } = this;
-    if (membership === undefined) return;
-    const isRecorded = membership.nodeId === nodeId && membership.nodeName !== undefined;
-    if (isRecorded && !membership.founds) return;
-    const nodeName = membership.nodeName ?? this.#deps.inner.agent.name;
-    await this.#updateMembership({ founds: false, founding: undefined, nodeId, nodeName });
+    const { agent, membership } = this;
+    const recorded = {
+      founds: false,
+      founding: undefined,
+      nodeId,
+      nodeName: membership?.nodeName ?? agent.name,
+      ...this.addresses(),
+    };
+    if (!deepEqual({ ...membership, ...recorded }, membership))
+      await this.#updateMembership(recorded);
   }
 
   async #updateMembership(changed: Partial<SwarmMembership>): Promise<void> {

@@ -42,7 +42,7 @@ export async function openAgentBackends(
   { store, live, pools, scope }: AgentBackendsDeps,
 ): Promise<AgentBackends> {
   const { config, platform } = options;
-  const tokens = new AgentTokenStore(config.access.tokens);
+  const tokens = new AgentTokenStore(config.access.tokens, options.issuedToken);
   // Repeats are innermost, so that other wrappers see a write once. A server's backend has its own.
   const repeating = store instanceof RemoteBackend ? repeatWrites(store, platform) : store;
   // The relay can send a call to Consul instead, where a write must not be repeated.

@@ -64,7 +64,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     scope.use(registerRpcCertificateMetrics(security, platform));
     stopping.checkpoint();
     const live = new ReloadableSettings(config, platform, rpc);
-    const pools = await openGossipPools({ config, platform, id, rpcAddress: undefined });
+    const pools = await openGossipPools({ ...options, id, rpcAddress: undefined });
     if (pools === undefined)
       throw new KvorumError(
         "config",
@@ -219,7 +219,7 @@ function createRunningClient(
   { id, pools, servers, backends, live, stopping, security, rpc }: ClientDeps,
 ): RunningClient & AgentHandle {
   const depart = (): Promise<void> => leaveGossipPools(pools);
-  return Object.assign(createAgentHandle(options, { id, live, security, stopping, depart }), {
+  return Object.assign(createAgentHandle(options, { id, rpc, live, security, stopping, depart }), {
     backend: backends.common,
     ownBackend: backends.own,
     tokens: backends.tokens,

@@ -16,6 +16,7 @@ import {
   type RpcBackend,
   SERVING_FAULT_TAG,
 } from "../../model/index.ts";
+import type { AgentTokens } from "../config/index.ts";
 import { applyDefaultToken } from "./access/default-token.ts";
 import { createDnsDenialExplainer } from "./access/dns-denials.ts";
 import { openAgentAcls } from "./access/open.ts";
@@ -49,6 +50,7 @@ export interface AgentComponents {
   readonly local: LocalAgent;
   readonly http: HttpServer | undefined;
   readonly access: HostAccessAuthorizer | undefined;
+  reloadTokens(configured: AgentTokens): Promise<void>;
   /** The running watches, or `undefined` if the HTTP API that they query is disabled. */
   readonly watches: WatchManager | undefined;
   readonly dns: DnsServer | undefined;
@@ -171,7 +173,14 @@ export async function startAgentComponents(
   const openTaskEndpoint = relay === undefined ? openEndpoint : undefined;
   const reportReload = (hasFailed: boolean): void =>
     pools && setTag(pools.lan, RELOAD_FAILURE_TAG, hasFailed ? "1" : undefined);
-  const components = { reportReload, local, access: acls.access, dns, openTaskEndpoint };
+  const components = {
+    reportReload,
+    reloadTokens: acls.reloadTokens,
+    local,
+    access: acls.access,
+    dns,
+    openTaskEndpoint,
+  };
   if (config.http.listen.length === 0 && secure === undefined) {
     startChecks();
     return { ...components, http: undefined, watches: undefined };

@@ -14,6 +14,7 @@ export { subscribeToServerAvailable } from "./local-agent.ts";
 export { hasOtherVoter } from "./membership/leave.ts";
 export { buildMetricsOptions } from "./metric-options.ts";
 export type {
+  GossipPools,
   NodeOptions,
   OpenedStorage,
   RunningAgent,

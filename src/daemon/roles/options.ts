@@ -18,7 +18,12 @@ import type {
   Profiler,
 } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { ReadinessChecks, RpcBackend } from "../../model/index.ts";
+import type {
+  MethodRequest,
+  MethodResponse,
+  ReadinessChecks,
+  RpcBackend,
+} from "../../model/index.ts";
 import type {
   KubernetesAuthority,
   Member,
@@ -134,6 +139,8 @@ export interface NodeOptions {
    * the agent is waiting for the unlock key.
    */
   readonly swarmState?: "member" | "locked" | undefined;
+  /** The ACL token that the swarm has issued to this node. */
+  readonly issuedToken?: string | undefined;
   /** Gives the HTTP API access to this agent's swarm membership. */
   readonly swarm?: SwarmMember | undefined;
   /**
@@ -224,6 +231,11 @@ export interface RunningAgent extends AsyncDisposable {
    * it is unusable.
    */
   identify(identity: AgentIdentity): Promise<void>;
+  /** Asks the server at an RPC address for the gossip keys, without the need for gossip. */
+  fetchGossipKeys(
+    address: string,
+    request: MethodRequest<"Swarm.GossipKeys">,
+  ): Promise<MethodResponse<"Swarm.GossipKeys">>;
   /** Resolves when the node has stopped, with the reason. */
   readonly stopped: Promise<StopReason>;
 }

@@ -68,6 +68,7 @@ async function applyConfig(
   setStoreQuota?.(fresh.limits);
   applySecurity();
   await encrypt?.();
+  await components?.reloadTokens(fresh.access.tokens);
   components?.http?.limitClients(getHttpClientLimits(fresh));
   components?.local.updateNodeSettings({
     meta: getCatalogNodeMeta(fresh),

@@ -1,5 +1,6 @@
 // Startup code that is shared by servers and clients.
 
+import type { RpcTransport } from "../../cluster/rpc/index.ts";
 import type { Logger } from "../../lib/platform/index.ts";
 import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
@@ -23,6 +24,7 @@ export function createAgentScope(
 
 interface AgentHandleDeps extends Omit<ReloadableComponents, "interfaces"> {
   readonly id: NodeId;
+  readonly rpc: Pick<RpcTransport, "call">;
   readonly stopping: ShutdownController;
   /** Leaves the cluster without stopping the agent. */
   readonly depart: () => Promise<void>;
@@ -42,7 +44,7 @@ export interface AgentHandle
  */
 export function createAgentHandle(
   options: NodeOptions,
-  { id, live, security, requestLimiter, setStoreQuota, stopping, depart }: AgentHandleDeps,
+  { id, rpc, live, security, requestLimiter, setStoreQuota, stopping, depart }: AgentHandleDeps,
 ): AgentHandle {
   let components: AgentComponents | undefined;
   const stopSyncAndDepart = (): Promise<void> => {
@@ -71,6 +73,7 @@ export function createAgentHandle(
       const credentials = await loadHttpsCredentials(current, platform.files, identity);
       components?.http?.changeCredentials(credentials);
     },
+    fetchGossipKeys: (address, request) => rpc.call({ address }, "Swarm.GossipKeys", request),
     get httpAddresses() {
       return components?.http?.addresses ?? [];
     },

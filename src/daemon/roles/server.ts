@@ -309,7 +309,7 @@ function buildServer(
  * leader's announcements.
  */
 async function startPools(
-  { config, platform }: NodeOptions,
+  { config, platform, swarmState }: NodeOptions,
   {
     id,
     rpc,
@@ -321,7 +321,13 @@ async function startPools(
     readonly scope: Scope;
   },
 ): Promise<GossipPools | undefined> {
-  const pools = await openGossipPools({ config, platform, id, rpcAddress: rpc.address });
+  const pools = await openGossipPools({
+    config,
+    platform,
+    swarmState,
+    id,
+    rpcAddress: rpc.address,
+  });
   if (pools === undefined) return undefined;
   scope.defer(async () => {
     await pools.wan?.[Symbol.asyncDispose]();
@@ -419,6 +425,7 @@ function createRunningNode(
   };
   const handle = createAgentHandle(options, {
     id: storage.id,
+    rpc: components.rpc,
     live,
     security,
     requestLimiter,

@@ -13,16 +13,18 @@ import {
   validateListedFields,
 } from "../../lib/util/schema.ts";
 import { KUBELET_METHODS } from "../kubelet-methods.ts";
-import { defineMethod, type MethodFlow, returns } from "../method.ts";
+import { defineMethod, type MethodFlow, returns, writeOptionsSchema } from "../method.ts";
 import {
   CONTROL,
   LEADER_QUERY,
+  LOCAL_READ,
   NODE_CALL,
   RELAY,
   REPORT,
   SWARM_LIST,
   SWARM_READ,
 } from "../method-classes.ts";
+import type { GossipKeys } from "../operator.ts";
 import { BODY_PAGES, NAMESPACE_PAGES } from "../page-formats.ts";
 import { RESOURCE_METHODS } from "../resource-methods.ts";
 import { trafficSignalsSchema } from "../signal-schemas.ts";
@@ -190,6 +192,15 @@ export const WORKLOAD_METHODS = {
    * when this version changes.
    */
   "Swarm.JoinVersion": defineMethod(SWARM_READ, { nodeId: stringSchema }, returns<string>()),
+  /**
+   * Returns the gossip keys to a node that has missed their rotation. A manager refuses unless it
+   * gossips with a majority of the voters, because it may have missed the rotation too.
+   */
+  "Swarm.GossipKeys": defineMethod(
+    { ...LOCAL_READ, catchUp: "always" },
+    { nodeId: stringSchema, options: writeOptionsSchema },
+    returns<GossipKeys>(),
+  ),
   /** Returns the CA certificates that agents trust, with the signing CA first. */
   "Swarm.Authorities": defineMethod(SWARM_READ, {}, returns<readonly string[]>()),
   /** Returns whether the cluster uses the orchestrator, so that agents must register as nodes. */

@@ -20,6 +20,7 @@ export function createNoopGossipPoolService(datacenter: string): GossipPoolServi
     async keyring() {
       throw new KvorumError("unavailable", "This server is not in a gossip pool");
     },
+    listKeys: () => ({ lan: [], wan: [] }),
     datacenters: () => [datacenter],
     datacenterCoordinates: () => [],
   };

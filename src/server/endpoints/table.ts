@@ -33,6 +33,7 @@ import { listKnownWarnings, recordClientWarnings } from "../overview/known-warni
 import { listLeaderProblems } from "../overview/leader-problems.ts";
 import { readClusterOverview } from "../overview/overview.ts";
 import type { VerificationCoordinator } from "../verification/coordinator.ts";
+import { readGossipKeys } from "../workloads/endpoints/gossip-keys.ts";
 import { callOrchestrator, type OrchestratorDeps } from "../workloads/endpoints/orchestrator.ts";
 import { WORKLOAD_LEADER_HANDLERS } from "../workloads/endpoints/table.ts";
 import type { OrchestratorMethod, OrchestratorService } from "../workloads/orchestrator-service.ts";
@@ -105,6 +106,7 @@ export const LOCAL_HANDLERS: {
   "Operator.RaftServers": fetchRaftServerStates,
   "Operator.RaftTrace": traceEntry,
   "Operator.Keyring": ({ pools }, request) => pools.keyring(request),
+  "Swarm.GossipKeys": readGossipKeys,
   "Status.Leader": (context, { needsContact }) =>
     needsContact === true && !context.raft.isInContact() ? "" : getLeaderAddress(context),
   "Status.Peers": getVoterAddresses,

@@ -6,6 +6,9 @@ import { emptyResponse, textResponse } from "../responses/route-response.ts";
 import { pathParam, type Route } from "../route.ts";
 import { createAclRoute } from "./acl/shared.ts";
 
+const NOT_PERSISTED =
+  "This token will not survive a restart of the agent. Also put it in the setting acl.tokens, or turn on acl.enable_token_persistence";
+
 export const agentTokenRoutes: readonly Route[] = [
   createAclRoute({
     method: "PUT",
@@ -30,13 +33,16 @@ export const agentTokenRoutes: readonly Route[] = [
         throw new KvorumError("bad-request", "Request decode failed: EOF");
       const token = decodeBody(call.body, decodeAgentToken, "Request decode failed: ");
       try {
-        await context.access.setToken(call.name, token);
+        const { isPersisted } = await context.access.setToken(call.name, token);
+        const response = emptyResponse(200);
+        return isPersisted
+          ? response
+          : { ...response, headers: [...response.headers, "X-Kvorum-Warning", NOT_PERSISTED] };
       } catch (error) {
         if (error instanceof KvorumError && error.code === "not-found")
           return textResponse(404, error.message);
         throw error;
       }
-      return emptyResponse(200);
     },
   }),
 ];

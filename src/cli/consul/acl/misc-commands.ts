@@ -39,7 +39,7 @@ const AGENT_TOKEN_TYPES = new Map([
 export const setAgentTokenCommand: Command = {
   usage: "acl set-agent-token [options] TYPE TOKEN",
   argumentMessages: { prefix: "Error! " },
-  help: "Sets one of an agent's ACL tokens. The token is lost on restart unless acl.enable_token_persistence is set. TYPE is default\n(requests without a token), agent (the agent's internal operations), recovery (access to the agent while no server is\navailable), replication, dns, external_checks or config_file_service_registration. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
+  help: "Sets one of an agent's ACL tokens. It survives a restart in a cluster from `kvorum init`, or with\nacl.enable_token_persistence. TYPE is default (requests without a token), agent (the agent's internal operations),\nrecovery (access to the agent while no server is available), replication, dns, external_checks or\nconfig_file_service_registration. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
   api: ACL_API_FLAGS,
   async run(flags, terminal) {
     const [kind = "", token = ""] = flags.rest;
@@ -47,10 +47,16 @@ export const setAgentTokenCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Failed to set ACL token" },
       async (client) => {
-        await client.ask("PUT", `/v1/agent/token/${AGENT_TOKEN_TYPES.get(kind)}`, {
-          body: writeJson({ Token: await readSecretArgument(token, terminal) }),
-        });
+        const { headers } = await client.ask(
+          "PUT",
+          `/v1/agent/token/${AGENT_TOKEN_TYPES.get(kind)}`,
+          {
+            body: writeJson({ Token: await readSecretArgument(token, terminal) }),
+          },
+        );
         terminal.print(`ACL token ${JSON.stringify(kind)} set successfully`);
+        const warning = headers["x-kvorum-warning"];
+        if (warning !== undefined) terminal.error(`Warning: ${warning}`);
         return 0;
       },
     );

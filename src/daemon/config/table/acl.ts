@@ -52,7 +52,7 @@ export const ACL_SETTINGS = {
   ),
   persistTokens: boolSetting(
     "acl.enable_token_persistence",
-    "Persists tokens that were set through the HTTP API across agent restarts.",
+    "Persists tokens that were set through the HTTP API across agent restarts. It is on by default in a cluster from `kvorum init`.",
     {
       shown: "ACLEnableTokenPersistence",
     },
@@ -82,6 +82,7 @@ export const ACL_TOKEN_SETTINGS = {
     {
       legacyKey: "acl_agent_token",
       shown: "ACLAgentToken",
+      reloads: true,
       secret: true,
     },
   ),
@@ -91,26 +92,29 @@ export const ACL_TOKEN_SETTINGS = {
     {
       legacyKey: "acl_agent_master_token",
       shown: "ACLAgentMasterToken",
+      reloads: true,
       secret: true,
     },
   ),
   default: stringSetting("acl.tokens.default", "Token used for requests that do not provide one.", {
     legacyKey: "acl_token",
     shown: "ACLToken",
+    reloads: true,
     secret: true,
   }),
   dns: stringSetting("acl.tokens.dns", "Token for DNS queries. Defaults to `acl.tokens.default`.", {
     later: true,
+    reloads: true,
   }),
   configFileRegistration: stringSetting(
     "acl.tokens.config_file_service_registration",
     "Token that registers the services and checks of configuration files that have none. Defaults to `acl.tokens.default`.",
-    { later: true },
+    { later: true, reloads: true },
   ),
   externalChecks: stringSetting(
     "acl.tokens.external_checks",
     "Token that reads and writes the checks of external services. Defaults to the agent token.",
-    { own: true, secret: true },
+    { own: true, secret: true, reloads: true },
   ),
   replication: stringSetting(
     "acl.tokens.replication",
@@ -118,6 +122,7 @@ export const ACL_TOKEN_SETTINGS = {
     {
       legacyKey: "acl_replication_token",
       shown: "ACLReplicationToken",
+      reloads: true,
       secret: true,
     },
   ),

@@ -7,6 +7,7 @@ import {
   type Logger,
   type Platform,
   parseAddress,
+  sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { collectBytes } from "../../../lib/util/byte-collector.ts";
@@ -34,6 +35,8 @@ import type { SwarmJoinResponse } from "./join-response.ts";
 const JOIN_CERTIFICATE_LIFETIME_DAYS = 90;
 /** Maximum size of a join request, which is typically a few hundred bytes. */
 const MAX_JOIN_REQUEST_BYTES = 16_384;
+/** Delay before another attempt to open a port that is in use. */
+const LISTEN_RETRY_MS = 5_000;
 
 export interface JoinListenerOptions {
   readonly agent: RunningServer;
@@ -42,6 +45,8 @@ export interface JoinListenerOptions {
   readonly listen: string;
   readonly advertise: string;
   readonly platform: Platform;
+  /** Whether to keep trying a port that is in use. */
+  readonly retries: boolean;
   /** Returns whether nodes use TLS with cluster-issued certificates. */
   readonly secured: () => boolean;
   /** Cancels the wait for the cluster's CA. */
@@ -56,23 +61,29 @@ const DAY_MS = 86_400_000;
 const NO_CAS = { ca: [] };
 
 /**
- * Starts the join listener. On failure, logs a warning and returns `undefined`, because a manager
- * can run without the listener.
+ * Starts the join listener. If that fails for good, logs a warning and returns `undefined`, because
+ * a manager can run without the listener.
  */
 export async function startJoinListener(
   options: JoinListenerOptions,
   logger: Logger,
 ): Promise<AsyncDisposable | undefined> {
-  try {
-    const listener = await listen(options);
-    logger.info("Accepting new nodes", { address: options.listen });
-    return listener;
-  } catch (error) {
-    if (!(error instanceof KvorumError)) throw error;
-    if (!options.signal.aborted)
-      logger.warn("No node can join through this manager", { error: error.message });
-    return undefined;
+  const { platform, signal, retries } = options;
+  using job = platform.jobs.add({ name: "join listener" });
+  for (let attempt = 0; !signal.aborted; attempt++) {
+    try {
+      const listener = await job.run(() => listen(options));
+      logger.info("Accepting new nodes", { address: options.listen });
+      return listener;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      if (attempt === 0 && !signal.aborted)
+        logger.warn("No node can join through this manager", { error: error.message });
+      if (!retries) break;
+      await sleepUnlessAborted(platform.clock, LISTEN_RETRY_MS, signal);
+    }
   }
+  return undefined;
 }
 
 /**

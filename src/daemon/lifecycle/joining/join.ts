@@ -77,7 +77,10 @@ export async function joinSwarm(node: SwarmNode, request: EngineRequest): Promis
     identity,
     access,
   };
-  await node.change({ state: { ...membership, ...addresses, availability }, leaves: false });
+  await node.change({
+    state: { ...membership, ...addresses, availability },
+    leaves: false,
+  });
   await waitForAdmission(node);
   return { status: 200, body: undefined };
 }

@@ -14,7 +14,8 @@ import {
 import { ANONYMOUS_SECRET, DEFAULT_READ_OPTIONS, type RpcBackend } from "../../../model/index.ts";
 import type { AclConfig, AgentTokens } from "../../config/index.ts";
 import type { HostAccessAuthorizer } from "../options.ts";
-import type { AgentTokenStore, TokenFile } from "./tokens.ts";
+import type { TokenFile } from "./token-file.ts";
+import type { AgentTokenStore } from "./tokens.ts";
 
 /** Maximum number of resolved ACL tokens that an agent caches. */
 const MAX_CACHED_TOKENS = 10_000;
@@ -33,7 +34,8 @@ interface CachedToken {
 export interface AgentAclResolverOptions {
   readonly config: AclConfig;
   readonly tokens: AgentTokenStore;
-  readonly tokenFile: TokenFile;
+  /** Absent unless tokens persist across restarts. */
+  readonly tokenFile: TokenFile | undefined;
   readonly backend: RpcBackend;
   readonly clock: Clock;
   readonly datacenter: string;
@@ -180,13 +182,14 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
     }
   }
 
-  async setToken(name: string, token: string): Promise<void> {
+  async setToken(name: string, token: string): Promise<{ readonly isPersisted: boolean }> {
     const { tokens, tokenFile } = this.#options;
     const field = getOwnEntry(TOKEN_NAMES, name);
     if (field === undefined)
       throw new KvorumError("not-found", `Token ${JSON.stringify(name)} is unknown`);
-    tokens.set({ [field]: token });
-    await tokenFile.save(tokens.all);
+    tokens.set(field, token);
+    await tokenFile?.save(tokens.listStored());
+    return { isPersisted: tokenFile !== undefined };
   }
 
   async #resolveToken(token: string): Promise<Authorizer> {

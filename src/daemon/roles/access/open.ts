@@ -1,15 +1,20 @@
 import type { DnsLocalStateReader } from "../../../api/dns/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { RpcBackend } from "../../../model/index.ts";
-import type { RuntimeConfig } from "../../config/index.ts";
+import type { AgentTokens, RuntimeConfig } from "../../config/index.ts";
 import type { NodePlatform } from "../options.ts";
 import { AgentAclResolver } from "./agent-access.ts";
 import { applyDefaultToken } from "./default-token.ts";
-import { type AgentTokenStore, TokenFile } from "./tokens.ts";
+import { TokenFile } from "./token-file.ts";
+import type { AgentTokenStore } from "./tokens.ts";
 
 /** The ACL checks that an agent makes itself. */
 interface AgentAcls {
   /** `undefined` if ACLs are disabled. */
   readonly access: AgentAclResolver | undefined;
+  /** Applies the tokens of a reloaded configuration. */
+  reloadTokens(configured: AgentTokens): Promise<void>;
   guardReads(reads: DnsLocalStateReader): DnsLocalStateReader;
 }
 
@@ -28,28 +33,35 @@ export async function openAgentAcls({
   platform,
 }: AgentAclsDeps): Promise<AgentAcls> {
   const { access, datacenter, nodeName, server, dataDir } = config;
-  if (!access.enabled) return { access: undefined, guardReads: (reads) => reads };
-  const stored = new TokenFile({
-    files: platform.files,
-    directory: dataDir,
-    isOn: access.persistTokens,
-  });
-  // Configured tokens take precedence over those persisted by a previous run.
-  const persisted = Object.entries(await stored.load()).filter(
-    ([name]) => tokens.all[name as keyof typeof tokens.all] === "",
-  );
-  tokens.set(Object.fromEntries(persisted));
+  if (!access.enabled)
+    return { access: undefined, reloadTokens: async () => {}, guardReads: (reads) => reads };
+  const isPersistent = access.persistTokens && dataDir !== "";
+  const tokenFile = isPersistent ? new TokenFile(platform.files, dataDir) : undefined;
+  // The file must forget a token that the configuration has replaced, or an edit could revive it.
+  const saveTokens = async (): Promise<void> =>
+    tokenFile?.save(tokens.listStored()).catch((error: unknown) => {
+      crashOnBug(error);
+      platform.log.logger.warn("Failed to save the agent's tokens", { error });
+    });
+  const stored = (await tokenFile?.load()) ?? [];
+  tokens.restore(stored);
+  if (stored.some(({ replaces }) => replaces !== undefined)) await saveTokens();
   return {
     access: new AgentAclResolver({
       config: access,
       tokens,
-      tokenFile: stored,
+      tokenFile,
       backend,
       clock: platform.clock,
       datacenter,
       nodeName,
       isServer: server,
     }),
+    async reloadTokens(configured) {
+      const before = tokens.listStored();
+      tokens.configure(configured);
+      if (!deepEqual(tokens.listStored(), before)) await saveTokens();
+    },
     guardReads: ({ read, execute, contact, canServeCatalog }) => ({
       read: (method, request) => read(method, applyDefaultToken(request, tokens.forDns)),
       execute: (request) => execute(applyDefaultToken(request, tokens.forDns)),

@@ -172,6 +172,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Swarm.Report": ({ report }) => ownOrUnknownNode(report),
   "Swarm.Assignments": ownOrUnknownNode,
   "Swarm.JoinVersion": ownOrUnknownNode,
+  "Swarm.GossipKeys": ownNode,
   "Swarm.Networks": ownNode,
   "Swarm.RenewToken": ownNode,
   "Swarm.TellLogs": ownNode,

@@ -1,28 +1,34 @@
-import type { FileSystem } from "../../../lib/platform/index.ts";
-import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { asString, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
+import { createHash } from "node:crypto";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { Listeners } from "../../../lib/util/listeners.ts";
 import type { AgentTokens } from "../../config/index.ts";
 
-/** The file name and fields match Consul's. */
-const FILE = "acl-tokens.json";
-const FIELDS = {
-  default: "default",
-  agent: "agent",
-  agentMaster: "agent_master",
-  replication: "replication",
-  dns: "dns",
-  externalChecks: "external_checks",
-  configFileRegistration: "config_file_service_registration",
-} as const;
+export type TokenName = keyof AgentTokens;
 
-/** The agent's own ACL tokens, which can be changed at runtime. */
+/** A token that was set through the HTTP API, in the form that outlasts a restart. */
+export interface StoredToken {
+  readonly name: TokenName;
+  readonly token: string;
+  /** The digest of the configured token that it replaced. Consul and 0.7.0 do not record one. */
+  readonly replaces: string | undefined;
+}
+
+/**
+ * The agent's own ACL tokens. Each comes from the configuration or from the HTTP API, whichever set
+ * it last.
+ */
 export class AgentTokenStore {
+  #configured: AgentTokens;
+  #issued: string | undefined;
+  readonly #fromApi = new Map<TokenName, string>();
   #tokens: AgentTokens;
   readonly #listeners = new Listeners<void>();
 
-  constructor(tokens: AgentTokens) {
-    this.#tokens = tokens;
+  /** `issued` is the token that a swarm gave this node. It replaces the configured agent token. */
+  constructor(configured: AgentTokens, issued?: string) {
+    this.#configured = configured;
+    this.#issued = issued;
+    this.#tokens = this.#merge();
   }
 
   /** The token for requests that have none. */
@@ -57,54 +63,74 @@ export class AgentTokenStore {
     return token === this.forRequests || token === this.forAgent;
   }
 
-  set(changes: Partial<AgentTokens>): void {
-    this.#tokens = { ...this.#tokens, ...changes };
-    this.#listeners.emit();
+  /** Sets a token on behalf of the HTTP API. */
+  set(name: TokenName, token: string): void {
+    this.#fromApi.set(name, token);
+    this.#update();
+  }
+
+  /** Applies a reloaded configuration. Only a new token in it replaces one from the HTTP API. */
+  configure(configured: AgentTokens): void {
+    const stored = this.listStored();
+    this.#configured = configured;
+    this.restore(stored);
+  }
+
+  /** Replaces the token that the swarm has issued. An agent token from the HTTP API stays. */
+  reissue(token: string): void {
+    this.#issued = token;
+    this.#update();
+  }
+
+  /** Returns the tokens that were set through the HTTP API. */
+  listStored(): readonly StoredToken[] {
+    return [...this.#fromApi].map(([name, token]) => ({
+      name,
+      token,
+      replaces: digestToken(this.#getConfigured(name)),
+    }));
+  }
+
+  /** Applies stored tokens, except those for which the configuration has had a new token since. */
+  restore(stored: readonly StoredToken[]): void {
+    const before = this.#tokens;
+    this.#fromApi.clear();
+    for (const each of stored) if (this.#isLatest(each)) this.#fromApi.set(each.name, each.token);
+    if (!deepEqual(this.#merge(), before)) this.#update();
   }
 
   /** Calls `listener` whenever a token has been set. */
   onChange(listener: () => void): Disposable {
     return this.#listeners.add(listener);
   }
+
+  #isLatest({ name, replaces }: StoredToken): boolean {
+    // A file without digests also has copies of the tokens that were configured or issued then.
+    if (replaces === undefined && this.#isIssued(name)) return false;
+    const configured = this.#getConfigured(name);
+    return configured === "" || replaces === digestToken(configured);
+  }
+
+  #isIssued(name: TokenName): boolean {
+    return name === "agent" && this.#issued !== undefined;
+  }
+
+  #getConfigured(name: TokenName): string {
+    return this.#isIssued(name) ? "" : this.#configured[name];
+  }
+
+  #merge(): AgentTokens {
+    const merged = { ...this.#configured, ...Object.fromEntries(this.#fromApi) };
+    if (this.#issued === undefined) return merged;
+    return { ...merged, agent: this.#fromApi.get("agent") || this.#issued };
+  }
+
+  #update(): void {
+    this.#tokens = this.#merge();
+    this.#listeners.emit();
+  }
 }
 
-/**
- * Persists tokens that are set at runtime in the data directory, if `acl.enable_token_persistence`
- * is set.
- */
-export class TokenFile {
-  readonly #files: FileSystem;
-  /** Empty if persistence is disabled. */
-  readonly #dataDir: string;
-
-  constructor({
-    files,
-    directory,
-    isOn,
-  }: { readonly files: FileSystem; readonly directory: string; readonly isOn: boolean }) {
-    this.#files = files;
-    this.#dataDir = isOn ? directory : "";
-  }
-
-  async load(): Promise<Partial<AgentTokens>> {
-    const content =
-      this.#dataDir === "" ? undefined : await this.#files.read(`${this.#dataDir}/${FILE}`);
-    const json = content === undefined ? {} : parseJson(content.toString("utf8"));
-    if (!isJsonObject(json)) return {};
-    // Consul 1.11 renamed this field.
-    const fields: JsonObject = { agent_master: json["agent_recovery"], ...json };
-    return Object.fromEntries(
-      Object.entries(FIELDS)
-        .map(([name, field]) => [name, asString(fields[field])])
-        .filter(([, token]) => token !== ""),
-    );
-  }
-
-  async save(tokens: AgentTokens): Promise<void> {
-    if (this.#dataDir === "") return;
-    const json = Object.fromEntries(
-      Object.entries(FIELDS).map(([name, field]) => [field, tokens[name as keyof typeof FIELDS]]),
-    );
-    await this.#files.replace(`${this.#dataDir}/${FILE}`, Buffer.from(`${writeJson(json)}\n`));
-  }
+function digestToken(token: string): string {
+  return createHash("sha256").update(token).digest("hex");
 }

@@ -34,6 +34,7 @@ export interface OpenGossipPoolsOptions {
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
   readonly id: NodeId;
+  readonly swarmState?: NodeOptions["swarmState"];
   /** The server's RPC address, or `undefined` for a client. */
   readonly rpcAddress: string | undefined;
 }
@@ -95,6 +96,12 @@ async function openPool(
     path: keyring,
     encrypt: gossip.encrypt,
   });
+  // A swarm sets `encrypt` itself, and its nodes fetch the keys that they lack.
+  if (kind === "lan" && request.swarmState === undefined && !includesKey(keys, gossip.encrypt))
+    platform.log.logger.warn(
+      "Ignoring encrypt, because the saved gossip keys lack it. That is expected after a rotation. To use it instead, stop the agent and delete its *.keyring files",
+      { file: keyring },
+    );
   const { verifyIncoming, verifyOutgoing } = gossip;
   const guard =
     kind === "lan"
@@ -129,6 +136,10 @@ async function openPool(
     platform,
   );
   return opened;
+}
+
+function includesKey(keys: readonly Uint8Array[] = [], base64: string): boolean {
+  return base64 === "" || keys.some((key) => Buffer.from(base64, "base64").equals(key));
 }
 
 function buildTags(

@@ -46,6 +46,7 @@ export function createServerGossipOperations(
   };
   return {
     fireEvent: (name, payload) => broadcastUserEvent(pools.lan, name, payload),
+    listKeys: () => ({ lan: pools.lan.ownKeys, wan: pools.wan?.ownKeys ?? [] }),
     async keyring(request) {
       const others = request.localOnly
         ? []

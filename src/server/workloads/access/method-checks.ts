@@ -71,6 +71,7 @@ export const WORKLOAD_ACL_CHECKS: { readonly [M in WorkloadMethodName]: MethodAc
   "Swarm.Report": { authorize: (requester, { report }) => checkSwarmNode(requester, report) },
   "Swarm.Admit": OPEN, // authenticated by the join token
   "Swarm.JoinVersion": { authorize: checkSwarmNode },
+  "Swarm.GossipKeys": { authorize: checkKnownNode },
   "Swarm.Authorities": OPEN, // the CA certificates are already public through the TLS handshake
   "Swarm.Active": OPEN,
   "Swarm.Restricted": OPEN,

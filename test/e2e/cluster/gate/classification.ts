@@ -152,7 +152,7 @@ const METHODS = {
     Backup.Begin; Backup.Renew; Backup.Finish; Backup.BeginRecovery; Backup.FinishRecovery;
     Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
-    Swarm.StaleNodes;
+    Swarm.StaleNodes; Swarm.GossipKeys;
     Swarm.Policies; Stream.Accept; Usage.Report; Usage.Backfill; Kubelet.Pods; Kubelet.Authorize;
     Kubernetes.TaskTokens; Usage.Describe; Internal.ReportWarnings;
   `,

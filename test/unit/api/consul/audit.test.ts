@@ -12,7 +12,7 @@ describe("the audit log", () => {
     const { platform } = testOptions(new ScriptedBackend({}), {}, new TestLog());
     const access = {
       authorizer: async () => createAuthorizer([], "deny", { accessorId: "7c5a" }),
-      setToken: async () => undefined,
+      setToken: async () => ({ isPersisted: true }),
     };
     const options = {
       access,

@@ -16,7 +16,7 @@ describe("script checks with ACLs enabled", () => {
       const access = {
         authorizer: async () =>
           createAuthorizer([parseAclRules(rules)], "deny", { accessorId: "7c5a" }),
-        setToken: async () => undefined,
+        setToken: async () => ({ isPersisted: true }),
       };
       const { port } = await start({}, { accessControl: true }, {}, { access });
       const register = (what: string, body: object): Promise<Response> =>

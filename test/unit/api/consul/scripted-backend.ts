@@ -305,6 +305,7 @@ const DEFAULTS: Required<Script> = {
     meta: { index: 1, lastContactMs: 0, knownLeader: true },
   }),
   "Swarm.Authorities": () => ({ value: [], meta: META }),
+  "Swarm.GossipKeys": () => ({ lan: [], wan: [] }),
   "Swarm.RenewToken": () => ({
     secretId: "",
     joinVersion: "",

@@ -39,6 +39,7 @@ export * from "./registration-ids.ts";
 export * from "./removals.ts";
 export * from "./resource-methods.ts";
 export * from "./resources.ts";
+export * from "./revived-tokens.ts";
 export * from "./schemas.ts";
 export {
   formatErrorList,

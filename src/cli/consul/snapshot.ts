@@ -15,6 +15,7 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import { escapeControlCharacters } from "../escape.ts";
+import { describeRestoredTokens, listAclTokens } from "./restored-tokens.ts";
 import { KEY_FILE_FLAG, withSnapshotFile } from "./snapshot-file.ts";
 
 const FILE_NAME_PARTS = ["version", "dc", "node", "status"];
@@ -125,12 +126,15 @@ async function restore(
   archive: AsyncIterable<Uint8Array>,
   terminal: Terminal,
 ): Promise<number> {
+  const tokens = await listAclTokens(client);
   const { body } = await client.ask("PUT", "/v1/snapshot", { body: Readable.from(archive) });
   const report = body.length === 0 ? null : parseJson(body.toString("utf8"));
   const warnings = isJsonObject(report) ? report["Warnings"] : undefined;
   for (const warning of isJsonArray(warnings) ? warnings : [])
     terminal.print(escapeControlCharacters(String(warning)));
   terminal.print("Restored snapshot");
+  for (const line of await describeRestoredTokens(client, tokens))
+    terminal.error(escapeControlCharacters(line));
   return 0;
 }
 

@@ -25,6 +25,7 @@ import { toComparedLog } from "./histories.ts";
 import type { InstallPlan } from "./plan.ts";
 import { LOCK_NOTICE, mayLoseWrites, needsUpgradeHold } from "./precautions.ts";
 import type { Reporter } from "./report.ts";
+import { type CurrentTokens, describeRevivedTokens } from "./revived-tokens.ts";
 import type { Source } from "./sources/source.ts";
 
 export interface InstallTarget extends Partial<Reporter> {
@@ -38,6 +39,7 @@ export interface InstallTarget extends Partial<Reporter> {
   readonly replaced?: ReplacedState | undefined;
   /** Whether `replaced` has every acknowledged write, and so shows all locks. */
   readonly isReplacedComplete?: boolean;
+  readonly currentTokens?: CurrentTokens | undefined;
 }
 
 /** Sets a stopped server's files aside, and starts a new epoch. Returns the number of keys. */
@@ -92,6 +94,8 @@ export async function installEpoch(plan: InstallPlan, target: InstallTarget): Pr
     await writeEpochFile(files, directory, { newest: epoch, own: epoch, nodeId: own.log?.nodeId });
   });
   await deletePeersFile(files, directory);
+  if (mayLoseWrites(plan, servers))
+    for (const line of describeRevivedTokens(state, target.currentTokens)) target.print?.(line);
   if (mayLoseLocks) target.print?.(LOCK_NOTICE);
   return state.tables.kv.rows.size;
 }

@@ -53,6 +53,7 @@ export async function printPlan(
   survey: Survey,
   plan: Plan,
   request: RecoveryRequest,
+  notes: readonly string[] = [],
 ): Promise<void> {
   const rows = survey.sources.map((source) => describeSource(source, plan));
   const unseen = listUnseen(survey, plan).map(({ name, reason }) => `${name}: ${reason}`);
@@ -61,6 +62,7 @@ export async function printPlan(
     ...formatSection("Not examined", unseen),
     "",
     ...(await describePlan(survey, plan, reporter)),
+    ...notes,
   );
   const outcome = findReasonToStop(plan, request);
   if (outcome === "unconfirmed")

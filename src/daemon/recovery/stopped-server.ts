@@ -6,7 +6,7 @@ import { type Platform, runAsDirectoryOwner } from "../../lib/platform/index.ts"
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import { LOG_VERSION } from "../../model/index.ts";
-import { installEpoch } from "./install.ts";
+import { type InstallTarget, installEpoch } from "./install.ts";
 import { type InstallPlan, planRecovery } from "./plan.ts";
 import {
   findReasonToStop,
@@ -15,6 +15,7 @@ import {
   type RecoveryRequest,
   type Reporter,
 } from "./report.ts";
+import { isRewind, previewRevivedTokens, readCurrentTokens } from "./revived-tokens.ts";
 import { examineDirectory, inferLogVersion } from "./sources/directory.ts";
 import { examineLocations, isBackupGrowing, type LocationAccess } from "./sources/locations.ts";
 import { joinSurveys, type Source, type Survey } from "./sources/source.ts";
@@ -113,7 +114,10 @@ export class StoppedServer {
   }
 
   /** Carries out a plan, and returns the number of keys. */
-  async install(plan: InstallPlan, reporter?: Partial<Reporter>): Promise<number> {
+  async install(
+    plan: InstallPlan,
+    options?: Pick<InstallTarget, keyof Reporter | "currentTokens">,
+  ): Promise<number> {
     const { platform, directory, keyFile } = this.#options;
     const servers = [this.describeSelf(plan)];
     await this.repairSmallFiles();
@@ -123,7 +127,7 @@ export class StoppedServer {
     await loadLevelDb();
     const built = { ...plan, trace: { ...plan.trace, build: async () => state } };
     return this.#runAsOwner(() =>
-      installEpoch(built, { platform, directory, encryption, own: this.own, servers, ...reporter }),
+      installEpoch(built, { platform, directory, encryption, own: this.own, servers, ...options }),
     );
   }
 
@@ -172,10 +176,16 @@ export async function recoverStoppedServer(
     onProgress: reporter.onProgress,
     isBackupGrowing: (sources) => isBackupGrowing(options.access, request.from, sources),
   });
-  await printPlan(reporter, survey, plan, request);
   const outcome = findReasonToStop(plan, request);
+  const rewinds = plan.kind === "install" && isRewind(plan, server.own);
+  const currentTokens = rewinds
+    ? await readCurrentTokens(survey, server.own, reporter.onProgress)
+    : undefined;
+  const isPreview = rewinds && outcome !== undefined;
+  const notes = isPreview ? await previewRevivedTokens(plan, currentTokens) : [];
+  await printPlan(reporter, survey, plan, request, notes);
   if (outcome !== undefined || plan.kind !== "install") return outcome ?? "unneeded";
-  const keys = await server.install(plan, reporter);
+  const keys = await server.install(plan, { ...reporter, currentTokens });
   reporter.print("", `Recovered ${keys} keys. Start this server, and then the others.`);
   return "done";
 }

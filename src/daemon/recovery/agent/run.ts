@@ -3,7 +3,7 @@ import { assert } from "../../../lib/util/assert.ts";
 import { MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
 import { type ReplacedState, StateStore } from "../../../server/state/index.ts";
 import { listUnseenMajority } from "../histories.ts";
-import { installEpoch } from "../install.ts";
+import { type InstallTarget, installEpoch } from "../install.ts";
 import { type InstallPlan, planRecovery, toReleasedLog } from "../plan.ts";
 import {
   findReasonToStop,
@@ -12,6 +12,12 @@ import {
   type RecoveryRequest,
   type Reporter,
 } from "../report.ts";
+import {
+  type CurrentTokens,
+  isRewind,
+  listTokenSecrets,
+  previewRevivedTokens,
+} from "../revived-tokens.ts";
 import { examineLocations, isBackupGrowing } from "../sources/locations.ts";
 import { joinSurveys, type Source, type Survey } from "../sources/source.ts";
 import {
@@ -74,7 +80,9 @@ export async function runRecovery(
     const outcome = findReasonToStop(plan, request);
     const affected = plan.kind === "continue" ? plan.released : survey.sources;
     if (outcome === undefined && (await pause(affected))) return undefined;
-    await printPlan(reporter, survey, plan, request);
+    const isPreview = outcome !== undefined && plan.kind === "install";
+    const notes = isPreview ? await previewRewind(server, survey, plan) : [];
+    await printPlan(reporter, survey, plan, request, notes);
     if (outcome !== undefined) return outcome;
     assert(
       affected.every(({ kind, name }) => kind !== "server" || pausedBeforeTrace.has(name)),
@@ -97,30 +105,55 @@ export async function runRecovery(
   }
 }
 
+/** What a rewind knows about the state that it replaces. Empty if that state is not at hand. */
+type Rewind = Pick<InstallTarget, "replaced" | "isReplacedComplete" | "currentTokens">;
+
+function getOwnSource({ sources: [own] }: Survey): Source {
+  assert(own !== undefined, "the first source is the local server");
+  return own;
+}
+
+function examineRewind(server: LocalServer, survey: Survey, plan: InstallPlan): Rewind {
+  const { raft } = server;
+  const own = getOwnSource(survey);
+  // A server that has had no leader since its start has not applied its log.
+  const { appliedIndex, snapshotIndex } = raft.status();
+  const isApplied =
+    appliedIndex > snapshotIndex || (appliedIndex > 0 && appliedIndex >= own.end.index);
+  if (!isRewind(plan, own) || !isApplied || raft.fault !== undefined) return {};
+  const replaced = describeReplacedState(server);
+  const isReplacedComplete =
+    listUnseenMajority(survey, plan.history).length === 0 &&
+    [...plan.history.sources, ...plan.released].every(
+      ({ epoch, end }) => epoch === own.epoch && end.index <= appliedIndex,
+    );
+  const currentTokens: CurrentTokens = {
+    secrets: listTokenSecrets(replaced.state),
+    timeMs: replaced.timeMs,
+    isComplete: isReplacedComplete,
+    keepsNodeTokens: replaced.state.workloads.view().cluster !== undefined,
+  };
+  return { replaced, isReplacedComplete, currentTokens };
+}
+
+async function previewRewind(
+  server: LocalServer,
+  survey: Survey,
+  plan: InstallPlan,
+): Promise<string[]> {
+  if (!isRewind(plan, getOwnSource(survey))) return [];
+  return previewRevivedTokens(plan, examineRewind(server, survey, plan).currentTokens);
+}
+
 function createInstaller(
   server: LocalServer,
   survey: Survey,
   plan: InstallPlan,
   reporter: Reporter,
 ): Installer {
-  const { id, name, address, raft, state } = server;
-  const [own] = survey.sources;
-  assert(own !== undefined, "the first source is the local server");
-  const rewinds =
-    plan.trace.hasPassedPoint ||
-    (plan.released.includes(own) && !plan.history.sources.includes(own));
-  // A server that has had no leader since its start has not applied its log.
-  const { appliedIndex, snapshotIndex } = raft.status();
-  const isApplied =
-    appliedIndex > snapshotIndex || (appliedIndex > 0 && appliedIndex >= own.end.index);
-  const replaced =
-    rewinds && isApplied && raft.fault === undefined ? describeReplacedState(server) : undefined;
-  const isReplacedComplete =
-    replaced !== undefined &&
-    listUnseenMajority(survey, plan.history).length === 0 &&
-    [...plan.history.sources, ...plan.released].every(
-      ({ epoch, end }) => epoch === own.epoch && end.index <= appliedIndex,
-    );
+  const { id, name, address, state } = server;
+  const own = getOwnSource(survey);
+  const rewind = examineRewind(server, survey, plan);
   const servers = [{ id, name, address, suffrage: "voter" } as const];
   // The caller holds the installer until the server has restarted. Taking the plan out of this
   // array lets its log entries be garbage-collected before then.
@@ -132,8 +165,7 @@ function createInstaller(
       ...server,
       own,
       servers,
-      replaced,
-      isReplacedComplete,
+      ...rewind,
       ...reporter,
     });
   };

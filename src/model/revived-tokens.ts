@@ -1,0 +1,42 @@
+// Tells the operator which ACL tokens a restore or a recovery makes valid again.
+
+import { MANAGEMENT_POLICY_ID } from "./acl.ts";
+
+/** Auth methods can have issued far more tokens than an operator would read. */
+const MAX_LISTED_TOKENS = 100;
+
+/** For a command that cannot compare the tokens before and after it. */
+export const REVIVED_TOKENS_NOTICE =
+  "Any ACL token that was deleted after this data was written is valid again. Check `kvorum acl token list`.";
+
+export interface RevivedToken {
+  /** The accessor ID. */
+  readonly id: string;
+  readonly secretId: string;
+  readonly description: string;
+  readonly policies: readonly { readonly id: string }[];
+}
+
+/** Returns a heading and a line for each token, management tokens first. Shows no secret. */
+export function formatRevivedTokens(tokens: readonly RevivedToken[]): string[] {
+  if (tokens.length === 0) return [];
+  const ordered = [...tokens.filter(isManagement), ...tokens.filter((each) => !isManagement(each))];
+  const omitted = tokens.length - MAX_LISTED_TOKENS;
+  return [
+    "These ACL tokens become valid again. Afterward, revoke each unwanted one with `kvorum acl token delete -id ID`:",
+    ...ordered.slice(0, MAX_LISTED_TOKENS).map((token) => `    ${formatToken(token)}`),
+    ...(omitted > 0 ? [`    and ${omitted} more; see \`kvorum acl token list\``] : []),
+  ];
+}
+
+function isManagement({ policies }: RevivedToken): boolean {
+  return policies.some(({ id }) => id === MANAGEMENT_POLICY_ID);
+}
+
+function formatToken(token: RevivedToken): string {
+  const { id, secretId, description } = token;
+  const role = isManagement(token) ? " (global-management)" : "";
+  const line = `${id}${role} ${description}`.trimEnd();
+  // The creator of a token chooses its description, and may choose its accessor ID.
+  return secretId === "" ? line : line.replaceAll(secretId, "<hidden>");
+}

@@ -9,4 +9,10 @@ export interface ExpectedFailure {
   readonly wrongResult: string;
 }
 
-export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [];
+export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
+  {
+    file: "test/unit/cli/kv-plans.test.ts",
+    title: "reports drift, and prunes only on request and inside the folder",
+    wrongResult: "A check without -prune was silent about keys that the file lacks.",
+  },
+];

@@ -1,5 +1,11 @@
-import { KvClient, type Query } from "../../api/client/index.ts";
-import { BadRequestError } from "../../lib/util/errors.ts";
+import {
+  type Client,
+  HistoryClient,
+  KvClient,
+  type Query,
+  type RestoreEntry,
+} from "../../api/client/index.ts";
+import { BadRequestError, ignoreOperationalError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import {
   CLIENT_FLAGS,
@@ -13,6 +19,9 @@ import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
 import { readBytesArgument } from "../input.ts";
+
+/** The read only serves a warning, so it must not delay the command for long. */
+const HISTORY_TIMEOUT_MS = 2_000;
 
 export const kvPutCommand: Command = {
   usage: "kv put [options] KEY [DATA]",
@@ -72,6 +81,11 @@ export const kvPutCommand: Command = {
           getIdempotencyOptions(flags),
         );
         const code = report(key, written.value, flags, terminal);
+        const index = written.value ? Number(written.index) : 0;
+        if (flags.has("expires-after") && index > 0 && (await wasPermanent(client, key, index)))
+          terminal.error(
+            `Warning: ${key} was permanent. It will be deleted after ${flags.string("expires-after")}, and its earlier value will not return. To keep the key, write it again without -expires-after`,
+          );
         if (written.value && flags.bool("detailed"))
           terminal.print(`ModifyIndex      ${written.index === "0" ? "-" : written.index}`);
         return code;
@@ -79,6 +93,14 @@ export const kvPutCommand: Command = {
     );
   },
 };
+
+/** Reports whether the write at `index` replaced a permanent key, as far as the history shows. */
+async function wasPermanent(client: Client, key: string, index: number): Promise<boolean> {
+  const before: RestoreEntry | undefined = await new HistoryClient(client)
+    .get(key, index - 1, { timeoutMs: HISTORY_TIMEOUT_MS })
+    .catch(ignoreOperationalError);
+  return before !== undefined && before.expiresAfterMs === undefined;
+}
 
 /** Warns of the conditions that Consul accepts but does not apply to the write. */
 function warnOfIgnoredConditions(flags: FlagSet, terminal: Terminal): void {

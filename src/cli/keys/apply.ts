@@ -6,6 +6,7 @@ import { type CommandContext, failCommand, runWithClient } from "../command-help
 import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
 import { createHiddenKeysError, fetchReadAccess } from "../hidden-by-acls.ts";
+import { formatKeyCount } from "../history/common.ts";
 import { fileExists, isDirectory, readFolder, readStdinText, readTextFile } from "../input.ts";
 import { INCOMPLETE_MARK_TITLE, removeIncompleteMarks } from "./incomplete-mark.ts";
 import { parseSettingsDocument } from "./parse-document.ts";
@@ -17,7 +18,7 @@ import { type KeyTree, parseListStyle, toFolderPrefix, validateTreeKey } from ".
 export const kvApplyCommand: Command = {
   usage: "kv apply [options] PREFIX SOURCE",
   argumentMessages: { secrecyFlags: ["check", "hide-values"] },
-  help: "Makes the keys under a prefix match SOURCE, which is a YAML or JSON file, a folder with one file for each key, or - for standard input. Shows the difference and asks first. Existing keys keep their flags, and become permanent. Keys that are locked, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv apply config/ config.yaml\n    $ kvorum kv apply -check -prune config/ config.yaml\n\nWith -document, PREFIX is one key, which gets the whole file as JSON:\n\n    $ kvorum kv apply -document shop/settings shop.yaml",
+  help: "Writes the keys under a prefix from SOURCE, which is a YAML or JSON file, a folder with one file for each key, or - for standard input. Shows the difference and asks first. Existing keys keep their flags, and become permanent. Keys that are locked, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv apply config/ config.yaml\n    $ kvorum kv apply -check -prune config/ config.yaml\n\nWith -document, PREFIX is one key, which gets the whole file as JSON:\n\n    $ kvorum kv apply -document shop/settings shop.yaml",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     ...PLAN_FLAGS,
@@ -74,9 +75,10 @@ export const kvApplyCommand: Command = {
     const isIncomplete = tree.size < entries.size;
     for (const path of tree.keys()) validateTreeKey(prefix + path);
     const history = new HistoryClient(client);
-    const prune = flags.bool("prune");
     if (!isReadOnly) await history.checkWriteAccess(prefix);
-    const plan = await history.planApply(prefix, tree, { prune });
+    const fullPlan = await history.planApply(prefix, tree, { prune: !isDocument });
+    const writes = fullPlan.changes.filter(({ action }) => action !== "delete");
+    const plan = flags.bool("prune") ? fullPlan : { ...fullPlan, changes: writes };
     if (isIncomplete && plan.changes.some(({ action }) => action === "delete"))
       throw new BadRequestError(
         `Cannot prune, because the source is an export that was empty or lacked hidden keys. Omit -prune, or complete the source and remove its entry ${INCOMPLETE_MARK_TITLE}`,
@@ -86,6 +88,11 @@ export const kvApplyCommand: Command = {
     if (access === "some")
       terminal.error(
         `Warning: the token cannot read all keys under "${escapeToSingleLine(prefix)}", so hidden keys count as missing. Use a token that can, or a narrower prefix`,
+      );
+    const keptCount = fullPlan.changes.length - plan.changes.length;
+    if (keptCount > 0 && !isIncomplete)
+      terminal.error(
+        `Warning: the source lacks ${formatKeyCount(keptCount)} under ${escapeToSingleLine(prefix) || "/"}. To delete such keys, add -prune`,
       );
     return runPlan(plan, { flags, terminal, command: "apply", history });
   }),

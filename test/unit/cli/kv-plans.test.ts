@@ -81,12 +81,21 @@ describe("kv apply, import, restore and undo [slow]", () => {
     return String(ID);
   }
 
+  it("warns if a put gives a permanent key a lifetime", async () => {
+    await client.kv.put("limit", "10");
+    let count = 0;
+    const put = async (key: string) => (await run(`put -expires-after=1h ${key} ${++count}`)).err;
+    assert.match(await put("limit"), /limit was permanent. It will be deleted after 1h/);
+    assert.equal(await put("limit"), "");
+    assert.equal(await put("new-limit"), "");
+  });
+
   it("reports drift, and prunes only on request and inside the folder", async () => {
     for (const key of ["app/extra", "apple"]) await client.kv.put(key, "x");
     assert.deepEqual(await run("apply -check app -", "a: 010"), {
       code: 2,
       out: "+ app/a\n1 to create, 0 to update, 0 to delete\n",
-      err: "",
+      err: "Warning: the source lacks 1 key under app/. To delete such keys, add -prune\n",
     });
     await print("apply -yes app -", "a: 010");
     await print("apply -check app -", "a: 010");

@@ -41,20 +41,43 @@ export function isSetting(entry: KvPair): boolean {
   return !entry.key.endsWith("/") || entry.value.length > 0;
 }
 
-/** Validates nested keys. The issues of a value cover each reading that the schema rejected. */
+/**
+ * Validates nested keys. A value that prints as its text is offered before the text. A union reports
+ * its issues at its own path, so each part that remains invalid starts over with the text first.
+ */
 async function validateTree<T>(
   tree: NestedValue,
   schema: SettingsSchema<T>,
 ): Promise<Validation<T>> {
+  const textFirstPaths = new Set<string>();
+  const prefersText = (path: string): boolean =>
+    textFirstPaths.has(path) ||
+    (path !== "" && prefersText(path.slice(0, Math.max(0, path.lastIndexOf("/")))));
+  for (;;) {
+    const result = await tryReadings(tree, schema, prefersText);
+    if ("value" in result || schema["~standard"] === undefined) return result;
+    const remaining = result.issues.filter(({ path }) => !prefersText(path));
+    if (remaining.length === 0) return result;
+    for (const { path } of remaining) textFirstPaths.add(path);
+  }
+}
+
+/** Runs a schema. The issues of a value cover each reading that the schema rejected. */
+async function tryReadings<T>(
+  tree: NestedValue,
+  schema: SettingsSchema<T>,
+  prefersText: (path: string) => boolean,
+): Promise<Validation<T>> {
   const rejected = new Map<string, readonly Issue[]>();
   for (;;) {
     const ambiguousPaths = new Set<string>();
-    const choose: ReadingChooser = (path, { first, second, forFunction = first }) => {
+    const choose: ReadingChooser = (path, { first, second, forFunction = first, isExact }) => {
       if (schema["~standard"] === undefined) return forFunction;
       if (second === undefined) return first;
-      if (rejected.has(path)) return second;
+      const [preferred, other] = isExact && !prefersText(path) ? [second, first] : [first, second];
+      if (rejected.has(path)) return other;
       ambiguousPaths.add(path);
-      return first;
+      return preferred;
     };
     const document = mapLeaves(tree, "", (bytes, path) => readValue(bytes, path, choose));
     const result = await runSchema(schema, document as SettingsDocument);

@@ -8,6 +8,8 @@ interface Readings {
   readonly second: unknown;
   /** Replaces `first` for a function, which cannot ask for another reading. */
   readonly forFunction?: unknown;
+  /** Set if `first` is the text of a key, and `second` is a value that prints as that text. */
+  readonly isExact?: boolean;
 }
 
 export type ReadingChooser = (path: string, readings: Readings) => unknown;
@@ -22,10 +24,11 @@ export function readValue(bytes: Buffer, path: string, choose: ReadingChooser): 
   const text = bytes.toString();
   const parsed = /^\s*["[{]/.test(text) ? tryParseJson(text) : parseScalar(text);
   const isNull = parsed === null && text.trim() !== "";
+  const isScalar = typeof parsed === "number" || typeof parsed === "boolean";
   const readings =
     isNull || Array.isArray(parsed)
       ? { first: parsed, second: text, forFunction: parsed ?? text }
-      : { first: text, second: parsed };
+      : { first: text, second: parsed, isExact: isScalar && String(parsed) === text };
   const value = choose(path, readings);
   if (typeof value !== "object" || value === null) return value;
   const quoted = text.replace(JSON_STRING_OR_NUMBER, (all, number) => (number ? `"${all}"` : all));

@@ -64,10 +64,17 @@ describe("typed settings [slow]", () => {
     ["''", z.string().nullable(), ""],
     [".5", z.number(), 0.5],
     ["0x1F", z.number(), 31],
+    ["false", z.union([z.boolean(), z.string()]), false],
+    ["false", z.coerce.boolean(), false],
+    ["50", z.number().catch(5), 50],
+    ["{max: 3}", z.union([z.literal(false), z.object({ max: z.number() })]), { max: 3 }],
+    ["8080", z.string(), "8080"],
+    ["1.10", z.union([z.number(), z.string()]), "1.10"],
+    ["{on: true}", z.union([z.literal(false), z.object({ on: z.stringbool() })]), { on: true }],
   ];
   for (const [yaml, value, expected] of SPELLINGS)
     it(`read the YAML "value: ${yaml}" without loss`, async () => {
-      await kvorum("kv apply -yes yaml -", `value: ${yaml}`);
+      await kvorum("kv apply -yes -prune yaml -", `value: ${yaml}`);
       await using settings = await connect().mirrorSettings("yaml", z.object({ value }));
       assert.deepEqual(settings.value, { value: expected });
     });

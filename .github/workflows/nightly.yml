@@ -21,6 +21,18 @@ jobs:
       - run: npm ci
       - run: npm run sim -- --first "$(date +%s)" --cpu-seconds 3000 --with workloads --keep-going
 
+  fresh-traces:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm run spec -- --first "$(date +%s)" --seeds 1500
+      - run: npm run spec -- --first "$(date +%s)" --runs 1000
+        if: ${{ !cancelled() }}
+
   advisories:
     runs-on: ubuntu-latest
     timeout-minutes: 10

@@ -39,6 +39,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
       ),
     ],
   ],
+  ["contract", ["test/e2e/contract/"]],
   [
     "journeys",
     [

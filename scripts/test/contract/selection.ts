@@ -43,7 +43,7 @@ function isInternal(path: string): boolean {
 }
 
 /** Returns what a test imports, directly or through its helpers, without descending into `src`. */
-function listImportedModules(tree: string, file: string): string[] {
+export function listImportedModules(tree: string, file: string): string[] {
   const modules = new Set([file]);
   for (const path of modules) {
     // An import of a missing file is part of a program that the test writes.

@@ -7,6 +7,7 @@ import {
 } from "../../api/client/index.ts";
 import { combineSignals } from "../../lib/util/async/abort.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import type { ByRelease } from "./added-members.ts";
 
 export interface LockOptions {
   /** Cancels the wait for the lock. The promise then rejects with the signal's reason. */
@@ -38,7 +39,9 @@ export interface Lock extends AsyncDisposable {
 }
 
 /** A held lock with its fencing token. */
-export interface FencedLock extends Lock {
+export interface FencedLock extends Lock, ByRelease<Partial<Fencing>, Fencing> {}
+
+interface Fencing {
   /**
    * A number that is higher than that of every previous holder. Send it with each write to another
    * system, which can then refuse a holder that was paused and has been replaced.

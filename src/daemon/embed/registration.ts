@@ -9,7 +9,7 @@ import {
   warnOfUnknownFields,
 } from "../../api/client/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { AddedMethods } from "./added-members.ts";
+import type { AddedMethods, ByRelease } from "./added-members.ts";
 import type { AgentApi } from "./apis/agent.ts";
 import type { HealthApi } from "./apis/catalog.ts";
 import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
@@ -40,7 +40,9 @@ export interface ServiceRegistration extends AsyncDisposable, Drainable {
 }
 
 /** A `ServiceRegistration`, or a test double that may omit the newer members. */
-export interface Registration extends AsyncDisposable, AddedMethods<Drainable> {
+export interface Registration
+  extends AsyncDisposable,
+    ByRelease<Drainable, AddedMethods<Drainable>> {
   readonly id: string;
 }
 

@@ -8,7 +8,7 @@ import {
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { isMaintenanceCheck } from "../../model/index.ts";
-import type { AddedMethods } from "./added-members.ts";
+import type { AddedMethods, ByRelease } from "./added-members.ts";
 import type { InstanceOptions } from "./apis/catalog.ts";
 import type { Metadata, ServiceHealth } from "./apis/types.ts";
 import { runCallback } from "./callbacks.ts";
@@ -60,13 +60,19 @@ export interface Instance {
 }
 
 /** The healthy instances of a service, kept current until the resolver is disposed of. */
-export interface ServiceResolver extends InstanceList, ServiceCalls {
+export interface ServiceResolver extends InstanceList, ServiceCalls, FailOpenState {}
+
+/** A `ServiceResolver`, or a test double that may omit the newer members. */
+export interface Resolver
+  extends InstanceList,
+    ByRelease<ServiceCalls & FailOpenState, AddedMethods<ServiceCalls> & OptionalFailOpenState> {}
+
+interface FailOpenState {
   /** Whether `instances` are unhealthy, and are listed only because of `failOpen`. */
   readonly isFailingOpen: boolean;
 }
 
-/** A `ServiceResolver`, or a test double that may omit the newer members. */
-export interface Resolver extends InstanceList, AddedMethods<ServiceCalls> {
+interface OptionalFailOpenState {
   // biome-ignore lint/suspicious/noExplicitAny: no other type is optional and reads as a boolean
   readonly isFailingOpen?: any;
 }

@@ -4,16 +4,16 @@ import { getUnreachedHost } from "../../../lib/platform/index.ts";
 import { combineSignals } from "../../../lib/util/async/abort.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { Backend, Balancer } from "./balancer.ts";
-import type { HedgeBudget } from "./hedge-budget.ts";
+import type { HedgeBudget, HedgeUse } from "./hedge-budget.ts";
 import type { RetryBudget } from "./retry-budget.ts";
 
 export interface RetryOptions {
   /** The maximum number of attempts that may reach an instance. Defaults to 3. */
   readonly maxAttempts?: number | undefined;
   /**
-   * A GET or HEAD that has no response after this time also tries another instance, for at most one
-   * call in ten. Defaults to 2 seconds, and `Infinity` turns hedging off. Any other idempotent call
-   * is hedged only if the call itself sets this option.
+   * A GET or HEAD that has no response after this time also tries another instance. Defaults to 2
+   * seconds, and `Infinity` turns hedging off. Any other idempotent call is hedged only if the call
+   * itself sets this option.
    */
   readonly hedgeAfterMs?: number | undefined;
 }
@@ -104,12 +104,16 @@ class ServiceCall<I, T> {
   readonly #attempts: Attempt<I>[] = [];
   #refusal: { readonly attempt: Attempt<I>; readonly value: T } | undefined;
   #hedgeTimer: Disposable | undefined;
+  #refundWait: Disposable | undefined;
+  #hedgeCount = 0;
+  readonly #startedAt: number;
   #isDone = false;
 
   constructor(context: CallContext<I>, request: CallRequest<I, T>, caller: Settlers<T>) {
     this.#context = context;
     this.#request = request;
     this.#caller = caller;
+    this.#startedAt = context.clock.now();
   }
 
   start(): void {
@@ -139,18 +143,41 @@ class ServiceCall<I, T> {
       });
   }
 
+  get #chosenHedgeDelayMs(): number | undefined {
+    return this.#request.options.hedgeAfterMs ?? this.#context.defaults.hedgeAfterMs;
+  }
+
+  get #hedgeUse(): HedgeUse {
+    return { hedges: this.#hedgeCount, elapsedMs: this.#context.clock.now() - this.#startedAt };
+  }
+
   #scheduleHedge(): void {
-    const { clock, defaults, hedges } = this.#context;
-    const chosenDelayMs = this.#request.options.hedgeAfterMs ?? defaults.hedgeAfterMs;
-    this.#hedgeTimer?.[Symbol.dispose]();
-    this.#hedgeTimer = clock.after(chosenDelayMs ?? DEFAULT_HEDGE_AFTER_MS, () => {
-      const isAllowed = hedges.allowsHedge({ mayBorrow: chosenDelayMs !== undefined });
-      const next = isAllowed ? this.#pickNext() : undefined;
+    const { clock, hedges } = this.#context;
+    this.#cancelHedge();
+    this.#hedgeTimer = clock.after(this.#chosenHedgeDelayMs ?? DEFAULT_HEDGE_AFTER_MS, () => {
       // The budget may recover, or another instance may appear.
-      if (next === undefined) return this.#scheduleHedge();
-      hedges.recordHedge();
-      this.#send(next);
+      this.#scheduleHedge();
+      if (!this.#tryHedge()) this.#refundWait = hedges.waitForRefund(() => this.#tryHedge());
     });
+  }
+
+  /** Sends a hedge if an instance is left. Returns whether the budget allowed it. */
+  #tryHedge(): boolean {
+    const { hedges } = this.#context;
+    const mayBorrow = this.#chosenHedgeDelayMs !== undefined;
+    const isAllowed = hedges.allowsHedge(this.#hedgeUse, { mayBorrow });
+    const next = isAllowed ? this.#pickNext() : undefined;
+    if (next !== undefined) {
+      hedges.recordHedge();
+      this.#hedgeCount++;
+      this.#send(next);
+    }
+    return isAllowed;
+  }
+
+  #cancelHedge(): void {
+    this.#hedgeTimer?.[Symbol.dispose]();
+    this.#refundWait?.[Symbol.dispose]();
   }
 
   #handleResult(attempt: Attempt<I>, value: T): void {
@@ -215,10 +242,14 @@ class ServiceCall<I, T> {
   }
 
   #finish(winner?: Attempt<I>): void {
+    if (this.#isDone) return;
     this.#isDone = true;
-    this.#hedgeTimer?.[Symbol.dispose]();
+    this.#cancelHedge();
     for (const attempt of this.#attempts)
       if (attempt !== winner) attempt.discarded.abort(this.#request.signal?.reason);
+    const hasSucceeded = winner !== undefined && winner !== this.#refusal?.attempt;
+    const wasReplaced = hasSucceeded && winner !== this.#attempts[0];
+    this.#context.hedges.settle(this.#hedgeUse, { wasReplaced });
   }
 }
 

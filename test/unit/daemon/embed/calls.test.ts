@@ -56,7 +56,7 @@ async function callSlowService(t: TestContext, method: string) {
     const response = fetch({ method });
     clock.advanceTo(clock.now() + 2_500);
     await response;
-    assert.ok(signals.length <= calls * 1.1, `${signals.length} requests for ${calls} calls`);
+    assert.ok(signals.length <= 1 + calls * 1.1, `${signals.length} requests for ${calls} calls`);
     clock.advanceTo(clock.now() + 60_000);
   }
   return signals;
@@ -169,6 +169,42 @@ describe("a call of a service", () => {
     it(`sends a slow ${method} once`, async (t) => {
       assert.equal((await callSlowService(t, method)).length, 30);
     });
+
+  for (const count of [1, 40])
+    it(`replaces each hung attempt of a new resolver's ${count} concurrent calls at once`, async (t) => {
+      const { clock, fetch } = createHttpService();
+      t.mock.method(globalThis, "fetch", async (url: string) =>
+        String(url).includes("//a") ? hang() : { status: 200 },
+      );
+      let finished = 0;
+      for (let calls = 0; calls < count; calls++) void fetch({}).then(() => finished++);
+      await setImmediate();
+      clock.advanceTo(2_000);
+      await setImmediate();
+      assert.equal(finished, count);
+    });
+
+  it("hedges a tenth of the calls that become slow at the same time", async (t) => {
+    const { clock, fetch } = createHttpService();
+    const send = t.mock.method(globalThis, "fetch", hang);
+    for (let calls = 0; calls < 40; calls++) void fetch({});
+    clock.advanceTo(60_000);
+    assert.equal(send.mock.callCount(), 44);
+  });
+
+  it("replaces two hung attempts after a slow call has used up the budget", async () => {
+    const service = createService("abc");
+    const respondSlowly = () =>
+      new Promise((resolve) => service.clock.after(2_500, () => resolve(1)));
+    const slow = callService(service, respondSlowly, HEDGED);
+    service.clock.advanceTo(2_500);
+    await slow;
+    let attempts = 0;
+    const result = callService(service, () => (++attempts < 3 ? hang() : "third"), HEDGED);
+    service.clock.advanceTo(20_000);
+    assert.equal(attempts, 3);
+    assert.equal(await result, "third");
+  });
 
   it("does not hedge an idempotent function unless the call asks for it", async (t) => {
     const service = createService("ab");

@@ -230,10 +230,9 @@ describe("anti-entropy", () => {
       service("web", { token: "own", checks: [TTL] }),
       KEEP_EXISTING_CHECKS,
     );
-    for (const status of ["passing", "warning"] as const) {
-      await agent.report("service:web", status, "");
-      await clock.pass(1_000);
-    }
+    await clock.pass(10_000);
+    await agent.report("service:web", "passing", "");
+    await clock.pass(0);
     assert.match(list(), /Failed to sync.*ACL not found. Register the service \\?"web/);
   });
 

@@ -218,6 +218,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Notify.List",
     "Internal.LeaderProblems",
     "Internal.Warnings",
+    "Swarm.GossipKeys",
   ],
   "returns the objects of its request": ["Kubernetes.AdmitToken", "Kubernetes.Convert"],
   "reads a history of limited length": ["Journal.Read", "Changes.Read", "Kubernetes.Changes"],

@@ -92,6 +92,7 @@ const OVERRIDES: { readonly [M in MethodName]?: object } = {
 
 /** The methods for which the cluster has no suitable object, so that only the search is counted. */
 const REFUSALS: { readonly [M in MethodName]?: string } = {
+  "Swarm.GossipKeys": "permission-denied",
   "Kubernetes.TaskTokens": "not-found",
   "Status.CheckReplica": "unavailable",
   "History.Undo": "conflict",

@@ -143,6 +143,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   "authorized by Query.Resolve": ["Query.Execute"],
   "sent only by another datacenter": ["Query.Instances"],
   "sent only by a node, for its own work": [
+    "Swarm.GossipKeys",
     "Kubernetes.TaskTokens",
     "Kubelet.Pods",
     "Kubelet.Authorize",

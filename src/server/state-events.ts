@@ -26,7 +26,6 @@ export class StateEventPublisher {
     this.replacedAt = platform.clock.now();
     this.onReplaced(() => {
       this.replacedAt = platform.clock.now();
-      this.lockDelays.clearHeld((key) => Boolean(this.state.tables.kv.rows.get(key)?.session));
     });
   }
 

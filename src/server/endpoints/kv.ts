@@ -103,7 +103,7 @@ async function applyLock(
 ): Promise<CommandResults["kv.write"]> {
   await context.lockHandover.waitForTurn(write.session, context.state.kv.get(write.key).value);
   const isUnavailable = (): boolean =>
-    context.state.kv.wouldFailCondition(write) || isLockDelayed(context, write.key);
+    context.state.kv.wouldFailCondition(write) || isLockDelayed(context, write);
   let outcome: CommandResults["kv.write"] = { kind: "done", value: false };
   await context.lockAttempts.run(
     write.key,
@@ -214,7 +214,7 @@ function lockDelayError(context: ServerContext, op: TxnOp, opIndex: number): rea
 }
 
 function getLockDelayedKey(context: ServerContext, write: KvWriteOp): ByteString | undefined {
-  return write.verb === "lock" && isLockDelayed(context, write.key) ? write.key : undefined;
+  return write.verb === "lock" && isLockDelayed(context, write) ? write.key : undefined;
 }
 
 /**

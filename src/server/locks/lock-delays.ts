@@ -23,9 +23,11 @@ export class LockDelayTracker {
     this.#clock = clock;
   }
 
+  /** Delays a key. A delay is never shortened, because its lock's last holder still relies on it. */
   hold(key: ByteString, delayNs: number): void {
     const until = this.#clock.now() + delayNs / 1e6;
     const before = this.#byKey.get(key);
+    if (before !== undefined && before.until >= until) return;
     if (before !== undefined) this.#remove(before);
     this.#sweep();
     if (this.#byKey.size >= MAX_LOCK_DELAYS) {
@@ -51,11 +53,6 @@ export class LockDelayTracker {
     const now = this.#clock.now();
     const running = [...this.#byKey.values()].filter(({ until }) => until > now);
     return running.map(({ key, until }) => ({ key, delayNs: Math.ceil((until - now) * 1e6) }));
-  }
-
-  /** Ends the delays of the keys that have a holder again, which may then renew its lock. */
-  clearHeld(isHeld: (key: ByteString) => boolean): void {
-    for (const delay of [...this.#byKey.values()]) if (isHeld(delay.key)) this.#remove(delay);
   }
 
   #sweep(): void {

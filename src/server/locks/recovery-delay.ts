@@ -10,10 +10,16 @@ import type { StateEventPublisher } from "../state-events.ts";
 /** A timer can fire slightly early. */
 const TIMER_MARGIN_MS = 100;
 
-/** Reports whether a key is under its own delay, or under that of a recovery. */
-export function isLockDelayed({ lockDelays, state }: ServerContext, key: ByteString): boolean {
-  if (lockDelays.isDelayed(key)) return true;
-  return lockDelays.isDelayed(DELAY_OF_ALL_LOCKS.key) && !state.tables.kv.rows.get(key)?.session;
+/**
+ * Reports whether a lock attempt must wait for the key's own delay, or for that of a recovery. A
+ * delayed key can have a holder after the state was replaced, and that session may renew its lock.
+ */
+export function isLockDelayed(
+  { lockDelays, state }: ServerContext,
+  { key, session }: { readonly key: ByteString; readonly session: string },
+): boolean {
+  const isDelayed = lockDelays.isDelayed(key) || lockDelays.isDelayed(DELAY_OF_ALL_LOCKS.key);
+  return isDelayed && state.tables.kv.rows.get(key)?.session !== session;
 }
 
 /** Takes a snapshot when the delay ends. Each restart would otherwise load the delay again. */

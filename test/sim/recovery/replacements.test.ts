@@ -66,8 +66,8 @@ const REPLACEMENTS: Record<string, Replacement> = {
   },
 };
 
-async function createSession({ client }: Site): Promise<string> {
-  const body = { LockDelay: "60s", Checks: [], NodeChecks: [] };
+async function createSession({ client }: Site, LockDelay = "60s"): Promise<string> {
+  const body = { LockDelay, Checks: [], NodeChecks: [] };
   return (await client.http("PUT", "/v1/session/create", { body })).json<{ ID: string }>().ID;
 }
 
@@ -139,6 +139,30 @@ for (const [name, { prepare, isBlind = false }] of Object.entries(REPLACEMENTS))
         assert.ok(await acquire(site, "after-restart", rival));
       }));
 
+    it("keeps the delay of a lock that had changed hands", () =>
+      runSite({}, async (site) => {
+        const { client } = site;
+        const [second, rival] = [await createSession(site), await createSession(site)];
+        const release = (key: string, session: string) =>
+          client.http("PUT", `/v1/kv/${key}?release=${session}`);
+        const first = await createSession(site, "1s");
+        const keys = ["released", "ended"];
+        for (const key of keys) assert.ok(await acquire(site, key, first));
+        const replace = await prepare(site);
+        for (const key of keys) {
+          await release(key, first);
+          assert.ok(await acquire(site, key, second));
+        }
+        await site.writeEverywhere(1);
+        await replace();
+        await site.write(1);
+
+        await release("released", first);
+        await client.http("PUT", `/v1/session/destroy/${first}`);
+        await site.world.scheduler.sleep(2_000);
+        for (const key of keys) assert.equal(await acquire(site, key, rival), false, key);
+      }));
+
     it("does not finalize a held upgrade", () =>
       runSite({}, async (site) => {
         await restartAsPreviousRelease(site);
@@ -153,6 +177,31 @@ for (const [name, { prepare, isBlind = false }] of Object.entries(REPLACEMENTS))
         }
       }));
   });
+
+describe("a rewind on a running server that cannot see the majority [slow]", () => {
+  it("delays the locks that the majority may have granted", () =>
+    runSite({}, async (site) => {
+      const { world, client } = site;
+      const lone = site.servers.find((agent) => agent !== world.leader()) ?? assert.fail();
+      const others = site.servers.filter((agent) => agent !== lone);
+      const [holder, rival] = [await createSession(site), await createSession(site)];
+      const atMs = await noteTime(site);
+      await site.writeEverywhere(1);
+      {
+        using _partition = world.partition([lone], world.agents);
+        await site.until(
+          "the majority grants the lock",
+          async () =>
+            (await others[0]?.http("PUT", `/v1/kv/job?acquire=${holder}`))?.text === "true",
+        );
+        site.kill(...others, client);
+      }
+      await world.scheduler.sleep(30_000);
+      assert.match(await site.recover(lone, "done", { atMs }), /New locks are refused for 60 s/);
+      await site.write(1, lone);
+      assert.equal((await lone.http("PUT", `/v1/kv/job?acquire=${rival}`)).json(), false);
+    }));
+});
 
 describe("a repair of format.json [slow]", () => {
   it("keeps the previous format during a held upgrade", () =>

@@ -184,10 +184,8 @@ describe("LockDelayTracker", () => {
       { key: "d", delayNs: 20e6 },
       { key: "b", delayNs: 10e6 },
     ]);
-    delays.hold(key("c"), 10e6);
-    const stored: string[] = [];
-    delays.clearHeld((name) => stored.push(name) > 0 && name === "c");
-    assert.deepEqual([listDelayed(), stored], ["bd", ["d", "b", "c"]]);
+    delays.hold(key("d"), 1e6);
+    assert.equal(delays.getRemainingMs(key("d")), 20);
   });
 
   it("drops the delay that ends first when it is full [slow]", () => {

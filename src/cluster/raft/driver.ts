@@ -1,4 +1,5 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
+import { assert } from "../../lib/util/assert.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { asLogIndex, type LogIndex, type NodeId } from "../../lib/util/ids.ts";
 import { Listeners } from "../../lib/util/listeners.ts";
@@ -217,7 +218,7 @@ export class RaftDriver implements RaftNode {
       this.#submit({ kind: "change", change }, reject, ({ first, last, term }) => {
         if (last > before)
           this.#proposals.markAppended(
-            [{ data: new Uint8Array(), at, term, resolve, reject }],
+            [{ data: new Uint8Array(), at, term: undefined, resolve, reject }],
             first,
             term,
           );
@@ -437,9 +438,11 @@ export class RaftDriver implements RaftNode {
   }
 
   #proposed(batch: readonly Proposal[], outcome: RaftRequestOutcome): void {
-    if (outcome.kind === "accepted")
-      this.#proposals.markAppended(batch, outcome.first, outcome.term);
-    else this.#proposals.rejectBatch(batch, new KvorumError(outcome.code, outcome.reason));
+    if (outcome.kind !== "accepted")
+      return this.#proposals.rejectBatch(batch, new KvorumError(outcome.code, outcome.reason));
+    // Otherwise a caller would get the result of another's command.
+    assert(outcome.last - outcome.first + 1 === batch.length, "each proposal has one entry");
+    this.#proposals.markAppended(batch, outcome.first, outcome.term);
   }
 
   #submit(

@@ -1,6 +1,8 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
+import { assert } from "../../lib/util/assert.ts";
 import { IdTable } from "../../lib/util/collections/id-table.ts";
 import { KvorumError, LEADER_OVERLOADED_DETAIL } from "../../lib/util/errors.ts";
+import { FAILURES } from "../../lib/util/failures.ts";
 import type { LogIndex, Term } from "../../lib/util/ids.ts";
 import { MAX_APPEND_ENTRIES } from "./core/index.ts";
 import { MAX_ENTRY_BYTES, MAX_PENDING_PROPOSALS, MAX_WRITE_BATCH_BYTES } from "./limits.ts";
@@ -76,6 +78,8 @@ export class ProposalTracker {
   markAppended(batch: readonly Proposal[], first: LogIndex, term: Term): void {
     let index = first as number;
     for (const proposal of batch) {
+      assert(proposal.term === undefined, "a proposal is appended once");
+      assert(!this.#appended.has(index), "a log index has at most one waiting proposal");
       proposal.term = term;
       this.#appended.set(index++, proposal);
     }
@@ -108,6 +112,7 @@ export class ProposalTracker {
    * unknown. Committed proposals still resolve when they are applied.
    */
   rejectAppended(above: number, error: KvorumError = leadershipLostError()): void {
+    assert(FAILURES[error.code].effect === "unknown", "an appended proposal may still commit");
     this.#rejectWhere((index) => index > above, error);
   }
 

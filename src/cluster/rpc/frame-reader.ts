@@ -1,3 +1,4 @@
+import { assert } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { FRAME_HEADER_BYTES, FRAME_KIND, PART_HEADER_BYTES } from "./frames.ts";
@@ -126,11 +127,19 @@ export class FrameReader {
     this.#partialBytes -= bytes.size;
     const complete = bytes.take();
     // A message of one part is not copied, and so keeps its block.
-    if (complete.buffer !== blocks[0]?.buffer)
-      freeBlocks.push(...blocks.slice(0, MAX_FREE_BLOCKS - freeBlocks.length));
+    if (complete.buffer !== blocks[0]?.buffer) releaseBlocks(blocks, complete);
     if (complete.byteLength === 0 || complete[0] === FRAME_KIND.part)
       throw new KvorumError("corrupt", "Cannot join parts: no message in them");
     this.#onFrame(complete[0] ?? 0, complete.subarray(1));
+  }
+}
+
+/** Makes blocks reusable. A block that is still in use would corrupt another message silently. */
+function releaseBlocks(blocks: readonly Buffer[], message: Uint8Array): void {
+  for (const block of blocks.slice(0, MAX_FREE_BLOCKS - freeBlocks.length)) {
+    assert(block.buffer !== message.buffer, "a delivered message shares no reusable block");
+    assert(!freeBlocks.includes(block), "a block is released once");
+    freeBlocks.push(block);
   }
 }
 

@@ -1,8 +1,10 @@
 import { type Clock, deferListStep } from "../../lib/platform/index.ts";
+import { assert } from "../../lib/util/assert.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { IdTable } from "../../lib/util/collections/id-table.ts";
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
+import { FAILURES } from "../../lib/util/failures.ts";
 import { PagePool } from "../../lib/util/page-pool.ts";
 import {
   getCaller,
@@ -223,6 +225,10 @@ export class OutgoingCalls {
 
   /** Fails all pending calls and streams with `reason` after the connection has closed. */
   close(reason: KvorumError): void {
+    assert(
+      FAILURES[reason.code].effect === "unknown",
+      "a call that was sent may have taken effect",
+    );
     this.#closed = true;
     for (const call of this.#calls.values()) {
       if (call.deadline !== undefined) this.#deadlines.cancel(call.deadline);
@@ -273,6 +279,7 @@ export class OutgoingCalls {
   }
 
   #newId(): number {
+    assert(!this.#closed, "no call starts on a closed connection, where it would get no outcome");
     do this.#nextId = (this.#nextId + 1) >>> 0;
     while (
       this.#calls.has(this.#nextId) ||

@@ -1,5 +1,6 @@
 // The agent's part of exactly-once writes. See the README.
 import { type Platform, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { assert } from "../../lib/util/assert.ts";
 import { ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
 import { FAILURES } from "../../lib/util/failures.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
@@ -30,6 +31,7 @@ const CLOCK_RATE_MARGIN = 1.25;
 interface Slot {
   readonly writer: string;
   sequence: number;
+  isBusy: boolean;
 }
 
 interface WriteRequest {
@@ -117,12 +119,20 @@ class WriteRepeater {
         }
       }
     } finally {
+      slot.isBusy = false;
       this.#freeSlots.push(slot);
     }
   }
 
   #takeSlot(): Slot {
-    const slot = this.#freeSlots.pop() ?? { writer: this.#createWriter(), sequence: 0 };
+    const slot = this.#freeSlots.pop() ?? {
+      writer: this.#createWriter(),
+      sequence: 0,
+      isBusy: false,
+    };
+    // The receipt of a slot's second write would make the servers refuse a repeat of its first.
+    assert(!slot.isBusy, "a slot has at most one write in flight");
+    slot.isBusy = true;
     slot.sequence += 1;
     return slot;
   }

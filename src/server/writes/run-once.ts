@@ -1,4 +1,5 @@
 // The leader's part of exactly-once writes. See the README.
+import { assert } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { FAILURES } from "../../lib/util/failures.ts";
 import {
@@ -75,6 +76,7 @@ async function runAndSettle<T>(
   { method, request, id }: WriteAttempt<MethodName>,
   handle: () => T | Promise<T>,
 ): Promise<T> {
+  assert(mayHaveRivals(id), "only an attempt with rivals records whether it is settled");
   const settle = (note: ReceiptNote): Promise<unknown> =>
     propose(context, "write.settle", {}, WriteOrigin.of(request).withNote(note), NEUTRAL_WRITE);
   let response: T;
@@ -93,6 +95,7 @@ async function runAndSettle<T>(
   }
   const isDryRun = "dryRun" in request && request.dryRun === true;
   if (!isSettled(id) && !isDryRun) await settle(describeResponse(method, response));
+  assert(isSettled(id) || isDryRun, "an attempt with rivals is settled before it responds");
   return response;
 }
 

@@ -1,5 +1,6 @@
 // A claim says which write a log entry completes. It lies between the entry's stamp and its command:
 // a marker byte, the claim's length in four bytes, the fields of the write's ID, and a note.
+import { assert } from "../../../lib/util/assert.ts";
 import {
   MAX_EPOCH_LENGTH,
   WRITER_KINDS,
@@ -33,6 +34,10 @@ export function measureClaim({ note }: WriteClaim): number {
 
 export function writeClaim(entry: Uint8Array, start: number, claim: WriteClaim): void {
   const { id, note } = claim;
+  assert(
+    id.writer.length === WRITER_LENGTH && id.epoch.length <= MAX_EPOCH_LENGTH,
+    "a write ID fits the fixed fields of a claim",
+  );
   const bytes = asBuffer(entry);
   bytes[start] = MARKER;
   bytes.writeUInt32BE(measureClaim(claim), start + LENGTH_AT);

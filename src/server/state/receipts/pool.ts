@@ -39,8 +39,8 @@ export class Generation {
   bytes = 0;
   #largeBytes = 0;
 
-  /** Replaces the writer's receipt. */
-  put(receipt: Receipt): void {
+  /** Replaces the writer's receipt, and returns the previous one. */
+  put(receipt: Receipt): Receipt | undefined {
     const replaced = this.receipts.get(receipt.writer);
     if (replaced !== undefined) this.#count(replaced, -1);
     const fits =
@@ -49,6 +49,7 @@ export class Generation {
     const kept = fits ? receipt : dropResult(receipt);
     this.#count(kept, 1);
     this.receipts.set(kept.writer, kept);
+    return replaced;
   }
 
   #count({ bytes }: Receipt, sign: 1 | -1): void {

@@ -1,3 +1,4 @@
+import { assert } from "../../../lib/util/assert.ts";
 import { decodeMsgpack } from "../../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
@@ -130,7 +131,16 @@ export class ReceiptTable implements SnapshotTable {
     const { current } = this.#pools[id.kind];
     const kept = omitUnreturnedValues(result);
     const bytes = RECEIPT_BYTES + note.length + measureResult(kept);
-    current.put({ writer: id.writer, sequence: id.sequence, bytes, result: kept, note });
+    const replaced = current.put({
+      writer: id.writer,
+      sequence: id.sequence,
+      bytes,
+      result: kept,
+      note,
+    });
+    // A write that was not admitted would have taken effect twice, or after its successor.
+    const isNew = replaced === undefined || (id.kind === "slot" && replaced.sequence < id.sequence);
+    assert(isNew || this.#hasGaps, "a receipt replaces only an earlier write of its slot");
     current.lastIndex = index;
   }
 

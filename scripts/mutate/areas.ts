@@ -17,6 +17,8 @@ export const AREAS: readonly Area[] = [
     sources: ["cluster/storage/"],
     tests: ["cluster/storage/", "daemon/recovery/"],
   },
+  { name: "rpc", sources: ["cluster/rpc/"], tests: ["cluster/rpc/"] },
+  { name: "util", sources: ["lib/util/"], tests: ["lib/util/"] },
   { name: "gossip", sources: ["cluster/gossip/core/"], tests: ["cluster/gossip/core/"] },
   {
     name: "recovery",

@@ -5,6 +5,7 @@ import { listProjectFiles } from "./files.ts";
 
 const REQUIRED_FILES = {
   "consensus and storage": /^src\/cluster\/(raft|storage)\//,
+  "the transport and utilities": /^src\/(cluster\/rpc|lib\/util)\//,
   recovery: /^src\/daemon\/recovery\//,
   "the write path": /^src\/server\/([^/]+$|(access|endpoints|locks|quota|state|writes)\/)/,
 };

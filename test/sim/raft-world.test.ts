@@ -4,6 +4,7 @@ import { runOrFail, seedRangeTests } from "./seeds.ts";
 
 describe("Raft under random faults", () => {
   seedRangeTests("raft", 1, 1);
+  describe("with further seeds [slow]", () => seedRangeTests("raft", 2, 20));
 
   it("produces identical runs for the same seed and different runs for different seeds [slow]", async () => {
     const run = (seed: number): Promise<unknown> =>

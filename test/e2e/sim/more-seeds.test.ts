@@ -2,4 +2,4 @@ import { describe } from "node:test";
 import { seedRangeTests } from "../../sim/seeds.ts";
 
 // `npm test` runs the seeds below this range.
-describe("Raft under random faults", () => seedRangeTests("raft", 2, 150));
+describe("Raft under random faults", () => seedRangeTests("raft", 21, 150));

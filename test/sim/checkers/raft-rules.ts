@@ -46,6 +46,7 @@ export class RaftInvariants implements StorageWatcher {
     { readonly digest: number; readonly previousTerm: Term | undefined }
   >();
   readonly #committed: (Mark | undefined)[] = [];
+  readonly #appliedDigests = new Set<number>();
   readonly #chains = new Map<number, number>();
   /** Highest term persisted by any server. */
   #highestTerm = 0 as Term;
@@ -66,6 +67,11 @@ export class RaftInvariants implements StorageWatcher {
   /** The highest index that any server has applied. */
   get committedUpTo(): number {
     return this.#committed.length - 1;
+  }
+
+  /** Reports whether any server has applied a command. Requires that all commands differ. */
+  wasApplied(command: Uint8Array): boolean {
+    return this.#appliedDigests.has(hashBytes(command));
   }
 
   /** Number of terms that had a leader. */
@@ -106,6 +112,7 @@ export class RaftInvariants implements StorageWatcher {
     if (batch.hardState !== undefined) this.#checkHardState(id, mirror, batch.hardState);
     if (batch.truncateFrom !== undefined) this.#checkTruncation(id, mirror, batch.truncateFrom);
     for (const entry of batch.entries) this.#checkAppend(id, mirror, entry);
+    if (batch.commitIndex !== undefined) this.#checkStoredCommit(id, mirror, batch.commitIndex);
   }
 
   /**
@@ -124,6 +131,7 @@ export class RaftInvariants implements StorageWatcher {
         `${process.name} differs at index ${index} from the first server that applied it`,
       );
     this.#chains.set(index, chain);
+    if (this.#commandsDiffer) this.#appliedDigests.add(digest);
     this.#mirror(this.#idOf(process)).applied.push([index, digest]);
   }
 
@@ -166,6 +174,19 @@ export class RaftInvariants implements StorageWatcher {
       );
     mirror.hardState = next;
     if (next.term > this.#highestTerm) this.#highestTerm = next.term;
+  }
+
+  /** Checks that a stored commit index is committed. A restarted server trusts it over its leader. */
+  #checkStoredCommit(id: NodeId, mirror: Mirror, index: number): void {
+    const entry = mirror.entries[index - (mirror.entries[0]?.index ?? 0)];
+    if (entry === undefined || index <= (this.#ledgers.get(id)?.snapshotIndex ?? 0)) return;
+    if (this.#committed[index]?.term === entry.term) return;
+    const isHeld = (ledger: StorageLedger): boolean => ledger.hasEverStored(entry);
+    if (this.#isOnQuorum(mirror, entry, { isOther: false, isHeld })) return;
+    this.#scheduler.fail(
+      "stored commit index",
+      `${id} stores ${index} of term ${entry.term} as committed before a quorum has synced it`,
+    );
   }
 
   /**
@@ -263,7 +284,11 @@ export class RaftInvariants implements StorageWatcher {
     if (entry === undefined) return;
     const known = this.#committed[index];
     if (known?.term === entry.term) return;
-    const synced = this.#isOnQuorum(mirror, entry, { isOther: known !== undefined });
+    const isOther = known !== undefined;
+    const synced = this.#isOnQuorum(mirror, entry, {
+      isOther,
+      isHeld: (ledger) => hasSynced(ledger, entry, !isOther),
+    });
     // When commands can repeat, an entry that matches the applied command may still be uncommitted
     // and about to be overwritten. Skip it unless a quorum has synced it.
     if (!synced && !this.#commandsDiffer) return;
@@ -279,14 +304,14 @@ export class RaftInvariants implements StorageWatcher {
 
   /**
    * Reports whether a quorum has synced the entry. The quorum may come from the configuration that
-   * was active at the entry's index, or from any later configuration. \n`isOther` is true if a
+   * was active at the entry's index, or from any later configuration. `isOther` is true if a
    * different entry was committed at this index. Snapshots and unknown configurations then do not
    * count as evidence of a quorum.
    */
   #isOnQuorum(
     mirror: Mirror,
     entry: RaftLogEntry,
-    { isOther }: { readonly isOther: boolean },
+    { isOther, isHeld }: { readonly isOther: boolean; isHeld(ledger: StorageLedger): boolean },
   ): boolean {
     const configurations: RaftConfiguration[] = [];
     const unwritten = [...this.#activeConfigurations.values()];
@@ -298,20 +323,13 @@ export class RaftInvariants implements StorageWatcher {
     if (configurations.length === 0 && !isOther) return true;
     return [...configurations, ...unwritten].some((configuration) => {
       const voters = configuration.servers.filter((server) => server.suffrage === "voter");
-      const holders = voters.filter((voter) =>
-        hasSynced(this.#ledgers.get(voter.id), entry, !isOther),
-      );
+      const holders = voters.flatMap(({ id }) => this.#ledgers.get(id) ?? []).filter(isHeld);
       return holders.length * 2 > voters.length;
     });
   }
 }
 
-function hasSynced(
-  ledger: StorageLedger | undefined,
-  entry: RaftLogEntry,
-  countsSnapshots: boolean,
-): boolean {
-  if (ledger === undefined) return false;
+function hasSynced(ledger: StorageLedger, entry: RaftLogEntry, countsSnapshots: boolean): boolean {
   if (countsSnapshots && ledger.snapshotIndex >= entry.index) return true;
   const first = ledger.entries[0]?.index ?? 0;
   return ledger.entries[entry.index - first]?.term === entry.term;

@@ -36,6 +36,8 @@ export class StorageLedger {
   readonly #disk: SimDisk;
   #hardState: HardState = { term: asTerm(0), votedFor: undefined };
   #epoch: string | undefined;
+  /** The highest index of each term that was ever acknowledged, even if it is gone by now. */
+  readonly #lastIndexes = new Map<number, number>();
   #isDiscarded = (): boolean => false;
 
   constructor(scheduler: Scheduler, disk: SimDisk) {
@@ -80,6 +82,12 @@ export class StorageLedger {
     };
   }
 
+  /** Reports whether the storage has at any time acknowledged this entry, or a snapshot past it. */
+  hasEverStored({ index, term }: RaftLogEntry): boolean {
+    const snapshotIndex = Math.max(this.snapshotIndex, this.lastSnapshot?.index ?? 0);
+    return Math.max(this.#lastIndexes.get(term) ?? 0, snapshotIndex) >= index;
+  }
+
   #observeSnapshots(
     snapshots: SnapshotStore,
     onCreate: (configuration: RaftConfiguration) => void,
@@ -103,11 +111,17 @@ export class StorageLedger {
   #append(entry: RaftLogEntry): void {
     if (this.entries.at(-1)?.index !== entry.index - 1) this.entries = [];
     this.entries.push(entry);
+    this.#recordIndex(entry);
+  }
+
+  #recordIndex({ index, term }: RaftLogEntry): void {
+    this.#lastIndexes.set(term, Math.max(index, this.#lastIndexes.get(term) ?? 0));
   }
 
   #reset({ hardState, entries, snapshot }: PersistedRaftState): void {
     this.#hardState = hardState;
     this.entries = [...entries];
+    for (const entry of entries) this.#recordIndex(entry);
     this.#epoch = snapshot?.configuration.epoch;
     this.snapshotIndex = snapshot?.index ?? 0;
     const directory = this.#disk.tree.getDirectory(`${this.#disk.dataDir}/raft`);

@@ -15,6 +15,14 @@ const SEND_TIMEOUT_MS = 20_000;
 /** Stands for each side's part of a TLS handshake. */
 const TLS_HELLO = Buffer.of(0x16, 3, 1, 0, 0);
 
+/** The chunk that a handler is borrowing. It is valid until the handler returns or writes. */
+let lentBytes: Buffer | undefined;
+
+function overwriteLentBytes(): void {
+  lentBytes?.fill(0xa5);
+  lentBytes = undefined;
+}
+
 /** The simulated network that carries all connections. */
 interface Carrier {
   readonly scheduler: Scheduler;
@@ -108,6 +116,7 @@ export class SimConnection implements Connection {
       bytes: Buffer.from(bytes),
       at: Math.max(last, now + latencyMs) + bytes.length / BYTES_PER_MS,
     });
+    overwriteLentBytes();
     this.#buffered += bytes.length;
     this.flow();
     if (this.#buffered < HIGH_WATER_BYTES) return true;
@@ -251,8 +260,19 @@ export class SimConnection implements Connection {
       this.#onServerHello();
     const bytes = Buffer.concat(this.#arrived);
     this.#arrived = [];
-    if (bytes.length > 0) this.#handlers.onData(bytes);
+    if (bytes.length > 0) this.#pass(bytes, this.#handlers);
     if (this.#peerEnded && !this.#closed && !this.#paused) this.#close(undefined);
+  }
+
+  /** Lends decrypted data to a handler that accepts that, as the real platform does. */
+  #pass(bytes: Buffer, handlers: ConnectionHandlers): void {
+    if (this.#tls === undefined || handlers.onBorrowedData === undefined) {
+      handlers.onData(bytes);
+      return;
+    }
+    lentBytes = bytes;
+    handlers.onBorrowedData(bytes);
+    overwriteLentBytes();
   }
 
   #finish(): void {

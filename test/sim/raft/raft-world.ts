@@ -12,6 +12,7 @@ import type { Sandbox } from "../world/world.ts";
 import { Operators } from "./operators.ts";
 import { type RaftBugHooks, RaftServer } from "./raft-server.ts";
 import { type LeaseCheck, RegisterClients } from "./register-clients.ts";
+import { encodeRegisterCommand } from "./register-machine.ts";
 import { findRegisterViolation } from "./register-rules.ts";
 
 /** Number of extra empty servers available for membership changes. */
@@ -139,7 +140,20 @@ export class RaftWorld {
     await this.#readAll();
     const fault = findRegisterViolation(this.clients.history, this.clients.keys);
     if (fault !== undefined) this.scheduler.fail("linearizability", fault);
+    this.#checkRefusedProposals();
     if (this.scheduler.failure !== undefined) throw this.scheduler.failure;
+  }
+
+  /** Checks that no server has applied a proposal whose error says that it had no effect. */
+  #checkRefusedProposals(): void {
+    for (const { input, outcome, invoked, server } of this.clients.history.operations) {
+      if (input.kind === "get" || outcome !== "failed") continue;
+      if (this.rules.wasApplied(encodeRegisterCommand(input, invoked)))
+        this.scheduler.fail(
+          "refused proposals",
+          `${server} refused ${JSON.stringify(input)}, but it was applied`,
+        );
+    }
   }
 
   /** Reads every key to verify that acknowledged writes survived. */

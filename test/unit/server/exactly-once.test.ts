@@ -166,6 +166,13 @@ describe("exactly-once writes [slow]", () => {
     assert.deepEqual(concurrent, first);
     assert.deepEqual(await send("PUT kv/a?flags=1&cas=0", 1, { "idempotency-key": '"k1"' }), first);
     assert.equal((await send("PUT kv/a?cas=0&flags=1", 2, key)).status, 422);
+    for (const other of [
+      "PUT kv/a?cas=7&flags=1",
+      "PUT kv/a?cas=0",
+      "PUT kv/b?cas=0&flags=1",
+      "DELETE kv/a?cas=0&flags=1",
+    ])
+      assert.equal((await send(other, 1, key)).status, 422, other);
     assert.match(
       (await send("PUT kv/a?cas=0&flags=1", 1, { ...key, "X-Consul-Token": "" })).text,
       /^false/,

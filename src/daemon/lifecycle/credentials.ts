@@ -97,26 +97,34 @@ interface CaRotationOptions {
 }
 
 /**
- * Renews this node's certificate whenever the cluster's CA is rotated, and reports the current
- * issuer to the cluster.
+ * Renews this node's certificate when a CA rotation begins and when it ends, so that the node trusts
+ * only the cluster's current CAs. Reports the current issuer to the cluster.
  */
 async function watchCaRotation(
   { agent, nodeId, renew, clock, jobs, logger }: CaRotationOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const issuer = (): string => agent.identity?.authorities[0] ?? "";
-  let [seen, reportedIssuer] = ["", ""];
+  let previous: readonly string[] = [];
+  let reportedIssuer = "";
+  // An `auto_encrypt` client also gets the CAs of the servers' files, which are not rotated here.
+  const isClusterCa = (ca: string): boolean =>
+    !agent.config.tls.autoEncrypt || previous.includes(ca);
+  const isCurrent = (trusted: readonly string[]): boolean => {
+    const own = agent.identity?.authorities.filter(isClusterCa) ?? [];
+    return issuer() === trusted[0] && own.every((ca) => trusted.includes(ca));
+  };
   const follow = async (minIndex: number): Promise<number> => {
     if (agent.identity === undefined)
       throw new KvorumError("unavailable", "The servers have not issued a certificate yet");
     const { value, meta } = await fetchTrustedCas(agent.ownBackend, { minIndex, signal });
-    if (issuer() !== value[0] || (seen !== "" && seen !== value.join())) {
+    if (!isCurrent(value)) {
       await renew();
-      if (issuer() !== value[0])
-        throw new KvorumError("unavailable", "The server does not have the new CA yet");
+      if (!isCurrent(value))
+        throw new KvorumError("unavailable", "The server does not have the current CAs yet");
       logger.info("Renewed the certificate of this node after a CA rotation");
     }
-    seen = value.join();
+    previous = value;
     if (reportedIssuer !== issuer())
       await sendNodeReport(agent.ownBackend, {
         nodeId,

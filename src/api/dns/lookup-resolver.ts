@@ -129,9 +129,14 @@ export class LookupResolver {
     settings: DnsSettings,
     sources: ResponseDependencyTracker,
   ): LookupResult | Promise<LookupResult> {
-    return (
-      this.#findLocal(lookup, settings, sources) ?? this.#findRemote(lookup, settings, sources)
-    );
+    try {
+      const found = this.#findLocal(lookup, settings, sources);
+      if (found !== undefined) return found;
+    } catch (error) {
+      // The call below fails likewise, and then logs the error and records it for `status`.
+      if (!(error instanceof KvorumError)) throw error;
+    }
+    return this.#findRemote(lookup, settings, sources);
   }
 
   /**
@@ -185,9 +190,9 @@ export class LookupResolver {
     try {
       run = local.execute(queryRequest(lookup, this.#options.identity, settings));
     } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
+      if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
       sources.markUncacheable();
-      return this.#handleError(lookup, error)?.found ?? FAILED_LOOKUP;
+      return emptyResult(lookup);
     }
     if (run === undefined) return undefined;
     this.#countIfStale(run.execution.meta.lastContactMs);

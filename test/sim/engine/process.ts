@@ -60,7 +60,8 @@ export class SimProcess implements Clock, EventOwner {
   }
 
   wall(): UnixMs {
-    return (WALL_START + Math.floor(this.#scheduler.now + this.#wallOffsetMs)) as UnixMs;
+    const { now, skippedMs } = this.#scheduler;
+    return (WALL_START + skippedMs + Math.floor(now + this.#wallOffsetMs)) as UnixMs;
   }
 
   stepWall(byMs: number): void {

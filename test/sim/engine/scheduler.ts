@@ -22,6 +22,8 @@ export class SimFailure extends Error {
  * `setImmediate`. A run is deterministic as long as the code waits only on the simulated platform.
  */
 export class Scheduler {
+  /** The time that all wall clocks have skipped together. No timer notices it. */
+  skippedMs = 0;
   readonly #queue = new Heap<SimEvent>(earlier);
   readonly #onLine: ((line: string) => void) | undefined;
   #now = 0;

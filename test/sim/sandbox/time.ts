@@ -26,7 +26,8 @@ export type TimeGlobals = ReturnType<typeof createTimeGlobals>;
 
 /** Creates the globals for code that has no platform clock, such as the client library. */
 export function createTimeGlobals(current: { readonly scheduler: Scheduler }) {
-  const now = (): number => WALL_START + Math.floor(current.scheduler.now);
+  const now = (): number =>
+    WALL_START + current.scheduler.skippedMs + Math.floor(current.scheduler.now);
   const cancel = (timer: VirtualTimer | undefined): void => timer?.cancel();
   return {
     setTimeout: (run: () => void, ms = 1) =>

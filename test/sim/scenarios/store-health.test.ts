@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ClusterOverview } from "../../../src/model/index.ts";
 import { findKeyFile } from "../disk/key-file.ts";
-import type { Api } from "../world/api.ts";
+import { type Api, select } from "../world/api.ts";
 import type { FeatureRun, WorldAgent } from "../world/interfaces.ts";
 import type { AgentWorld } from "../world/world.ts";
 import { runScenario } from "./scenario.ts";
@@ -494,6 +494,19 @@ describe("each kind of request [slow]", () => {
         for (const agent of world.agents) await setAgentToken(agent, "dns", api.token);
         await keepRequesting(world, lookUp);
         assert.deepEqual((await readOverview(world.getAgent(0))).Problems, []);
+      }));
+
+  for (const name of ["web.service.consul", "s1.node.consul", "web.query.consul"])
+    it(`is reported if a server looks up ${name} with a token that has expired`, () =>
+      runWithAcls(async (world, api) => {
+        const server = world.getAgent(0);
+        await api.expectStatus(200, "POST", "query", { Name: "web", Service: { Service: "web" } });
+        const token = await api.put("acl/token", { ExpirationTTL: "1h" });
+        await setAgentToken(server, "dns", String(select(token, "SecretID")));
+        world.scheduler.skippedMs += 86_400_000;
+        await keepRequesting(world, () => server.dns(name, "A"));
+        const { Problems } = await expectStatus(world, server, 0, `api-degraded ${server.name}`);
+        assert.match(Problems[0]?.Message ?? "", /ACL not found/);
       }));
 
   it("raises no alarm for callers' mistakes, or for names that a site hides from DNS", () =>

@@ -5,7 +5,8 @@ import { replayCommand, runSeed, type SeedRun, WORLD_KINDS } from "../test/sim/r
 import { shrinkRun } from "../test/sim/shrink.ts";
 
 const USAGE = `npm run sim -- [OPTIONS]
-Runs simulated clusters. A failure prints the command that replays it.
+Runs simulated clusters. A failure prints the command that replays it. Ctrl+C ends the run
+after the current seed, with its summary.
 
   --seed S                 Run one seed
   --first S, --seeds N     Run N seeds from S on (100 from 1)
@@ -69,7 +70,9 @@ async function runAll(): Promise<void> {
   const count = values.seed === undefined ? (readNumber("seeds") ?? defaultCount) : 1;
   const totals = { seeds: 0, failed: 0, events: 0, virtualMs: 0 };
   const exemptions = new ExemptionTotals();
-  while (totals.seeds < count && getCpuSeconds() < maxCpuSeconds) {
+  let isInterrupted = false;
+  process.once("SIGINT", () => (isInterrupted = true));
+  while (!isInterrupted && totals.seeds < count && getCpuSeconds() < maxCpuSeconds) {
     const run = describeRun(first + totals.seeds++);
     try {
       const result = await runSeed(run);
@@ -94,7 +97,7 @@ async function runAll(): Promise<void> {
 async function shrinkSeed(): Promise<void> {
   const seed = readNumber("seed");
   if (seed === undefined || values.world === "raft")
-    throw new Error(`--shrink needs --seed, and the world "agents" or "store"\n${USAGE}`);
+    throw new Error(`--shrink needs --seed, and another world than "raft"\n${USAGE}`);
   let summary = `seed ${seed} passes, so there is nothing to shrink`;
   for await (const { run, failure } of shrinkRun(describeRun(seed), runSeed)) {
     process.exitCode = 1;

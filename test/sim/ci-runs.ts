@@ -1,9 +1,10 @@
-import type { SeedRun } from "./run-seed.ts";
+import type { SeedRun, WorldKind } from "./run-seed.ts";
 
 const STORM_MS = 20_000;
 const SMALL = "small-logs small-pages small-batches small-buffers slow-ticks";
 const CLIENTS = "slow-clients long-locks expiry";
 const LOSSY = "message-loss duplicates reordering resets";
+const ROUTINE = "agent-restarts deployments";
 
 /** The choices, faults and features of each run that CI makes, by file in `test/e2e/sim`. */
 const RUNS = {
@@ -52,16 +53,28 @@ const RUNS = {
     `${CLIENTS} expiring-backups drill lost-disks rising-loss rising-starvation`,
     `${CLIENTS} acls shared-backup lost-quorum isolated-operator rising-sync-errors`,
   ],
+  years: [
+    `swarm ${ROUTINE} ca-rotations join-token-rotations certificate-renewals worker-replacements`,
+    `swarm ${ROUTINE} absences lost-routes gossip-key-rotations new-addresses`,
+    `swarm ${ROUTINE} snapshot-restores management-token-rotations dns-token-rotations new-names`,
+    "swarm absences ca-rotations join-token-rotations gossip-key-rotations dns-token-rotations",
+    `${ROUTINE} absences ca-rotations certificate-renewals gossip-key-rotations`,
+    `${ROUTINE} snapshot-restores application-token-rotations management-token-rotations`,
+    `${ROUTINE} agent-token-rotations dns-token-rotations new-addresses new-names`,
+    "reloads lost-routes application-token-expiries agent-token-expiries dns-token-expiries",
+  ],
 } as const;
 
 export type RunGroup = keyof typeof RUNS;
 export const RUN_GROUPS = Object.keys(RUNS) as readonly RunGroup[];
+const SPECIAL_WORLDS: Partial<Record<RunGroup, WorldKind>> = { recoveries: "store", years: "year" };
 
 export function listRuns(group: RunGroup): readonly SeedRun[] {
+  const world = SPECIAL_WORLDS[group] ?? "agents";
   return RUNS[group].map((names, at) => ({
-    world: group === "recoveries" ? "store" : "agents",
+    world,
     seed: 100 * RUN_GROUPS.indexOf(group) + at + 1,
-    stormMs: STORM_MS,
+    stormMs: world === "year" ? 0 : STORM_MS,
     exactly: names.split(" "),
   }));
 }

@@ -4,7 +4,7 @@ import { runRaftWorld } from "./raft/run-world.ts";
 import { hasUsedModules, runInSandbox } from "./sandbox/sandbox.ts";
 import type { PlanOptions } from "./world/plan.ts";
 
-export const WORLD_KINDS = ["agents", "store", "raft"] as const;
+export const WORLD_KINDS = ["agents", "store", "year", "raft"] as const;
 export type WorldKind = (typeof WORLD_KINDS)[number];
 
 export interface SeedRun extends PlanOptions {

@@ -22,6 +22,8 @@ export class Links {
   readonly injected = new Set<FaultField>();
   /** Additional loss and one-way delay for all traffic of a host. */
   readonly impairments = new Map<string, Impairment>();
+  /** The hosts to which no other has a route, so that sending to them fails at once. */
+  readonly unroutable = new Set<string>();
   weather: FaultProfile;
 
   constructor(random: SimRandom, weather: FaultProfile) {

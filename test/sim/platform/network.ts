@@ -141,6 +141,11 @@ export class SimInternet {
     return {
       address,
       send: (bytes, to) => {
+        if (links.unroutable.has(to.host)) {
+          const error = new KvorumError("unavailable", `Cannot send to ${to.host}: no route`);
+          process.schedule(0, "io", () => handlers.onSendFailed(to, error));
+          return;
+        }
         const copy = Buffer.from(bytes);
         if (!links.shouldDrop([host, to.host])) carry(copy, to);
         if (links.shouldDuplicate()) carry(copy, to);
@@ -181,6 +186,8 @@ export class SimInternet {
         if (!settled) reject(new ConnectError(address, why));
         settled = true;
       };
+      if (links.unroutable.has(ip))
+        return refuse(Object.assign(new Error("no route"), { code: "EHOSTUNREACH" }));
       process.schedule(options.timeoutMs, "timer", () => refuse("timed out"));
       scheduler.scheduleGlobal(links.streamLatencyMs([host, ip]), () => {
         if (this.#isBlocked(host, ip, Number(port))) return;

@@ -8,7 +8,7 @@ import type { RunningClient, RunningServer } from "../../../src/daemon/roles/ind
 import type { OpenedStorage, OpenStorageOptions } from "../../../src/daemon/roles/options.ts";
 import { openNodeStorage } from "../../../src/daemon/roles/storage.ts";
 import { JobSupervisor } from "../../../src/lib/platform/index.ts";
-import type { Network, StopSignal } from "../../../src/lib/platform/interfaces.ts";
+import type { StopSignal } from "../../../src/lib/platform/interfaces.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
 import { generateUuid, type StateEventPublisher } from "../../../src/server/index.ts";
@@ -22,7 +22,6 @@ import { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { FaultTarget } from "../faults.ts";
 import { NO_METRICS, simLog } from "../platform/log.ts";
-import type { SimInternet } from "../platform/network.ts";
 import type { SocketNetwork } from "../sandbox/socket-network.ts";
 import { createHostServices } from "./host.ts";
 import type {
@@ -47,7 +46,6 @@ const STOP_WITHIN_MS = 90_000;
 export interface WorldInternals extends World {
   readonly agents: readonly SimAgent[];
   readonly servers: readonly SimAgent[];
-  readonly internet: SimInternet;
   readonly sockets: SocketNetwork;
   readonly rules: EpochInvariants;
   readonly ledgers: Map<NodeId, StorageLedger>;
@@ -66,9 +64,8 @@ interface Run extends AgentRun {
 
 /** A machine that runs an agent through its real lifecycle. Its disk survives restarts. */
 export class SimAgent implements WorldAgent, FaultTarget {
-  readonly name: string;
-  readonly host: string;
-  readonly httpAddress: string;
+  name: string;
+  host: string;
   readonly disk: SimDisk;
   readonly runs: Run[] = [];
   id: NodeId;
@@ -80,7 +77,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
   readonly #world: WorldInternals;
   readonly #number: number;
   readonly #random: SimRandom;
-  readonly #callerNetwork: Network;
+  readonly #caller: SimProcess;
   #observed: RunningServer | undefined;
   /** Ends the records of the faults that took the agent down. */
   readonly #onUp: (() => void)[] = [];
@@ -92,11 +89,13 @@ export class SimAgent implements WorldAgent, FaultTarget {
     this.features = world.features;
     this.name = name;
     this.host = `10.0.0.${number}`;
-    this.httpAddress = `${this.host}:${PORTS.http}`;
     this.id = asNodeId(generateUuid(random));
     this.disk = new SimDisk(number, random.fork("disk"), world.plan.faults);
-    const caller = new SimProcess(world.scheduler, "caller", 0);
-    this.#callerNetwork = world.internet.network(caller, this.host);
+    this.#caller = new SimProcess(world.scheduler, "caller", 0);
+  }
+
+  get httpAddress(): string {
+    return `${this.host}:${PORTS.http}`;
   }
 
   get process(): SimProcess | undefined {
@@ -137,12 +136,11 @@ export class SimAgent implements WorldAgent, FaultTarget {
     return sendHttpRequest(scheduler, socket, { host, method, path, token, ...options });
   }
 
-  dns(name: string, type: RecordType): Promise<DecodedPacket | undefined> {
-    return sendDnsQuery(this.#world.scheduler, this.#callerNetwork, {
-      host: this.host,
-      name,
-      type,
-    });
+  dns(name: string, type: RecordType, maxBytes?: number): Promise<DecodedPacket | undefined> {
+    const { scheduler, internet } = this.#world;
+    const { host } = this;
+    const network = internet.network(this.#caller, host);
+    return sendDnsQuery(scheduler, network, { host, name, type, maxBytes });
   }
 
   start(): void {

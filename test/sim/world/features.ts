@@ -33,6 +33,7 @@ import { prefixQuotaFeature } from "./store/prefix-quota.ts";
 import { renamesFeature } from "./store/renames.ts";
 import { volumesFeature } from "./volumes/feature.ts";
 import { FRONT_END_FEATURES } from "./workloads/feature.ts";
+import { YEAR_FEATURES } from "./year/feature.ts";
 
 /** All features, in the order in which their hooks run. */
 export const FEATURES: readonly Feature[] = [
@@ -76,6 +77,7 @@ export const FEATURES: readonly Feature[] = [
   sharedBackupFeature,
   expiringBackupsFeature,
   ...RECOVERY_FEATURES,
+  ...YEAR_FEATURES,
   // The hold is set last, so that a rewind can return to a time before it.
   heldUpgradeFeature,
   ...DISASTER_FEATURES,

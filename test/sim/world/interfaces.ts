@@ -13,6 +13,7 @@ import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { FaultProfile } from "../fault-profile.ts";
 import type { FaultAttempt } from "../faults.ts";
+import type { SimInternet } from "../platform/network.ts";
 
 /** The cluster that a seed chose. */
 export interface WorldPlan {
@@ -68,6 +69,8 @@ export type Settings = { readonly [name: string]: JsonValue };
  * pending, so hooks never call `scheduler.run`. An exception fails the seed.
  */
 export interface FeatureRun {
+  /** Writes the files that the agents need for their first start. */
+  prepare?(): Promise<void>;
   /** Returns an additional configuration file for an agent. */
   settings?(agent: WorldAgent): Settings;
   /** Called at each start of a process. Returns the parts of the platform to replace. */
@@ -86,6 +89,8 @@ export interface FeatureRun {
   findDivergence?(): string | undefined | Promise<string | undefined>;
   /** Runs the final checks on the converged cluster, one feature at a time. */
   check?(): void | Promise<void>;
+  /** The virtual time that `check` may take, if that is more than 20 minutes. */
+  readonly checksWithinMs?: number;
   /** Causes a disaster and recovers from it, after all final checks. */
   strike?(): Promise<void>;
 }
@@ -125,8 +130,9 @@ export interface HttpResult {
 
 /** A machine with one agent. Its callers run on the machine, so partitions do not affect them. */
 export interface WorldAgent {
-  readonly name: string;
-  readonly host: string;
+  /** The name and the address may be changed while the agent is stopped. */
+  name: string;
+  host: string;
   /** The node ID, which changes if the machine is replaced. */
   readonly id: string;
   /** The address for the real client library, which runs on virtual sockets and time. */
@@ -145,8 +151,8 @@ export interface WorldAgent {
   follow(mirror: ChangeMirror, token: string): Promise<void>;
   /** Calls a server's Kubernetes API with a bearer token. Never rejects. */
   kubernetes(method: string, path: string, options?: HttpRequestOptions): Promise<HttpResult>;
-  /** Sends a DNS query. Resolves with `undefined` if the agent does not answer. */
-  dns(name: string, type: RecordType): Promise<DecodedPacket | undefined>;
+  /** Sends a DNS query, with EDNS if `maxBytes` is set. Resolves with `undefined` on a timeout. */
+  dns(name: string, type: RecordType, maxBytes?: number): Promise<DecodedPacket | undefined>;
   /** Starts the agent unless it runs. The world starts all agents when the faults end. */
   start(): void;
   crash(powerLoss: boolean): void;
@@ -209,8 +215,9 @@ export interface World {
   readonly scheduler: Scheduler;
   /** The initial servers, then the initial clients. */
   readonly agents: readonly WorldAgent[];
-  /** Empty without ACLs. */
-  readonly managementToken: string;
+  readonly internet: SimInternet;
+  /** Empty without ACLs. A feature that rotates the token replaces it. */
+  managementToken: string;
   readonly faults: readonly FaultRecord[];
   readonly restores: readonly RestoreRecord[];
   /** The recoveries that an operator has run, or is running, while the clients worked. */

@@ -5,6 +5,7 @@ import { SMALL_LIMITS } from "../small-limits.ts";
 import { DEGRADATIONS } from "./degradations.ts";
 import type { Feature, WorldPlan } from "./interfaces.ts";
 import { STORE_WORLD_SHARES, STORE_WORLD_SIZE, type WorldSize } from "./store-world.ts";
+import { YEAR_WORLD_SHARES, YEAR_WORLD_SIZE } from "./year/shares.ts";
 
 type Choice = Pick<Feature, "name" | "share" | "requires" | "excludes" | "minServers">;
 
@@ -45,9 +46,17 @@ const DEFAULT_SIZE: WorldSize = {
   stormMs: 30_000,
 };
 
+/** The worlds that have their own sizes, and only the choices and features that they list. */
+const SPECIAL_WORLDS: Readonly<
+  Record<string, { readonly size: WorldSize; readonly shares: Readonly<Record<string, number>> }>
+> = {
+  store: { size: STORE_WORLD_SIZE, shares: STORE_WORLD_SHARES },
+  year: { size: YEAR_WORLD_SIZE, shares: YEAR_WORLD_SHARES },
+};
+
 export interface PlanOptions {
   readonly seed: number;
-  /** With `store`, the sizes and shares of `store-world.ts` apply. */
+  /** With `store` or `year`, the sizes and shares of that world apply. */
   readonly world?: string;
   readonly servers?: number | undefined;
   readonly clients?: number | undefined;
@@ -75,8 +84,8 @@ function listForced(options: PlanOptions, all: readonly Choice[]): Set<string> {
   return forced;
 }
 
-function getSize({ world }: PlanOptions): WorldSize {
-  return world === "store" ? STORE_WORLD_SIZE : DEFAULT_SIZE;
+function getSize({ world = "" }: PlanOptions): WorldSize {
+  return SPECIAL_WORLDS[world]?.size ?? DEFAULT_SIZE;
 }
 
 function countServers(options: PlanOptions, all: readonly Choice[]): number {
@@ -95,14 +104,15 @@ export function chooseFeatures(options: PlanOptions, features: readonly Feature[
   const servers = countServers(options, all);
   const excluded = all.flatMap(({ name, excludes = [] }) => (forced.has(name) ? excludes : []));
   const without = [...(options.without ?? []), ...excluded];
-  const unknown = [...forced, ...without, ...Object.keys(STORE_WORLD_SHARES)].find(
+  const shares = SPECIAL_WORLDS[options.world ?? ""]?.shares;
+  const unknown = [...forced, ...without, ...Object.keys(shares ?? {})].find(
     (name) => !names.includes(name),
   );
   if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${names.join(", ")}`);
   const chosen = new Set<string>();
   for (const choice of all) {
     const { name, requires = [], excludes = [], minServers = 1 } = choice;
-    const share = options.world === "store" ? (STORE_WORLD_SHARES[name] ?? 0) : choice.share;
+    const share = shares === undefined ? choice.share : (shares[name] ?? 0);
     if (servers < minServers || excludes.some((other) => chosen.has(other))) continue;
     if (without.includes(name) || !requires.every((required) => chosen.has(required))) continue;
     const isEligible = !exactly && (!featureNames || CHOICES.includes(choice));
@@ -126,7 +136,7 @@ export function createPlan(options: PlanOptions, features: readonly Feature[]): 
     seed,
     servers: countServers(options, listChoices(features)),
     clients: options.clients ?? clients,
-    usesDefaults: options.usesDefaults ?? false,
+    usesDefaults: options.usesDefaults ?? chosen.has("year"),
     workloads,
     swarm: chosen.has("swarm"),
     acls: chosen.has("acls"),

@@ -1,6 +1,6 @@
 import { type IncomingHttpHeaders, request } from "node:http";
 import type { Socket } from "node:net";
-import { type DecodedPacket, decode, encode, type RecordType } from "dns-packet";
+import { type DecodedPacket, decode, encode, type OptAnswer, type RecordType } from "dns-packet";
 import type { Network } from "../../../src/lib/platform/index.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { HttpRequestOptions, HttpResult } from "./interfaces.ts";
@@ -84,18 +84,28 @@ function createResult(
   return { outcome, status, headers, body, text, json: () => JSON.parse(text) };
 }
 
+interface DnsQuery {
+  readonly host: string;
+  readonly name: string;
+  readonly type: RecordType;
+  /** The size of the response that the caller accepts through EDNS. */
+  readonly maxBytes: number | undefined;
+}
+
 /** Sends a DNS query over UDP. Resolves with `undefined` after a timeout. */
 export async function sendDnsQuery(
   scheduler: Scheduler,
   network: Network,
-  { host, name, type }: { host: string; name: string; type: RecordType },
+  { host, name, type, maxBytes }: DnsQuery,
 ): Promise<DecodedPacket | undefined> {
   let settle: (reply?: DecodedPacket) => void = () => undefined;
   await using socket = await network.bindDatagrams(`${host}:0`, {
     onMessage: (bytes) => settle(decode(bytes)),
     onSendFailed: () => settle(),
   });
-  const query = encode({ type: "query", id: 1, questions: [{ name, type }] });
+  const edns = { type: "OPT", name: ".", udpPayloadSize: maxBytes } as OptAnswer;
+  const additionals = maxBytes === undefined ? [] : [edns];
+  const query = encode({ type: "query", id: 1, questions: [{ name, type }], additionals });
   socket.send(query, { host, port: PORTS.dns });
   return await new Promise<DecodedPacket | undefined>((resolve) => {
     settle = resolve;

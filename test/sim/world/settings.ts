@@ -30,7 +30,7 @@ export function buildSettings(world: World, agent: WorldAgent): Settings {
       session_ttl_min: "1s",
     }),
     ...(plan.quotaBytes !== undefined && { limits: { store_quota_bytes: plan.quotaBytes } }),
-    ...(plan.acls && { acl: { tokens: { dns: token } } }),
+    ...(sharesManagementToken(world) && { acl: { tokens: { dns: token } } }),
     ...(!plan.swarm && buildClusterSettings(world, agent, random)),
   };
 }
@@ -39,7 +39,7 @@ export function buildSettings(world: World, agent: WorldAgent): Settings {
 function buildClusterSettings(world: World, agent: WorldAgent, random: SimRandom): Settings {
   const { plan, managementToken: token } = world;
   const servers = world.agents.slice(0, plan.servers);
-  const tokens = { master: token, agent: token, dns: token };
+  const tokens = sharesManagementToken(world) ? { master: token, agent: token, dns: token } : {};
   return {
     ...(servers.some(({ name }) => name === agent.name) && {
       server: true,
@@ -52,6 +52,11 @@ function buildClusterSettings(world: World, agent: WorldAgent, random: SimRandom
     }),
     ...(plan.acls && { acl: { enabled: true, default_policy: "deny", tokens } }),
   };
+}
+
+/** Returns whether the agents use the management token, instead of tokens that a feature sets. */
+function sharesManagementToken(world: World): boolean {
+  return world.plan.acls && !world.has("year");
 }
 
 export function listInterfaces({ host: address }: WorldAgent): readonly NetInterface[] {

@@ -69,7 +69,7 @@ export class AgentWorld implements World {
   readonly chosen: ReadonlySet<string>;
   /** The running features by name. Tests add their own hooks before the agents start. */
   readonly features = new Map<string, FeatureRun>();
-  readonly managementToken: string;
+  managementToken: string;
   readonly faults: FaultRecord[] = [];
   readonly restores: RestoreRecord[] = [];
   readonly recoveries: Restore[] = [];
@@ -133,7 +133,7 @@ export class AgentWorld implements World {
     await this.drive("faults", () => this.#runFaults(), this.plan.stormMs + PHASE_TIMEOUT_MS);
     await this.drive("convergence", () => this.#converge());
     for (const [name, feature] of this.features)
-      await this.drive(`${name} check`, async () => feature.check?.());
+      await this.drive(`${name} check`, async () => feature.check?.(), feature.checksWithinMs);
     await this.drive("replicas", () => checkReplicasMatch(this));
     await this.drive("verification", () => checkVerification(this));
     // Disasters replace the history that the features observe, so only their settings remain.
@@ -144,6 +144,8 @@ export class AgentWorld implements World {
 
   /** Forms the cluster and sets up the features. */
   async form(): Promise<void> {
+    for (const [name, { prepare }] of this.features)
+      if (prepare !== undefined) await this.drive(`${name} preparation`, prepare);
     await this.drive("formation", () => formCluster(this));
     for (const [name, feature] of this.features)
       await this.drive(`${name} setup`, async () => feature.setUp?.());

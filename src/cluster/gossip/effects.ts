@@ -240,9 +240,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
         return metrics.probeFailed.add(1);
       case "only-stream-works":
         metrics.onlyStream.add(1);
-        this.#udpJob.recordFailure(
-          `members answer only over TCP. Allow UDP on port ${this.#deps.address.port}`,
-        );
+        this.#udpJob.recordFailure(describeUdpFailure(this.#deps.address));
         return rateLog.warn(
           "only-stream",
           "A member answers on TCP but not on UDP: is UDP blocked?",
@@ -385,4 +383,12 @@ export class GossipEffectExecutor implements GossipDriverHooks {
         this.#deps.log.debug(message, { name, error: error.message }, options);
     });
   }
+}
+
+/** Names both causes, because a blocked port and a wrong address have the same symptom. */
+function describeUdpFailure(address: GossipPoolDeps["address"]): string {
+  return (
+    `members answer only over TCP. Allow UDP on port ${address.port}, and check that they can ` +
+    `reach this agent's advertise_addr, ${formatGossipAddress(address)}`
+  );
 }

@@ -3,7 +3,11 @@ import {
   loadConfig,
   localConfigFileSystem,
   localHostInfo,
+  type RuntimeConfig,
 } from "../../daemon/config/index.ts";
+import { loadHttpsOptions } from "../../daemon/roles/index.ts";
+import { LocalFileSystem } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import type { Command } from "../command.ts";
 import { failCommand } from "../command-helpers.ts";
@@ -24,13 +28,14 @@ export const validateCommand: Command = {
     const values = new Map<string, string | readonly string[]>([["config-file", flags.rest]]);
     if (flags.has("config-format")) values.set("config-format", flags.string("config-format"));
     try {
-      const { warnings } = await loadConfig({
+      const config = await loadConfig({
         flags: values,
         files: localConfigFileSystem,
         host: localHostInfo,
       });
       if (flags.bool("quiet")) return 0;
-      for (const warning of warnings) terminal.error(warning);
+      for (const warning of [...config.warnings, ...(await checkHttpsFiles(config))])
+        terminal.error(warning);
       terminal.print("Configuration is valid!");
       return 0;
     } catch (error) {
@@ -39,3 +44,14 @@ export const validateCommand: Command = {
     }
   },
 };
+
+/** Only warns, because a configuration is often validated on a machine without its certificates. */
+async function checkHttpsFiles(config: RuntimeConfig): Promise<string[]> {
+  try {
+    await loadHttpsOptions(config, new LocalFileSystem());
+    return [];
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    return [`An agent would fail to start HTTPS on this machine: ${error.message}`];
+  }
+}

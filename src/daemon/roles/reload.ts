@@ -5,7 +5,12 @@ import type { AgentTlsManager } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
 import { getDnsSettings } from "./dns.ts";
 import { getHttpClientLimits } from "./http-config.ts";
-import { getConfiguredCertificate, isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
+import {
+  getConfiguredCertificate,
+  isHttpsEnabled,
+  loadHttpsCredentials,
+  loadHttpsOptions,
+} from "./https.ts";
 import { getCatalogNodeMeta, getServiceAndCheckDefinitions } from "./local-agent.ts";
 import type { NodeOptions } from "./options.ts";
 import type { ReloadableSettings } from "./reloadable-settings.ts";
@@ -59,6 +64,8 @@ async function applyConfig(
   const credentials = isHttpsEnabled(config)
     ? await loadHttpsCredentials(fresh, platform.files, security.identity)
     : undefined;
+  // HTTPS that is turned on takes effect at the next start, which must not be the first to fail.
+  if (credentials === undefined) await loadHttpsOptions(fresh, platform.files, security.identity);
   const encrypt = await encryption?.prepare(fresh.dataKeyFile);
   const applySecurity = await security.prepare(fresh);
   if (credentials !== undefined) components?.http?.changeCredentials(credentials);

@@ -15,9 +15,9 @@ import { writeArchive } from "./release/archive.ts";
 import { debianArchitecture, writeDebianPackage } from "./release/debian.ts";
 import { inspectRuntime } from "./release/runtime.ts";
 import {
-  listFilesRecursively,
   normalizeMetadata,
   put,
+  putManual,
   putProgram,
   putShare,
   ROOT,
@@ -61,8 +61,7 @@ async function archive(): Promise<string> {
   for (const unit of UNITS)
     put(join(directory, "share/kvorum", unit), join(ROOT, "packaging", unit));
   put(join(directory, "share/kvorum/kvorum.hcl"), join(ROOT, "packaging/kvorum.hcl"));
-  for (const page of listFilesRecursively(join(ROOT, "docs")))
-    put(join(directory, "docs", page), join(ROOT, "docs", page));
+  putManual(join(directory, "docs"));
   put(join(directory, "CHANGELOG.md"), join(ROOT, "CHANGELOG.md"));
   normalizeMetadata(directory, time);
   const file = join(target, `${name}.tar.gz`);

@@ -9,6 +9,7 @@ import {
   listFilesRecursively,
   normalizeMetadata,
   put,
+  putManual,
   putProgram,
   putShare,
   putText,
@@ -59,8 +60,7 @@ export function writeDebianPackage(
   putText(`${manual}.gz`, gzipSync(readFileSync(manual), { level: 9 }));
   rmSync(manual);
   put(join(directory, SETTINGS), join(ROOT, "packaging/kvorum.hcl"));
-  for (const name of listFilesRecursively(join(ROOT, "docs")))
-    put(join(documents, name), join(ROOT, "docs", name));
+  putManual(documents);
   putText(join(documents, "copyright"), copyright());
   putText(join(documents, "changelog.gz"), gzipSync(changelog(version, time), { level: 9 }));
   putText(

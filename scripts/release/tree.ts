@@ -6,6 +6,7 @@ import {
   lutimesSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -15,6 +16,7 @@ import {
   buildFishCompletion,
   buildZshCompletion,
 } from "../../src/cli/completion/scripts.ts";
+import { unlinkSourceFiles } from "./manual-links.ts";
 import type { Runtime } from "./runtime.ts";
 
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -62,6 +64,16 @@ export function putShare(directory: string, { zsh }: { readonly zsh: string }): 
   putText(join(directory, "bash-completion/completions/kvorum"), buildBashCompletion("kvorum"));
   putText(join(directory, zsh, "_kvorum"), buildZshCompletion("kvorum"));
   putText(join(directory, "fish/vendor_completions.d/kvorum.fish"), buildFishCompletion("kvorum"));
+}
+
+/** Installs the manual. */
+export function putManual(directory: string): void {
+  for (const page of listFilesRecursively(join(ROOT, "docs"))) {
+    const source = join(ROOT, "docs", page);
+    if (page.endsWith(".md"))
+      putText(join(directory, page), unlinkSourceFiles(page, readFileSync(source, "utf8")));
+    else put(join(directory, page), source);
+  }
 }
 
 export function put(to: string, from: string): void {

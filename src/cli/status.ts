@@ -28,7 +28,7 @@ const UNKNOWN = VERDICTS.indexOf("unknown");
 /** Longer than a client agent waits for a server, so that its error is the one to be printed. */
 const TIMEOUT_MS = 20_000;
 const NO_SERVER_ADVICE =
-  'Check the servers with "kvorum members". If this agent has no cluster yet, run "kvorum init".';
+  'Check the servers with "kvorum members". If this agent was in a cluster, check its data_dir. If it has no cluster yet, run "kvorum init".';
 
 /** The problems that can appear in normal operation, and that 0.5.0 did not report. */
 const LEGACY_IGNORED_CODES: readonly ProblemCode[] = ["service-lost", "background-job-failing"];

@@ -75,8 +75,10 @@ export async function installEpoch(plan: InstallPlan, target: InstallTarget): Pr
     state.tables.kv.put(createUpgradeHold(hold));
   const mayLoseLocks = mayLoseWrites(plan, servers) && target.isReplacedComplete !== true;
   if (!isRepeated) state.beginEpoch(epoch, meta.index, replaced, mayLoseLocks);
+  // An earlier epoch can have had other servers than those that this recovery drops.
+  const dropped = (replaced && own.configuration) ?? history.configuration;
   // The operator has chosen the size of a cluster whose servers are recovered together.
-  if (!isJoint) recordDroppedVoters(state, history.configuration.servers, servers);
+  if (!isJoint) recordDroppedVoters(state, dropped.servers, servers);
   let sizeBytes = 0;
   for (const chunk of state.snapshot().chunks()) {
     sizeBytes += chunk.length;

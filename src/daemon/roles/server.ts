@@ -169,6 +169,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         platform,
         pools,
         scope,
+        countConfiguredServers: () => raft.status().configuration.servers.length,
         onExhausted: () => stopping.begin("not-joined"),
       });
     if (startJoin.length > 0) await bootstrap();

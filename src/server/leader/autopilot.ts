@@ -19,6 +19,7 @@ import { canCommit } from "../replication-monitor.ts";
 import {
   countSpareVoters,
   listVoterIds,
+  needsEveryVoter,
   pruneServerLoss,
   recordServerLoss,
 } from "./server-losses.ts";
@@ -267,6 +268,9 @@ export class Autopilot {
     for (const { id, name } of raft.status().configuration.servers) {
       if (!left.has(id) || id === settings.id) continue;
       logger.info("Removing server that left", { server: name, id });
+      // A server that does not respond was removed with `force-leave`.
+      if (!this.#reachableServers().has(id) && needsEveryVoter(this.#context))
+        await recordServerLoss(this.#context, { id, name });
       await raft.changeMembership({ kind: "remove", id });
     }
   }

@@ -45,6 +45,17 @@ function isRetired({ state }: ServerContext, id: string): boolean {
   );
 }
 
+/**
+ * Reports whether one voter fewer would tolerate fewer failures than `bootstrap_expect` asks for.
+ * Returns false during an upgrade, which a lost server would keep from being finalized.
+ */
+export function needsEveryVoter(context: ServerContext): boolean {
+  const { members, settings, state } = context;
+  const expected = members.servers().find(({ id }) => id === settings.id)?.expect ?? 0;
+  const spare = countSpareVoters(listVoterIds(context).length - 1);
+  return state.clusterVersion >= LOG_VERSION && spare < countSpareVoters(expected);
+}
+
 /** Records a failed voter. Call it before the removal, so that a crash cannot hide the loss. */
 export async function recordServerLoss(
   context: ServerContext,

@@ -143,7 +143,9 @@ describe("status", () => {
       "3 unknown",
       "3 unknown",
     ]);
-    assert.equal((await run(["status"], { request: OVERVIEW, status: 500 })).code, 3);
+    const withoutServers = await run(["status"], { request: OVERVIEW, status: 500 });
+    assert.equal(withoutServers.code, 3);
+    assert.match(withoutServers.err, /If this agent was in a cluster, check its data_dir/);
     assert.equal((await run(["status", "-unknown"])).code, 3);
   });
 

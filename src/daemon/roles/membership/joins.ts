@@ -42,6 +42,8 @@ interface StartJoinsOptions {
   readonly platform: Platform;
   readonly pools: GossipPools;
   readonly scope: Scope;
+  /** Returns the size of this server's Raft configuration, or 0 before the cluster has formed. */
+  readonly countConfiguredServers?: () => number;
   /** Called when the retries are exhausted. */
   readonly onExhausted: () => void;
 }
@@ -55,6 +57,7 @@ export async function startConfiguredJoins({
   platform,
   pools,
   scope,
+  countConfiguredServers = () => 0,
   onExhausted,
 }: StartJoinsOptions): Promise<void> {
   const { join, datacenter } = config;
@@ -67,7 +70,9 @@ export async function startConfiguredJoins({
     retry: join.retryJoin,
     intervalMs: join.retryIntervalMs,
     maxAttempts: join.retryMax,
-    expectedServers: config.bootstrapExpect,
+    // A cluster that has become smaller must not wait for its removed servers.
+    countExpectedServers: () =>
+      Math.min(config.bootstrapExpect, countConfiguredServers() || Number.POSITIVE_INFINITY),
     clock,
     logger,
   };
@@ -82,7 +87,7 @@ export async function startConfiguredJoins({
       retry: join.retryJoinWan,
       intervalMs: join.retryIntervalWanMs,
       maxAttempts: join.retryMaxWan,
-      expectedServers: 0,
+      countExpectedServers: () => 0,
     });
     scope.use(floodJoin({ lan: pools.lan, wan, datacenter, platform }));
   }
@@ -182,8 +187,8 @@ interface GossipJoinOptions {
   readonly intervalMs: number;
   /** Maximum number of attempts, or 0 for no limit. */
   readonly maxAttempts: number;
-  /** The number of servers that a new cluster waits for, or 0. */
-  readonly expectedServers: number;
+  /** Returns the number of servers to wait for, or 0. */
+  readonly countExpectedServers: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -217,7 +222,7 @@ async function runRetryJoinLoop(plan: GossipJoinOptions, signal: AbortSignal): P
  * the agent has met no member after `retry_max` attempts.
  */
 async function joinUntilComplete(plan: GossipJoinOptions, signal: AbortSignal): Promise<void> {
-  const { pool, retry, intervalMs, maxAttempts, expectedServers, label, clock } = plan;
+  const { pool, retry, intervalMs, maxAttempts, countExpectedServers, label, clock } = plan;
   let attempts = 0;
   let waitedMs = 0;
   let hasMetMember = false;
@@ -225,7 +230,7 @@ async function joinUntilComplete(plan: GossipJoinOptions, signal: AbortSignal): 
     const result = await pool.join(retry);
     if (signal.aborted) return;
     hasMetMember ||= !isAlone(pool);
-    const hasServers = !lacksServer(pool) && countLiveServers(pool) >= expectedServers;
+    const hasServers = !lacksServer(pool) && countLiveServers(pool) >= countExpectedServers();
     if (result.joined > 0 && hasServers) return logJoin(plan, result, true);
     // Extra retries during the first interval let servers that start together find each other
     // quickly. They are not logged, and do not count toward `retry_max`.

@@ -1,6 +1,9 @@
+import { asJsonObject, asString } from "../../lib/util/json.ts";
 import { CONSUL_VERSION, KVORUM_VERSION } from "../../model/index.ts";
-import type { Command } from "../command.ts";
-import { failCommand } from "../command-helpers.ts";
+import { CLIENT_FLAGS } from "../api-flags.ts";
+import type { Command, Terminal } from "../command.ts";
+import { failCommand, withApiClient } from "../command-helpers.ts";
+import { escapeControlCharacters } from "../escape.ts";
 
 /** Protocol versions supported by Consul 1.8.7. */
 const PROTOCOL = { Default: 2, Min: 2, Max: 3 } as const;
@@ -8,7 +11,13 @@ const PROTOCOL = { Default: 2, Min: 2, Max: 3 } as const;
 export const versionCommand: Command = {
   usage: "version [options]",
   help: "Prints the version of Kvorum and the version of Consul that it is compatible with.",
+  api: CLIENT_FLAGS,
   flags: [
+    {
+      name: "agent",
+      kind: "bool",
+      help: "Prints the version of the running agent, instead of that of this program.",
+    },
     {
       name: "format",
       kind: "string",
@@ -18,29 +27,30 @@ export const versionCommand: Command = {
   ],
   async run(flags, terminal) {
     const format = flags.string("format", "pretty");
-    if (format === "json") {
-      terminal.print(
-        JSON.stringify(
-          {
-            Version: CONSUL_VERSION,
-            Revision: "",
-            Prerelease: "",
-            RPC: PROTOCOL,
-            Kvorum: KVORUM_VERSION,
-          },
-          null,
-          3,
-        ),
-      );
-      return 0;
-    }
-    if (format !== "pretty")
+    if (format !== "pretty" && format !== "json")
       return failCommand(terminal, `Invalid format: ${format}: must be pretty or json`);
-    terminal.print(`Kvorum v${KVORUM_VERSION}`);
-    terminal.print(`Compatible with Consul v${CONSUL_VERSION}`);
-    terminal.print(
-      `Protocol ${PROTOCOL.Default} spoken by default, understands ${PROTOCOL.Min} to ${PROTOCOL.Max}\n`,
-    );
-    return 0;
+    if (!flags.bool("agent")) return printVersion(KVORUM_VERSION, format, terminal);
+    const errorPrefix = "Error querying agent";
+    return withApiClient({ flags, terminal, errorPrefix }, async (client) => {
+      const response = await client.json("GET", "/v1/agent/version", { query: { kvorum: "" } });
+      const version = asString(asJsonObject(response)["Kvorum"]);
+      return version === ""
+        ? failCommand(terminal, `${errorPrefix}: it is older than 0.8.0, or is not Kvorum`)
+        : printVersion(escapeControlCharacters(version), format, terminal);
+    });
   },
 };
+
+function printVersion(version: string, format: "pretty" | "json", terminal: Terminal): number {
+  if (format === "json") {
+    const consul = { Version: CONSUL_VERSION, Revision: "", Prerelease: "", RPC: PROTOCOL };
+    terminal.print(JSON.stringify({ ...consul, Kvorum: version }, null, 3));
+    return 0;
+  }
+  terminal.print(`Kvorum v${version}`);
+  terminal.print(`Compatible with Consul v${CONSUL_VERSION}`);
+  terminal.print(
+    `Protocol ${PROTOCOL.Default} spoken by default, understands ${PROTOCOL.Min} to ${PROTOCOL.Max}\n`,
+  );
+  return 0;
+}

@@ -138,7 +138,33 @@ describe("agent", () => {
       assert.deepEqual(await kvorum(["agent", ...argv]), { code: 1, out: "", err }));
 });
 
+describe("version -agent", () => {
+  const request = "GET /v1/agent/version?kvorum=";
+
+  it("prints the release of the running agent, or fails if that reports none", async () => {
+    await using agent = await ScriptedAgent.start([
+      { request, answer: '{"Kvorum":"9.1.0"}' },
+      { request, answer: "{}" },
+    ]);
+    assert.match((await kvorum(["version", "-agent"], agent)).out, /^Kvorum v9\.1\.0\n/);
+    const { code, err } = await kvorum(["version", "-agent"], agent);
+    assert.equal(code, 1);
+    assert.match(err, /older than 0\.8\.0/);
+  });
+});
+
 describe("validate", () => {
+  it("warns of a missing certificate for HTTPS", async (t) => {
+    const directory = createTempDirectory("validate");
+    t.after(() => removeDirectory(directory));
+    const files = { cert_file: join(directory, "a.pem"), key_file: join(directory, "a.key") };
+    const settings = { data_dir: "/d", bind_addr: "127.0.0.1", ports: { https: 8501 }, ...files };
+    writeFileSync(join(directory, "a.json"), JSON.stringify(settings));
+    const { code, err } = await kvorum(["validate", directory]);
+    assert.equal(code, 0);
+    assert.match(err, /would fail to start HTTPS.*cert_file: open .*a\.pem/);
+  });
+
   it("loads configuration files the same way as the agent", async () => {
     const directory = createTempDirectory("validate");
     try {

@@ -9,7 +9,7 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson, writeJson, writeLargeJson } from "../../../lib/util/json.ts";
 import type { Authorizer } from "../../../model/acl/index.ts";
 import { memberFilterType } from "../../../model/filter/index.ts";
-import type { AgentMember } from "../../../model/index.ts";
+import { type AgentMember, KVORUM_VERSION } from "../../../model/index.ts";
 import { requirePermission } from "../agent-acl.ts";
 import { combineErrors, createBadRequestError } from "../errors.ts";
 import { respondWithList } from "../responses/list-response.ts";
@@ -33,10 +33,13 @@ export const agentRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/agent/version",
     description: "Get the Consul version that this agent reports",
-    parameters: [],
-    responses: { 200: "SHA, BuildDate, HumanVersion, FIPS" },
-    handle: (_call, { config }) =>
-      jsonResponse(writeJson({ SHA: "", BuildDate: "", HumanVersion: config.version, FIPS: "" })),
+    parameters: [queryParam("kvorum", "presence", "Also return the release of Kvorum")],
+    responses: { 200: "SHA, BuildDate, HumanVersion, FIPS, and Kvorum if requested" },
+    handle: ({ query }, { config }) => {
+      const consul = { SHA: "", BuildDate: "", HumanVersion: config.version, FIPS: "" };
+      const release = query.has("kvorum") && { Kvorum: KVORUM_VERSION };
+      return jsonResponse(writeJson({ ...consul, ...release }));
+    },
   },
   {
     method: "GET",

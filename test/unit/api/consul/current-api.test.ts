@@ -7,6 +7,7 @@ import type { AddressInfo, Server } from "node:net";
 import { describe, it } from "node:test";
 import { SignJWT } from "jose";
 import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
+import { KVORUM_VERSION } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { agent, json, kvorum, ROOT, send, useAclAgent } from "./acl-agent.ts";
 
@@ -351,6 +352,7 @@ describe("the API of current Consul", () => {
 
   it("reports the version and the metrics of current Consul", async () => {
     assert.equal((await json("GET agent/version")).HumanVersion, "1.8.7");
+    assert.equal((await json("GET agent/version?kvorum")).Kvorum, KVORUM_VERSION);
     await json("PUT kv/counted", 1);
     const { text } = await send("GET agent/metrics?format=prometheus");
     for (const series of [

@@ -12,10 +12,10 @@ import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
 import { exportConsulSnapshot } from "../../server/consul-snapshot/index.ts";
 import { type ArchiveHeader, inspectArchive } from "../../server/snapshot-archive/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
+import { describeRestoredTokens, listAclTokens } from "../backups/restored-tokens.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import { escapeControlCharacters } from "../escape.ts";
-import { describeRestoredTokens, listAclTokens } from "./restored-tokens.ts";
 import { KEY_FILE_FLAG, withSnapshotFile } from "./snapshot-file.ts";
 
 const FILE_NAME_PARTS = ["version", "dc", "node", "status"];

@@ -10,6 +10,7 @@ import { type CommandStep, matchesOutput, parseSections, type Step } from "./pag
 
 const RETRY_TIMEOUT_MS = 90_000;
 const RETRY_INTERVAL_MS = 500;
+const SERVER_COUNT = 3;
 
 /** Machines without a route out, on which a test follows pages of the manual. */
 export class Lab implements AsyncDisposable {
@@ -18,7 +19,10 @@ export class Lab implements AsyncDisposable {
   /** A machine for servers outside the cluster. `boot` does not start it. */
   readonly outside: Machine;
   readonly #network: Network;
-  #initOutput = "";
+  /** The tokens that `kvorum init` has printed: for managers, and then for workers. */
+  #joinTokens: readonly string[] = [];
+  /** The token that `kvorum init` or `kvorum acl token clone` has last printed. */
+  #printedToken = "";
   #lastOutput = "";
   /** The ACL token that the page last exported. */
   #token = "";
@@ -40,6 +44,14 @@ export class Lab implements AsyncDisposable {
 
   machine(name: string): Machine {
     return this.machines.find(({ host }) => host.name === name) ?? assert.fail(`No ${name}`);
+  }
+
+  /** Returns the machines that a prompt names. */
+  select(target: string): readonly Machine[] {
+    if (target === "all") return this.machines;
+    if (target === "servers") return this.machines.slice(0, SERVER_COUNT);
+    if (target === "clients") return this.machines.slice(SERVER_COUNT);
+    return [this.machine(target)];
   }
 
   /** Makes servers of all running agents, as the manual does. Returns the management token. */
@@ -89,8 +101,7 @@ export class Lab implements AsyncDisposable {
   }
 
   async #followStep(step: Step): Promise<void> {
-    const isForAll = step.kind === "file" || step.target === "all";
-    for (const machine of isForAll ? this.machines : [this.machine(step.target)]) {
+    for (const machine of this.select(step.target)) {
       if (step.kind === "file") machine.write(step.path, step.text);
       else await this.#runStep(machine, step);
     }
@@ -98,14 +109,17 @@ export class Lab implements AsyncDisposable {
 
   async #runStep(machine: Machine, step: CommandStep): Promise<void> {
     const title = `${machine.host.name}$ ${step.command}`;
+    const joinToken = this.#joinTokens[step.target === "clients" ? 1 : 0] ?? "";
     const command = step.command
       .replace("-keep=backup:…", /-keep=backup:\S+/.exec(this.#lastOutput)?.[0] ?? "")
-      .replace("SWMTKN-1-…", /SWMTKN-1-\S+/.exec(this.#initOutput)?.[0] ?? "")
-      .replace("KVORUM_HTTP_TOKEN=…", /KVORUM_HTTP_TOKEN=\S+/.exec(this.#initOutput)?.[0] ?? "");
+      .replace("SWMTKN-1-…", joinToken)
+      .replace("KVORUM_HTTP_TOKEN=…", `KVORUM_HTTP_TOKEN=${this.#printedToken}`);
     this.#token = /^export KVORUM_HTTP_TOKEN=(\S+)/.exec(command)?.[1] ?? this.#token;
     const attempt = async (): Promise<true> => {
       const output = await machine.run(step.flags.includes("fails") ? `! ${command}` : command);
-      if (command.includes("kvorum init")) this.#initOutput = output;
+      if (command.includes("kvorum init")) this.#joinTokens = output.match(/SWMTKN-1-\S+/g) ?? [];
+      if (/kvorum (init|acl token clone)/.test(command))
+        this.#printedToken = /(?:KVORUM_HTTP_TOKEN=|SecretID: +)(\S+)/.exec(output)?.[1] ?? "";
       this.#lastOutput = output;
       const message = `${title}\n${output}\nThe page shows:\n${step.output}`;
       assert.ok(matchesOutput(step, output), message);

@@ -66,11 +66,16 @@ export class Machine {
 
   /** Runs a command, and returns its standard output and error. Rejects if it fails. */
   async run(command: string): Promise<string> {
-    if (/^(sudo )?(apt|adduser|systemctl|poweroff|reboot)\b/.test(command))
-      return (await this.#simulate(command)) ?? "";
+    if (/^(sudo )?(apt|adduser|systemctl|poweroff|reboot)\b/.test(command)) {
+      const [simulated = "", ...rest] = command.split(" && ");
+      const output = (await this.#simulate(simulated)) ?? "";
+      return rest.length === 0 ? output : output + (await this.run(rest.join(" && ")));
+    }
     const script = this.#relocate(command)
       .replace(/^bin\/kvorum/, "kvorum")
       .replace("install -o kvorum", "install")
+      .replace(/sudo journalctl -u kvorum --since=@(\S+)/, (_, since) => this.#printLogSince(since))
+      .replaceAll("sudo -E ", "")
       .replaceAll("sudo ", "env -u KVORUM_HTTP_TOKEN ");
     const shell = ["timeout", "150", "bash", "--norc", "-c", SESSION, "bash", script];
     const configDir = this.#relocate("KVORUM_CONFIG_DIR=/etc/kvorum");
@@ -156,6 +161,12 @@ export class Machine {
         assert.fail(`The test cannot simulate: ${command}`);
     }
     return undefined;
+  }
+
+  /** Returns a command that prints the agent's log from a Unix time on. */
+  #printLogSince(seconds: string): string {
+    const log = join(dirname(this.#home), "agent.log");
+    return `awk -v since=$(date -u -d @${seconds} +%FT%T) '$1 ~ /^[0-9]+-/ && $1 >= since' ${log}`;
   }
 
   /** The arguments of `env` that replace the environment of the test. */

@@ -3,13 +3,15 @@ import assert from "node:assert/strict";
 
 interface FileStep {
   readonly kind: "file";
+  /** A machine or a group of machines. */
+  readonly target: string;
   readonly path: string;
   readonly text: string;
 }
 
 export interface CommandStep {
   readonly kind: "command";
-  /** The name in the prompt: a machine or `all`. */
+  /** The name in the prompt: a machine or a group of machines. */
   readonly target: string;
   readonly command: string;
   readonly output: string;
@@ -34,7 +36,8 @@ function parseSteps(page: string): readonly Step[] {
   const blocks = [...page.matchAll(/^```(\w[^\n]*)\n(.*?)^```$/gms)];
   return blocks.flatMap(([, fence = "", text = ""]): readonly Step[] => {
     const path = / file=(\S+)/.exec(fence)?.[1];
-    if (path !== undefined) return [{ kind: "file", path, text }];
+    const target = / on=(\S+)/.exec(fence)?.[1] ?? "all";
+    if (path !== undefined) return [{ kind: "file", target, path, text }];
     const [language, ...flags] = fence.split(" ");
     if (language !== "console") return [];
     return text.split(/^(?=[\w-]*\$ )/m).map((part) => parseCommand(part, flags));

@@ -22,14 +22,18 @@ class Drill implements AsyncDisposable {
   /** Only the store has this token, so the applications also prove that the ACLs survive. */
   readonly #token = randomUUID();
   readonly #clients = new StoreClients(`unix://${this.#socket}`, this.#token);
+  readonly #diskKey = randomBytes(32).toString("base64");
   readonly #epochs = new Set<string>();
   /** The keys that the backup may lack, in the order of their writes. */
   #recentKeys: readonly string[] = [];
 
   async boot(): Promise<void> {
     await Promise.all([this.lab.boot(), this.lab.outside.boot()]);
-    const key = randomBytes(32).toString("base64");
-    for (const machine of this.lab.machines) machine.write("disk.key", key);
+  }
+
+  formCluster(): Promise<void> {
+    for (const machine of this.lab.machines) machine.write("disk.key", this.#diskKey);
+    return this.lab.follow("docs/guides/store-production.md", {}, "Write a key");
   }
 
   async startClients(): Promise<void> {
@@ -93,6 +97,7 @@ class Drill implements AsyncDisposable {
     const writes = [...this.#clients.acknowledged];
     const cutoff = Math.max(...writes.map(([, time]) => time)) - MAX_BACKUP_LAG_MS;
     this.#recentKeys = writes.filter(([, time]) => time >= cutoff).map(([key]) => key);
+    await this.formCluster();
   }
 
   async checkRestore(t: TestContext): Promise<void> {
@@ -136,6 +141,7 @@ it("a cluster from `kvorum init` recovers from three incidents as written in the
   await using drill = new Drill();
   const { lab } = drill;
   await drill.boot();
+  await drill.formCluster();
   const checks = {
     Prepare: () => drill.startClients(),
     "Incident 1: all disks are damaged": () => drill.checkRefusal(lab.machines),

@@ -2,7 +2,7 @@ import { Client } from "../../../../src/api/client/index.ts";
 import {
   describeRestoredTokens,
   listAclTokens,
-} from "../../../../src/cli/consul/restored-tokens.ts";
+} from "../../../../src/cli/backups/restored-tokens.ts";
 import { REVIVED_TOKENS_NOTICE } from "../../../../src/model/revived-tokens.ts";
 import { defineCases } from "../cases.ts";
 import type { WorldAgent } from "../interfaces.ts";

@@ -143,6 +143,6 @@ async function convertChunk(text, ids) {
   if (/require\("\.\/chunk-|__now\(|module\.exports=__toCommonJS/.test(code))
     throw new Error(`Cannot convert the imports or exports of this chunk:\n${text.slice(0, 500)}`);
   const start =
-    '(function (require, __url, __import, __importNow, __loadS3Sdk) { "use strict"; let __exports = {};';
+    '(function (require, __url, __import, __importNow, __loadAwsSdk) { "use strict"; let __exports = {};';
   return { code: `${start}\n${code}return __exports; });\n`, imports };
 }

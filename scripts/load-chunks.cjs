@@ -22,7 +22,7 @@ function openChunks(name, onCompiled = () => undefined) {
   const url = pathToFileURL(filename).href;
   const bundle = openIndexed(filename);
   const cache = openCache(filename);
-  const loadS3Sdk = openModule(join(__dirname, "s3-sdk.cjs"));
+  const loadAwsSdk = openModule(join(__dirname, "aws-sdk.cjs"));
   const chunks = [];
 
   function evaluate(id) {
@@ -32,7 +32,7 @@ function openChunks(name, onCompiled = () => undefined) {
       cachedData: cache?.read(id),
     });
     onCompiled(id, script);
-    chunks[id] = script.runInThisContext()(require, url, importChunk, importChunkNow, loadS3Sdk);
+    chunks[id] = script.runInThisContext()(require, url, importChunk, importChunkNow, loadAwsSdk);
   }
 
   /** Adds the chunks that `id` needs and that have not run yet, each after its imports. */

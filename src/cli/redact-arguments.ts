@@ -16,6 +16,9 @@ const SECRETS: { readonly [command: string]: readonly string[] } = {
   notify: ["url", "secret"],
 };
 
+/** Matches an auto-join entry with credentials, and captures the flag before it, if any. */
+const AUTO_JOIN_SECRET = /^(--?retry-join(?:-wan)?=)?.*\b(?:secret_access_key|session_token)\b/s;
+
 /**
  * Returns the command line with secrets redacted, or `undefined` if it has none. File names are not
  * redacted.
@@ -28,6 +31,9 @@ export function redactSecretArguments(argv: readonly string[]): readonly string[
   const redacted = argv.map((word, at) => {
     if (/^(@|-|$)/.test(word) && !word.includes("=")) return word;
     if (at === last || isFlag(argv[at - 1] ?? "")) return HIDDEN;
+    const entry =
+      argv[0] === "agent" && !/^--?hcl=/.test(word) ? AUTO_JOIN_SECRET.exec(word) : null;
+    if (entry !== null) return `${entry[1] ?? ""}${HIDDEN}`;
     const [, flag = "", value = ""] = /^([^=]*)=(.*)$/s.exec(word) ?? [];
     return isFlag(flag) && !/^(@|-$|$)/.test(value) ? `${flag}=${HIDDEN}` : word;
   });

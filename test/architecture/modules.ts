@@ -23,6 +23,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "lib/template": [],
   "lib/archive": ["lib/platform"],
   "lib/docker-client": ["lib/platform"],
+  "lib/aws": ["lib/platform"],
   "lib/hcl": [],
   "lib/pki": [],
   "lib/platform": ["lib/platform/dial"],
@@ -226,7 +227,9 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "api/consul",
     "daemon/config",
   ],
+  "daemon/auto-join": ["lib/platform", "lib/platform/dial", "lib/aws", "daemon/config"],
   "daemon/backup": [
+    "lib/aws",
     "lib/platform",
     "model",
     "cluster/raft",
@@ -246,6 +249,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "daemon/backup",
   ],
   "daemon/roles": [
+    "daemon/auto-join",
     "daemon/recovery",
     "daemon/backup",
     "daemon/migration",

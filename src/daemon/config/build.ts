@@ -12,6 +12,7 @@ import { expandAddressLists, type HostNetworkInfo, readAddresses, readPorts } fr
 import { readAgentSettings } from "./agent.ts";
 import { readAuditSinks } from "./audit.ts";
 import { checkAutoConfig, readAutoConfigSettings } from "./auto-config.ts";
+import { type AutoJoin, removeLookups, restoreLookups } from "./auto-join.ts";
 import { readBackupSettings } from "./backup.ts";
 import { ConfigError, formatErrorList } from "./decode.ts";
 import { readDnsConfig } from "./dns.ts";
@@ -21,7 +22,7 @@ import { readGossipSettings } from "./gossip.ts";
 import { joinHostPort } from "./ip.ts";
 import { mergeSettings } from "./merge.ts";
 import { readMigrationSettings } from "./migration.ts";
-import { removeCloudAutoJoin, validateNewerConsulSettings } from "./newer-consul-rules.ts";
+import { validateNewerConsulSettings } from "./newer-consul-rules.ts";
 import { ConfigReader } from "./reader.ts";
 import { readResponseHeaders } from "./response-headers.ts";
 import type { HttpSettings, LogSettings, RuntimeConfig } from "./runtime.ts";
@@ -70,17 +71,17 @@ export interface HostInfo extends HostNetworkInfo {
  */
 export function buildConfig({
   settings,
+  autoJoin,
   devMode,
   host,
 }: {
   readonly settings: readonly SettingsTree[];
+  readonly autoJoin: AutoJoin;
   readonly devMode: boolean;
   readonly host: HostInfo;
 }): RuntimeConfig {
-  const addressWarnings: string[] = [];
-  const explicit = removeCloudAutoJoin(mergeSettings(settings), (text) =>
-    addressWarnings.push(text),
-  );
+  const addressWarnings = [...autoJoin.warnings];
+  const explicit = removeLookups(mergeSettings(settings));
   const merged = expandAddressLists(
     mergeSettings([DEFAULT_SETTINGS, ...(devMode ? [DEV_DEFAULT_SETTINGS] : []), explicit]),
     host.interfaces,
@@ -113,7 +114,10 @@ export function buildConfig({
     ports,
     addresses,
     gossip,
+    autoJoin,
   });
+  if (gossip.lan === undefined && autoJoin.lan.length > 0)
+    reader.warn("retry_join: auto-join needs gossip, and is ignored while ports.serf_lan is off");
   validateSettings(reader, { devMode, nodeName, datacenter, contentPath });
   validateNewerConsulSettings(reader);
   if (reader.errors.length > 0) throw new ConfigError(formatErrorList(reader.errors));
@@ -123,6 +127,7 @@ export function buildConfig({
   checkDistinctAddresses({ addresses, config });
   return deepFreeze({
     ...config,
+    merged: restoreLookups(config.merged, autoJoin),
     warnings: [
       ...addressWarnings,
       ...reader.warnings,
@@ -140,11 +145,21 @@ interface ResolvedSettings {
   readonly ports: RuntimeConfig["ports"];
   readonly addresses: ReturnType<typeof readAddresses>;
   readonly gossip: RuntimeConfig["gossip"];
+  readonly autoJoin: AutoJoin;
 }
 
 function assemble(
   reader: ConfigReader,
-  { devMode, nodeName, datacenter, contentPath, ports, addresses, gossip }: ResolvedSettings,
+  {
+    devMode,
+    nodeName,
+    datacenter,
+    contentPath,
+    ports,
+    addresses,
+    gossip,
+    autoJoin,
+  }: ResolvedSettings,
 ): RuntimeConfig {
   const expect = reader.number("bootstrap_expect", 0);
   return {
@@ -184,7 +199,11 @@ function assemble(
     bootstrapConfigEntries: readBootstrapConfigEntries(reader),
     audit: readAuditSinks(reader),
     telemetry: readSettings(reader, TELEMETRY_SETTINGS),
-    join: readSettings(reader, JOIN_SETTINGS),
+    join: {
+      ...readSettings(reader, JOIN_SETTINGS),
+      lookups: autoJoin.lan,
+      lookupsWan: autoJoin.wan,
+    },
     ui: { ...readSettings(reader, UI_SETTINGS), contentPath },
     access: readAclConfig(reader),
     agent: readAgentSettings(reader),

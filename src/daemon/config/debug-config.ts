@@ -25,6 +25,7 @@ export function buildDebugConfig(
     ...node(config, known),
     ...network(config),
     ...gossip(config),
+    ...describeRetryJoins(config),
     ...dns(config),
     ...raft(config),
     ...access(config),
@@ -134,6 +135,13 @@ function gossip({ gossip: { lan, wan, keyringFile }, ports }: RuntimeConfig): Js
     DisableKeyringFile: !keyringFile,
     SerfPortLAN: ports.serfLan,
     SerfPortWAN: ports.serfWan,
+  };
+}
+
+function describeRetryJoins({ join }: RuntimeConfig): JsonObject {
+  return {
+    RetryJoinLAN: [...join.retryJoin, ...join.lookups.map(({ redacted }) => redacted)],
+    RetryJoinWAN: [...join.retryJoinWan, ...join.lookupsWan.map(({ redacted }) => redacted)],
   };
 }
 

@@ -13,6 +13,7 @@ export {
 } from "./flags.ts";
 export type { NetInterface } from "./interfaces.ts";
 export { getIpFamily, isInNetwork } from "./ip.ts";
+export type { AwsLookup, JoinLookup, KubernetesLookup } from "./join-lookup.ts";
 export {
   type ConfigFileSystem,
   type ConfigOverride,

@@ -4,6 +4,7 @@ import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-par
 import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { readAutoJoin } from "./auto-join.ts";
 import { buildConfig, type HostInfo } from "./build.ts";
 import { ConfigError, decodeConfig } from "./decode.ts";
 import { convertFlagsToSettings, type FlagValues } from "./flags.ts";
@@ -76,9 +77,13 @@ export async function loadConfig({
     ...hcl.map((source) => source.settings),
   ]);
   const warnings = skipped.filter((path) => !namesFile(settings, path)).map(describeSkippedFile);
+  const own = omitKeys(settings, override?.drop ?? []);
+  // An override can come from another machine, which must not choose a command or an endpoint.
+  const autoJoin = await readAutoJoin(own);
   const config = explainSkippedFiles(warnings, () =>
     buildConfig({
-      settings: applyOverride(settings, override),
+      settings: override === undefined ? own : [override.defaults, ...own, override.settings],
+      autoJoin,
       devMode: flags.get("dev") === true,
       host: { ...host, hostName: () => override?.hostName ?? host.hostName() },
     }),
@@ -139,16 +144,13 @@ function namesFile(value: unknown, path: string): boolean {
   );
 }
 
-function applyOverride(
+function omitKeys(
   sources: readonly SettingsTree[],
-  override: ConfigOverride | undefined,
+  keys: readonly string[],
 ): readonly SettingsTree[] {
-  if (override === undefined) return sources;
-  const { drop, defaults, settings } = override;
-  const stored = sources.map((source) =>
-    Object.fromEntries(Object.entries(source).filter(([key]) => !drop.includes(key))),
+  return sources.map((source) =>
+    Object.fromEntries(Object.entries(source).filter(([key]) => !keys.includes(key))),
   );
-  return [defaults, ...stored, settings];
 }
 
 /**

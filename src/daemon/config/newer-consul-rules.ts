@@ -1,10 +1,8 @@
 import type { ConfigReader } from "./reader.ts";
-import { isSettingList, type SettingsTree, type SettingValue } from "./settings.ts";
 import { readSettings } from "./table/entry.ts";
 import { NEWER_CONSUL_SETTINGS, REQUEST_LIMIT_SETTINGS } from "./table/newer-consul.ts";
 
 const MIN_REJOIN_AGE_MS = 6 * 3_600_000;
-const JOIN_KEYS = ["start_join", "start_join_wan", "retry_join", "retry_join_wan"];
 
 /** Validates the settings that Consul added after 1.8.7, and records errors in `reader`. */
 export function validateNewerConsulSettings(reader: ConfigReader): void {
@@ -34,28 +32,4 @@ export function validateNewerConsulSettings(reader: ConfigReader): void {
     reader.errors.push("advertise_reconnect_timeout can only be used on a client");
   if (general.serverRejoinAgeMaxMs > 0 && general.serverRejoinAgeMaxMs < MIN_REJOIN_AGE_MS)
     reader.errors.push("server_rejoin_age_max must be at least 6h");
-}
-
-/**
- * Removes cloud auto-join entries from the join addresses, and warns about each. The warning names
- * only the provider, because the rest of an entry may hold credentials.
- */
-export function removeCloudAutoJoin(
-  settings: SettingsTree,
-  warn: (text: string) => void,
-): SettingsTree {
-  const filtered: Record<string, SettingValue> = {};
-  for (const key of JOIN_KEYS) {
-    const addresses = settings[key];
-    if (!isSettingList(addresses)) continue;
-    filtered[key] = addresses.filter((address) => {
-      const provider = /(?:^|\s)provider\s*=\s*"?([\w-]*)/.exec(String(address))?.[1];
-      if (provider === undefined) return true;
-      warn(
-        `${key}: cloud auto-join (provider=${provider}) is not supported, and the entry is ignored. List the servers' IP addresses, or a DNS name that resolves to them, or run \`kvorum join\` when the machine starts`,
-      );
-      return false;
-    });
-  }
-  return { ...settings, ...filtered };
 }

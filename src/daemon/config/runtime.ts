@@ -8,6 +8,7 @@ import type { AutoConfig } from "./auto-config.ts";
 import type { BackupSettings } from "./backup.ts";
 import type { DnsConfig } from "./dns.ts";
 import type { ListenAddress } from "./ip.ts";
+import type { JoinLookup } from "./join-lookup.ts";
 import type { MigrationSettings } from "./migration.ts";
 import type { SettingsTree } from "./settings.ts";
 import type { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./table/cluster.ts";
@@ -63,7 +64,11 @@ export interface LogSettings extends SettingValues<typeof LOG_SETTINGS> {
 
 type TelemetrySettings = SettingValues<typeof TELEMETRY_SETTINGS>;
 
-type JoinSettings = SettingValues<typeof JOIN_SETTINGS>;
+interface JoinSettings extends SettingValues<typeof JOIN_SETTINGS> {
+  /** The auto-join entries of `retry_join`. `retryJoin` holds only its addresses. */
+  readonly lookups: readonly JoinLookup[];
+  readonly lookupsWan: readonly JoinLookup[];
+}
 
 /** One gossip pool of this agent. */
 export interface GossipPoolSettings {

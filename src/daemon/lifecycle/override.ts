@@ -76,5 +76,5 @@ function accessSettings({
 
 /** Reports whether the configuration alone makes the agent a cluster member. */
 export function isConfiguredToJoin({ server, join }: RuntimeConfig): boolean {
-  return server || join.startJoin.length > 0 || join.retryJoin.length > 0;
+  return server || join.startJoin.length + join.retryJoin.length + join.lookups.length > 0;
 }

@@ -33,6 +33,7 @@ import { startAgentComponents } from "./components.ts";
 import { WanDatacenterRouter } from "./datacenters.ts";
 import { ServerHistory } from "./history/server-history.ts";
 import { bootstrapAlone } from "./history/sole-bootstrap.ts";
+import { RpcJoinAddresses } from "./membership/rpc-join-addresses.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveAsServer } from "./membership/leave.ts";
 import { GossipMemberSource, toLanPoolMember } from "./membership/member-source.ts";
@@ -63,13 +64,13 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
   const { scope, stopping } = createAgentScope(options, logger);
   try {
     const savedMembers = await listSavedMembers(options);
-    const joinAddresses = getJoinRpcAddresses(config);
+    const { startJoin, retryJoin, lookups } = config.join;
+    const joins = new RpcJoinAddresses(config);
     const storage = scope.use(
       await (options.openStorage ?? openNodeStorage)({
         directory: config.dataDir,
         wantedId: config.nodeId,
-        expectsPeers: async () =>
-          config.bootstrapExpect > 1 || joinAddresses.length > 0 || savedMembers.length > 0,
+        expectsPeers: async () => config.bootstrapExpect > 1 || joins.isConfigured || savedMembers.length > 0,
         platform,
         encryption,
       }),
@@ -112,7 +113,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     const lan = pools?.lan;
     const stored = await readEpochFile(platform.files, config.dataDir);
     const historyParts = { storage, raft, rpc, pools, stored, state: hub.state, scope };
-    const history = new ServerHistory(options, { ...historyParts, joinAddresses });
+    const history = new ServerHistory(options, { ...historyParts, listJoinAddresses: joins.list });
     const restoreGate = new RestoreGate(options, raft);
     const own: { tokens?: AgentTokenStore } = {};
     const server = scope.use(
@@ -131,11 +132,10 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     );
     scope.defer(() => handOver(server, options));
     history.start(server);
-    const { startJoin, retryJoin } = config.join;
-    const addresses = lan === undefined ? joinAddresses : [...retryJoin, ...savedMembers];
+    const addresses = lan === undefined ? joins.list() : [...retryJoin, ...savedMembers];
     const bootstrap = (): Promise<void> =>
       restoreGate.runWhenOpen(scope, () =>
-        bootstrapAlone(options, { raft, rpc, lan, history, scope, addresses }),
+        bootstrapAlone(options, { raft, rpc, lan, history, scope, addresses, lookups }),
       );
     if (startJoin.length === 0) await bootstrap();
     const live = new ReloadableSettings(config, platform, rpc);
@@ -171,6 +171,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         scope,
         countConfiguredServers: () => raft.status().configuration.servers.length,
         onExhausted: () => stopping.begin("not-joined"),
+        onFound: joins.setFound,
       });
     if (startJoin.length > 0) await bootstrap();
     stopping.checkpoint();
@@ -286,7 +287,7 @@ function buildServer(
     raft,
     rpc,
     hub,
-    joins: pools === undefined ? getJoinRpcAddresses(config) : [],
+    joins: pools === undefined ? new RpcJoinAddresses(config).list() : [],
     spoolDirectory: config.dataDir || tmpdir(),
     expect: config.bootstrapExpect,
     admit: (method) => requestLimiter.admit(method),
@@ -376,18 +377,6 @@ async function startRaftNode(
       rpc.announceDiskFailure();
       stopping.begin("disk");
     },
-  });
-}
-
-/**
- * Converts the join addresses to RPC addresses (`ip:port`). If an address has no port or has the
- * gossip port, the server RPC port is used.
- */
-function getJoinRpcAddresses({ join, ports }: RuntimeConfig): readonly string[] {
-  return [...join.startJoin, ...join.retryJoin].map((hint) => {
-    const [, host = hint, port] = /^(\[[^\]]+\]|[^:]+):(\d+)$/.exec(hint) ?? [];
-    if (port !== undefined && Number(port) !== ports.serfLan) return hint;
-    return `${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${ports.server}`;
   });
 }
 

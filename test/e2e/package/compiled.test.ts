@@ -27,7 +27,7 @@ const { importChunk, count } = require("./load-chunks.cjs").openChunks(name, (id
   if (script.cachedDataRejected === false) accepted += 1;
 });
 const cache = require("./load.cjs").getCachePath(name);
-for (const file of [name, cache, "s3-sdk.cjs"]) require("node:fs").rmSync(file);
+for (const file of [name, cache, "aws-sdk.cjs"]) require("node:fs").rmSync(file);
 Promise.all(Array.from({ length: count }, (_, id) => importChunk(id))).then(() =>
   console.log(JSON.stringify({ count, accepted })),
 );
@@ -78,7 +78,7 @@ describe("the bundle of the agent", () => {
     const directory = createTempDirectory("chunks");
     try {
       const built = readFileSync(join(ROOT, "dist/.built"), "utf8").split("\n");
-      const others = ["load.cjs", "s3-sdk.cjs"];
+      const others = ["load.cjs", "aws-sdk.cjs"];
       const files = built.filter((name) => name.includes("chunks") || others.includes(name));
       for (const name of files) copyFileSync(join(ROOT, "dist", name), join(directory, name));
       const bundle = files.find((name) => name.endsWith(".chunks")) ?? "";

@@ -276,6 +276,8 @@ export function createServerConfig(
       retryMax: 0,
       startJoinWan: [],
       retryJoinWan: [],
+      lookups: [],
+      lookupsWan: [],
       retryIntervalWanMs: 1_000,
       retryMaxWan: 0,
       rejoinAfterLeave: false,

@@ -1,14 +1,17 @@
 // Configures the S3 client from the standard AWS variables. The SDK's defaults for the region and
 // the credentials would query the instance metadata service, so both are always set here.
 import type { S3Client, S3ClientConfig } from "@aws-sdk/client-s3";
-import { KvorumError, wrapError } from "../../../lib/util/errors.ts";
+import {
+  createVariableReader,
+  readCaBundle,
+  sdk,
+  selectCredentials,
+  type VariableReader,
+} from "../../../lib/aws/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import type { DestinationOptions } from "./interfaces.ts";
-import { sdk } from "./s3-sdk.ts";
 
 const DEFAULT_REGION = "us-east-1";
-
-/** Returns a variable without surrounding white space, or an empty string if it is unset. */
-type VariableReader = (name: string) => string;
 
 /**
  * Creates the client on first use, so that an invalid variable fails the backup and not the server.
@@ -27,11 +30,8 @@ export class S3ClientCache {
   async get(): Promise<S3Client> {
     if (this.#isValid && this.#current !== undefined) return this.#current.client;
     const { env = {}, platform } = this.#options;
-    const read: VariableReader = (name) => env[name]?.trim() ?? "";
-    const caPath = read("AWS_CA_BUNDLE");
-    const ca = caPath === "" ? undefined : (await platform.files.read(caPath))?.toString();
-    if (caPath !== "" && ca === undefined)
-      throw new KvorumError("config", `AWS_CA_BUNDLE "${caPath}" does not exist`);
+    const read = createVariableReader(env);
+    const ca = await readCaBundle(read, platform.files);
     // The new client takes over the connections, because other requests may be using them.
     const previous = this.#current;
     const handler = previous?.ca === ca ? previous?.client.config.requestHandler : undefined;
@@ -84,28 +84,4 @@ function createS3Client(
     { step: "build" },
   );
   return client;
-}
-
-function selectCredentials(
-  read: VariableReader,
-  region: string,
-): NonNullable<S3ClientConfig["credentials"]> {
-  const accessKeyId = read("AWS_ACCESS_KEY_ID");
-  const secretAccessKey = read("AWS_SECRET_ACCESS_KEY");
-  const sessionToken = read("AWS_SESSION_TOKEN");
-  if ((accessKeyId === "") !== (secretAccessKey === ""))
-    throw new KvorumError("config", "set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
-  if (accessKeyId !== "")
-    return { accessKeyId, secretAccessKey, ...(sessionToken !== "" && { sessionToken }) };
-  const clientConfig = { region };
-  if (read("AWS_WEB_IDENTITY_TOKEN_FILE") !== "") return sdk.fromTokenFile({ clientConfig });
-  if (read("AWS_CONTAINER_CREDENTIALS_FULL_URI") || read("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"))
-    return sdk.fromHttp({});
-  if (read("AWS_EC2_METADATA_DISABLED").toLowerCase() === "false")
-    return sdk.fromInstanceMetadata();
-  const readProfile = sdk.fromIni({ clientConfig, ignoreCache: true });
-  return () =>
-    readProfile().catch((error: unknown) => {
-      throw wrapError("config", "AWS_ACCESS_KEY_ID is not set, and no profile is usable", error);
-    });
 }

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import type { CompletedPart, S3Client } from "@aws-sdk/client-s3";
+import { sdk } from "../../../lib/aws/index.ts";
 import { assert, crashOnBug } from "../../../lib/util/assert.ts";
 import {
   getErrorMessage,
@@ -14,7 +15,6 @@ import { S3_PART_BYTES, S3_POLL_INTERVAL_MS } from "../limits.ts";
 import { runWithDeadline } from "./deadline.ts";
 import type { Destination, DestinationOptions, ObjectContent } from "./interfaces.ts";
 import { S3ClientCache } from "./s3-client.ts";
-import { sdk } from "./s3-sdk.ts";
 
 const NOT_FOUND_ERRORS = ["NoSuchKey", "NoSuchBucket"];
 

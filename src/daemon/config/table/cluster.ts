@@ -14,10 +14,9 @@ export const JOIN_SETTINGS = {
   }),
   retryJoin: stringListSetting(
     "retry_join",
-    "Address of a member to join, retried until it succeeds.",
+    "Address of a member to join, or a `provider=` or `exec=` lookup, retried until it succeeds.",
     {
       flag: "retry-join",
-      shown: "RetryJoinLAN",
     },
   ),
   retryIntervalMs: durationSetting("retry_interval", "Time to wait between join attempts.", {
@@ -36,10 +35,9 @@ export const JOIN_SETTINGS = {
   ),
   retryJoinWan: stringListSetting(
     "retry_join_wan",
-    "Address of a server in another datacenter to join, retried until it succeeds.",
+    "Address of a server in another datacenter to join, or a lookup, retried until it succeeds.",
     {
       flag: "retry-join-wan",
-      shown: "RetryJoinWAN",
     },
   ),
   retryIntervalWanMs: durationSetting(

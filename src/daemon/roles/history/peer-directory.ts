@@ -25,8 +25,8 @@ interface PeerDirectoryOptions {
   readonly random: RandomSource;
   readonly rpc: RpcTransport;
   readonly pools: GossipPools | undefined;
-  /** The RPC addresses of `start_join` and `retry_join`. */
-  readonly joinAddresses: readonly string[];
+  /** Returns the RPC addresses of `start_join`, `retry_join` and the latest lookup. */
+  listJoinAddresses(): readonly string[];
   listMembers(): readonly Member[];
   listConfigured(): readonly RaftConfigurationServer[];
 }
@@ -54,7 +54,7 @@ export class PeerDirectory {
 
   /** Calls the known addresses that no live member of the pool has. */
   async searchOutsidePool(): Promise<void> {
-    const { self, pools, joinAddresses, listConfigured } = this.#options;
+    const { self, pools, listJoinAddresses, listConfigured } = this.#options;
     const refusals = pools?.countClusterRefusals?.() ?? 0;
     const inPool = [self, ...this.#listInPool()];
     const absent = [...listConfigured(), ...this.#outsidePool].filter(({ id }) =>
@@ -62,7 +62,7 @@ export class PeerDirectory {
     );
     const addresses = new Set([
       ...absent.map(({ address }) => address),
-      ...(refusals > this.#refusals ? joinAddresses : []),
+      ...(refusals > this.#refusals ? listJoinAddresses() : []),
     ]);
     this.#refusals = refusals;
     for (const { address } of inPool) addresses.delete(address);

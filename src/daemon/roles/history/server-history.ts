@@ -27,7 +27,7 @@ const REQUEST_FILE_PATTERN = /^recovery-\w+\.request$/;
 
 interface HistoryParts extends Omit<ServerEpochParts, "listPeers" | "lan"> {
   readonly pools: GossipPools | undefined;
-  readonly joinAddresses: readonly string[];
+  listJoinAddresses(): readonly string[];
   readonly state: StateStore;
   readonly scope: Scope;
 }

@@ -5,6 +5,8 @@ import type { RpcTransport } from "../../../cluster/rpc/index.ts";
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { ignoreOperationalError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
+import type { JoinLookup } from "../../config/index.ts";
+import { attemptJoin } from "../membership/join-attempt.ts";
 import type { NodeOptions } from "../options.ts";
 import { setTag } from "../self-reports.ts";
 import type { ServerHistory } from "./server-history.ts";
@@ -19,12 +21,13 @@ interface BootstrapParts {
   readonly scope: Scope;
   /** The configured and remembered members: gossip addresses or, without gossip, RPC addresses. */
   readonly addresses: readonly string[];
+  readonly lookups: readonly JoinLookup[];
 }
 
 /** Starts a cluster at once if the server knows of no peer, and otherwise after asking them. */
 export async function bootstrapAlone(options: NodeOptions, parts: BootstrapParts): Promise<void> {
   const { config, platform } = options;
-  const { raft, rpc, lan, history, addresses } = parts;
+  const { raft, rpc, lan, history, addresses, lookups } = parts;
   const isEmpty = (): boolean => raft.status().term === 0 && raft.fault === undefined;
   if (!(config.bootstrap || config.devMode) || !isEmpty()) return;
   const self = {
@@ -34,10 +37,10 @@ export async function bootstrapAlone(options: NodeOptions, parts: BootstrapParts
     suffrage: "voter",
   } as const;
   const bootstrap = (): Promise<void> => raft.bootstrap([self], createEpoch(platform.random));
-  if (addresses.length + history.listAbsentPeers().length + history.listPeers().length === 0)
-    return bootstrap();
+  const leads = [addresses, lookups, history.listAbsentPeers(), history.listPeers()];
+  if (leads.every(({ length }) => length === 0)) return bootstrap();
   parts.scope.spawn("bootstrap", async (signal) => {
-    await waitUnlessAborted(lan?.join(addresses), signal);
+    await waitUnlessAborted(lan && attemptJoin(lan, parts, platform, signal), signal);
     if (config.devMode && lan !== undefined && !signal.aborted) setTag(lan, DEV_CANDIDATE_TAG, "1");
     let logged = "";
     for (; !signal.aborted; await sleepUnlessAborted(platform.clock, RETRY_INTERVAL_MS, signal)) {

@@ -6,7 +6,6 @@ import {
   parseServerTags,
 } from "../../../cluster/gossip/index.ts";
 import {
-  type Clock,
   formatAddress,
   type Logger,
   type Platform,
@@ -17,7 +16,8 @@ import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import type { GossipPools } from "../options.ts";
+import type { GossipPools, NodePlatform } from "../options.ts";
+import { attemptJoin, type JoinAttempt, type JoinTargets } from "./join-attempt.ts";
 
 /**
  * Interval at which a server checks for local servers that are missing from the WAN pool. Matches
@@ -39,13 +39,15 @@ const INITIAL_JOIN_BACKOFF_MS = 500;
 
 interface StartJoinsOptions {
   readonly config: RuntimeConfig;
-  readonly platform: Platform;
+  readonly platform: NodePlatform;
   readonly pools: GossipPools;
   readonly scope: Scope;
   /** Returns the size of this server's Raft configuration, or 0 before the cluster has formed. */
   readonly countConfiguredServers?: () => number;
   /** Called when the retries are exhausted. */
   readonly onExhausted: () => void;
+  /** Receives the addresses that the lookups of `retry_join` have returned in an attempt. */
+  readonly onFound?: (addresses: readonly string[]) => void;
 }
 
 /**
@@ -59,21 +61,22 @@ export async function startConfiguredJoins({
   scope,
   countConfiguredServers = () => 0,
   onExhausted,
+  onFound,
 }: StartJoinsOptions): Promise<void> {
   const { join, datacenter } = config;
   const logger = platform.log.logger.named("agent");
-  const { clock } = platform;
   const lan: GossipJoinOptions = {
     pool: pools.lan,
     label: "LAN",
     now: join.startJoin,
-    retry: join.retryJoin,
+    retry: { addresses: join.retryJoin, lookups: join.lookups },
+    onFound,
     intervalMs: join.retryIntervalMs,
     maxAttempts: join.retryMax,
     // A cluster that has become smaller must not wait for its removed servers.
     countExpectedServers: () =>
       Math.min(config.bootstrapExpect, countConfiguredServers() || Number.POSITIVE_INFINITY),
-    clock,
+    platform,
     logger,
   };
   const { wan } = pools;
@@ -84,7 +87,8 @@ export async function startConfiguredJoins({
       pool: wan,
       label: "WAN",
       now: join.startJoinWan,
-      retry: join.retryJoinWan,
+      retry: { addresses: join.retryJoinWan, lookups: join.lookupsWan },
+      onFound: undefined,
       intervalMs: join.retryIntervalWanMs,
       maxAttempts: join.retryMaxWan,
       countExpectedServers: () => 0,
@@ -182,14 +186,15 @@ interface GossipJoinOptions {
   readonly label: string;
   /** Addresses that are tried once. Failure aborts startup. */
   readonly now: readonly string[];
-  /** Addresses that are retried in the background. */
-  readonly retry: readonly string[];
+  /** Addresses and lookups that are retried in the background. */
+  readonly retry: JoinTargets;
+  readonly onFound: StartJoinsOptions["onFound"];
   readonly intervalMs: number;
   /** Maximum number of attempts, or 0 for no limit. */
   readonly maxAttempts: number;
   /** Returns the number of servers to wait for, or 0. */
   readonly countExpectedServers: () => number;
-  readonly clock: Clock;
+  readonly platform: NodePlatform;
   readonly logger: Logger;
 }
 
@@ -204,14 +209,15 @@ async function joinStartupPeers({ pool, now, label, logger }: GossipJoinOptions)
 
 /** Joins the `retry_join` addresses, and again whenever this agent is alone or knows no server. */
 async function runRetryJoinLoop(plan: GossipJoinOptions, signal: AbortSignal): Promise<void> {
-  const { pool, retry, intervalMs, clock } = plan;
-  if (retry.length === 0) return;
+  const { pool, retry, intervalMs } = plan;
+  const { clock } = plan.platform;
+  if (retry.addresses.length + retry.lookups.length === 0) return;
   await joinUntilComplete(plan, signal);
   for (;;) {
     await sleepUnlessAborted(clock, Math.max(REJOIN_INTERVAL_MS, intervalMs), signal);
     if (signal.aborted || pool.stopped) return;
     if (!lacksServer(pool)) continue;
-    const result = await pool.join(retry);
+    const result = await joinRetryTargets(plan, signal);
     if (!signal.aborted) logJoin(plan, result, !lacksServer(pool));
   }
 }
@@ -219,15 +225,16 @@ async function runRetryJoinLoop(plan: GossipJoinOptions, signal: AbortSignal): P
 /**
  * Joins until an address has responded and the expected servers are known. A member that has found
  * this agent first is not enough, because it may know no others. Rejects with code `unavailable` if
- * the agent has met no member after `retry_max` attempts.
+ * the agent has met no member after `retry_max` attempts that had an address to try.
  */
 async function joinUntilComplete(plan: GossipJoinOptions, signal: AbortSignal): Promise<void> {
-  const { pool, retry, intervalMs, maxAttempts, countExpectedServers, label, clock } = plan;
+  const { pool, intervalMs, maxAttempts, countExpectedServers, label } = plan;
+  const { clock } = plan.platform;
   let attempts = 0;
   let waitedMs = 0;
   let hasMetMember = false;
   for (let round = 0; !signal.aborted && !pool.stopped; round++) {
-    const result = await pool.join(retry);
+    const result = await joinRetryTargets(plan, signal);
     if (signal.aborted) return;
     hasMetMember ||= !isAlone(pool);
     const hasServers = !lacksServer(pool) && countLiveServers(pool) >= countExpectedServers();
@@ -236,7 +243,7 @@ async function joinUntilComplete(plan: GossipJoinOptions, signal: AbortSignal): 
     // quickly. They are not logged, and do not count toward `retry_max`.
     const leftMs = intervalMs - waitedMs;
     if (round === 0 || leftMs <= 0) {
-      attempts++;
+      if (plan.retry.addresses.length + result.found.length > 0) attempts++;
       if (result.joined === 0 && !hasMetMember && maxAttempts > 0 && attempts >= maxAttempts)
         throw new KvorumError(
           "unavailable",
@@ -250,13 +257,24 @@ async function joinUntilComplete(plan: GossipJoinOptions, signal: AbortSignal): 
   }
 }
 
+async function joinRetryTargets(
+  { pool, retry, platform, onFound }: GossipJoinOptions,
+  signal: AbortSignal,
+): Promise<JoinAttempt> {
+  const attempt = await attemptJoin(pool, retry, platform, signal);
+  if (attempt.found.length > 0) onFound?.(attempt.found);
+  return attempt;
+}
+
 function logJoin(
   { logger, label, intervalMs }: GossipJoinOptions,
-  { joined, errors }: JoinResult,
+  { joined, errors, failedLookups }: JoinAttempt,
   isComplete: boolean,
 ): void {
+  for (const failure of failedLookups)
+    logger.warn("Failed to look up addresses to join", { pool: label, ...failure });
   if (isComplete) logger.info("Join completed", { pool: label, members: joined });
-  else if (joined === 0)
+  else if (joined === 0 && errors.length > 0)
     logger.warn("Join failed, will retry", {
       pool: label,
       afterMs: intervalMs,

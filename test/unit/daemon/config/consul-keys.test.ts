@@ -81,15 +81,6 @@ describe("the configuration keys of current Consul", () => {
     for (const flag of LATER_FLAGS) assert.ok(KVORUM_AGENT_FLAGS.some(({ name }) => name === flag));
   });
 
-  it("warns about cloud auto-join without printing its credentials", async () => {
-    const { join, warnings } = await loadServerConfig({
-      retry_join: ["provider=aws tag_key=a secret_access_key=hunter2", "10.0.0.1"],
-    });
-    assert.deepEqual(join.retryJoin, ["10.0.0.1"]);
-    assert.match(warnings.join(), /retry_join: cloud auto-join \(provider=aws\).*DNS name/);
-    assert.doesNotMatch(warnings.join(), /hunter2/);
-  });
-
   it("loads a .JSON file passed by name, but skips and reports it when loading its directory", async () => {
     const files = { "d/agent.JSON": '{"data_dir": "/d"}' };
     assert.equal((await load({ flags: { "config-file": ["d/agent.JSON"] }, files })).dataDir, "/d");

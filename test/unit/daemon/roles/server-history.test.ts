@@ -44,7 +44,7 @@ async function checkDirectory({
   const platform = { clock, files, jobs: { add: () => undefined }, log: { logger: SILENT } };
   const args = [
     { config: { dataDir: "data" }, platform, encryption: {} },
-    { raft, scope, storage: {}, rpc: {}, joinAddresses: [] },
+    { raft, scope, storage: {}, rpc: {}, listJoinAddresses: () => [] },
   ] as unknown as ConstructorParameters<typeof ServerHistory>;
   new ServerHistory(...args).start({ members: () => [] } as unknown as Server);
   await clock.run(2_000, 1_000);

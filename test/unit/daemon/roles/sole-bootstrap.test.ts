@@ -33,6 +33,7 @@ async function startsCluster(scenario: Scenario): Promise<boolean> {
   const platform = { clock, random: { bytes: Buffer.alloc }, log: { logger: SILENT } };
   const join = async () => {
     isPeerKnown = peer !== undefined;
+    return { joined: 0, errors: [] };
   };
   const parts = {
     raft: {
@@ -63,6 +64,7 @@ async function startsCluster(scenario: Scenario): Promise<boolean> {
     },
     scope: { spawn: (_name: string, run: (signal: AbortSignal) => unknown) => run(signal) },
     addresses: peer === undefined || isPeerKnown ? [] : ["peer"],
+    lookups: [],
   };
   const args = [{ config, platform }, parts] as unknown as Parameters<typeof bootstrapAlone>;
   await bootstrapAlone(...args);

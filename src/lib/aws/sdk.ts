@@ -1,5 +1,5 @@
-// The parts of the AWS SDK that backups use. The build makes this module a file of its own, which a
-// process reads only when it opens an `s3://` destination.
+// The parts of the AWS SDK that backups and auto-join use. The build makes this module a file of its
+// own, which a process reads only when it opens an `s3://` destination or looks up EC2 instances.
 import {
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,
@@ -14,7 +14,13 @@ import {
 import { fromHttp } from "@aws-sdk/credential-provider-http";
 import { fromIni } from "@aws-sdk/credential-provider-ini";
 import { fromTokenFile } from "@aws-sdk/credential-provider-web-identity";
-import { fromInstanceMetadata } from "@smithy/credential-provider-imds";
+import { parseXML } from "@aws-sdk/xml-builder";
+import { Sha256 } from "@smithy/core/checksum";
+import {
+  fromInstanceMetadata,
+  getInstanceMetadataEndpoint,
+} from "@smithy/credential-provider-imds";
+import { SignatureV4 } from "@smithy/signature-v4";
 
 export const sdk = {
   AbortMultipartUploadCommand,
@@ -25,9 +31,13 @@ export const sdk = {
   ListObjectsV2Command,
   PutObjectCommand,
   S3Client,
+  Sha256,
+  SignatureV4,
   UploadPartCommand,
   fromHttp,
   fromIni,
   fromInstanceMetadata,
   fromTokenFile,
+  getInstanceMetadataEndpoint,
+  parseXML,
 };

@@ -1,0 +1,1 @@
+export { lookUpAddresses } from "./look-up.ts";

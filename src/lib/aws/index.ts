@@ -1,0 +1,8 @@
+export {
+  type AwsCredentials,
+  createVariableReader,
+  readCaBundle,
+  selectCredentials,
+  type VariableReader,
+} from "./environment.ts";
+export { sdk } from "./sdk.ts";

@@ -134,9 +134,8 @@ async function describeInstances(
   );
   const document = parseXml(text);
   if (status !== 200) {
-    const parts = ["Code", "Message"].flatMap((name) =>
-      selectTexts(document, `Response/Errors/Error/${name}`),
-    );
+    const [root = {}] = Object.values(asJsonObject(document));
+    const parts = ["Code", "Message"].flatMap((name) => selectTexts(root, `Errors/Error/${name}`));
     const secrets = [
       credentials.sessionToken,
       credentials.secretAccessKey,

@@ -1,5 +1,6 @@
 // Finds the Kubernetes API server and its credentials, in a kubeconfig or in the agent's own pod.
 import { delimiter, dirname, join, resolve } from "node:path";
+import { parseDocument } from "yaml";
 import { formatAddress, type TlsIdentity } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
@@ -67,19 +68,18 @@ export async function loadApiServerAccess(
 }
 
 async function readKubeconfigs(path: string, context: LookupContext): Promise<readonly Section[]> {
-  if (path !== "") return [await parseKubeconfig(path, await readFile(path, context))];
+  if (path !== "") return [parseKubeconfig(path, await readFile(path, context))];
   const { KUBECONFIG: listed, HOME: home } = context.env;
   const defaults = home ? [join(home, ".kube", "config")] : [];
   const configs: Section[] = [];
   for (const candidate of listed ? listed.split(delimiter) : defaults) {
     const content = candidate === "" ? undefined : await context.files.read(candidate);
-    if (content !== undefined) configs.push(await parseKubeconfig(candidate, content));
+    if (content !== undefined) configs.push(parseKubeconfig(candidate, content));
   }
   return configs;
 }
 
-async function parseKubeconfig(path: string, content: Buffer): Promise<Section> {
-  const { parseDocument } = await import("yaml");
+function parseKubeconfig(path: string, content: Buffer): Section {
   const document = parseDocument(content.toString());
   const [error] = document.errors;
   // The parser's message quotes the line, which may hold a token.

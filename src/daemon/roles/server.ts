@@ -33,12 +33,12 @@ import { startAgentComponents } from "./components.ts";
 import { WanDatacenterRouter } from "./datacenters.ts";
 import { ServerHistory } from "./history/server-history.ts";
 import { bootstrapAlone } from "./history/sole-bootstrap.ts";
-import { RpcJoinAddresses } from "./membership/rpc-join-addresses.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveAsServer } from "./membership/leave.ts";
 import { GossipMemberSource, toLanPoolMember } from "./membership/member-source.ts";
 import { listSavedMembers, openGossipPools } from "./membership/pools.ts";
 import { enforceMaxRejoinAge } from "./membership/rejoin-age.ts";
+import { RpcJoinAddresses } from "./membership/rpc-join-addresses.ts";
 import { createServerGossipOperations } from "./membership/server-pools.ts";
 import type { GossipPools, NodeOptions, OpenedStorage, RunningServer } from "./options.ts";
 import { rejoinConnectedServers } from "./reconnecting.ts";
@@ -70,7 +70,8 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       await (options.openStorage ?? openNodeStorage)({
         directory: config.dataDir,
         wantedId: config.nodeId,
-        expectsPeers: async () => config.bootstrapExpect > 1 || joins.isConfigured || savedMembers.length > 0,
+        expectsPeers: async () =>
+          config.bootstrapExpect > 1 || joins.isConfigured || savedMembers.length > 0,
         platform,
         encryption,
       }),

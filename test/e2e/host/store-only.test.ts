@@ -275,6 +275,23 @@ function defineTests(): void {
     await until("all are loaded", () => listLoaded().length === KUBERNETES_MARKERS.length);
   });
 
+  it("loads only the auto-join code that its retry_join needs", async () => {
+    const recorder = join(directory, "record.cjs");
+    writeFileSync(recorder, CHUNK_RECORDER);
+    const listLoaded = async (name: string, entry: string): Promise<readonly string[]> => {
+      const env = { NODE_OPTIONS: `--require=${recorder}`, COMPILED: join(directory, name) };
+      await waitForCatalog(start(["-bootstrap"], { retry_join: [entry] }, env), 1);
+      const source = readFileSync(env.COMPILED, "utf8").replaceAll("\\\n", "");
+      const markers = ["tag_value", "lookup did not finish", "DescribeInstances", "auto-join-port"];
+      return markers.filter((marker) => source.includes(marker));
+    };
+    assert.deepEqual(await listLoaded("address", "127.0.0.254"), []);
+    assert.deepEqual(await listLoaded("exec", "exec=false"), [
+      "tag_value",
+      "lookup did not finish",
+    ]);
+  });
+
   it("loads Raft and the state machine on a server, but not on a client", async () => {
     const recorder = join(directory, "record.cjs");
     writeFileSync(recorder, CHUNK_RECORDER);

@@ -15,10 +15,15 @@ const POLICY = {
 };
 
 /** Calls an action without a valid signature, and returns the text of one response element. */
-async function call(service: string, form: Record<string, string>): Promise<(name: string) => string> {
+async function call(
+  service: string,
+  form: Record<string, string>,
+): Promise<(name: string) => string> {
   const response = await fetch(ENDPOINT, {
     method: "POST",
-    headers: { Authorization: `AWS4-HMAC-SHA256 Credential=a/20200101/us-east-1/${service}/aws4_request` },
+    headers: {
+      Authorization: `AWS4-HMAC-SHA256 Credential=a/20200101/us-east-1/${service}/aws4_request`,
+    },
     body: new URLSearchParams(form),
   });
   const text = await response.text();
@@ -45,58 +50,69 @@ function formatEntry(role: string, id: string, secret: string): string {
   return `provider=aws tag_key=role tag_value="${role}" region=us-east-1 endpoint=${ENDPOINT} ${keys}`;
 }
 
-inNamespace("agents find their servers in moto's EC2", { file: import.meta.url, tools: [MOTO] }, () =>
-  describe("provider=aws", { timeout: 600_000 }, () => {
-    let moto: RunningProgram;
+inNamespace(
+  "agents find their servers in moto's EC2",
+  { file: import.meta.url, tools: [MOTO, "iptables"] },
+  () =>
+    describe("provider=aws", { timeout: 600_000 }, () => {
+      let moto: RunningProgram;
 
-    before(async () => {
-      const logFile = join(createTempDirectory("moto"), "log");
-      const env = { AWS_EC2_METADATA_SERVICE_ENDPOINT: ENDPOINT, MOTO_EC2_LOAD_DEFAULT_AMIS: "false" };
-      moto = new RunningProgram({ command: MOTO, args: ["-H", "127.0.0.1"], logFile, env });
-      await until("moto", () => call("ec2", { Action: "DescribeInstances" }), 120_000);
-    });
-    after(() => moto.kill());
-
-    it("forms a cluster from tags, also after all servers are replaced", async () => {
-      const instances = new Map<string, string>();
-      await runInstance("127.0.0.99", "database");
-      await formAndReplaceServers({
-        entry: formatEntry("kv server", "id", "hunter2"),
-        secret: "hunter2",
-        async add(address) {
-          instances.set(address, await runInstance(address, "kv server"));
-        },
-        async remove(address) {
-          const id = instances.get(address) ?? "";
-          await call("ec2", { Action: "TerminateInstances", "InstanceId.1": id });
-        },
+      before(async () => {
+        const logFile = join(createTempDirectory("moto"), "log");
+        const env = {
+          AWS_EC2_METADATA_SERVICE_ENDPOINT: ENDPOINT,
+          MOTO_EC2_LOAD_DEFAULT_AMIS: "false",
+        };
+        moto = new RunningProgram({ command: MOTO, args: ["-H", "127.0.0.1"], logFile, env });
+        await until("moto", () => call("ec2", { Action: "DescribeInstances" }), 120_000);
       });
-    });
+      after(() => moto.kill());
 
-    it("joins another datacenter with a signature that moto accepts, and logs a refusal", async () => {
-      await runInstance("127.0.0.30", "hub");
-      const user = { UserName: "agent" };
-      await call("iam", { Action: "CreateUser", ...user });
-      const policy = { PolicyName: "list", PolicyDocument: JSON.stringify(POLICY) };
-      await call("iam", { Action: "PutUserPolicy", ...user, ...policy });
-      const key = await call("iam", { Action: "CreateAccessKey", ...user });
-      // From now on, moto checks signatures and policies.
-      await fetch(`${ENDPOINT}/moto-api/reset-auth`, { method: "POST", body: "0" });
-      await using site = new Site();
-      const startDatacenter = (number: number, secret: string) =>
-        site.start(number, {
-          datacenter: `dc${number}`,
-          bootstrap_expect: 1,
-          retry_interval_wan: "1s",
-          retry_join_wan: [formatEntry("hub", key("AccessKeyId"), secret)],
+      it("forms a cluster from tags, also after all servers are replaced", async () => {
+        const instances = new Map<string, string>();
+        await runInstance("127.0.0.99", "database");
+        await formAndReplaceServers({
+          entry: formatEntry("kv server", "id", "hunter2"),
+          secret: "hunter2",
+          async add(address) {
+            instances.set(address, await runInstance(address, "kv server"));
+          },
+          async remove(address) {
+            const id = instances.get(address) ?? "";
+            await call("ec2", { Action: "TerminateInstances", "InstanceId.1": id });
+          },
         });
-      const hub = site.start(30, { datacenter: "dc30", bootstrap_expect: 1 });
-      startDatacenter(31, key("SecretAccessKey"));
-      const refused = startDatacenter(32, "hunter2");
-      const listDatacenters = async () => String(await hub.api.json("GET", "/v1/catalog/datacenters"));
-      await until("the WAN join", async () => (await listDatacenters()) === "dc30,dc31", 60_000);
-      await until("the refusal", () => /status 40[13]: AuthFailure/.test(refused.logTail()), 60_000);
-      assert.doesNotMatch(refused.logTail(1_000), /hunter2/);
-    });
-  }),
+      });
+
+      it("joins another datacenter with a signature that moto accepts, and logs a refusal", async () => {
+        await runInstance("127.0.0.30", "hub");
+        const user = { UserName: "agent" };
+        await call("iam", { Action: "CreateUser", ...user });
+        const policy = { PolicyName: "list", PolicyDocument: JSON.stringify(POLICY) };
+        await call("iam", { Action: "PutUserPolicy", ...user, ...policy });
+        const key = await call("iam", { Action: "CreateAccessKey", ...user });
+        // From now on, moto checks signatures and policies.
+        await fetch(`${ENDPOINT}/moto-api/reset-auth`, { method: "POST", body: "0" });
+        await using site = new Site();
+        const startDatacenter = (number: number, secret: string) =>
+          site.start(number, {
+            datacenter: `dc${number}`,
+            bootstrap_expect: 1,
+            retry_interval_wan: "1s",
+            retry_join_wan: [formatEntry("hub", key("AccessKeyId"), secret)],
+          });
+        const hub = site.start(30, { datacenter: "dc30", bootstrap_expect: 1 });
+        startDatacenter(31, key("SecretAccessKey"));
+        const refused = startDatacenter(32, "hunter2");
+        const listDatacenters = async () =>
+          String(await hub.api.json("GET", "/v1/catalog/datacenters"));
+        await until("the WAN join", async () => (await listDatacenters()) === "dc30,dc31", 60_000);
+        await until(
+          "the refusal",
+          () => /status 401: AuthFailure/.test(refused.logTail()),
+          60_000,
+        );
+        assert.doesNotMatch(refused.logTail(1_000), /hunter2/);
+      });
+    }),
 );

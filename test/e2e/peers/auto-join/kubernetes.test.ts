@@ -26,13 +26,21 @@ const KUBECONFIG = {
 
 inNamespace(
   "agents find their servers in kube-apiserver",
-  { file: import.meta.url, tools: [ETCD, API_SERVER] },
+  { file: import.meta.url, tools: [ETCD, API_SERVER, "iptables"] },
   () =>
-    it("forms a cluster from labels, also after all servers are replaced", { timeout: 600_000 }, async (t) => {
+    it("forms a cluster from labels, also after all servers are replaced", {
+      timeout: 600_000,
+    }, async (t) => {
       const directory = createTempDirectory("apiserver");
       const { cert, key, caBundle } = await createWebhookCredentials("127.0.0.1");
       const ca = atob(caBundle);
-      const files = { cert, key, ca, tokens: `${TOKEN},admin,1,system:masters`, config: stringify(KUBECONFIG) };
+      const files = {
+        cert,
+        key,
+        ca,
+        tokens: `${TOKEN},admin,1,system:masters`,
+        config: stringify(KUBECONFIG),
+      };
       for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
       const commands = {
         [ETCD]: `--data-dir=${directory}/etcd`,
@@ -54,7 +62,7 @@ inNamespace(
       const createPod = async (name: string) => {
         const metadata = { name, labels: { app: "kv", role: "server" } };
         const pod = { metadata, spec: { containers: [{ name: "a", image: "a" }] } };
-        const created = await api.request("POST", PODS, pod);
+        const created = await api.send("POST", PODS, pod);
         assert.equal(created.status, 201);
         return created.body as object;
       };
@@ -67,12 +75,16 @@ inNamespace(
         secret: TOKEN,
         async add(podIP) {
           const name = `server-${podIP}`;
-          const status = { phase: "Running", podIP, conditions: [{ type: "Ready", status: "True" }] };
+          const status = {
+            phase: "Running",
+            podIP,
+            conditions: [{ type: "Ready", status: "True" }],
+          };
           const pod = { ...(await createPod(name)), status };
-          assert.equal((await api.request("PUT", `${PODS}/${name}/status`, pod)).status, 200);
+          assert.equal((await api.send("PUT", `${PODS}/${name}/status`, pod)).status, 200);
         },
         async remove(podIP) {
-          assert.equal((await api.request("DELETE", `${PODS}/server-${podIP}`)).status, 200);
+          assert.equal((await api.send("DELETE", `${PODS}/server-${podIP}`)).status, 200);
         },
       });
     }),

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { getVoterIds, RAFT_MULTIPLIER } from "../../../support/cluster.ts";
 import { verifyReplicas } from "../../../support/final-verification.ts";
+import { shell } from "../../../support/in-namespace.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { PROGRAM } from "../../../support/programs.ts";
 import { ServerProcess } from "../../../support/server-process.ts";
@@ -51,7 +52,7 @@ export class Site implements AsyncDisposable {
 
 /**
  * Forms a cluster of three servers and a client. Then replaces all servers while the client is
- * suspended and unlisted, so that only a new lookup can connect it to their successors.
+ * suspended and unreachable, so that only a new lookup can connect it to their successors.
  */
 export async function formAndReplaceServers(inventory: Inventory): Promise<void> {
   await using site = new Site();
@@ -71,6 +72,9 @@ export async function formAndReplaceServers(inventory: Inventory): Promise<void>
   const oldServers = await startServers([2, 3, 4]);
   await until("the first write", () => client.api.put("kept", "yes"), 90_000);
 
+  const dropGossip = `INPUT -d ${client.address} -p udp --dport 8301 -j DROP`;
+  const rules = [dropGossip, dropGossip.replace("udp", "tcp")];
+  for (const rule of rules) shell(`iptables -w -A ${rule}`);
   client.freeze();
   const newServers = await startServers([12, 13, 14]);
   const [successor] = newServers;
@@ -82,20 +86,14 @@ export async function formAndReplaceServers(inventory: Inventory): Promise<void>
     await server.process.exited;
     await waitForVoters(successor, 5 - at);
   }
-  await until(
-    "the servers forget the client",
-    async () => {
-      await successor.api.request("PUT", `/v1/agent/force-leave/${client.name}?prune`);
-      const lists = newServers.map((server) => server.api.json("GET", "/v1/agent/members"));
-      return !JSON.stringify(await Promise.all(lists)).includes(`"${client.name}"`);
-    },
-    90_000,
-  );
 
+  const countJoins = (): number => client.logTail(10_000).split("Join completed").length;
+  const earlierJoins = countJoins();
   client.thaw();
+  await until("another join", () => countJoins() > earlierJoins, 120_000);
+  for (const rule of rules) shell(`iptables -w -D ${rule}`);
   await until("a write to the new servers", () => client.api.put("later", "yes"), 120_000);
   assert.equal((await client.api.request("GET", "/v1/kv/kept?raw")).body.toString(), "yes");
-  await until("a second join", () => client.logTail(1_000).split("Join completed").length > 2);
   for (const agent of [client, ...newServers]) {
     const self = JSON.stringify(await agent.api.json("GET", "/v1/agent/self"));
     assert.match(self, /"RetryJoinLAN":\["provider=/);

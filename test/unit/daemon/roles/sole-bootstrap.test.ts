@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { bootstrapAlone } from "../../../../src/daemon/roles/history/sole-bootstrap.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { until } from "../../../support/until.ts";
 import { FakeClock, SILENT } from "../../cluster/raft/fakes.ts";
 
 interface Scenario {
@@ -13,6 +14,8 @@ interface Scenario {
   /** Whether the other server is in the gossip pool before this one joins any address. */
   readonly isPeerKnown?: boolean;
   readonly hasGossip?: boolean;
+  /** The output of a lookup, which then replaces the configured addresses. */
+  readonly printed?: string;
   /** The term that a leader gives the server while it is asking its peer. */
   readonly laterTerm?: number;
   readonly absentVoters?: readonly string[];
@@ -30,9 +33,20 @@ async function startsCluster(scenario: Scenario): Promise<boolean> {
   let hasStarted = false;
   const clock = new FakeClock();
   const { signal } = new AbortController();
-  const platform = { clock, random: { bytes: Buffer.alloc }, log: { logger: SILENT } };
-  const join = async () => {
-    isPeerKnown = peer !== undefined;
+  const { printed } = scenario;
+  const lookups = printed === undefined ? [] : [{ kind: "exec", command: ["servers"] }];
+  let joins = 0;
+  const run = async () => ({ exitCode: 0, output: { retained: Buffer.from(printed ?? "") } });
+  const platform = {
+    clock,
+    random: { bytes: Buffer.alloc },
+    log: { logger: SILENT },
+    web: {},
+    processes: { run },
+  };
+  const join = async (addresses: readonly string[]) => {
+    joins++;
+    isPeerKnown ||= peer !== undefined && addresses.length > 0;
     return { joined: 0, errors: [] };
   };
   const parts = {
@@ -63,11 +77,12 @@ async function startsCluster(scenario: Scenario): Promise<boolean> {
       listPeers: () => (isPeerKnown ? [{ name: "peer" }] : []),
     },
     scope: { spawn: (_name: string, run: (signal: AbortSignal) => unknown) => run(signal) },
-    addresses: peer === undefined || isPeerKnown ? [] : ["peer"],
-    lookups: [],
+    addresses: peer === undefined || isPeerKnown || lookups.length > 0 ? [] : ["peer"],
+    lookups,
   };
   const args = [{ config, platform }, parts] as unknown as Parameters<typeof bootstrapAlone>;
   await bootstrapAlone(...args);
+  if (lookups.length > 0) await until("the lookup", () => hasStarted || joins > 1);
   await clock.settle();
   return hasStarted;
 }
@@ -77,6 +92,11 @@ describe("bootstrapping a single server", () => {
     assert.equal(await startsCluster({}), true);
     assert.equal(await startsCluster({ config: { devMode: true } }), true);
     assert.equal(await startsCluster({ peer: { empty: true } }), true);
+  });
+
+  it("asks the servers that a lookup finds, and starts a cluster if it finds none", async () => {
+    assert.equal(await startsCluster({ peer: { empty: false }, printed: "127.0.0.2" }), false);
+    assert.equal(await startsCluster({ printed: "" }), true);
   });
 
   const obstacles: Record<string, Scenario> = {

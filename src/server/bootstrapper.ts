@@ -55,7 +55,9 @@ export class ClusterBootstrapper implements AsyncDisposable {
 
   async #tryBootstrap(): Promise<void> {
     const { settings, raft, platform } = this.#context;
-    const servers = this.#context.members.servers().filter(({ status }) => status === "alive");
+    // New servers can find this one before its own lookup has led it to an existing cluster.
+    if (settings.awaitsLookup?.() === true) return;
+    const servers = this.#listLiveServers();
     if (this.#hasConflictingConfig(servers) || servers.length < this.#expect) return;
     const founder = servers
       .filter(({ expect }) => expect === this.#expect)
@@ -64,6 +66,8 @@ export class ClusterBootstrapper implements AsyncDisposable {
     const startedAt = platform.clock.now();
     const stats = await this.#fetchStats(servers);
     if (!this.#areAllNew(stats) || !(await this.#collectPromises(servers))) return;
+    const late = this.#listLiveServers().filter(({ id }) => servers.every((one) => one.id !== id));
+    if (!this.#areAllNew(await this.#fetchStats(late))) return;
     if (
       platform.clock.now() - startedAt > BOOTSTRAP_VOTE_TTL_MS / 2 ||
       this.#scope.closed ||
@@ -77,6 +81,10 @@ export class ClusterBootstrapper implements AsyncDisposable {
       servers.map(({ id, name, address }) => ({ id, name, address, suffrage: "voter" })),
       createEpoch(platform.random),
     );
+  }
+
+  #listLiveServers(): readonly Member[] {
+    return this.#context.members.servers().filter(({ status }) => status === "alive");
   }
 
   #hasConflictingConfig(servers: readonly Member[]): boolean {

@@ -60,18 +60,15 @@ import { saveUpgradeSnapshot } from "./upgrade-snapshot.ts";
  */
 export async function startServerAgent(options: NodeOptions): Promise<RunningServer> {
   const { config, platform, encryption } = options;
-  const logger = platform.log.logger;
-  const { scope, stopping } = createAgentScope(options, logger);
+  const { scope, stopping } = createAgentScope(options, platform.log.logger);
   try {
-    const savedMembers = await listSavedMembers(options);
-    const { startJoin, retryJoin, lookups } = config.join;
     const joins = new RpcJoinAddresses(config);
+    const savedMembers = await listSavedMembers(options);
     const storage = scope.use(
       await (options.openStorage ?? openNodeStorage)({
         directory: config.dataDir,
         wantedId: config.nodeId,
-        expectsPeers: async () =>
-          config.bootstrapExpect > 1 || joins.isConfigured || savedMembers.length > 0,
+        expectsPeers: async () => joins.expectsPeers || savedMembers.length > 0,
         platform,
         encryption,
       }),
@@ -127,12 +124,14 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         requestLimiter,
         history,
         uncleanRestarts: marker?.uncleanRestarts,
+        joins,
         awaitsRestore: () => restoreGate.isClosed,
         replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
       }),
     );
     scope.defer(() => handOver(server, options));
     history.start(server);
+    const { startJoin, retryJoin, lookups } = config.join;
     const addresses = lan === undefined ? joins.list() : [...retryJoin, ...savedMembers];
     const bootstrap = (): Promise<void> =>
       restoreGate.runWhenOpen(scope, () =>
@@ -182,7 +181,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       reload: () => node.reload(),
       beforeStop: options.beforeStop,
     });
-    logger
+    platform.log.logger
       .named("server")
       .info("Server started", { id, name: config.nodeName, address: rpc.address });
     return node;
@@ -245,11 +244,13 @@ function buildServer(
     pools,
     requestLimiter,
     replicationToken,
+    joins,
     awaitsRestore,
     uncleanRestarts,
     history,
   }: Omit<ServerComponents, "server" | "stopping" | "security"> & {
     readonly replicationToken: () => string;
+    readonly joins: RpcJoinAddresses;
     readonly awaitsRestore: () => boolean;
     readonly uncleanRestarts: ServerSettings["uncleanRestarts"];
   },
@@ -274,6 +275,7 @@ function buildServer(
       logVersion,
       uncleanRestarts,
       awaitsRestore,
+      awaitsLookup: () => joins.awaitsLookup,
       history,
     },
     refill:
@@ -288,7 +290,7 @@ function buildServer(
     raft,
     rpc,
     hub,
-    joins: pools === undefined ? new RpcJoinAddresses(config).list() : [],
+    joins: pools === undefined ? joins.list() : [],
     spoolDirectory: config.dataDir || tmpdir(),
     expect: config.bootstrapExpect,
     admit: (method) => requestLimiter.admit(method),

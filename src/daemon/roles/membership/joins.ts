@@ -46,7 +46,7 @@ interface StartJoinsOptions {
   readonly countConfiguredServers?: () => number;
   /** Called when the retries are exhausted. */
   readonly onExhausted: () => void;
-  /** Receives the addresses that the lookups of `retry_join` have returned in an attempt. */
+  /** Called after each attempt of `retry_join`, with the addresses that its lookups returned. */
   readonly onFound?: (addresses: readonly string[]) => void;
 }
 
@@ -262,7 +262,7 @@ async function joinRetryTargets(
   signal: AbortSignal,
 ): Promise<JoinAttempt> {
   const attempt = await attemptJoin(pool, retry, platform, signal);
-  if (attempt.found.length > 0) onFound?.(attempt.found);
+  onFound?.(attempt.found);
   return attempt;
 }
 

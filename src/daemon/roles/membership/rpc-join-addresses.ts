@@ -3,14 +3,20 @@ import type { RuntimeConfig } from "../../config/index.ts";
 /** The RPC addresses at which the join settings and their latest lookup expect other servers. */
 export class RpcJoinAddresses {
   readonly #config: RuntimeConfig;
-  #found: readonly string[] = [];
+  #found: readonly string[] | undefined;
 
   constructor(config: RuntimeConfig) {
     this.#config = config;
   }
 
-  get isConfigured(): boolean {
-    return this.list().length > 0 || this.#config.join.lookups.length > 0;
+  get expectsPeers(): boolean {
+    const { bootstrapExpect, join } = this.#config;
+    return bootstrapExpect > 1 || this.list().length > 0 || join.lookups.length > 0;
+  }
+
+  /** Whether the first join attempt with a lookup is still unfinished. */
+  get awaitsLookup(): boolean {
+    return this.#config.join.lookups.length > 0 && this.#found === undefined;
   }
 
   readonly setFound = (addresses: readonly string[]): void => {
@@ -20,7 +26,7 @@ export class RpcJoinAddresses {
   /** Returns `ip:port` addresses. The RPC port replaces a missing port and the gossip port. */
   readonly list = (): readonly string[] => {
     const { join, ports } = this.#config;
-    return [...join.startJoin, ...join.retryJoin, ...this.#found].map((hint) => {
+    return [...join.startJoin, ...join.retryJoin, ...(this.#found ?? [])].map((hint) => {
       const [, host = hint, port] = /^(\[[^\]]+\]|[^:]+):(\d+)$/.exec(hint) ?? [];
       if (port !== undefined && Number(port) !== ports.serfLan) return hint;
       return `${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${ports.server}`;

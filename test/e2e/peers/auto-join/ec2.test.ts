@@ -107,11 +107,7 @@ inNamespace(
         const listDatacenters = async () =>
           String(await hub.api.json("GET", "/v1/catalog/datacenters"));
         await until("the WAN join", async () => (await listDatacenters()) === "dc30,dc31", 60_000);
-        await until(
-          "the refusal",
-          () => /status 401: AuthFailure/.test(refused.logTail()),
-          60_000,
-        );
+        await until("the refusal", () => /status 401: AuthFailure/.test(refused.logTail()), 60_000);
         assert.doesNotMatch(refused.logTail(1_000), /hunter2/);
       });
     }),

@@ -5,6 +5,11 @@ import type { QueryManager } from "./queries.ts";
 import type { KeyQueryOptions, KeyQueryResult, KeyringOperations } from "./types.ts";
 import { encodeSerfMessage } from "./wire/serf.ts";
 
+/** Gossip can miss a member, and every key query is idempotent, so an incomplete one is repeated. */
+const MAX_KEY_QUERY_ATTEMPTS = 2;
+
+type KeyResponse = ReturnType<typeof decodeKeyResponse>;
+
 /** Manages the keyring of the whole pool through Serf key queries. */
 export class KeyManager implements KeyringOperations {
   readonly #engine: GossipDriver;
@@ -51,18 +56,30 @@ export class KeyManager implements KeyringOperations {
       new Map<string, number>(),
       new Map<string, number>(),
     ];
-    using run = this.#queries.send({ name, payload, relayFactor: options.relayFactor ?? 0 });
-    for await (const { from, ack, payload: answered } of run) {
-      if (ack) continue;
-      const response = decodeKeyResponse(answered);
+    const query = { name, payload, relayFactor: options.relayFactor ?? 0 };
+    for (const [from, response] of await this.#collectResponses(query, nodes)) {
       counted.responseCount++;
       if (!response.result) counted.errors++;
       if (!response.result || response.message !== "") messages.set(from, response.message);
       for (const each of response.keys ?? []) keys.set(each, (keys.get(each) ?? 0) + 1);
       if (response.result && response.primaryKey !== "")
         primaryKeys.set(response.primaryKey, (primaryKeys.get(response.primaryKey) ?? 0) + 1);
-      if (counted.responseCount >= nodes) break;
     }
     return { nodes, ...counted, messages, keys, primaryKeys };
+  }
+
+  async #collectResponses(
+    query: Parameters<QueryManager["send"]>[0],
+    nodes: number,
+  ): Promise<ReadonlyMap<string, KeyResponse>> {
+    const responses = new Map<string, KeyResponse>();
+    for (let attempt = 0; attempt < MAX_KEY_QUERY_ATTEMPTS; attempt++) {
+      using run = this.#queries.send(query);
+      for await (const { from, ack, payload } of run) {
+        if (!ack) responses.set(from, decodeKeyResponse(payload));
+        if (responses.size >= nodes) return responses;
+      }
+    }
+    return responses;
   }
 }

@@ -7,6 +7,23 @@ import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 
 describe("FrameReader", () => {
+  it("keeps no part of a borrowed chunk", () => {
+    const texts = ["first", "second"];
+    const stream = Buffer.concat(
+      texts.map((text) => encodeFrame(FRAME_KIND.call, Buffer.from(text))),
+    );
+    for (let split = 0; split <= stream.length; split++) {
+      const bodies: Buffer[] = [];
+      const reader = new FrameReader(MAX_FRAME_BYTES, (_kind, body) => bodies.push(body));
+      for (const part of [stream.subarray(0, split), stream.subarray(split)]) {
+        const lent = Buffer.from(part);
+        reader.push(lent, true);
+        lent.fill(0);
+      }
+      assert.deepEqual(bodies.map(String), texts);
+    }
+  });
+
   it("yields the same frames for any chunking of the input [slow]", () => {
     const frames = [
       encodeFrame(FRAME_KIND.ping, Buffer.alloc(0)),

@@ -35,6 +35,11 @@ export class NetworkCoordinateCache {
     return this.#others.get(name);
   }
 
+  getRoundTripMs(name: string): number | undefined {
+    const seconds = this.#client.getMinLatency(name);
+    return seconds === undefined ? undefined : seconds * 1000;
+  }
+
   /** Updates the coordinate from a direct ack's round-trip time and payload. */
   observeAck(name: string, rttMs: number, payload: Uint8Array | undefined): void {
     try {

@@ -286,6 +286,10 @@ export class GossipPool implements GossipService {
     return name === this.name ? this.#coordinates.own : this.#coordinates.get(name);
   }
 
+  getRoundTripMs(name: string): number | undefined {
+    return this.#coordinates.getRoundTripMs(name);
+  }
+
   onMember(listener: (event: MemberEvent) => void | Promise<void>): Disposable {
     return this.#effects.members.listen(listener);
   }

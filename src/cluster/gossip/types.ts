@@ -282,6 +282,8 @@ export interface GossipService extends AsyncDisposable {
   readonly keys: KeyringOperations;
   /** Returns a member's last known coordinate, or this node's if `name` is omitted. */
   coordinate(name?: string): Coordinate | undefined;
+  /** Returns the shortest of the last few probes of a member, or `undefined` before the first. */
+  getRoundTripMs(name: string): number | undefined;
   /**
    * Subscribes to member events. Events are delivered in order, and each listener call is awaited
    * before the next one. Listeners must not throw.

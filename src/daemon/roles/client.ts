@@ -98,6 +98,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       timeoutMs: config.rpcClientTimeoutMs,
       defaultWaitMs: config.defaultQueryTimeMs,
       readFloors: options.readFloors,
+      getRoundTripMs: (name) => pools.lan.getRoundTripMs(name),
       onFailure: () => failures.recordFailure(),
       noServersError: () =>
         new KvorumError(

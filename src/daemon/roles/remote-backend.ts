@@ -16,13 +16,14 @@ import {
 } from "../../model/index.ts";
 import { ReadFloor, type ReadFloors } from "../../server/index.ts";
 import { LeaderFinder } from "./leader-finder.ts";
+import { NearServerFinder, type NearServerOptions } from "./near-servers.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 import { StallDetector } from "./stall-detector.ts";
 
 /** Maximum pause before retrying after every server has failed. Comparable to Consul's jitter. */
 const MAX_RPC_RETRY_DELAY_MS = 200;
 
-export interface RemoteBackendOptions {
+export interface RemoteBackendOptions extends Pick<NearServerOptions, "getRoundTripMs"> {
   readonly rpc: RpcTransport;
   readonly servers: ServerList;
   readonly platform: Pick<Platform, "clock" | "random">;
@@ -68,11 +69,13 @@ export class RemoteBackend implements RpcBackend {
   readonly #stalls: StallDetector;
   readonly #floor: ReadFloor;
   readonly #leaders: LeaderFinder;
+  readonly #near: NearServerFinder;
 
   constructor(options: RemoteBackendOptions) {
     this.#options = options;
     this.#stalls = new StallDetector(options);
     this.#leaders = new LeaderFinder(options);
+    this.#near = new NearServerFinder(options);
     this.#floor = new ReadFloor(options.datacenter, options.readFloors);
   }
 
@@ -87,7 +90,8 @@ export class RemoteBackend implements RpcBackend {
     const { isIdempotent, timeoutMs, by, isDrained } = RPC_METHODS[method];
     const { options } = request as { readonly options?: Partial<ReadOptions> };
     const isBlocking = (options?.minIndex ?? 0) > 0 && options?.maxWaitMs !== undefined;
-    // Stale reads, long polls and periodic reports stay spread over all servers.
+    // Stale reads, long polls and periodic reports stay spread over all near servers.
+    this.#near.recordCall(began);
     const needsLeader =
       by === "state"
         ? !isBlocking && options?.consistency !== "stale"
@@ -118,7 +122,7 @@ export class RemoteBackend implements RpcBackend {
   /** Shuffles the servers, and moves on if the new first one is silent or has no leader. */
   rebalance(): void {
     const { servers } = this.#options;
-    servers.shuffle();
+    this.#near.shuffle();
     if (servers.first !== undefined) this.#stalls.check(servers.first);
   }
 

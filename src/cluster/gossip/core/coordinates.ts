@@ -74,6 +74,12 @@ export class CoordinateClient {
     return true;
   }
 
+  /** Returns the shortest recent round trip to a member in seconds, if one was measured. */
+  getMinLatency(node: string): number | undefined {
+    const samples = this.#latencies.get(node);
+    return samples && Math.min(...samples);
+  }
+
   /** Discards the latency samples of a removed member. */
   forget(node: string): void {
     this.#latencies.delete(node);

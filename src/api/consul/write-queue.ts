@@ -3,10 +3,10 @@ import {
   type Clock,
   FairQueue,
   isLargeBody,
-  type QueuedRequest,
   SMALL_REQUEST_BYTES,
 } from "../../lib/platform/index.ts";
 import type { MaybeAsync } from "../../lib/util/async/maybe-async.ts";
+import { CommitTimer } from "./commit-timer.ts";
 import type { HttpApiRequest } from "./request.ts";
 
 type WriteRequest = Pick<HttpApiRequest, "body" | "caller" | "onGone">;
@@ -15,8 +15,15 @@ type WriteRequest = Pick<HttpApiRequest, "body" | "caller" | "onGone">;
 const QUEUED_ROUTES =
   /^\/v1\/(acl|config|query|engine|kubernetes|workload\/(apply|application|compose|run-state))\b/;
 
+const OTHER_DATACENTERS = "other datacenters";
+
 /** An operation of a transaction costs the servers about as much as this many bytes of a value. */
 const OPERATION_WORK_BYTES = 2 * 1024;
+
+/** The most by which slow commits raise the work that may be in progress. */
+const MAX_WORK_SCALE = 16;
+/** Bytes fill the links that other writes need, so their limit rises less. */
+const MAX_BYTES_SCALE = 2;
 
 /** Decides which writes of the HTTP API wait, and at which level. */
 export class WriteQueue {
@@ -24,17 +31,22 @@ export class WriteQueue {
   readonly #storeWrites: FairQueue;
   readonly #smallWrites: FairQueue;
   readonly #apiWrites: ApiWriteQueue;
+  readonly #localTimer: CommitTimer;
+  readonly #remoteTimer: CommitTimer;
 
   constructor(clock: Clock, datacenter: string) {
     this.#datacenter = datacenter;
     this.#storeWrites = new FairQueue("store-writes", clock);
     this.#smallWrites = new FairQueue("small-writes", clock);
     this.#apiWrites = new ApiWriteQueue(clock);
+    this.#localTimer = new CommitTimer(clock);
+    this.#remoteTimer = new CommitTimer(clock);
   }
 
   /**
    * Sends a KV write, transaction or registration in its turn. A write waits only while its caller
-   * has its share of work in progress. A small one is never refused or canceled.
+   * has its share of work in progress. It is dropped if its caller leaves until then. A small one
+   * is never refused.
    */
   run<T>(
     call: WriteRequest,
@@ -42,29 +54,46 @@ export class WriteQueue {
     send: () => MaybeAsync<T>,
     operations = 1,
   ): Promise<T> {
-    const workBytes = Math.max(0, operations - 1) * OPERATION_WORK_BYTES;
-    if (call.body.length <= SMALL_REQUEST_BYTES) {
-      const caller = this.#getCaller(call, datacenter);
-      return this.#smallWrites.run({ caller, kind: workBytes > 0 ? "batch" : "", workBytes }, send);
+    const { body, onGone: onCancel } = call;
+    const caller = this.#getCaller(call, datacenter);
+    const timer = caller === OTHER_DATACENTERS ? this.#remoteTimer : this.#localTimer;
+    const runningBytes = weighWrite(body.length, operations, timer.scale);
+    const isLarge = isLargeBody(body);
+    const sendTimed = (): Promise<T> => timer.time(send, isLarge);
+    if (body.length <= SMALL_REQUEST_BYTES) {
+      const kind = operations > 1 ? "batch" : "";
+      return this.#smallWrites.run({ caller, kind, runningBytes, onCancel }, sendTimed);
     }
-    const kind = isLargeBody(call.body) ? "large" : "medium";
-    return this.#storeWrites.run({ ...this.#describe(call, kind, datacenter), workBytes }, send);
+    const kind = isLarge ? "large" : "medium";
+    return this.#storeWrites.run(
+      { caller, kind, bytes: body.length, runningBytes, onCancel },
+      sendTimed,
+    );
   }
 
   /** Runs the handler of the route with the pattern `path`, in its turn if the route has a queue. */
   runRoute<T>(path: string, call: HttpApiRequest, handle: () => MaybeAsync<T>): MaybeAsync<T> {
     if (call.method === "GET" || !QUEUED_ROUTES.test(path)) return handle();
     const kind = `${call.method} ${path}`;
-    return this.#apiWrites.run(this.#describe(call, kind, call.query.get("dc")), handle);
-  }
-
-  #describe(call: WriteRequest, kind: string, datacenter: string): QueuedRequest {
-    const caller = this.#getCaller(call, datacenter);
-    return { caller, kind, bytes: call.body.length, onCancel: call.onGone };
+    const caller = this.#getCaller(call, call.query.get("dc"));
+    return this.#apiWrites.run(
+      { caller, kind, bytes: call.body.length, onCancel: call.onGone },
+      handle,
+    );
   }
 
   /** Treats other datacenters as one caller, so that an unreachable one cannot fill the queue. */
   #getCaller(call: WriteRequest, datacenter: string): string {
-    return datacenter === "" || datacenter === this.#datacenter ? call.caller : "other datacenters";
+    return datacenter === "" || datacenter === this.#datacenter ? call.caller : OTHER_DATACENTERS;
   }
+}
+
+/**
+ * Returns the share of a queue's capacity that a running write takes. Time in a disk or a link is no
+ * backlog, so a write counts less if commits take `scale` times longer than usual.
+ */
+function weighWrite(bytes: number, operations: number, scale: number): number {
+  const workScale = Math.min(scale, MAX_WORK_SCALE);
+  const size = Math.max(bytes / Math.min(scale, MAX_BYTES_SCALE), SMALL_REQUEST_BYTES / workScale);
+  return Math.ceil(size + (Math.max(0, operations - 1) * OPERATION_WORK_BYTES) / workScale);
 }

@@ -11,8 +11,8 @@ export interface QueuedRequest {
   /** The kinds of one caller take turns, because applications can share a token or have none. */
   readonly kind?: string;
   readonly bytes?: number;
-  /** Work beyond its size, as the bytes that would cost as much. It counts only while it runs. */
-  readonly workBytes?: number;
+  /** The share of the capacity that it takes while it runs, if that differs from its size. */
+  readonly runningBytes?: number;
   /** Within a kind, lower ranks go first. Equal ones keep their order of arrival. */
   readonly rank?: number;
   readonly onCancel?: ((cancel: () => void) => void) | undefined;
@@ -90,7 +90,7 @@ export class FairQueue {
     const bytes = Math.max(Math.ceil(request.bytes ?? 0), SMALL_REQUEST_BYTES);
     const cost = this.#level.unit === "bytes" ? bytes : 1;
     if (this.#hasRoom(lane.flow, lane.running))
-      return this.#grant(lane, cost + (request.workBytes ?? 0));
+      return this.#grant(lane, request.runningBytes ?? cost);
     const turn = this.#enqueue(lane, cost, request);
     while (this.#total.waiting > this.#level.maxWaiting) {
       const { lanes } = findLongest(this.#flows);
@@ -142,7 +142,7 @@ export class FairQueue {
 
   #enqueue(lane: Lane, cost: number, request: QueuedRequest): Promise<Permit> {
     const { timeoutMs, error } = this.#level;
-    const { rank = 0, workBytes = 0, onCancel } = request;
+    const { rank = 0, onCancel } = request;
     const { waiters } = lane;
     const since = this.#clock.now();
     return new Promise((resolve, reject) => {
@@ -156,7 +156,7 @@ export class FairQueue {
         this.#meter.length -= 1;
       };
       const start = (): void => {
-        resolve(this.#grant(lane, cost + workBytes));
+        resolve(this.#grant(lane, request.runningBytes ?? cost));
         dequeue();
         for (const { wait } of this.#meter.series.values()) wait.observe(this.#clock.now() - since);
       };

@@ -76,6 +76,59 @@ describe("the write queue", () => {
       await until("all writes are sent", () => sent === 200);
     });
 
+  /** Creates a queue whose small writes take until the test finishes them. */
+  function createTimedQueue() {
+    const clock = new ManualClock();
+    const queue = new WriteQueue(clock, "dc1");
+    const running: (() => void)[] = [];
+    const disconnects: (() => void)[] = [];
+    const call = {
+      caller: "",
+      body: Buffer.of(1),
+      onGone: (run: () => void) => disconnects.push(run),
+    };
+    const write = (operations = 1) =>
+      queue.run(call, "", () => new Promise<void>((resolve) => running.push(resolve)), operations);
+    const finishAfter = async (ms: number): Promise<void> => {
+      clock.advanceTo(clock.now() + ms);
+      for (const finish of running.splice(0)) finish();
+      await new Promise(setImmediate);
+    };
+    return { running, disconnects, write, finishAfter };
+  }
+
+  for (const [operations, connections] of [
+    [1, 512],
+    [64, 48],
+  ] as const)
+    it(`holds back none of ${connections} writes of ${operations} operations if commits take 25 ms`, async () => {
+      const { running, write, finishAfter } = createTimedQueue();
+      await Promise.all([write(), finishAfter(25)]);
+      for (let count = 0; count < connections; count++) void write(operations);
+      assert.equal(running.length, connections);
+    });
+
+  it("does not mistake a caller's own backlog for a slow commit", async () => {
+    const { running, write, finishAfter } = createTimedQueue();
+    await Promise.all([write(), finishAfter(2)]);
+    for (let round = 0; round < 3; round++) {
+      for (let count = 0; count < 128; count++) void write();
+      await finishAfter(100);
+    }
+    for (let count = 0; count < 200; count++) void write();
+    assert.equal(running.length, 128);
+  });
+
+  it("drops a small transaction that still waits when its caller leaves", async () => {
+    const { running, disconnects, write, finishAfter } = createTimedQueue();
+    for (let count = 0; count < 8; count++) void write(64);
+    const abandoned = write(64);
+    disconnects.at(-1)?.();
+    await assert.rejects(Promise.race([abandoned, finishAfter(1)]), CancelledError);
+    await finishAfter(1);
+    assert.equal(running.length, 0);
+  });
+
   it("never sends a write whose wait has timed out", async () => {
     const { clock, sent, write, unblock } = createBlockedQueue();
     const late = write("late");

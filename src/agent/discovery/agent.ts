@@ -284,6 +284,11 @@ export class LocalAgent implements AsyncDisposable {
     this.#local.verifyRemoval(target);
   }
 
+  /** See `AntiEntropy.waitForCatalog`. */
+  waitForCatalog(): Promise<void> {
+    return this.#sync.waitForCatalog();
+  }
+
   /** Schedules a full sync because a server joined or a leader was elected. */
   serverUp(): void {
     this.#sync.serverUp();

@@ -35,6 +35,7 @@ import {
   EMPTY_REMOVED_CATALOG_IDS,
   isWriteOutcomeUnknown,
 } from "./removal-cutoffs.ts";
+import { SyncWaiters } from "./sync-waiters.ts";
 
 export interface AntiEntropyOptions {
   readonly node: LocalNodeInfo;
@@ -81,6 +82,7 @@ export type SyncState = "full" | "partial" | "retry";
 export class AntiEntropy implements Disposable {
   readonly #options: AntiEntropyOptions;
   readonly #job: Job;
+  readonly #waiters: SyncWaiters;
   #node: LocalNodeInfo;
   #state: SyncState = "full";
   #timer: Disposable | undefined;
@@ -112,6 +114,7 @@ export class AntiEntropy implements Disposable {
   constructor(options: AntiEntropyOptions) {
     this.#options = options;
     this.#job = options.platform.jobs.add({ name: "catalog sync" });
+    this.#waiters = new SyncWaiters(options.platform.clock);
     this.#node = options.node;
     this.#subscription = options.local.onChange(() => this.#changed());
   }
@@ -123,6 +126,17 @@ export class AntiEntropy implements Disposable {
   /** Starts with a full sync. */
   start(): void {
     this.#scheduleFullSync(0);
+  }
+
+  /**
+   * Resolves when the catalog has the local changes so far, or has refused them. It also resolves if
+   * the servers are silent for a short time, and from then on at once until they answer.
+   */
+  async waitForCatalog(): Promise<void> {
+    if (this.#stopped || this.#waiters.areServersSilent) return;
+    // Until a full sync has succeeded, a change starts no sync by itself.
+    if (!this.#running && this.#state !== "partial") this.#startFullSync();
+    if (this.#running) await this.#waiters.wait(this.#changedDuringSync);
   }
 
   /** Updates the node metadata. */
@@ -141,6 +155,7 @@ export class AntiEntropy implements Disposable {
   serverUp(): void {
     const ms = this.#splayMs();
     this.#readFromLeader = true;
+    this.#waiters.recordAnswer();
     if (this.#running) this.#serverUpDuringSync = true;
     else if (this.#options.platform.clock.now() + ms < this.#dueAt) this.#scheduleFullSync(ms);
   }
@@ -148,6 +163,7 @@ export class AntiEntropy implements Disposable {
   [Symbol.dispose](): void {
     this.#stopped = true;
     this.#job[Symbol.dispose]();
+    this.#waiters[Symbol.dispose]();
     this.#timer?.[Symbol.dispose]();
     this.#subscription[Symbol.dispose]();
   }
@@ -206,6 +222,7 @@ export class AntiEntropy implements Disposable {
       this.#scheduleFullSync(SERVER_JOIN_RESYNC_DELAY_MS + this.#splayMs());
     if (this.#fullDue) this.#startFullSync();
     else if (this.#changedDuringSync) this.#changed();
+    this.#waiters.endPass(this.#running);
   }
 
   async #fullSync(): Promise<void> {
@@ -233,6 +250,8 @@ export class AntiEntropy implements Disposable {
 
   async #partialSync(): Promise<void> {
     await new Promise<void>((resolve) => this.#options.platform.clock.soon(resolve));
+    // This pass includes the changes up to here.
+    this.#changedDuringSync = false;
     await this.#write();
   }
 
@@ -246,6 +265,7 @@ export class AntiEntropy implements Disposable {
     // Other changes must not wait for the retry.
     if (isQuotaError(error) || isDenial(error)) this.#state = "partial";
     else if (this.#state !== "partial") this.#state = "retry";
+    if (this.#state === "retry") this.#waiters.recordSilence();
     const isUnavailable =
       error instanceof KvorumError && (error.code === "no-leader" || error.code === "unavailable");
     const base = isUnavailable ? NO_SERVER_RETRY_DELAY_MS : FULL_SYNC_RETRY_DELAY_MS;
@@ -308,6 +328,7 @@ export class AntiEntropy implements Disposable {
     const request = { node: node.node, byOwner: true, options };
     const found = await backend.call("Catalog.NodeServices", request);
     const { value: checks } = await backend.call("Health.Node", request);
+    this.#waiters.recordAnswer();
     // Compare with the latest local node info, because the node metadata may have changed during
     // the queries.
     this.#nodeInSync = found.value !== undefined && isSameCatalogNode(found.value.node, this.#node);
@@ -480,6 +501,7 @@ export class AntiEntropy implements Disposable {
         throw error;
       },
     );
+    this.#waiters.recordAnswer();
     if (node === this.#node) this.#nodeInSync = true;
     return removed ?? EMPTY_REMOVED_CATALOG_IDS;
   }
@@ -509,6 +531,7 @@ export class AntiEntropy implements Disposable {
       nodeToken: nodeToken(),
       options: { datacenter: "", token },
     });
+    this.#waiters.recordAnswer();
   }
 }
 

@@ -166,6 +166,7 @@ function guardedLocal(
       );
       return found;
     },
+    waitForCatalog: () => local.waitForCatalog(),
     onService: (id, run) => local.onService(id, run),
     async registerService(service, how) {
       onService(service.name);

@@ -121,6 +121,8 @@ export interface LocalServiceRegistry {
   transitions(checkId: string): readonly CheckTransition[] | undefined;
   serviceMaintenance(id: string, request: MaintenanceRequest): Promise<void>;
   nodeMaintenance(request: MaintenanceRequest): Promise<void>;
+  /** Waits until the catalog has the changes so far, while the servers answer. Never rejects. */
+  waitForCatalog(): Promise<void>;
 }
 
 /** A member that is suspected of having failed and can still refute the suspicion. */

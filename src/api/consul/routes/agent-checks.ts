@@ -62,7 +62,7 @@ export const agentCheckRoutes: readonly Route[] = [
     parameters: [],
     body: createJsonBodyRule("The check", checkDefinitionDecoder),
     responses: {
-      200: "The check is registered and will be synced to the catalog",
+      200: "The check is registered. The catalog has it too, unless the servers are silent or refuse it",
       400: "A field is invalid",
       500: "`ServiceID` is unknown, or script checks are not enabled",
     },
@@ -74,6 +74,7 @@ export const agentCheckRoutes: readonly Route[] = [
         DECODE_ERROR_PREFIX,
       );
       await context.agent.local.registerCheck(applyRequestToken(input, call));
+      await context.agent.local.waitForCatalog();
       return emptyResponse(200);
     },
   },
@@ -127,6 +128,7 @@ export const agentCheckRoutes: readonly Route[] = [
     responses: { 200: "Maintenance mode was updated", 400: "A parameter is invalid" },
     async handle(call, context) {
       await context.agent.local.nodeMaintenance(parseMaintenanceRequest(call));
+      await context.agent.local.waitForCatalog();
       return emptyResponse(200);
     },
   },

@@ -54,6 +54,7 @@ export function createLocalRegistryRoutes({
     async handle(call, context): Promise<RouteResponse> {
       rejectNamespaceParam(call);
       await remove(context, call);
+      await context.agent.local.waitForCatalog();
       return emptyResponse(200);
     },
   };

@@ -90,7 +90,7 @@ export const agentServiceRoutes: readonly Route[] = [
     ],
     body: createJsonBodyRule("The instance", serviceDefinitionDecoder),
     responses: {
-      200: "The instance is registered and will be synced to the catalog",
+      200: "The instance is registered. The catalog has it too, unless the servers are silent or refuse it",
       400: "A field is invalid",
       500: "Script checks are not enabled, or the sidecar is invalid",
     },
@@ -108,6 +108,7 @@ export const agentServiceRoutes: readonly Route[] = [
         replaceExistingChecks,
         owner: call.query.get("owner"),
       });
+      await context.agent.local.waitForCatalog();
       return emptyResponse(200);
     },
   },
@@ -135,6 +136,7 @@ export const agentServiceRoutes: readonly Route[] = [
       if (call.rest === "") throw new KvorumError("bad-request", "Missing service ID");
       rejectNamespaceParam(call);
       await context.agent.local.serviceMaintenance(call.name, parseMaintenanceRequest(call));
+      await context.agent.local.waitForCatalog();
       return emptyResponse(200);
     },
   },

@@ -528,6 +528,7 @@ const AGENT: AgentApi = {
     transitions: () => [{ at: 1, from: "critical", to: "passing", output: "ok" }],
     serviceMaintenance: async () => undefined,
     nodeMaintenance: async () => undefined,
+    waitForCatalog: async () => undefined,
   },
   host: async () => ({ Memory: {}, CPU: [], Host: {}, Disk: {}, CollectionTime: 1, Errors: null }),
   reload: async () => [],

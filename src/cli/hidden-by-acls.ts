@@ -85,6 +85,15 @@ export function createHiddenKeysError(prefix: string, otherRemedy?: string): Kvo
   );
 }
 
+/** Throws `KvorumError` if a list of keys is empty, or lacks keys that ACLs hide. */
+export function requireCompleteList(
+  prefix: string,
+  { isEmpty, isPartial }: Readonly<Record<"isEmpty" | "isPartial", boolean>>,
+): void {
+  if (isPartial) throw createHiddenKeysError(prefix);
+  if (isEmpty) throw new KvorumError("not-found", `No keys under "${prefix}". Check the prefix`);
+}
+
 async function isKeyDenied(client: Client, key: string): Promise<boolean> {
   try {
     const verdicts = await client.json("POST", "/v1/internal/acl/authorize", {

@@ -192,8 +192,9 @@ export class LocalAgent implements AsyncDisposable {
     return { service, hash };
   }
 
-  checks(filter = ""): readonly LocalCheck[] {
-    const all = this.#local.checks();
+  checks(filter = "", { includesRemembered = false } = {}): readonly LocalCheck[] {
+    const current = this.#local.checks();
+    const all = includesRemembered ? [...current, ...this.#maintenance.listKept()] : current;
     const test = this.#compileCheckFilter(filter, all.length > 0);
     return test === undefined ? all : all.filter((check) => test(withZeroIndexes(check)));
   }

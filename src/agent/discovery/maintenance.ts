@@ -70,10 +70,11 @@ export class MaintenanceManager {
 
   /**
    * Sets a service's maintenance mode. Throws an error with code `not-found` if the service does
-   * not exist.
+   * not exist, unless the request turns off a mode that was kept for it.
    */
   async service(id: string, request: MaintenanceRequest): Promise<void> {
     const service = this.#deps.local.service(id);
+    if (service === undefined && !request.enable && this.#kept.has(id)) return this.#forget(id);
     if (service === undefined)
       throw new KvorumError("not-found", `No service registered with ID ${quoteGoString(id)}`);
     await this.#change(serviceMaintenanceId(id), service, request);
@@ -81,6 +82,14 @@ export class MaintenanceManager {
 
   async node(request: MaintenanceRequest): Promise<void> {
     await this.#change(NODE_MAINTENANCE_ID, undefined, request);
+  }
+
+  /** Returns the kept modes, as the checks that their next instances will get. */
+  listKept(): readonly LocalCheck[] {
+    return Array.from(this.#kept.values(), ({ serviceId: id, keptFor: service = "", reason }) => ({
+      ...buildMaintenanceCheck(this.#deps.nodeName, reason, { id, service }),
+      output: "The instance is absent. This mode applies to its next registration.",
+    }));
   }
 
   /** Removes a departing service's maintenance check, and keeps the mode for its successor. */

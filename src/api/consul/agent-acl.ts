@@ -143,9 +143,9 @@ function guardedLocal(
   return {
     services: (filter) =>
       local.services(filter).filter(({ service }) => authorizer.allows("service", service, "read")),
-    checks: (filter) =>
+    checks: (filter, options) =>
       local
-        .checks(filter)
+        .checks(filter, options)
         .filter(({ serviceId, serviceName }) =>
           serviceId === ""
             ? authorizer.allows("node", nodeName, "read")
@@ -206,7 +206,10 @@ function guardedLocal(
       return local.transitions(checkId);
     },
     async serviceMaintenance(id, request) {
-      authorizeExistingService(id);
+      const checks = local.checks("", { includesRemembered: true });
+      const name =
+        getServiceName(id) ?? checks.find(({ serviceId }) => serviceId === id)?.serviceName;
+      if (name !== undefined) onService(name);
       return local.serviceMaintenance(id, request);
     },
     async nodeMaintenance(request) {

@@ -91,7 +91,8 @@ export interface LocalServiceRegistry {
    * fails with code `internal`.
    */
   services(filter: string): readonly LocalService[];
-  checks(filter: string): readonly LocalCheck[];
+  /** `includesRemembered` adds the maintenance modes of absent instances. */
+  checks(filter: string, options?: { readonly includesRemembered: boolean }): readonly LocalCheck[];
   /** Returns the checks that determine an instance's health: its own and the node's. */
   checksOf(serviceId: string): readonly LocalCheck[];
   /** Returns a service and its content hash. */

@@ -3,7 +3,7 @@ import { indentJson, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
-import { createHiddenKeysError, hasHiddenKeys } from "../hidden-by-acls.ts";
+import { createHiddenKeysError, hasHiddenKeys, requireCompleteList } from "../hidden-by-acls.ts";
 
 export const kvExportCommand: Command = {
   usage: "kv export [options] [KEY_OR_PREFIX]",
@@ -28,11 +28,21 @@ export const kvExportCommand: Command = {
     },
     NAMESPACE_FLAG,
     { name: "output-dir", kind: "string", help: "Writes one file for each key to a new folder." },
+    {
+      name: "require-complete",
+      kind: "bool",
+      help: "Fails if there are no keys, or ACLs hide any.",
+    },
   ],
   async run(flags, terminal) {
     for (const name of ["lists", "folder-markers"])
       if (flags.has(name) && !flags.has("format"))
         return failCommand(terminal, `Error! Use -${name} with -format=yaml or -format=json-tree`);
+    if (flags.bool("require-complete") && flags.bool("allow-incomplete"))
+      return failCommand(
+        terminal,
+        "Error! Use only one of -require-complete and -allow-incomplete",
+      );
     if (flags.has("format") || flags.has("output-dir")) {
       const { exportTree } = await import("../keys/export-tree.ts");
       const context = { flags, terminal, errorPrefix: "Error" };
@@ -54,6 +64,7 @@ export const kvExportCommand: Command = {
         }
         const isEmpty = last === undefined;
         const isPartial = await hasHiddenKeys(client, prefix, isEmpty);
+        if (flags.bool("require-complete")) requireCompleteList(prefix, { isEmpty, isPartial });
         if (isPartial && isEmpty && !flags.bool("allow-incomplete"))
           throw createHiddenKeysError(prefix, "add -allow-incomplete");
         terminal.print(isEmpty ? "[]" : `${last}\n]`);

@@ -19,7 +19,7 @@ const SERVICE_MAINTENANCE = "_service_maintenance:";
 export const maintCommand: Command = {
   usage: "maint [options]",
   argumentMessages: { advice: "Maintenance applies to the whole node unless you use -service=ID." },
-  help: "Puts a node or one of its services into maintenance mode by registering a critical check, which excludes it from DNS and\nhealth queries. Maintenance mode persists across restarts until it is disabled. Without flags, lists the node and services\nthat are in maintenance mode on this agent.",
+  help: "Puts a node or one of its services into maintenance mode by registering a critical check, which excludes it from DNS and\nhealth queries. Maintenance mode persists across restarts until it is disabled. Without flags, lists the node and services\nthat are in maintenance mode on this agent, and the modes that it remembers for absent instances.",
   api: CLIENT_FLAGS,
   flags: [
     { name: "disable", kind: "bool", help: "Disables maintenance mode." },
@@ -81,14 +81,17 @@ async function setMaintenance(client: Client, flags: FlagSet, terminal: Terminal
 async function listMaintenance(client: Client, context: CommandContext): Promise<number> {
   const { Config } = asJsonObject(await client.json("GET", "/v1/agent/self"));
   const { NodeName = "" } = asJsonObject(Config);
-  const checks = asJsonObject(await client.json("GET", "/v1/agent/checks"));
+  const checks = asJsonObject(
+    await client.json("GET", "/v1/agent/checks", { query: { remembered: true } }),
+  );
   const all = Object.values(checks).filter(isJsonObject);
   const ofNode = all.filter(({ CheckID }) => CheckID === NODE_MAINTENANCE);
   const ofServices = all.filter(({ CheckID }) => String(CheckID).startsWith(SERVICE_MAINTENANCE));
   const lines = [
     ...ofNode.map(({ Notes }) => `Node:\n  Name:   ${NodeName}\n  Reason: ${Notes}\n`),
     ...ofServices.map(
-      ({ ServiceID, Notes }) => `Service:\n  ID:     ${ServiceID}\n  Reason: ${Notes}\n`,
+      ({ ServiceID, Notes, Output }) =>
+        `Service:\n  ID:     ${ServiceID}\n  Reason: ${Notes}\n${Output ? `  Note:   ${Output}\n` : ""}`,
     ),
   ];
   return printResult(context, [...ofNode, ...ofServices], lines);

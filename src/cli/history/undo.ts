@@ -9,7 +9,7 @@ import {
 import { ignoreOperationalError } from "../../lib/util/errors.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
-import { type CommandContext, failCommand } from "../command-helpers.ts";
+import { failCommand } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import { PLAN_FLAGS, runPlan } from "../keys/run-plan.ts";
 import { toFolderPrefix } from "../keys/tree.ts";
@@ -29,6 +29,9 @@ interface UndoTarget {
   readonly refusal?: string;
 }
 
+/** The most changes that `-skip-puts` searches, which is all that the recent history can have. */
+const MAX_SEARCHED_CHANGES = 65_536;
+
 export const kvUndoCommand: Command = {
   usage: "kv undo [options] KEY_OR_PREFIX",
   help: "Reverts one change of a folder or a key. Shows the difference and asks first. Without -change, reverts the latest change. If the latest change of a folder is a put or a transaction, lists the recent changes instead, and exits with 1. If a key is locked or has another value by now, writes nothing, and exits with 2. With -atomic=false, or if the undo needs several transactions, reverts the other keys. If it is interrupted, run it again. A finished undo is a change too, so a second undo reverts the first:\n\n    $ kvorum kv undo config/\n    $ kvorum kv undo -list config/\n    $ kvorum kv undo -change=14 config/",
@@ -41,6 +44,11 @@ export const kvUndoCommand: Command = {
       help: "The change to revert: an ID that -list or kv apply printed, or an index from kv history.",
     },
     { name: "list", kind: "bool", help: "Lists the recent changes, and reverts nothing." },
+    {
+      name: "skip-puts",
+      kind: "bool",
+      help: "Reverts the latest bulk write or delete, even if puts or transactions have followed it.",
+    },
     { name: "yes", kind: "bool", help: "Reverts without asking." },
   ],
   run: (flags, terminal) =>
@@ -60,9 +68,17 @@ export const kvUndoCommand: Command = {
       try {
         let plan = await saved.load();
         if (plan === undefined) {
-          const target = await resolveTarget(client, history, name, context);
+          let change = flags.has("change") ? flags.string("change") : undefined;
+          if (change === undefined && flags.bool("skip-puts")) {
+            change = await findChangeBeforePuts(history, name);
+            if (change === undefined)
+              return await refuse(
+                "Nothing was undone, because the history has no bulk write or delete",
+              );
+          }
+          const target = await resolveTarget(client, history, name, change);
           if (target.refusal !== undefined) return await refuse(target.refusal);
-          plan = await planUndo(history, target, context);
+          plan = await planUndo(history, target, change ?? target.latestChange, terminal);
         }
         return await runPlan(plan, { ...context, command: "undo", history, saved });
       } catch (error) {
@@ -75,19 +91,24 @@ export const kvUndoCommand: Command = {
 async function listChangesOfKey(
   history: HistoryClient,
   name: string,
+  query: { readonly limit?: number } = {},
 ): Promise<readonly RecentChange[]> {
   if (toFolderPrefix(name) === name) return [];
   // A token for the folder may not cover the key, and an older agent cannot list changes.
-  return (await history.listChanges(name, { recurse: false }).catch(ignoreOperationalError)) ?? [];
+  return (
+    (await history.listChanges(name, { ...query, recurse: false }).catch(ignoreOperationalError)) ??
+    []
+  );
 }
 
 /** Lists the changes of the key and of the folder that have a name, newest first. */
 async function listChangesOfName(
   history: HistoryClient,
   name: string,
+  query: { readonly limit?: number } = {},
 ): Promise<readonly RecentChange[]> {
-  const ofKey = await listChangesOfKey(history, name);
-  const ofFolder = await history.listChanges(toFolderPrefix(name));
+  const ofKey = await listChangesOfKey(history, name, query);
+  const ofFolder = await history.listChanges(toFolderPrefix(name), query);
   if (ofKey.length === 0) return ofFolder;
   const byId = new Map(ofFolder.map((change) => [change.id, change]));
   for (const change of ofKey)
@@ -95,12 +116,22 @@ async function listChangesOfName(
   return [...byId.values()].sort((a, b) => b.index - a.index);
 }
 
+/** Returns the ID of the latest bulk write or delete, or of the change that an undo left unfinished. */
+async function findChangeBeforePuts(
+  history: HistoryClient,
+  name: string,
+): Promise<string | undefined> {
+  const changes = await listChangesOfName(history, name, { limit: MAX_SEARCHED_CHANGES });
+  const latest = changes.find(({ kind }) => kind !== "set" && kind !== "transaction");
+  return (latest?.isUnfinished && latest.reverts) || latest?.id;
+}
+
 /** Finds out whether the change to undo wrote the key of a name, or only its folder. */
 async function resolveTarget(
   client: Client,
   history: HistoryClient,
   name: string,
-  { flags }: CommandContext,
+  change: string | undefined,
 ): Promise<UndoTarget> {
   const folder = toFolderPrefix(name);
   const [ofKey] = await listChangesOfKey(history, name);
@@ -110,11 +141,11 @@ async function resolveTarget(
   const [ofFolder] = await history.listChanges(folder, { limit: 1 });
   const { value: keys } = await new KvClient(client).keys(folder, "/");
   if (ofFolder === undefined && keys.length === 0) return withKey;
-  if (flags.has("change")) {
+  if (change !== undefined) {
     const versions = await history.versions(name);
     const writes = versions.filter(({ action }) => action !== "start");
     const ids = writes.flatMap(({ index, changeId }) => [String(index), changeId]);
-    return ids.includes(flags.string("change")) ? withKey : { folder };
+    return ids.includes(change) ? withKey : { folder };
   }
   if (ofFolder !== undefined && ofFolder.index > ofKey.index) return { folder };
   if (ofFolder?.id === ofKey.id && ["bulk", "delete-tree"].includes(ofKey.kind)) return withKey;
@@ -125,11 +156,11 @@ async function resolveTarget(
 /** Plans an undo, and prints which change it reverts. */
 async function planUndo(
   history: HistoryClient,
-  { folder, key, latestChange }: UndoTarget,
-  { flags, terminal }: CommandContext,
+  { folder, key }: UndoTarget,
+  change: string | undefined,
+  terminal: Terminal,
 ): Promise<RestorePlan> {
   const prefix = key ?? folder;
-  const change = flags.has("change") ? flags.string("change") : latestChange;
   const plan = await history.planUndo(prefix, { change });
   const { index, time, writer } = plan.reverts;
   const details = [`index ${index}`, time, writer && `token ${writer}`].filter(Boolean);

@@ -11,7 +11,7 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import { type NestedValue, nestKeys } from "../../lib/util/nest-keys.ts";
 import type { CommandContext } from "../command-helpers.ts";
 import { escapeControlCharacters } from "../escape.ts";
-import { createHiddenKeysError, hasHiddenKeys } from "../hidden-by-acls.ts";
+import { createHiddenKeysError, hasHiddenKeys, requireCompleteList } from "../hidden-by-acls.ts";
 import { formatKeyCount } from "../history/common.ts";
 import { writeOutputFolder } from "../output-file.ts";
 import { addIncompleteMark } from "./incomplete-mark.ts";
@@ -77,6 +77,7 @@ async function markIfIncomplete(
 ): Promise<KeyTree> {
   const isEmpty = tree.size === 0;
   const isPartial = await hasHiddenKeys(client, prefix, isEmpty);
+  if (flags.bool("require-complete")) requireCompleteList(prefix, { isEmpty, isPartial });
   if (!isPartial && !isEmpty) return tree;
   const reason = isPartial
     ? "Omitted the keys that the token cannot read"

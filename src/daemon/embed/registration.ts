@@ -27,6 +27,11 @@ export interface RegistrationOptions {
    * `Response` with a status of 400 or above.
    */
   readonly check?: () => unknown;
+  /**
+   * If false, a new instance does not start in the maintenance mode in which its predecessor left,
+   * so that a restart ends a drain. Defaults to true.
+   */
+  readonly inheritMaintenance?: boolean | undefined;
   /** Receives the error of each failed heartbeat or deregistration. The heartbeats continue. */
   readonly onError?: (error: KvorumError) => void;
 }
@@ -82,7 +87,13 @@ export async function registerWithHeartbeat(
   service: RegistrationDefinition,
   options: RegistrationOptions,
 ): Promise<ServiceRegistration> {
-  warnOfUnknownFields("register", options, ["signal", "ttlMs", "check", "onError"]);
+  warnOfUnknownFields("register", options, [
+    "signal",
+    "ttlMs",
+    "check",
+    "inheritMaintenance",
+    "onError",
+  ]);
   const { Port, ...rest } = normalizeFieldCase(service, ["Name", "Port", "ID", "Checks"]);
   const definition = Port === undefined ? rest : { ...rest, Port: parsePort(Port) };
   const registration = new HeartbeatRegistration(apis, definition, options);
@@ -133,8 +144,17 @@ class HeartbeatRegistration implements ServiceRegistration {
     const { signal } = this.#options;
     const result = await this.#runCheck();
     await this.#readMaintenance(signal);
+    // The mode of an instance that another owner still has is not inherited, and stays.
+    const endsMode =
+      this.#options.inheritMaintenance === false && this.#maintenanceReason === undefined;
     try {
       await this.#register(result, signal);
+      if (endsMode)
+        await this.#agent.setMaintenance(false, {
+          ...this.#writeOptions,
+          signal,
+          serviceId: this.id,
+        });
       signal?.throwIfAborted();
     } catch (error) {
       // The agent may have applied a request that was canceled.

@@ -24,7 +24,17 @@ const localRoutes = createLocalRegistryRoutes({
   kind: "check",
   removeParameters: [ID],
   summarySuffix: "",
-  list: (context, filter) => writeAgentChecks(context.agent.local.checks(filter)),
+  listParameters: [
+    queryParam(
+      "remembered",
+      "presence",
+      "Also list the maintenance modes of absent instances (Kvorum extension)",
+    ),
+  ],
+  list: (context, filter, { query }) =>
+    writeAgentChecks(
+      context.agent.local.checks(filter, { includesRemembered: query.has("remembered") }),
+    ),
   remove: (context, call) => context.agent.local.deregisterCheck(call.name),
 });
 const STATUSES = ["passing", "warning", "critical"] as const;

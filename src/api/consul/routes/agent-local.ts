@@ -11,7 +11,8 @@ import { queryParam, type Route, type RouteContext } from "../route.ts";
 interface LocalResource {
   readonly kind: "service" | "check";
   /** Returns the entries that match the filter, as JSON. */
-  list(context: RouteContext, filter: string): string;
+  list(context: RouteContext, filter: string, call: HttpApiRequest): string;
+  readonly listParameters?: Route["parameters"];
   remove(context: RouteContext, call: HttpApiRequest): Promise<void>;
   readonly removeParameters: Route["parameters"];
   /**
@@ -24,6 +25,7 @@ interface LocalResource {
 export function createLocalRegistryRoutes({
   kind,
   list,
+  listParameters = [],
   remove,
   removeParameters,
   summarySuffix,
@@ -35,14 +37,17 @@ export function createLocalRegistryRoutes({
     method: "GET",
     path: `/v1/agent/${kind}s`,
     description: `List the ${kind}s of this agent`,
-    parameters: [queryParam("filter", "text", `A filter expression that ${kind}s must match`)],
+    parameters: [
+      queryParam("filter", "text", `A filter expression that ${kind}s must match`),
+      ...listParameters,
+    ],
     responses: {
       200: `${kind === "service" ? "Services" : "Checks"} by ID`,
       500: "The filter is invalid",
     },
     handle(call, context): RouteResponse {
       rejectNamespaceParam(call);
-      return jsonResponse(list(context, call.query.get("filter")));
+      return jsonResponse(list(context, call.query.get("filter"), call));
     },
   };
   const deregisterRoute: Route = {

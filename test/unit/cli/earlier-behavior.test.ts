@@ -1,0 +1,105 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { agent, json, ROOT, send, useAclAgent } from "../api/consul/acl-agent.ts";
+import { kvorum } from "./support.ts";
+
+const connect = () => agent.client({ token: ROOT });
+const run = (line: string, input = "", token = ROOT) =>
+  kvorum(line.split(" "), {
+    env: { CONSUL_HTTP_ADDR: agent.httpAddress, CONSUL_HTTP_TOKEN: token },
+    input,
+  });
+
+async function print(line: string, input = "", token = ROOT): Promise<string> {
+  const { code, out, err } = await run(line, input, token);
+  assert.equal(code, 0, err);
+  return out;
+}
+
+async function createToken(Name: string, Rules: string): Promise<string> {
+  await json("PUT acl/policy", { Name, Rules });
+  return (await json("PUT acl/token", { Policies: [{ Name }] })).SecretID;
+}
+
+describe("an option for the behavior of 0.6.0 [slow]", () => {
+  useAclAgent();
+
+  it("fails an export that is empty or lacks hidden keys", async () => {
+    await print("kv apply -yes cfg/ -", "open: 1\nsecret/a: 2");
+    const rules = 'key_prefix "" { policy = "read" } key_prefix "cfg/secret/" { policy = "deny" }';
+    const token = await createToken("partial", rules);
+    for (const command of ["kv export", "kv export -format=yaml"]) {
+      for (const [prefix, cause] of [
+        ["cfg/", /cannot read all keys/],
+        ["typo/", /No keys/],
+      ] as const) {
+        await print(`${command} ${prefix}`, "", token);
+        const { code, err } = await run(`${command} -require-complete ${prefix}`, "", token);
+        assert.equal(code, 1);
+        assert.match(err, cause);
+      }
+      assert.equal(
+        await print(`${command} -require-complete cfg/`),
+        await print(`${command} cfg/`),
+      );
+    }
+    assert.equal((await run("kv export -require-complete -allow-incomplete cfg/")).code, 1);
+  });
+
+  it("undoes an apply despite later puts, unless one of them wrote its keys", async () => {
+    using client = connect();
+    for (const value of [1, 2]) await print("kv apply -yes u/ -", `a: ${value}\nb: ${value}`);
+    for (let beat = 0; beat < 30; beat++) await client.kv.put("u/heartbeat", String(beat));
+    assert.equal((await run("kv undo -yes u/")).code, 1);
+    await print("kv undo -yes -skip-puts u/");
+    assert.equal(await print("kv get -recurse u/"), "u/a:1\nu/b:1\nu/heartbeat:29\n");
+    await client.kv.put("u/a", "3");
+    assert.equal((await run("kv undo -yes -skip-puts u/")).code, 2);
+    assert.equal(await print("kv get u/b"), "1\n");
+    await client.kv.put("puts/a", "1");
+    assert.match((await run("kv undo -yes -skip-puts puts/")).err, /no bulk write or delete/);
+  });
+
+  it("keeps a key's lifetime through an apply", async () => {
+    using client = connect();
+    await print("kv put -expires-after=1h app/debug false");
+    assert.equal((await run("kv apply -check app/ -", "debug: false")).code, 2);
+    await print("kv apply -check -keep-lifetimes app/ -", "debug: false");
+    await print("kv apply -yes -keep-lifetimes app/ -", "debug: true");
+    assert.equal(await print("kv get app/debug"), "true\n");
+    assert.notEqual(await client.kv.expiry("app/debug"), undefined);
+  });
+
+  async function leaveInMaintenance(Name: string): Promise<void> {
+    using client = connect();
+    await using _old = await client.register({ Name });
+    await print(`maint -enable -service=${Name} -reason=drain`);
+  }
+
+  it("starts a new instance without its predecessor's maintenance mode", async () => {
+    using client = connect();
+    const options = { inheritMaintenance: false };
+    await leaveInMaintenance("rolling");
+    await using _next = await client.register({ Name: "rolling" }, options);
+    assert.equal(await print("maint"), "");
+    await print("maint -enable -service=rolling");
+    await using _worker = await client.register({ Name: "rolling" }, options);
+    assert.match(await print("maint"), /rolling/);
+    await print("maint -disable -service=rolling");
+  });
+
+  it("lists and clears a remembered maintenance mode, for a token with access", async () => {
+    await leaveInMaintenance("absent");
+    assert.match(await print("maint"), /ID: +absent\n +Reason: drain\n +Note: .*next registration/);
+    assert.deepEqual(await json("GET agent/checks"), {});
+    const other = await createToken("other", 'service "other" { policy = "write" }');
+    assert.deepEqual(await json("GET agent/checks?remembered", undefined, other), {});
+    const disable = "PUT agent/service/maintenance/absent?enable=false";
+    assert.equal((await send(disable, undefined, other)).status, 403);
+    await print("maint -disable -service=absent");
+    assert.equal((await send(disable)).status, 404);
+    using client = connect();
+    await using _next = await client.register({ Name: "absent" });
+    assert.equal(await print("maint"), "");
+  });
+});

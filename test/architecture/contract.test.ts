@@ -1,11 +1,20 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { applyExpectedFailures } from "../../scripts/test/contract/pass.ts";
+import { findProofError } from "../../scripts/test/contract/proof.ts";
 import type { Job } from "../../scripts/test/jobs.ts";
 import type { TestResult } from "../../scripts/test/run-job.ts";
+import { ROOT } from "./files.ts";
 
 const JOB: Job = { name: "a", suite: "contract", isBundled: false, files: ["a.test.ts"] };
-const EXPECTED = [{ file: "a.test.ts", title: "listed", wrongResult: "A write was lost" }];
+const EXPECTED = [
+  {
+    file: "a.test.ts",
+    title: "listed",
+    wrongResult: "A write was lost",
+    proof: { kind: "lost", data: "A key" },
+  } as const,
+];
 
 function listFailures(
   statuses: Readonly<Record<string, TestResult["status"]>>,
@@ -34,6 +43,21 @@ describe("an expected failure of the contract", () => {
     ];
     for (const job of jobs)
       assert.deepEqual(listFailures({ listed: "failed" }, { job }), ["listed"]);
+  });
+
+  it("needs a quote that the release has, or the name of the data", () => {
+    const path = "docs/architecture.md";
+    const check = (quote: string, at = path) =>
+      findProofError({ kind: "manual", path: at, quote }, ROOT);
+    assert.equal(check("# Architecture This page"), undefined);
+    for (const quote of ["An invented sentence", " "]) assert.match(`${check(quote)}`, /the quote/);
+    for (const at of ["docs/none.md", "package.json"])
+      assert.match(`${check("a", at)}`, /no manual/);
+    assert.match(
+      `${findProofError({ kind: "recording", path, quote: "a" }, ROOT)}`,
+      /no recording/,
+    );
+    assert.match(`${findProofError({ kind: "exposed", data: "" }, ROOT)}`, /exposed data/);
   });
 
   it("is an error once its test passes", () => {

@@ -1,5 +1,12 @@
 // The tests of the previous release that must fail against this build. See README.md.
 
+/** Why a released result was wrong. Paths and quotes are those of the previous release. */
+export type Proof =
+  /** The sentence of the manual, or the part of a peer's recording, that the result contradicted. */
+  | { readonly kind: "manual" | "recording"; readonly path: string; readonly quote: string }
+  /** The data that the result lost or exposed. */
+  | { readonly kind: "lost" | "exposed"; readonly data: string };
+
 export interface ExpectedFailure {
   /** The test's file in the previous release. */
   readonly file: string;
@@ -7,6 +14,7 @@ export interface ExpectedFailure {
   readonly title: string;
   /** The wrong result that the test expects, and that this version corrects. */
   readonly wrongResult: string;
+  readonly proof: Proof;
 }
 
 export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
@@ -14,5 +22,10 @@ export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
     file: "test/unit/cli/kv-plans.test.ts",
     title: "reports drift, and prunes only on request and inside the folder",
     wrongResult: "A check without -prune was silent about keys that the file lacks.",
+    proof: {
+      kind: "manual",
+      path: "docs/reference/keys.md",
+      quote: "makes the keys in a folder match a file or a directory",
+    },
   },
 ];

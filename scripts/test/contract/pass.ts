@@ -9,6 +9,7 @@ import {
 import { extractOldRelease, PREVIOUS_BUILD } from "../../../test/support/old-builds.ts";
 import { isE2eFile, type Job } from "../jobs.ts";
 import type { JobResult, TestResult } from "../run-job.ts";
+import { findProofError } from "./proof.ts";
 import { selectContractFiles } from "./selection.ts";
 import { installCurrentBuild } from "./tree.ts";
 
@@ -16,7 +17,8 @@ const LIST_PATH = "test/contract/expected-failures.ts";
 
 /**
  * Returns a job for each file of the contract whose path contains all `words`. `root` must be built.
- * Rejects if the clone lacks the release, or if an expected failure names a file that never runs.
+ * Rejects if the clone lacks the release, or if an expected failure lacks a valid proof or names a
+ * file that never runs.
  */
 export async function prepareContractJobs(root: string, words: readonly string[]): Promise<Job[]> {
   const tree = realpathSync(mkdtempSync(join(tmpdir(), "kvorum-contract-")));
@@ -24,6 +26,11 @@ export async function prepareContractJobs(root: string, words: readonly string[]
   // Some tests run the program as another user.
   chmodSync(tree, 0o755);
   await extractOldRelease(PREVIOUS_BUILD, tree);
+  for (const { title, proof } of EXPECTED_FAILURES) {
+    const error = findProofError(proof, tree);
+    if (error !== undefined)
+      throw new Error(`Correct the proof of "${title}" in ${LIST_PATH}: ${error}`);
+  }
   installCurrentBuild(tree, root);
   const files = await selectContractFiles(tree);
   const stray = EXPECTED_FAILURES.find(({ file }) => !files.includes(file));

@@ -20,6 +20,7 @@ import {
 } from "./errors.ts";
 import { acceptsIdempotencyKey, IdempotentWrite } from "./idempotent-write.ts";
 import { MAX_CLIENT_RESPONSE_BYTES, MAX_ERROR_TEXT_CHARS } from "./limits.ts";
+import { readBeforeWrite } from "./read-before-write.ts";
 import { NotSentError } from "./request-queue.ts";
 import { getMaxBlockingMs, RequestScheduler } from "./request-scheduler.ts";
 import { hideCredentials, hideRequest, hideTokenParameter } from "./secrets.ts";
@@ -133,6 +134,22 @@ export class Client implements Disposable {
   static getOptions(client: Client): ClientOptions {
     const token = client.#readNewToken?.();
     return token === undefined ? client.#options : Object.assign(client.#options, { token });
+  }
+
+  /** @internal Runs a read that a write depends on, and waits for a restart as that write would. */
+  static readBeforeWrite<T>(
+    client: Client,
+    { timeoutMs, signal }: Pick<CallOptions, "timeoutMs" | "signal">,
+    read: (signal: AbortSignal | undefined) => Promise<T>,
+  ): Promise<T> {
+    const scheduler = client.#scheduler;
+    return readBeforeWrite(client.#agents, {
+      timeoutMs,
+      signal,
+      waitsForRestart: client.#options.waitForRestart !== false,
+      isClosed: () => scheduler !== client.#scheduler,
+      read: (deadline) => read(deadline ? combineSignals(signal, deadline) : signal),
+    });
   }
 
   /** @internal Counts a change stream as one of the client's blocking queries, if there is room. */

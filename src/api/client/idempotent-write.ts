@@ -5,11 +5,9 @@ import type { AgentList, AgentTarget } from "./agent-list.ts";
 import { getAttemptTimeoutMs, runWithDeadline } from "./attempt-deadline.ts";
 import { isConnectFailure, isServerFailure, StatusError, TransportError } from "./errors.ts";
 import type { KeySupport } from "./key-support.ts";
+import { DEFAULT_RESTART_WAIT_MS, RESTART_RETRY_DELAY_MS } from "./limits.ts";
 import { sleepUnlessAborted } from "./sleep.ts";
 
-/** How long a write without a timeout waits for an agent to restart. */
-const DEFAULT_RESTART_WAIT_MS = 15_000;
-const RETRY_DELAY_MS = 200;
 /** The status of an attempt that wrote nothing, because its `Idempotency-Since` was too old. */
 const MARK_TOO_OLD_STATUS = 412;
 const RATE_LIMITED_STATUS = 429;
@@ -103,7 +101,7 @@ export class IdempotentWrite<R extends Response> {
         if (response !== undefined || this.#hasEnded) return response;
       }
       if (!this.#awaitsRestart) break;
-      await sleepUnlessAborted(RETRY_DELAY_MS, signal);
+      await sleepUnlessAborted(RESTART_RETRY_DELAY_MS, signal);
     } while (!this.#hasEnded);
     return undefined;
   }

@@ -18,3 +18,7 @@ export const MAX_URGENT_REQUESTS = 16;
 export const MAX_BLOCKING_QUERIES = 128;
 /** Idle connections count toward the agent's limit, which the host's other programs share. */
 export const MAX_IDLE_CONNECTIONS = 32;
+
+/** How long a write without a timeout waits for an agent to restart. */
+export const DEFAULT_RESTART_WAIT_MS = 15_000;
+export const RESTART_RETRY_DELAY_MS = 200;

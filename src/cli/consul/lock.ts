@@ -54,7 +54,8 @@ export const lockCommand: Command = {
   argumentMessages: { missing: "Key prefix and child command must be specified" },
   help: `Runs a command while holding a lock under the prefix, or one of -n slots of a semaphore. If the lock is lost, the command
 gets SIGTERM, and SIGKILL if it still runs five seconds later. Waiting for the lock fails if the agent or the servers
-become unavailable, so run a permanent job under a supervisor that restarts it.
+become unavailable, so run a permanent job under a supervisor that restarts it. The variable
+KVORUM_LOCK_FENCING_TOKEN gives the command a number that is higher than that of every previous holder.
 
     $ kvorum lock jobs/cleanup ./cleanup.sh`,
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -153,6 +154,7 @@ class LockRun {
         ...watchdog.env,
         CONSUL_LOCK_HELD: "true",
         KVORUM_LOCK_HELD: "true",
+        KVORUM_LOCK_FENCING_TOKEN: String(lock.fencingToken),
       },
       input: this.#flags.bool("pass-stdin") ? "inherit" : "none",
     });

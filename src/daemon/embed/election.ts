@@ -1,5 +1,4 @@
 import { type Client, isTransient, type KvPair, LOCK_FLAGS } from "../../api/client/index.ts";
-import { BadRequestError } from "../../lib/util/errors.ts";
 import type { RequestOptions } from "./apis/request.ts";
 import { runTransaction } from "./apis/transactions.ts";
 import { type FencedLock, type Lock, type LockOptions, lockKey } from "./lock.ts";
@@ -14,10 +13,6 @@ export interface ElectionOptions extends Omit<LockOptions, "limit"> {
 }
 
 const DEFAULT_TTL_MS = 15_000;
-/** Leaves a lease of two seconds after the safety margin. */
-const MIN_TTL_MS = 3_000;
-/** The longest lock delay that the servers apply. */
-const MAX_TTL_MS = 60_000;
 
 /**
  * Waits until this process is the leader, retrying while the agent or the servers are unavailable.
@@ -28,11 +23,9 @@ export async function campaign(
   key: string,
   { ttlMs = DEFAULT_TTL_MS, ...options }: ElectionOptions,
 ): Promise<FencedLock> {
-  if (!(ttlMs >= MIN_TTL_MS && ttlMs <= MAX_TTL_MS))
-    throw new BadRequestError(`ttlMs must be from ${MIN_TTL_MS} to ${MAX_TTL_MS}, not ${ttlMs}`);
   for (;;) {
     try {
-      return await lockKey(client, key, { name: `Election of ${key}`, ...options }, { ttlMs });
+      return await lockKey(client, key, { name: `Election of ${key}`, ...options, ttlMs });
     } catch (error) {
       options.signal?.throwIfAborted();
       if (!isTransient(error)) throw error;

@@ -6,8 +6,13 @@ import {
   warnOfUnknownFields,
 } from "../../api/client/index.ts";
 import { combineSignals } from "../../lib/util/async/abort.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type { ByRelease } from "./added-members.ts";
+
+/** Leaves a lease of two seconds after the safety margin. */
+const MIN_TTL_MS = 3_000;
+/** The longest lock delay that the servers apply. */
+const MAX_TTL_MS = 60_000;
 
 export interface LockOptions {
   /** Cancels the wait for the lock. The promise then rejects with the signal's reason. */
@@ -24,6 +29,11 @@ export interface LockOptions {
   readonly limit?: number;
   /** Session name, as listed by `/v1/session/list`. */
   readonly name?: string;
+  /**
+   * The time within which a crashed or paused holder is replaced, from 3 to 60 seconds. Without it,
+   * that takes up to 47 seconds. A shorter TTL also shortens the outages that a holder survives.
+   */
+  readonly ttlMs?: number | undefined;
 }
 
 /** A held lock. Disposing of it releases the lock. */
@@ -32,8 +42,8 @@ export interface Lock extends AsyncDisposable {
   /** ID of the session that holds the lock. `check-session` accepts it unless `limit` is above 1. */
   readonly session: string;
   /**
-   * Aborted if the lock is lost, or if the agent has not confirmed it for 14 seconds (in an
-   * election, almost `ttlMs`). The protected work must then stop. Not aborted on a normal release.
+   * Aborted if the lock is lost, or if the agent has not confirmed it for 14 seconds (with
+   * `ttlMs`, almost that time). The protected work must then stop. Not aborted on a normal release.
    */
   readonly lost: AbortSignal;
 }
@@ -68,12 +78,20 @@ export async function lockKey(
   client: Client,
   key: string,
   lockOptions: LockOptions,
-  mode: { readonly ttlMs?: number; readonly waits?: boolean } = {},
+  mode: { readonly waits?: boolean } = {},
 ): Promise<FencedLock> {
-  warnOfUnknownFields("A lock or election", lockOptions, ["signal", "value", "limit", "name"]);
+  warnOfUnknownFields("A lock or election", lockOptions, [
+    "signal",
+    "value",
+    "limit",
+    "name",
+    "ttlMs",
+  ]);
   // A dependent signal avoids Node's warning about listeners when many locks share one.
   const signal = lockOptions.signal && combineSignals(lockOptions.signal);
-  const { value = "", name = `Lock of ${key}` } = lockOptions;
+  const { value = "", name = `Lock of ${key}`, ttlMs } = lockOptions;
+  if (ttlMs !== undefined && !(ttlMs >= MIN_TTL_MS && ttlMs <= MAX_TTL_MS))
+    throw new BadRequestError(`ttlMs must be from ${MIN_TTL_MS} to ${MAX_TTL_MS}, not ${ttlMs}`);
   const limit = Number(lockOptions.limit ?? 1);
   if (!Number.isInteger(limit) || limit < 1)
     throw new KvorumError(
@@ -81,5 +99,5 @@ export async function lockKey(
       `The limit must be a positive integer, not ${lockOptions.limit}`,
     );
   const environment = { clock: await loadClock(), transport: client };
-  return acquireLock(environment, { key, name, limit, value, signal, ...mode });
+  return acquireLock(environment, { key, name, limit, value, ttlMs, signal, ...mode });
 }

@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import {
-  type Client,
+  Client,
   KvClient,
   type KvPair,
   sleepUnlessAborted,
@@ -49,6 +49,12 @@ export async function updateKeys<T>(
 ): Promise<T> {
   const { signal } = options;
   const kv = new KvClient(client);
+  const fetchPair = (key: string): Promise<KvPair | undefined> =>
+    Client.readBeforeWrite(
+      client,
+      options,
+      async (attempt) => (await kv.get(key, { ...options, signal: attempt, expiry: true })).value,
+    );
   for (let pauseMs = FIRST_CONFLICT_PAUSE_MS; ; pauseMs *= 2) {
     signal?.throwIfAborted();
     const reads = new Map<string, Promise<KvPair | undefined>>();
@@ -62,8 +68,7 @@ export async function updateKeys<T>(
       // The read would drop the slash, and so return another key than the commit checks.
       if (key.startsWith("/"))
         throw new KvorumError("bad-request", `The key must not begin with a slash: ${key}`);
-      const pair =
-        reads.get(key) ?? kv.get(key, { ...options, expiry: true }).then(({ value }) => value);
+      const pair = reads.get(key) ?? fetchPair(key);
       reads.set(key, pair);
       return pair;
     };

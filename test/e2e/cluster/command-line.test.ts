@@ -112,6 +112,13 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
     assert.ok(text.indexOf("Log data will now stream in") < text.indexOf("[INFO]"));
   });
 
+  it("gives each holder's command a higher fencing token", async () => {
+    const readToken = async () =>
+      Number((await kvorum("lock", "l/fenced", "echo $KVORUM_LOCK_FENCING_TOKEN").ended).out);
+    const [first, second] = [await readToken(), await readToken()];
+    assert(first > 0 && second > first, `${first}, ${second}`);
+  });
+
   it("holds a lock while the command runs, sets CONSUL_LOCK_HELD and cleans up", async () => {
     const first = kvorum(
       "lock",

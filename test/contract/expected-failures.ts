@@ -17,15 +17,4 @@ export interface ExpectedFailure {
   readonly proof: Proof;
 }
 
-export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
-  {
-    file: "test/unit/cli/kv-plans.test.ts",
-    title: "reports drift, and prunes only on request and inside the folder",
-    wrongResult: "A check without -prune was silent about keys that the file lacks.",
-    proof: {
-      kind: "manual",
-      path: "docs/reference/keys.md",
-      quote: "makes the keys in a folder match a file or a directory",
-    },
-  },
-];
+export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [];

@@ -15,7 +15,8 @@ export function startInodeCheck(
   scope: Scope,
 ): void {
   // The measurements are not runs of the job, because one that hangs shows no shortage.
-  const job = scope.use(jobs.add({ name: "inode check", problem: "disk-low", graceMs: 0 }));
+  const spec = { name: "inode check", problem: "disk-low", graceMs: 0, isPassive: true };
+  const job = scope.use(jobs.add(spec));
   const run = async (): Promise<void> => {
     const space = await files.space(directory);
     if (space === undefined || !isShortOfInodes(space)) return job.recordSuccess();

@@ -252,7 +252,8 @@ module raft {
   }
 
   /// Counts a vote of the current election (paper §5.2). A candidate that crashes before its sync
-  /// can campaign in the same term again with a shorter log, for which the vote does not count.
+  /// can campaign in the same term again with a shorter log, for which the vote must not count.
+  /// The core does not check that: see the known gaps in README.md.
   action receiveVote(h: Header, last: Position): bool = {
     val s = servers.get(h.receiver)
     val counts = s.role == Candidate and h.term == s.term and lastOf(s.log).reaches(last)
@@ -533,7 +534,8 @@ module raft {
   }
 
   /// Lets an empty server vote in the first election, when there is no leader to admit it (ours).
-  /// That election is unanimous, so it cannot succeed once any voter has a later entry.
+  /// That election is unanimous, so it cannot succeed once any voter has a later entry. The core
+  /// cannot check the last rule: see the known gaps in README.md.
   action joinFirstElection(h: Header, last: Position): bool = {
     val s = servers.get(h.receiver)
     val hasForgotten = sent.exists(message => message._1.sender == h.receiver and match message._2 {

@@ -36,8 +36,8 @@ export interface PeerGateOptions {
 
 /**
  * Stands between the transport and the core, and passes on only the messages for which Raft's
- * assumptions hold: both logs have the same epoch, and this server has forgotten nothing. The README
- * describes both protocols.
+ * assumptions hold: both logs have the same epoch, and this server has forgotten nothing. The
+ * README describes epochs, and spec/raft.qnt admission.
  */
 export class PeerGate {
   /** While set, no message passes in either direction. */

@@ -1,5 +1,5 @@
-// The core's part in admitting a server that may have forgotten votes or entries. The parent
-// module's README describes the protocol, and why it is safe.
+// The core's part in admitting a server that may have forgotten votes or entries.
+// spec/raft.qnt describes the protocol, and why it is safe.
 import { asLogIndex, type NodeId } from "../../../lib/util/ids.ts";
 import { appendEntries } from "./leader.ts";
 import { becomeFollower } from "./roles.ts";

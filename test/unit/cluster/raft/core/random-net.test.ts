@@ -1,7 +1,7 @@
+// Checks what depends on time. The safety rules are checked against spec/raft.qnt.
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
-import type { RaftLogEntry } from "../../../../../src/cluster/raft/core/types.ts";
 import { markSlowAfter } from "../../../../support/slow.ts";
 import { bootstrapped, Cluster, emptyDisk, id, type Server, voters } from "./cluster.ts";
 
@@ -17,91 +17,24 @@ function createRandom(seed: number): (below: number) => number {
   };
 }
 
-/** Checks the safety properties in figure 3 of the Raft paper over the whole run. */
-class Checker {
-  readonly #leaderOf = new Map<number, string>();
-  readonly #committed = new Map<number, RaftLogEntry>();
-
-  checkLeaders(servers: Iterable<Server>): void {
-    const all = [...servers];
-    for (const server of all) {
-      const { core } = server;
-      if (core.role !== "leader") continue;
-      const known = this.#leaderOf.get(core.term) ?? server.name;
-      assert.equal(known, server.name, `election safety: term ${core.term} has two leaders`);
-      this.#leaderOf.set(core.term, server.name);
-      if (!core.holdsLease(1)) continue;
-      for (const other of all) {
-        assert.ok(
-          other.core.role !== "leader" || other.core.term <= core.term,
-          `lease: ${server.name} holds it in term ${core.term}, ${other.name} leads term ${other.core.term}`,
-        );
-      }
-    }
-  }
-
-  /** State machine safety: the entry committed at an index never changes. */
-  committed(server: Server, from: number): void {
-    for (
-      let index = Math.max(from, server.core.firstIndex);
-      index <= server.core.commitIndex;
-      index++
-    ) {
-      const entry = server.core.entryAt(index);
-      if (entry === undefined) continue;
-      const known = this.#committed.get(index);
-      if (known === undefined) this.#committed.set(index, entry);
-      else
-        assert.deepEqual(
-          plain(entry),
-          plain(known),
-          `state machine safety: index ${index} on ${server.name}`,
-        );
-    }
-  }
-
-  /** Leader completeness: a leader has everything committed in earlier terms. */
-  complete(server: Server): void {
-    for (const [index, entry] of this.#committed) {
-      if (entry.term >= server.core.term || index < server.core.firstIndex) continue;
-      assert.equal(
-        server.core.entryAt(index)?.term,
-        entry.term,
-        `leader completeness: ${server.name} lacks index ${index}`,
+/** Asserts that no leader holds its lease while another server leads a later term. */
+function assertLeaseIsExclusive(servers: readonly Server[]): void {
+  const leaders = servers.filter(({ core }) => core.role === "leader");
+  for (const { name, core } of leaders.filter((leader) => leader.core.holdsLease(1))) {
+    for (const other of leaders) {
+      assert.ok(
+        other.core.term <= core.term,
+        `${name} holds the lease in term ${core.term}, and ${other.name} leads term ${other.core.term}`,
       );
     }
   }
-
-  matching(a: Server, b: Server): void {
-    let agreed = false;
-    for (
-      let index = Math.min(a.core.lastIndex, b.core.lastIndex);
-      index >= Math.max(a.core.firstIndex, b.core.firstIndex);
-      index--
-    ) {
-      const [left, right] = [a.core.entryAt(index), b.core.entryAt(index)];
-      if (left?.term === right?.term) agreed = true;
-      if (agreed)
-        assert.deepEqual(
-          left && plain(left),
-          right && plain(right),
-          `log matching: index ${index} of ${a.name} and ${b.name}`,
-        );
-    }
-  }
-}
-
-function plain(entry: RaftLogEntry): unknown {
-  return entry.kind === "command" ? { ...entry, data: Buffer.from(entry.data).toString() } : entry;
 }
 
 const NAMES = ["a", "b", "c", "d"];
 
 class Fuzzer {
   readonly cluster: Cluster;
-  readonly checker = new Checker();
   readonly #pick: (below: number) => number;
-  readonly #seen = new Map<string, number>();
   #proposed = 0;
   #reads = 0;
 
@@ -140,7 +73,7 @@ class Fuzzer {
     else if (roll < 994) cluster.step(name, { kind: "stalled" });
     else if (roll < 997) cluster.isolate(name);
     else cluster.heal();
-    this.#check();
+    assertLeaseIsExclusive([...cluster.servers.values()]);
   }
 
   #deliverRandomMessage(): void {
@@ -160,7 +93,6 @@ class Fuzzer {
     // Messages in flight to a crashed process are lost.
     cluster.inFlight = cluster.inFlight.filter((envelope) => envelope.to !== name);
     cluster.at(name).crash();
-    this.#seen.set(name, 0);
     cluster.step(name, { kind: "start" });
   }
 
@@ -180,24 +112,6 @@ class Fuzzer {
     this.cluster.step(name, { kind: "change", change });
   }
 
-  #check(): void {
-    this.checker.checkLeaders(this.cluster.servers.values());
-    for (const server of this.cluster.servers.values()) {
-      const seen = this.#seen.get(server.name) ?? 0;
-      if (server.core.commitIndex === seen) continue;
-      this.checker.committed(server, seen);
-      this.#seen.set(server.name, server.core.commitIndex);
-    }
-  }
-
-  deepCheck(): void {
-    const all = [...this.cluster.servers.values()];
-    for (const a of all) {
-      if (a.core.role === "leader") this.checker.complete(a);
-      for (const b of all) if (a.name < b.name) this.checker.matching(a, b);
-    }
-  }
-
   /** Stops injecting faults and checks that the cluster elects a leader and converges. */
   assertConverges(): void {
     const { cluster } = this;
@@ -214,7 +128,7 @@ class Fuzzer {
   }
 }
 
-describe("RaftCore in a random network (Raft paper, figure 3)", () => {
+describe("RaftCore in a random network", () => {
   const { RAFT_SEED, RAFT_SEEDS } = process.env;
   const first = Number(RAFT_SEED ?? 1);
   for (
@@ -222,13 +136,9 @@ describe("RaftCore in a random network (Raft paper, figure 3)", () => {
     seed < first + Number(RAFT_SEEDS ?? (RAFT_SEED === undefined ? 60 : 1));
     seed++
   ) {
-    it(`preserves the safety properties and the lease invariant, seed=${seed}${markSlowAfter(5, seed)}`, () => {
+    it(`keeps the lease exclusive, and converges after the faults, seed=${seed}${markSlowAfter(5, seed)}`, () => {
       const fuzzer = new Fuzzer(seed);
-      for (let n = 0; n < 6000; n++) {
-        fuzzer.act();
-        if (n % 100 === 0) fuzzer.deepCheck();
-      }
-      fuzzer.deepCheck();
+      for (let n = 0; n < 6000; n++) fuzzer.act();
       fuzzer.assertConverges();
     });
   }

@@ -83,14 +83,12 @@ export class Recorder {
     this.#recordTerm(step);
     if (stepsDown && before.role === "candidate") this.add("stepDown", id);
     if (event.kind === "receive") this.#recordMessage(step, event.from, event.message);
-    if (event.kind === "snapshot-saved")
-      this.add("takeSnapshot", id, toPosition(event.meta), toConfig(event.meta.configuration));
     if (event.kind === "installed") {
       this.add("installSnapshot", id);
       this.#recordCommittedAck(step);
     }
     if (core.role === "leader" || (before.role === "leader" && isSameTerm)) this.#recordLead(step);
-    for (const effect of effects) this.#recordEffect(id, effect);
+    for (const effect of effects) this.recordEffect(id, effect);
     if (stepsDown && before.role === "leader") this.add("stepDown", id);
 
     const isChanged = JSON.stringify(viewCore(core)) !== JSON.stringify(before);
@@ -210,7 +208,7 @@ export class Recorder {
       this.add("advanceCommit", id, core.commitIndex);
   }
 
-  #recordEffect(id: string, effect: RaftEffect): void {
+  recordEffect(id: string, effect: RaftEffect): void {
     if (effect.kind === "persist") this.add("write", id);
     if (effect.kind === "compact") this.add("compact", id, effect.upTo);
     if (effect.kind === "send-chunk") {

@@ -6,7 +6,6 @@ import {
   type MembershipChange,
   type RaftTiming,
 } from "../../src/cluster/raft/core/index.ts";
-import { MAX_APPEND_BYTES } from "../../src/cluster/raft/core/limits.ts";
 import { SimRandom } from "../sim/engine/random.ts";
 import { bootstrapped, emptyDisk, id, server, text } from "../unit/cluster/raft/core/server.ts";
 import type { Envelope, Recorder } from "./recorder.ts";
@@ -40,13 +39,13 @@ class Schedule {
   /** The requests and faults, each with its chance in a tick. Seeds differ in these chances. */
   readonly #events: readonly { readonly percent: number; readonly run: () => void }[];
   readonly #latePercent: number;
-  /** The number of large commands that are still to come. They make snapshots expensive. */
-  #largeCommands: number;
   #inFlight: (Envelope & { readonly dueAt: number })[] = [];
   /** The tick at which each server's partition, stalled log or stalled snapshot store ends. */
   readonly #isolatedUntil = new Map<string, number>();
   readonly #logStalledUntil = new Map<string, number>();
   readonly #storeStalledUntil = new Map<string, number>();
+  /** The tick until which a server gets no entries, although other messages arrive. */
+  readonly #starvedUntil = new Map<string, number>();
   #now = 0;
   #commands = 0;
 
@@ -54,7 +53,6 @@ class Schedule {
     const random = new SimRandom(seed);
     this.#random = random;
     this.#latePercent = this.#pick([1, 5, 15]);
-    this.#largeCommands = this.#pick([0, 4]);
     this.#events = this.#listEvents().map(([percent, run]) => ({
       percent: percent * this.#pick([0, 1, 1, 3]),
       run,
@@ -71,7 +69,7 @@ class Schedule {
       random,
       settings: {
         timing: TIMING,
-        tail: { entries: this.#pick([0, 1, 4]), bytes: 4 * MAX_APPEND_BYTES },
+        tail: { entries: this.#pick([0, 1, 4]), bytes: 1e6 },
         random: (_name: string, below: number) => random.int(below),
       },
       post: (envelope: Envelope) => this.#post(envelope),
@@ -99,27 +97,26 @@ class Schedule {
     const suspend = (until: Map<string, number>) => (): void =>
       void until.set(this.#pickServer().name, this.#now + 5 + this.#random.int(40));
     return [
-      [10, () => this.#propose()],
+      [10, () => this.#propose(this.#pickLeader(), 1 + this.#random.int(2))],
       [6, () => this.#changeMembers()],
-      [8, () => this.#takeSnapshot()],
+      [8, () => this.#pickServer().saveSnapshot()],
       [2, () => this.#pickLeader().step({ kind: "transfer", to: id(this.#pick(NAMES)) })],
       [2, () => this.#pickServer().step({ kind: "unreachable", id: id(this.#pick(NAMES)) })],
-      [3, () => this.#crash((victim) => victim.restart())],
-      [1, () => this.#loseData()],
+      [3, () => this.#provokeSnapshots()],
+      [3, () => this.#disconnect(this.#pickServer()).restart()],
+      [1, () => this.#stopLeader()],
+      [1, () => this.#strandLeader()],
+      [2, () => this.#loseData()],
+      [5, () => this.#servers.find(({ core }) => core.needsAdmission)?.distrustDisk()],
+      [1, suspend(this.#starvedUntil)],
       [2, suspend(this.#isolatedUntil)],
       [2, suspend(this.#logStalledUntil)],
       [2, suspend(this.#storeStalledUntil)],
     ];
   }
 
-  #propose(): void {
-    const leader = this.#pickLeader();
-    // Two large commands do not fit into one append, or into one chunk of a snapshot.
-    const commands = Array.from({ length: 1 + this.#random.int(2) }, () => {
-      const isLarge =
-        leader.core.role === "leader" && this.#chance(40) && this.#largeCommands-- > 0;
-      return text(`${++this.#commands}`.padEnd(isLarge ? 0.6 * MAX_APPEND_BYTES : 0));
-    });
+  #propose(leader: TracedServer, count: number): void {
+    const commands = Array.from({ length: count }, () => text(`${++this.#commands}`));
     leader.step({ kind: "propose", commands });
   }
 
@@ -133,37 +130,53 @@ class Schedule {
     leader.step({ kind: "change", change: { ...target, kind } });
   }
 
-  #takeSnapshot(): void {
-    const chosen = this.#pickServer();
-    const saved = chosen.applied > chosen.core.snapshotIndex ? chosen.snapshot() : undefined;
-    if (saved !== undefined) chosen.step(saved);
+  /** Makes a leader compact and reconnect, so that snapshots race with the appends in flight. */
+  #provokeSnapshots(): void {
+    const leader = this.#pickLeader();
+    leader.saveSnapshot();
+    for (const name of NAMES) leader.step({ kind: "unreachable", id: id(name) });
+  }
+
+  /** Cuts a leader off, and gives it a tail that its successor must replace. */
+  #strandLeader(): void {
+    const leader = this.#pickLeader();
+    this.#isolatedUntil.set(leader.name, this.#now + 50);
+    this.#propose(leader, 6);
+  }
+
+  #stopLeader(): void {
+    const leader = this.#pickLeader();
+    leader.step({ kind: "resign" });
+    this.#disconnect(leader).restart();
   }
 
   /** Loses one server's data, unless the cluster would then need a recovery. */
   #loseData(): void {
+    const victim = this.#pickServer();
     const { servers } = this.#pickLeader().core.configuration;
-    const intactVoters = this.#servers.filter(
-      ({ name, core }) =>
-        servers.some((each) => each.id === name && each.suffrage === "voter") &&
-        core.lastIndex > 1 &&
-        !core.isRecovering,
+    const voters = servers.filter(({ suffrage }) => suffrage === "voter");
+    const intact = this.#servers.filter(
+      (each) => each !== victim && each.core.lastIndex > 1 && !each.core.isRecovering,
     );
-    const voterCount = servers.filter(({ suffrage }) => suffrage === "voter").length;
-    if (2 * (intactVoters.length - 1) <= voterCount) return;
-    if (this.#chance(30)) this.#pickServer().distrustDisk();
-    else this.#crash((victim) => victim.loseDisk({ isDamaged: this.#chance(50) }));
+    const intactVoters = voters.filter((voter) => intact.some(({ name }) => name === voter.id));
+    if (2 * intactVoters.length <= voters.length) return;
+    if (this.#chance(40)) victim.distrustDisk();
+    else this.#disconnect(victim).loseDisk({ isDamaged: this.#chance(50) });
+    // Most rules of admission matter only while the log is below its floor.
+    if (this.#chance(60)) this.#starvedUntil.set(victim.name, this.#now + 80);
   }
 
-  #crash(restart: (victim: TracedServer) => void): void {
-    const victim = this.#pickServer();
-    // The connections of a process end with it.
+  /** Drops the messages to a server whose process ends. */
+  #disconnect(victim: TracedServer): TracedServer {
     this.#inFlight = this.#inFlight.filter(({ to }) => to !== victim.name);
-    restart(victim);
+    return victim;
   }
 
   /** Sends a message, which may be lost, duplicated or late. */
   #post(envelope: Envelope): void {
-    if (this.#chance(3)) return;
+    const hasEntries = envelope.message.kind === "append" || envelope.message.kind === "snapshot";
+    const isStarved = (this.#starvedUntil.get(envelope.to) ?? 0) > this.#now;
+    if (this.#chance(3) || (hasEntries && isStarved)) return;
     do {
       const delay = this.#random.int(this.#chance(this.#latePercent) ? 40 : 2);
       this.#inFlight.push({ ...envelope, dueAt: this.#now + delay });

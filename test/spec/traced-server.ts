@@ -11,6 +11,7 @@ import {
   type Settings,
 } from "../unit/cluster/raft/core/server.ts";
 import { type Envelope, type Recorder, viewCore } from "./recorder.ts";
+import { toConfig, toPosition } from "./values.ts";
 
 type Outgoing = { readonly to: NodeId; readonly message: RaftMessage }[];
 
@@ -68,6 +69,15 @@ export class TracedServer extends Server {
     }
     this.#transmit(this.sync());
     recorder.compareDisk(this.name, this.disk);
+  }
+
+  saveSnapshot(): void {
+    if (this.applied <= (this.disk.snapshot?.meta.index ?? 0)) return;
+    const saved = this.snapshot();
+    if (saved?.kind !== "snapshot-saved") return;
+    const config = toConfig(saved.meta.configuration);
+    this.#surroundings.recorder.add("takeSnapshot", this.name, toPosition(saved.meta), config);
+    this.results.push(saved);
   }
 
   restart(): void {
@@ -138,7 +148,21 @@ export class TracedServer extends Server {
   #transmit(outgoing: Outgoing): void {
     for (const { to, message } of outgoing) {
       this.#surroundings.recorder.recordResponse(this.name, to, message);
+      if (message.kind === "append") this.#maybeSendPart(to, message);
       this.#gate.send(to, message);
     }
+  }
+
+  /**
+   * Sometimes sends the beginning of an append ahead of it. The core splits appends only at a size
+   * that traces do not reach, so a follower would never see one that ends within its log.
+   */
+  #maybeSendPart(to: NodeId, append: RaftMessage & { readonly kind: "append" }): void {
+    const { random, recorder } = this.#surroundings;
+    if (this.core.role !== "leader" || random.int(10) > 0) return;
+    const entries = append.entries.slice(0, random.int(append.entries.length));
+    const message = { ...append, entries };
+    recorder.recordEffect(this.name, { kind: "send", to, message, when: "now" });
+    this.#gate.send(to, message);
   }
 }

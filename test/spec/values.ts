@@ -52,9 +52,9 @@ export function toConfig({ servers }: RaftConfiguration): Value {
   return { voters: new Set(listIds("voter")), learners: new Set(listIds("learner")) };
 }
 
-/** Returns the number with which the data of a command begins. */
+/** The commands of a trace are decimal numbers. */
 export function toCommand(data: Uint8Array): number {
-  return Number.parseInt(Buffer.from(data.subarray(0, 16)).toString(), 10);
+  return Number(Buffer.from(data).toString());
 }
 
 export function toEntry(entry: RaftLogEntry): Value {

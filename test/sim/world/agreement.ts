@@ -35,8 +35,9 @@ function findInMemberLists(
   const expected = agent.run === undefined ? ["failed", "left", "unknown"] : ["alive"];
   for (const { name, running } of observers) {
     if (running === undefined) continue;
-    const status = running.pools?.lan.member(agent.name)?.status ?? "unknown";
+    const { status = "unknown", ip } = running.pools?.lan.member(agent.name) ?? {};
     if (!expected.includes(status)) return `but ${status} to ${name}`;
+    if (status === "alive" && ip !== agent.host) return `but at ${ip} to ${name}`;
   }
   return undefined;
 }

@@ -36,6 +36,23 @@ describe("a recovery that races with other work [slow]", () => {
         await site.checkRecovered();
       }));
 
+  it("stops if it cannot confirm that a server has paused, and lets that server resume", () =>
+    runSite({}, async (site) => {
+      const [coordinator, peer] = site.servers;
+      const { raft } = peer.server ?? assert.fail();
+      const pause = raft.pause.bind(raft);
+      raft.pause = async () => {
+        await pause();
+        site.world.internet.closeAll(peer.host);
+        await site.world.scheduler.sleep(15_000);
+      };
+      const { outcome } = await site.modules.runRecover(site.world, coordinator, FORCED);
+      assert.notEqual(outcome, "done");
+      await site.world.scheduler.sleep(30_000);
+      assert.equal(raft.isPaused, false);
+      await site.checkRecovered();
+    }));
+
   it("refuses a write whose first attempt began before it", () =>
     runSite({}, async (site) => {
       const [a] = site.servers;

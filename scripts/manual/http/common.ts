@@ -42,7 +42,7 @@ export const HEADERS = {
   "X-Kvorum-Next": "Present if another page follows. Pass it unchanged as `after`",
   "X-Kvorum-Total": "The number of matching instances on all pages",
   "X-Kvorum-Warning":
-    "The catalog was changed, but the node has a running agent, which may undo the change. Or a token that was set on the agent will not survive a restart",
+    "The change succeeded, but may not last: the node has a running agent that can undo it, a token will not survive a restart, or members that are down have missed a gossip key",
   "X-Kvorum-Missing-Permission": "With status 403: the permission that the token lacks",
 } as const;
 

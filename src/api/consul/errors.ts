@@ -101,7 +101,7 @@ export function toErrorResponse(
 }
 
 /** Replaces characters that are not printable ASCII with JSON escapes, for use in a header. */
-function escapeNonAscii(text: string): string {
+export function escapeNonAscii(text: string): string {
   return text.replace(
     /[^ -~]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,

@@ -1,5 +1,4 @@
 import type { Client } from "../../api/client/index.ts";
-import { crashOnBug } from "../../lib/util/assert.ts";
 import {
   asJsonObject,
   asJsonObjects,
@@ -21,8 +20,6 @@ import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 
 const PATH = "/v1/operator/keyring";
 const RELAY_MAX = 5;
-/** Serf's number for the status `failed`. */
-const MEMBER_FAILED = 4;
 
 interface Action {
   readonly flag: string;
@@ -108,7 +105,6 @@ export const keyringCommand: Command = {
     if (!isJson) terminal.print(`==> ${action.progressMessage}`);
     return withApiClient({ flags, terminal, errorPrefix: "error" }, async (client) => {
       const pools = await perform(client, action, { flags, terminal });
-      if (action.outputField === undefined) await warnOfFailedMembers(client, terminal);
       if (isJson) printJson(pools, terminal);
       else if (action.outputField !== undefined)
         for (const pool of pools) terminal.print(formatPool(pool, action.outputField));
@@ -128,31 +124,16 @@ async function perform(
     "local-only": flags.bool("local-only") ? "true" : undefined,
   };
   if (outputField === undefined) {
-    await client.ask(method, PATH, {
+    const { headers } = await client.ask(method, PATH, {
       query,
       body: writeJson({ Key: await readSecretArgument(flags.string(flag), terminal) }),
     });
+    const warning = headers["x-kvorum-warning"];
+    if (warning !== undefined) terminal.error(`Warning: ${warning}`);
     return [];
   }
   const pools: JsonValue = await client.json(method, PATH, { query });
   return asJsonObjects(pools);
-}
-
-/** Names the members that have missed the change. Says nothing if they cannot be listed. */
-async function warnOfFailedMembers(
-  client: Client,
-  terminal: CommandContext["terminal"],
-): Promise<void> {
-  const members = await client.json("GET", "/v1/agent/members").catch((error: unknown) => {
-    crashOnBug(error);
-    return [];
-  });
-  const failed = asJsonObjects(members).filter(({ Status }) => Status === MEMBER_FAILED);
-  if (failed.length === 0) return;
-  const names = failed.map(({ Name }) => JSON.stringify(Name)).join(", ");
-  terminal.error(
-    `Warning: these members are down, and have missed the change: ${names}. A node of a swarm fetches the keys when it returns. On any other, set encrypt to the new key, and delete serf/*.keyring in its data directory`,
-  );
 }
 
 function formatPool(pool: JsonObject, outputField: "Keys" | "PrimaryKeys"): string {

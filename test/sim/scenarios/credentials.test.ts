@@ -218,7 +218,9 @@ describe("a node of a swarm [slow]", () => {
   const NEW_KEY = Buffer.alloc(32, 7).toString("base64");
   const listKeys = (agent: SimAgent) => agent.running?.pools?.lan.ownKeys.join();
 
-  async function rotateGossipKey(agent: SimAgent): Promise<void> {
+  /** Returns the warning of the last step. */
+  async function rotateGossipKey(agent: SimAgent): Promise<string> {
+    let warning: unknown;
     const old = listKeys(agent);
     for (const [method, Key] of [
       ["POST", NEW_KEY],
@@ -227,7 +229,9 @@ describe("a node of a swarm [slow]", () => {
     ] as const) {
       const result = await agent.http(method, "/v1/operator/keyring", { body: { Key } });
       assert.equal(result.status, 200, result.text);
+      warning = result.headers["x-kvorum-warning"];
     }
+    return String(warning);
   }
 
   for (const [absent, numbers] of [
@@ -240,7 +244,8 @@ describe("a node of a swarm [slow]", () => {
         const agents = numbers.map((number) => world.getAgent(number));
         for (const agent of agents) agent.crash(true);
         await world.scheduler.sleep(120_000);
-        await rotateGossipKey(world.getAgent(2));
+        const warning = await rotateGossipKey(world.getAgent(2));
+        for (const { name } of agents) assert.ok(warning.includes(`"${name}"`), warning);
         for (const agent of agents) agent.start();
         await expectWithin(world, 60_000, () =>
           world.agents.every((each) => listKeys(each) === NEW_KEY),

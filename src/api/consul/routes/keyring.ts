@@ -1,12 +1,13 @@
 import { findInvalidBase64Offset } from "../../../lib/util/encoding/base64.ts";
 import {
+  type AgentMember,
   decodeKeyringKey,
   type KeyringOperation,
   type KeyringPoolResponse,
   writeKeyringResponses,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import { combineErrors, createBadRequestError } from "../errors.ts";
+import { combineErrors, createBadRequestError, escapeNonAscii } from "../errors.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
 import type { HttpApiRequest } from "../request.ts";
 import { emptyResponse, jsonResponse } from "../responses/route-response.ts";
@@ -14,6 +15,10 @@ import { queryParam, type Route } from "../route.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const MAX_RELAY_FACTOR = 5;
+/** Serf's number for the status `failed`. */
+const MEMBER_FAILED = 4;
+/** Keeps the warning within the header limits of proxies. */
+const MAX_NAMED_MEMBERS = 10;
 const PARAMETERS = [
   queryParam(
     "relay-factor",
@@ -78,11 +83,24 @@ function createKeyringRoute(
       });
       const failures = responses.flatMap(formatFailures);
       if (failures.length > 0) throw combineErrors(failures);
-      return operation === "list"
-        ? jsonResponse(writeKeyringResponses(responses))
-        : emptyResponse(200);
+      if (operation === "list") return jsonResponse(writeKeyringResponses(responses));
+      const members = await context.agent.members({ wan: false, segment: "" });
+      const response = emptyResponse(200);
+      return { ...response, headers: [...response.headers, ...warnOfFailedMembers(members)] };
     },
   };
+}
+
+/** Returns a header that names the members that have missed a change of the keys, if any have. */
+function warnOfFailedMembers(members: readonly AgentMember[]): readonly string[] {
+  const failed = members.filter(({ status }) => status === MEMBER_FAILED);
+  if (failed.length === 0) return [];
+  const names = failed.slice(0, MAX_NAMED_MEMBERS).map(({ name }) => JSON.stringify(name));
+  if (failed.length > names.length) names.push(`and ${failed.length - names.length} more`);
+  const warning =
+    `These members are down, and have missed the change: ${names.join(", ")}. ` +
+    "A node of a swarm fetches the keys when it returns. On any other agent, set encrypt to the new key, and delete serf/*.keyring in its data directory";
+  return ["X-Kvorum-Warning", escapeNonAscii(warning)];
 }
 
 function parseKeyringParams(call: HttpApiRequest): {

@@ -9,7 +9,7 @@ module random_runs {
   var settled: Set[Message]
 
   action init = {
-    nondet voters = Set(Set("a"), Set("a", "b", "c"), IDS).oneOf()
+    nondet voters = Set(Set("a", "b", "c"), IDS).oneOf()
     nondet bootstrapped = Set(Set("a"), voters).oneOf()
     all { bootstrap(IDS, voters, bootstrapped), settled' = Set() }
   }
@@ -70,6 +70,9 @@ module random_runs {
     }
   }
 
+  /// Each term neglects another server, so that the logs differ in the next election.
+  def isNeglected(id: Id, term: int): bool = id == ["b", "a", "c", "b", "c", "d"][term % 6]
+
   action lead(id: Id): bool = {
     val s = servers.get(id)
     val config = configOf(s.log)
@@ -80,6 +83,7 @@ module random_runs {
       advanceCommit(id, index),
       all {
         peer != id,
+        not(isNeglected(peer, s.term)) or config.voters.size() < 3,
         p.isAdmitted(),
         s.matchOf(peer) < s.log.length(),
         nondet count = Set(1, 2, 100).oneOf()
@@ -132,7 +136,7 @@ module random_runs {
       reconfigure(id, anyone),
       reconfigure(id, peer),
       save(anyone),
-      replicate(id, peer, index, 2),
+      all { not(isNeglected(peer, s.term)), replicate(id, peer, index, 2) },
       sendHeartbeat(header(id, peer), min(s.commit, s.matchOf(peer))),
       all { s.snapshot != [], sendSnapshot(header(id, peer), s.snapshot) },
       all { p.isAdmitted(), acknowledgeCommitted(peer, id, p.commit) },

@@ -1,7 +1,8 @@
 // Runs Quint, which is installed in spec/node_modules so that nothing else depends on it.
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isVariant, type Step, type Value } from "./values.ts";
 
@@ -22,14 +23,23 @@ export function runSpecification(seed: string, runs: number): { ok: boolean; out
     `--max-steps=${STEPS_PER_RUN}`,
     ...["--hide", "servers", "sent", "settled", "history"],
   ];
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, {
-    cwd: SPEC_DIRECTORY,
-    encoding: "utf8",
-    env: { ...process.env, FORCE_COLOR: "0" },
-  });
-  // Quint prints a line for each state, even if all variables are hidden.
-  const summary = stdout.replace(/^(An example execution:|\[State \d+\].*|)\n/gm, "");
-  return { ok: status === 0, output: summary + stderr };
+  // Quint exits without flushing a pipe, so its output goes to a file.
+  const directory = mkdtempSync(join(tmpdir(), "kvorum-quint-"));
+  const path = join(directory, "output");
+  const file = openSync(path, "w");
+  try {
+    const { status } = spawnSync(process.execPath, args, {
+      cwd: SPEC_DIRECTORY,
+      stdio: ["ignore", file, file],
+      env: { ...process.env, FORCE_COLOR: "0" },
+    });
+    // Quint prints a line for each state, even if all variables are hidden.
+    const noise = /^(An example execution:|\[State \d+\].*|)\n/gm;
+    return { ok: status === 0, output: readFileSync(path, "utf8").replace(noise, "") };
+  } finally {
+    closeSync(file);
+    rmSync(directory, { recursive: true });
+  }
 }
 
 // The command line takes a trace only as source text, which costs far more to parse than to

@@ -267,7 +267,7 @@ function rejectDuplicateAgentId(
 }
 
 /**
- * Rejects a join under the name of a live member on another machine, which gossip would refuse. A
+ * Rejects a join under the name of a live member on another machine, in any letter case. A
  * member at the same address is the machine itself, before it was wiped.
  */
 function rejectDuplicateName(
@@ -276,7 +276,9 @@ function rejectDuplicateName(
 ): void {
   const holder = context
     .members()
-    .find(({ name, status }) => name === agentName && status === "alive");
+    .find(
+      ({ name, status }) => name.toLowerCase() === agentName.toLowerCase() && status === "alive",
+    );
   if (holder === undefined || holder.id === agentId) return;
   const { host } = parseAddress(holder.address);
   if (host === address) return;

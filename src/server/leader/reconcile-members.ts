@@ -28,6 +28,7 @@ import { findCheck, getSessionCheckIds } from "../state/index.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
 import { FailureVerifier } from "./failure-verifier.ts";
 import { MemberListSync } from "./member-list-sync.ts";
+import { omitNameTwins } from "./name-twins.ts";
 import { ReturningMemberTracker } from "./returning-members.ts";
 import { SERF_CHECK_ID, UnlistedNodeTracker } from "./unlisted-nodes.ts";
 
@@ -183,7 +184,10 @@ export class MemberReconciler {
 
   #listMembers(): readonly Member[] {
     const members = this.#context.members.members();
-    return members.filter((member) => !isFormerServer(member, members));
+    return omitNameTwins(
+      members.filter((member) => !isFormerServer(member, members)),
+      (name) => this.#context.state.catalog.node(name).value?.node,
+    );
   }
 
   #hasWork(): boolean {

@@ -147,6 +147,36 @@ describe("an agent with only node:write [slow]", () => {
   });
 });
 
+describe("a node whose name another member has in another letter case [slow]", () => {
+  for (const end of ["leaves", "fails"])
+    it(`keeps its instances when that member joins and ${end}`, () => {
+      let twinName: string | undefined;
+      const settings = ({ name }: { name: string }) =>
+        twinName && name === "c3" ? { node_name: twinName } : {};
+      return runScenario({ seed: 1, servers: 1, clients: 2, settings }, async (world) => {
+        const [server, original, twin] = [world.getAgent(0), world.getAgent(1), world.getAgent(2)];
+        await put(original, "agent/service/register", { Name: "web" });
+        const watch = async (): Promise<void> => {
+          for (let step = 0; step < 120; step++) {
+            const found = (await server.http("GET", "/v1/health/service/web?passing")).json();
+            assert.deepEqual(select(found, "*.Node.Address"), [original.host]);
+            await world.scheduler.sleep(500);
+          }
+        };
+        twin.stop(true);
+        await expectWithin(world, 60_000, () => twin.run === undefined);
+        twin.wipe();
+        twinName = original.name.toUpperCase();
+        twin.start();
+        await watch();
+        assert.equal(server.running?.pools?.lan.member(twinName)?.status, "alive");
+        if (end === "leaves") twin.stop(true);
+        else twin.crash(true);
+        await watch();
+      });
+    });
+});
+
 describe("the DNS token of an agent [slow]", () => {
   function run(
     featureNames: string[],

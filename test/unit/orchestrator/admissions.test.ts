@@ -20,6 +20,24 @@ const joinRequest = (
   ...more,
 });
 
+describe("a join under the name of a running node", () => {
+  for (const agentName of ["web", "WEB"])
+    it(`is refused as ${agentName}, until that node has failed`, async () => {
+      await using swarm = new FakeSwarm();
+      swarm.addCluster();
+      swarm.addNode("web");
+      swarm.setMemberStatus("web", "alive");
+      const admissions = new NodeAdmissionQueue(
+        swarm.context,
+        new FairQueue("commits", swarm.clock),
+      );
+      const request = joinRequest("newcomer", { agentName, address: "10.9.9.9" });
+      await assert.rejects(admissions.submit(request), /"web" belongs to the running node/);
+      swarm.setMemberStatus("web", "failed");
+      assert.equal((await admissions.submit(request)).role, "worker");
+    });
+});
+
 describe("concurrent admissions", () => {
   it("admits all valid agents in one write and rejects the invalid one", async () => {
     await using swarm = new FakeSwarm();

@@ -19,13 +19,28 @@ export interface RevivedToken {
 
 /** Returns a heading and a line for each token, management tokens first. Shows no secret. */
 export function formatRevivedTokens(tokens: readonly RevivedToken[]): string[] {
+  return formatTokens(
+    "These ACL tokens become valid again. Afterward, revoke each unwanted one with `kvorum acl token delete -id ID`:",
+    tokens,
+  );
+}
+
+/** Like `formatRevivedTokens`, for the tokens that are newer than the restored data. */
+export function formatRemovedTokens(tokens: readonly RevivedToken[]): string[] {
+  return formatTokens(
+    "These newer ACL tokens no longer exist. Give their applications and agents others, for example with `kvorum acl set-agent-token dns`:",
+    tokens,
+  );
+}
+
+function formatTokens(heading: string, tokens: readonly RevivedToken[]): string[] {
   if (tokens.length === 0) return [];
   const ordered = [...tokens.filter(isManagement), ...tokens.filter((each) => !isManagement(each))];
   const omitted = tokens.length - MAX_LISTED_TOKENS;
   return [
-    "These ACL tokens become valid again. Afterward, revoke each unwanted one with `kvorum acl token delete -id ID`:",
+    heading,
     ...ordered.slice(0, MAX_LISTED_TOKENS).map((token) => `    ${formatToken(token)}`),
-    ...(omitted > 0 ? [`    and ${omitted} more; see \`kvorum acl token list\``] : []),
+    ...(omitted > 0 ? [`    and ${omitted} more`] : []),
   ];
 }
 

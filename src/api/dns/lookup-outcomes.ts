@@ -79,5 +79,7 @@ function findDenial(
 /** Counts a denial too, because a DNS lookup uses the agent's token. */
 function classifyLookupError(error: unknown): RequestFault | undefined {
   const isDenied = error instanceof KvorumError && error.code === "permission-denied";
-  return isDenied ? { kind: "errors", detail: error.message } : classifyRequestError(error);
+  if (!isDenied) return classifyRequestError(error);
+  const remedy = "give the agent a valid token with `kvorum acl set-agent-token dns`";
+  return { kind: "errors", detail: `${error.message}; ${remedy}` };
 }

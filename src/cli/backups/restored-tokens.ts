@@ -4,6 +4,7 @@ import { type Client, StatusError } from "../../api/client/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { asJsonObjects, asString } from "../../lib/util/json.ts";
 import {
+  formatRemovedTokens,
   formatRevivedTokens,
   REVIVED_TOKENS_NOTICE,
   type RevivedToken,
@@ -29,7 +30,7 @@ export async function listAclTokens(client: Client): Promise<TokenListing> {
   }
 }
 
-/** Describes the tokens that were not listed `before` a restore. It may have removed the caller's. */
+/** Describes how a restore has changed the tokens that were listed `before` it, if the caller's is left. */
 export async function describeRestoredTokens(
   client: Client,
   before: TokenListing,
@@ -39,5 +40,9 @@ export async function describeRestoredTokens(
   if (typeof before === "string" || typeof after === "string") return [REVIVED_TOKENS_NOTICE];
   const getKey = ({ id, secretId }: RevivedToken): string => `${id} ${secretId}`;
   const known = new Set(before.map(getKey));
-  return formatRevivedTokens(after.filter((token) => !known.has(getKey(token))));
+  const kept = new Set(after.map(getKey));
+  return [
+    ...formatRevivedTokens(after.filter((token) => !known.has(getKey(token)))),
+    ...formatRemovedTokens(before.filter((token) => !kept.has(getKey(token)))),
+  ];
 }

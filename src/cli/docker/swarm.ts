@@ -1,4 +1,5 @@
 import { isConnectionRefused, sleepUnlessAborted, TransportError } from "../../api/client/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { formatDuration } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
@@ -287,9 +288,24 @@ export const swarmCaCommand: DockerCommand = {
     );
     if (!flags.bool("detach") && !flags.bool("quiet"))
       terminal.write((await api.get("/swarm")).TLSInfo.TrustRoot ?? "");
+    await warnOfDownNodes(call);
     return 0;
   },
 };
+
+/** Names the nodes that keep a CA rotation from finishing. Says nothing if they cannot be listed. */
+async function warnOfDownNodes({
+  api,
+  terminal,
+}: Parameters<DockerCommand["execute"]>[0]): Promise<void> {
+  const nodes = (await api.list("/nodes").catch(crashOnBug)) ?? [];
+  const down = nodes.filter(({ Status }) => Status.State === "down");
+  if (down.length === 0) return;
+  const names = down.map(({ ID, Description }) => JSON.stringify(Description?.Hostname || ID));
+  terminal.error(
+    `Warning: the old CA stays trusted until these nodes are back or removed: ${names.join(", ")}`,
+  );
+}
 
 export const swarmUnlockKeyCommand: DockerCommand = {
   usage: "swarm unlock-key [OPTIONS]",

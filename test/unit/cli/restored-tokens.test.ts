@@ -27,6 +27,12 @@ describe("snapshot restore", () => {
     assert.match(err, /valid again.*\n {4}a3 \(global-management\)\n {4}a2 was <hidden>\n$/);
   });
 
+  it("lists the tokens that are newer than the snapshot", async () => {
+    const dns = { AccessorID: "a2", SecretID: "secret-2", Description: "dns" };
+    const err = await restore(list(KEPT, dns), RESTORE, list(KEPT));
+    assert.match(err, /^These newer ACL tokens no longer exist.*\n {4}a2 dns\n$/);
+  });
+
   it("warns if the restore has removed the caller's token", async () => {
     const err = await restore(list(KEPT), RESTORE, { request: LIST, status: 403 });
     assert.equal(err, `${REVIVED_TOKENS_NOTICE}\n`);

@@ -8,6 +8,7 @@ import { MAX_FRAME_BYTES } from "../../../../src/cluster/rpc/limits.ts";
 import { createRpcMetrics } from "../../../../src/cluster/rpc/metrics.ts";
 import { RpcSendQueue } from "../../../../src/cluster/rpc/send-queue.ts";
 import { createRealPlatform, streamPages } from "../../../../src/lib/platform/index.ts";
+import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 import { createFakeBackend, READ } from "./helpers.ts";
@@ -27,7 +28,7 @@ it("sends a large first page before the rest of its list on a congested connecti
   });
   const backend = createFakeBackend({
     "KV.Keys": async () => ({
-      value: ["k".repeat(3 * MAX_FRAME_BYTES)],
+      value: ["k".repeat(3 * MAX_FRAME_BYTES) as ByteString],
       meta: { index: 1, lastContactMs: 0, knownLeader: true },
       more: streamPages(clock, [["last"]]),
     }),

@@ -30,7 +30,7 @@ it("sends a large first page before the rest of its list on a congested connecti
     "KV.Keys": async () => ({
       value: ["k".repeat(3 * MAX_FRAME_BYTES) as ByteString],
       meta: { index: 1, lastContactMs: 0, knownLeader: true },
-      more: streamPages(clock, [["last"]]),
+      more: streamPages(clock, [["last" as ByteString]]),
     }),
   });
   const calls = new IncomingCalls({

@@ -51,7 +51,7 @@ module raft {
   type Floor = { nonce: int, index: int }
   type Body =
     | RequestVote(Position)  // The end of the candidate's log
-    | Vote(Position)         // The end of the log in the request. The real message omits it.
+    | Vote(Position)         // The end of the log in the request, which no server sees
     | AppendEntries(Append)
     | Ack(int)               // The sender's log matches the leader's up to this index
     | Heartbeat(int)         // A commit index
@@ -78,7 +78,7 @@ module raft {
     log: Log,
     version: int,
     writes: List[Durable],       // Writes that are not synced yet, the oldest first
-    responses: Message -> int,   // Votes and acknowledgements, and the version that each promises
+    responses: Message -> int,   // Messages that wait for the disk, and the version each promises
     role: Role,
     commit: int,
     votes: Set[Id],              // On a candidate: the other servers that have voted for it
@@ -184,7 +184,8 @@ module raft {
     all { s.writes != [], become(id, { ...s, disk: s.writes.head(), writes: s.writes.tail() }) }
   }
 
-  /// Sends a vote or an acknowledgement (paper, figure 2: "before responding to RPCs").
+  /// Sends a vote or an acknowledgement (paper, figure 2: "before responding to RPCs"), or a request
+  /// for a vote (ours).
   action respond(h: Header, body: Body): bool = {
     val s = servers.get(h.sender)
     all {
@@ -217,8 +218,10 @@ module raft {
   /// Gives up an election or the leadership, and keeps the vote (paper §5.2, thesis §6.2).
   action stepDown(id: Id): bool = become(id, { ...servers.get(id), role: Follower })
 
-  /// Starts an election (paper §5.2). The requests do not wait for the disk. A voter may campaign
-  /// until its removal is committed, because it may have the only copy of it (thesis §4.2.2).
+  /// Starts an election (paper §5.2). A voter may campaign until its removal is committed, because
+  /// it may have the only copy of it (thesis §4.2.2). The requests wait for the log to be on disk,
+  /// but not for the term (ours). After a crash, the server can campaign in the same term again and
+  /// count a late vote, but never one for entries that it has lost.
   action campaign(id: Id): bool = {
     val s = servers.get(id)
     val term = s.term + 1
@@ -227,12 +230,17 @@ module raft {
       configOf(s.log.upTo(index)).voters.contains(id))
     val requests = voters.exclude(Set(id)).map(voter =>
       ({ sender: id, receiver: voter, term: term }, RequestVote(lastOf(s.log))))
+    val candidate = { ...s.inTerm(term), role: Candidate, vote: id, votes: Set() }
+    val isLogStored = s.writes.foldl(s.storedLog() == s.log, (isStored, pending) =>
+      isStored and pending.log.orSnapshot(s.snapshot) == s.log)
+    val promised = if (isLogStored) 0 else candidate.version
+    val responses = requests.fold(s.responses, (held, request) => held.put(request, promised))
     all {
       rule("A server campaigns only with a log that reaches its floor",
         s.isAdmitted() and s.hasReachedFloor()),
       rule("Only a voter campaigns", isVoter),
-      servers' = servers.set(id, { ...s.inTerm(term), role: Candidate, vote: id, votes: Set() }),
-      sent' = sent.union(requests),
+      servers' = servers.set(id, { ...candidate, responses: responses }),
+      sent' = sent,
       history' = { ...history, term: max(history.term, term) },
     }
   }
@@ -251,12 +259,10 @@ module raft {
     }
   }
 
-  /// Counts a vote of the current election (paper §5.2). A candidate that crashes before its sync
-  /// can campaign in the same term again with a shorter log, for which the vote must not count.
-  /// The core does not check that: see the known gaps in README.md.
+  /// Counts a vote of the current election (paper §5.2).
   action receiveVote(h: Header, last: Position): bool = {
     val s = servers.get(h.receiver)
-    val counts = s.role == Candidate and h.term == s.term and lastOf(s.log).reaches(last)
+    val counts = s.role == Candidate and h.term == s.term
     all {
       wasSent(h, Vote(last)),
       become(h.receiver, if (counts) { ...s, votes: s.votes.union(Set(h.sender)) } else s),
@@ -535,7 +541,7 @@ module raft {
 
   /// Lets an empty server vote in the first election, when there is no leader to admit it (ours).
   /// That election is unanimous, so it cannot succeed once any voter has a later entry. The core
-  /// cannot check the last rule: see the known gaps in README.md.
+  /// relies on timing for the last rule: see the assumption in README.md.
   action joinFirstElection(h: Header, last: Position): bool = {
     val s = servers.get(h.receiver)
     val hasForgotten = sent.exists(message => message._1.sender == h.receiver and match message._2 {

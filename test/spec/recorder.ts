@@ -98,11 +98,13 @@ export class Recorder {
       this.add("hasLog", id, written.map(toEntry), toConfig(core.configuration));
   }
 
-  /** Records a vote or an acknowledgement as it leaves the server. */
+  /** Records a message that may have waited for the disk, as it leaves the server. */
   recordResponse(from: string, to: string, message: RaftMessage): void {
     const header = toHeader({ from, to, message });
     if (message.kind === "append-ok")
       this.add("respond", header, { variant: "Ack", value: message.match });
+    if (message.kind === "vote-request" && !message.pre)
+      this.add("respond", header, { variant: "RequestVote", value: toLast(message) });
     if (!isVote(message)) return;
     const last = this.#grants.get(message) ?? toPosition();
     this.#sentVotes.set(JSON.stringify(header), last);

@@ -167,7 +167,9 @@ export class PeerGate {
     const { core } = this.#options;
     // The rejection of an outdated heartbeat makes its leader catch up with this server's term.
     if (core.needsAdmission) return message.kind === "heartbeat" && message.term < core.term;
-    return core.term > 0 || message.isFirstElection === true;
+    if (core.term > 0) return true;
+    // A forced election follows a leader's handoff, so it is not the first, whatever its log.
+    return message.kind === "vote-request" && message.isFirstElection === true && !message.force;
   }
 
   #requestAdmission(from: NodeId, { kind }: WireMessage): undefined {

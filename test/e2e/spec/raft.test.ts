@@ -33,7 +33,7 @@ describeWithQuint("the Raft specification", () => {
 
   it("names the seed, the step and the rule if the core votes before its sync", async () => {
     const path = join(import.meta.dirname, "../../../src/cluster/raft/core/election.ts");
-    const contents = readFileSync(path, "utf8").replace(".sendPersisted(", ".send(");
+    const contents = readFileSync(path, "utf8").replace(".sendPersisted(from", ".send(from");
     const edited = await loadEditedModule<{ recordTrace: typeof recordTrace }>(
       join(import.meta.dirname, "../../spec/validate.ts"),
       { path, contents },

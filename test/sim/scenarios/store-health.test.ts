@@ -409,7 +409,10 @@ describe("an agent's own reports [slow]", () => {
           `background-job-failing ${blocked.name}`,
         );
         assert.match(Problems[0]?.Message ?? "", /Allow UDP on port 8301/);
-        assert.match(Problems[0]?.Message ?? "", new RegExp(`advertise_addr.* ${blocked.host}:8301$`));
+        assert.match(
+          Problems[0]?.Message ?? "",
+          new RegExp(`advertise_addr.* ${blocked.host}:8301$`),
+        );
         blocked = undefined;
         await expectStatus(world, server, 0);
       },

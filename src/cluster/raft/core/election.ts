@@ -57,8 +57,8 @@ function preCampaign(state: RaftCoreState): void {
 }
 
 /**
- * Starts an election (Raft paper §5.2). Vote requests are sent immediately, but the server's own
- * vote counts only once it is persisted.
+ * Starts an election (Raft paper §5.2). Vote requests do not wait for the new term to be persisted,
+ * but the server's own vote does.
  */
 export function campaign(state: RaftCoreState, force: boolean): void {
   beginRound(state, "candidate");
@@ -96,8 +96,13 @@ function requestVotes(
     lastIndex: log.lastIndex,
     lastTerm: log.lastTerm,
   };
-  for (const server of state.configs.current.servers) {
-    if (server.suffrage === "voter" && server.id !== state.id) state.out.send(server.id, request);
+  // A candidate that crashes before its sync can campaign in the same term again, and count a late
+  // vote. So it asks only for a log that survives the crash.
+  const mustWait = !pre && state.out.stable < log.lastIndex;
+  for (const { id, suffrage } of state.configs.current.servers) {
+    if (suffrage !== "voter" || id === state.id) continue;
+    if (mustWait) state.out.sendPersisted(id, request);
+    else state.out.send(id, request);
   }
 }
 

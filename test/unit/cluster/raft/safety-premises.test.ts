@@ -96,6 +96,13 @@ describe("a server without state", () => {
     world.inject("a", "c", { ...PRE_VOTE, isFirstElection: true });
     assert.equal(findLastSent(world, "vote-response")?.granted, true);
   });
+
+  it("does not take a handoff to a voter with only the first entry for that election", async (t) => {
+    const { world } = await startEmpty(t);
+    world.inject("a", "c", { ...voteRequest(9, [1, 1], { force: true }), isFirstElection: true });
+    await world.clock.run(50);
+    assert.equal(world.node("a").status().term, 0);
+  });
 });
 
 describe("a candidate", () => {

@@ -152,6 +152,27 @@ describe("RaftCore, leader election (Raft paper §5.2)", () => {
     assert.equal(a.sync().length, 1);
   });
 
+  // After a crash it could campaign in the same term with a shorter log, and count a late vote.
+  it("requests votes only for a log that is on its disk", () => {
+    for (const isSynced of [true, false]) {
+      const a = new Server("a", buildDisk([1], ["a", "b", "c"], 2), {});
+      const term = asTerm(2);
+      receive(a, "b", { kind: "heartbeat", term, commit: asLogIndex(0), sent: 1, read: 0 });
+      a.step({ kind: "receive", from: id("b"), message: append(2, [1, 1], [2]) });
+      if (isSynced) a.sync();
+
+      const message = { kind: "timeout-now", term, sent: 1 } as const;
+      const early = a.step({ kind: "receive", from: id("b"), message });
+      const late = [];
+      while (a.writes.length > 0) late.push(...a.sync());
+
+      const requests = [early, late].map(
+        (sent) => sent.filter((each) => each.message.kind === "vote-request").length,
+      );
+      assert.deepEqual(requests, isSynced ? [2, 0] : [0, 2]);
+    }
+  });
+
   it("counts its own vote only after persisting it (figure 2)", () => {
     const cluster = new Cluster({ a: bootstrapped(voters("a")) });
     assert.equal(cluster.at("a").core.role, "candidate");

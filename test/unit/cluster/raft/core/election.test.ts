@@ -163,8 +163,7 @@ describe("RaftCore, leader election (Raft paper §5.2)", () => {
 
       const message = { kind: "timeout-now", term, sent: 1 } as const;
       const early = a.step({ kind: "receive", from: id("b"), message });
-      const late = [];
-      while (a.writes.length > 0) late.push(...a.sync());
+      const late = [...a.writes].flatMap(() => a.sync());
 
       const requests = [early, late].map(
         (sent) => sent.filter((each) => each.message.kind === "vote-request").length,

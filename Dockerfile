@@ -10,10 +10,10 @@ FROM node:24-slim AS build
 WORKDIR /kvorum
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
-COPY scripts/*.mjs scripts/*.cjs ./scripts/
+COPY scripts/build ./scripts/build
 COPY bin ./bin
 COPY src ./src
-RUN npm run build && node scripts/image-packages.mjs /image
+RUN npm run build && node scripts/build/image-packages.mjs /image
 
 # Not Alpine: LevelDB has prebuilt glibc binaries for every architecture, but musl for only one.
 FROM node:24-slim

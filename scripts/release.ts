@@ -36,7 +36,7 @@ const work = mkdtempSync(join(tmpdir(), "kvorum-release-"));
 const time = releaseTime();
 try {
   // Only the Node that writes the code cache can use it.
-  execFileSync(runtime.executable, [join(ROOT, "scripts/prepare.mjs")], {
+  execFileSync(runtime.executable, [join(ROOT, "scripts/build/prepare.mjs")], {
     cwd: ROOT,
     stdio: ["ignore", 2, 2],
   });

@@ -82,7 +82,7 @@ function failEmptyRun(): never {
 }
 
 function ensureBuilt(): void {
-  const script = join(ROOT, "scripts/ensure-installed.mjs");
+  const script = join(ROOT, "scripts/build/ensure-installed.mjs");
   if (spawnSync(process.execPath, [script], { stdio: "inherit" }).status !== 0) process.exit(1);
 }
 

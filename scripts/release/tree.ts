@@ -36,14 +36,18 @@ export function putProgram(directory: string, runtime: Runtime): void {
     { readonly files: readonly { readonly path: string }[] },
   ];
   for (const { path } of files) put(join(directory, path), join(ROOT, path));
-  execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), directory]);
+  execFileSync(process.execPath, [join(ROOT, "scripts/build/image-packages.mjs"), directory]);
   for (const path of listFilesRecursively(join(directory, "node_modules")))
     chmodSync(join(directory, "node_modules", path), FILE);
   for (const name of listFilesRecursively(join(ROOT, "packaging/libexec")))
     put(join(directory, "libexec", name), join(ROOT, "packaging/libexec", name));
   putRuntime(directory, runtime);
   const packages = JSON.stringify(runtime.packages);
-  execFileSync(process.execPath, [join(ROOT, "scripts/complete-sbom.mjs"), directory, packages]);
+  execFileSync(process.execPath, [
+    join(ROOT, "scripts/build/complete-sbom.mjs"),
+    directory,
+    packages,
+  ]);
 }
 
 function putRuntime(directory: string, { executable, libraries, licenseText }: Runtime): void {

@@ -14,7 +14,12 @@ import { describe, it, type TestContext } from "node:test";
 import { createTempDirectory } from "../support/processes.ts";
 import { ROOT } from "./files.ts";
 
-const INPUTS = ["src/model/schemas.json", "src/lib/worker.mjs", "scripts/ui.mjs", "bin/kvorum"];
+const INPUTS = [
+  "src/model/schemas.json",
+  "src/lib/worker.mjs",
+  "scripts/build/ui.mjs",
+  "bin/kvorum",
+];
 const LOCK = JSON.stringify({ packages: {} });
 
 /** Creates a checkout whose build is current, and whose build script only records that it ran. */
@@ -26,7 +31,7 @@ function createCheckout(t: TestContext): string {
     "package.json": "{}",
     "package-lock.json": LOCK,
     "node_modules/.package-lock.json": LOCK,
-    "scripts/build.mjs": 'import fs from "node:fs"; fs.writeFileSync("dist/main.cjs", "new");',
+    "scripts/build/main.mjs": 'import fs from "node:fs"; fs.writeFileSync("dist/main.cjs", "new");',
     "dist/main.cjs": "old",
     "dist/.built": "",
   };
@@ -34,7 +39,7 @@ function createCheckout(t: TestContext): string {
     mkdirSync(dirname(join(root, name)), { recursive: true });
     writeFileSync(join(root, name), text);
   }
-  for (const name of ["scripts/ensure-installed.mjs", "scripts/portability.mjs"])
+  for (const name of ["scripts/build/ensure-installed.mjs", "scripts/build/portability.mjs"])
     copyFileSync(join(ROOT, name), join(root, name));
   for (const name of readdirSync(root, { recursive: true, encoding: "utf8" }))
     utimesSync(join(root, name), 1_000, 1_000);
@@ -42,7 +47,9 @@ function createCheckout(t: TestContext): string {
 }
 
 function prepare(root: string): string {
-  execFileSync(process.execPath, [join(root, "scripts/ensure-installed.mjs")], { stdio: "pipe" });
+  execFileSync(process.execPath, [join(root, "scripts/build/ensure-installed.mjs")], {
+    stdio: "pipe",
+  });
   return readFileSync(join(root, "dist/main.cjs"), "utf8");
 }
 

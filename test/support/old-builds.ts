@@ -81,7 +81,7 @@ export async function buildOldRelease(build: OldBuild): Promise<string | undefin
     await extractOldRelease(build, cwd);
     const env = { NODE_EXTRA_CA_CERTS: process.env["KVORUM_TEST_NPM_CA_CERTS"], ...process.env };
     await run("npm", ["ci", "--ignore-scripts", "--include=dev", "--prefer-offline"], { cwd, env });
-    await run(process.execPath, ["scripts/build.mjs"], { cwd });
+    await run("npm", ["run", "--silent", "build"], { cwd });
     await rename(cwd, target).catch((error: unknown) => {
       if (!existsSync(target)) throw error;
     });

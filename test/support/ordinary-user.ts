@@ -32,7 +32,7 @@ const DROP_PRIVILEGES = isRoot
 export function copyProgram(home: string, node?: string): void {
   for (const name of ["bin", "dist", "package.json"])
     cpSync(join(ROOT, name), join(home, name), { recursive: true });
-  execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), home]);
+  execFileSync(process.execPath, [join(ROOT, "scripts/build/image-packages.mjs"), home]);
   copyNode(join(home, "runtime"), node);
 }
 

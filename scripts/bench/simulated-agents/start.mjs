@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, stop } from "esbuild";
-import { putFile } from "../../put-file.mjs";
+import { putFile } from "../../build/put-file.mjs";
 
 const outfile = join(
   import.meta.dirname,

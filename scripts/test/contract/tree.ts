@@ -3,6 +3,7 @@ import {
   cpSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   symlinkSync,
@@ -42,5 +43,6 @@ export function installCurrentBuild(tree: string, root: string): void {
   }
   symlinkSync(join(root, "node_modules"), join(tree, "node_modules"));
   // An npm script would otherwise install the release's packages, and build its program.
-  writeFileSync(join(tree, "scripts/ensure-installed.mjs"), "");
+  const { scripts } = JSON.parse(readFileSync(join(tree, "package.json"), "utf8"));
+  writeFileSync(join(tree, scripts.prestart.replace("node ", "")), "");
 }

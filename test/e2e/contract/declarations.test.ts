@@ -57,7 +57,9 @@ function compile(tree: string, files: readonly string[]): string {
 }
 
 describe("the library's declarations", { timeout: 900_000 }, () => {
-  before(() => void execFileSync(process.execPath, [join(ROOT, "scripts/types.mjs")]));
+  before(
+    () => void execFileSync(process.execPath, [join(ROOT, "scripts/build/library-types.mjs")]),
+  );
 
   it("compile the previous release's tests and examples", async (t) => {
     const tree = await prepareRelease(t, PREVIOUS_BUILD);

@@ -24,7 +24,7 @@ function createBuildContext(directory: string): string {
   for (const name of ["package.json", "bin", "packaging", "dist"])
     cpSync(join(ROOT, name), join(context, name), { recursive: true });
   execFileSync(process.execPath, [
-    join(ROOT, "scripts/image-packages.mjs"),
+    join(ROOT, "scripts/build/image-packages.mjs"),
     join(context, "packages"),
   ]);
   const [, ...stages] = readProjectFile("Dockerfile").split(/^(?=FROM )/m);

@@ -37,7 +37,7 @@ describe("programs with the installed client package", { timeout: 900_000 }, () 
   before(async () => {
     const run = async (command: string, ...args: string[]) =>
       (await promisify(execFile)(command, args, { cwd })).stdout.trim();
-    const archive = await run(process.execPath, join(ROOT, "scripts/pack-client.mjs"), cwd);
+    const archive = await run(process.execPath, join(ROOT, "scripts/build/pack-client.mjs"), cwd);
     write("package.json", "{}");
     await run("npm", "install", "--offline", "--no-audit", "--cache", join(cwd, "cache"), archive);
     symlinkSync(join(ROOT, "node_modules/zod"), join(cwd, "node_modules/zod"));

@@ -52,7 +52,7 @@ inNamespace("the client package in other tools", { file: import.meta.url, tools 
     );
 
   before(async () => {
-    archive = await run(process.execPath, join(ROOT, "scripts/pack-client.mjs"), cwd);
+    archive = await run(process.execPath, join(ROOT, "scripts/build/pack-client.mjs"), cwd);
     writeFileSync(join(cwd, "package.json"), "{}");
     await run("npm", "install", "--offline", "--no-audit", "--cache", join(cwd, "cache"), archive);
   });

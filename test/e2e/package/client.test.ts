@@ -37,7 +37,7 @@ describe("the client-only package installed in an empty directory", () => {
 
   before(async () => {
     cwd = createTempDirectory("client-package");
-    const archive = await run(process.execPath, join(ROOT, "scripts/pack-client.mjs"), cwd);
+    const archive = await run(process.execPath, join(ROOT, "scripts/build/pack-client.mjs"), cwd);
     writeFileSync(join(cwd, "package.json"), "{}");
     await run("npm", "install", "--offline", "--no-audit", "--cache", join(cwd, "cache"), archive);
   });

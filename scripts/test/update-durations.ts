@@ -2,17 +2,17 @@
 //
 //   npm run test:durations [-- LOG …]
 import { readFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { join } from "node:path";
 import {
   formatDuration,
   parseLoggedDurations,
   readDurations,
   writeDurations,
-} from "./test/durations.ts";
-import { findTestFiles, planPass } from "./test/jobs.ts";
-import { PASSES } from "./test/passes.ts";
+} from "./durations.ts";
+import { findTestFiles, planPass } from "./jobs.ts";
+import { PASSES } from "./passes.ts";
 
-const files = findTestFiles(dirname(import.meta.dirname));
+const files = findTestFiles(join(import.meta.dirname, "../.."));
 const durations = new Map(readDurations());
 for (const log of process.argv.slice(2)) {
   const logged = parseLoggedDurations(readFileSync(log, "utf8"));

@@ -5,8 +5,8 @@
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { deflateSync } from "node:zlib";
-import { getCachePath, load } from "../dist/load.cjs";
-import { openChunks } from "../dist/load-chunks.cjs";
+import { getCachePath, load } from "../../dist/load.cjs";
+import { openChunks } from "../../dist/load-chunks.cjs";
 import { putFile } from "./put-file.mjs";
 
 /** Only a server imports these, and it does so at every start. */
@@ -18,7 +18,7 @@ const createCache = name.endsWith(".chunks") ? await runChunks() : await runComm
 // V8 accepts a cache only under the flags that were set when it was created.
 for (const flag of ["--hash-seed=0", "--min-semi-space-size=0", "--max-semi-space-size=0"])
   setFlagsFromString(flag);
-putFile(join(import.meta.dirname, "..", "dist", getCachePath(name)), createCache());
+putFile(join(import.meta.dirname, "../../dist", getCachePath(name)), createCache());
 
 async function runCommands() {
   const { exports: cli, script } = load(name);

@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { freeLoopback } from "../test/support/addresses.ts";
-import type { ApiResponse } from "../test/support/api.ts";
-import { createTempDirectory } from "../test/support/processes.ts";
-import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
-import { ServerProcess } from "../test/support/server-process.ts";
-import { until } from "../test/support/until.ts";
-import { neighbourSteps } from "./walk/neighbours.ts";
-import { findOrderMismatch, type IndexPair, normalizeResponse } from "./walk/normalize.ts";
-import { generateSteps, type Step } from "./walk/steps.ts";
+import { freeLoopback } from "../../test/support/addresses.ts";
+import type { ApiResponse } from "../../test/support/api.ts";
+import { createTempDirectory } from "../../test/support/processes.ts";
+import { findPeerProgram, PROGRAM } from "../../test/support/programs.ts";
+import { ServerProcess } from "../../test/support/server-process.ts";
+import { until } from "../../test/support/until.ts";
+import { neighbourSteps } from "./http/neighbours.ts";
+import { findOrderMismatch, type IndexPair, normalizeResponse } from "./http/normalize.ts";
+import { generateSteps, type Step } from "./http/steps.ts";
 
 const USAGE = `npm run compare:http -- [--walks 20] [--writes 40] [--seed 1] [--neighbours]
 Starts this Kvorum and the real Consul 1.8.7 (scripts/peers installs it) and sends both the same requests at random: keys, sessions, transactions,

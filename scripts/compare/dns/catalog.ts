@@ -1,4 +1,4 @@
-import type { Rng } from "../walk/rng.ts";
+import type { Rng } from "../rng.ts";
 
 /**
  * The catalog contents for one randomized test run, in Consul's JSON format, and the names to

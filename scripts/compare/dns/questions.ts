@@ -1,4 +1,4 @@
-import type { Rng } from "../walk/rng.ts";
+import type { Rng } from "../rng.ts";
 import type { WalkCatalog } from "./catalog.ts";
 
 const TYPES = [

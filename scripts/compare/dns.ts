@@ -1,13 +1,13 @@
 import { parseArgs } from "node:util";
 import dnsPacket from "dns-packet";
-import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
-import { DnsAgent } from "../test/unit/api/dns/recording.ts";
-import { reply, TestRecursor } from "../test/unit/api/dns/support.ts";
-import { generateCatalog } from "./dns-walk/catalog.ts";
-import { type Difference, DnsComparison } from "./dns-walk/comparison.ts";
-import { generateDnsConfig } from "./dns-walk/config.ts";
-import { generateQuestion } from "./dns-walk/questions.ts";
-import { Rng } from "./walk/rng.ts";
+import { findPeerProgram, PROGRAM } from "../../test/support/programs.ts";
+import { DnsAgent } from "../../test/unit/api/dns/recording.ts";
+import { reply, TestRecursor } from "../../test/unit/api/dns/support.ts";
+import { generateCatalog } from "./dns/catalog.ts";
+import { type Difference, DnsComparison } from "./dns/comparison.ts";
+import { generateDnsConfig } from "./dns/config.ts";
+import { generateQuestion } from "./dns/questions.ts";
+import { Rng } from "./rng.ts";
 
 const USAGE = `npm run compare:dns -- [--walks 5] [--questions 300] [--seed 1]
 Starts this Kvorum and the real Consul 1.8.7 (scripts/peers installs it) with the same configuration of DNS, made by chance, puts the same catalog at

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import ts from "typescript";
 import { putFile } from "./put-file.mjs";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = join(fileURLToPath(import.meta.url), "../../..");
 const source = join(root, "src");
 const { options } = ts.parseJsonConfigFileContent(
   ts.readConfigFile(join(root, "tsconfig.json"), ts.sys.readFile).config,

@@ -5,7 +5,7 @@ import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = join(fileURLToPath(import.meta.url), "../../..");
 const [target] = process.argv.slice(2);
 if (target === undefined) throw new Error("Usage: image-packages.mjs FOLDER");
 

@@ -4,7 +4,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { writeDeclarations } from "./declarations.mjs";
@@ -13,7 +13,7 @@ import { noticesOf } from "./notices.mjs";
 import { getNpmCommand } from "./portability.mjs";
 import { describePackages, formatSbom, SBOM } from "./sbom.mjs";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = join(fileURLToPath(import.meta.url), "../../..");
 const readSource = (name) => readFileSync(join(root, name), "utf8");
 const main = JSON.parse(readSource("package.json"));
 const manifest = {

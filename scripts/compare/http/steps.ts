@@ -1,4 +1,4 @@
-import { Rng } from "./rng.ts";
+import { Rng } from "../rng.ts";
 
 /**
  * One request in a random test sequence. `SESSION` in the path or body is replaced by the server's

@@ -1,11 +1,11 @@
 // Measures the state store with a million keys: memory per key, and write, snapshot and restore
-// times. Run with `node --expose-gc --import tsx scripts/measure-state.ts`.
+// times. Run with `node --expose-gc --import tsx scripts/bench/measure-state.ts`.
 import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
-import type { ByteString } from "../src/lib/util/byte-string.ts";
-import { encodeCommand, StateStore } from "../src/server/state/index.ts";
-import { sampleCheck, sampleService } from "../test/support/samples.ts";
-import { hashState } from "../test/support/state-hash.ts";
+import type { ByteString } from "../../src/lib/util/byte-string.ts";
+import { encodeCommand, StateStore } from "../../src/server/state/index.ts";
+import { sampleCheck, sampleService } from "../../test/support/samples.ts";
+import { hashState } from "../../test/support/state-hash.ts";
 
 const KEYS = Number(process.argv[2] ?? 1_000_000);
 const VALUE_BYTES = 100;

@@ -1,4 +1,4 @@
-import type { ApiResponse } from "../../test/support/api.ts";
+import type { ApiResponse } from "../../../test/support/api.ts";
 
 /** A response with server-specific values masked, and the indexes it contained. */
 export interface NormalizedResponse {

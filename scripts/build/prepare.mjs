@@ -4,7 +4,7 @@
 // If the build tools are missing because of --omit=dev, they are installed temporarily.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { exitOnWindows } from "./portability.mjs";
 
@@ -13,7 +13,7 @@ const isCheckoutInstall =
   ["ci", "install"].includes(process.env.npm_command) && !process.env._PACOTE_NO_PREPARE_;
 exitOnWindows(isCheckoutInstall ? 0 : 1);
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = join(fileURLToPath(import.meta.url), "../../..");
 const { devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 // A global install from git is broken in npm 7 to 11: npm creates a link to a directory and then
 // deletes that directory. Detect this case and exit with instructions for a workaround.
@@ -30,9 +30,9 @@ const complete = Object.keys(devDependencies).every((name) =>
 );
 
 if (!complete) run("npm", "ci", "--ignore-scripts", "--include=dev");
-await import("./build.mjs");
-await import("./types.mjs");
-run(process.execPath, "--import", "tsx", join("scripts", "man-page.ts"));
+await import("./main.mjs");
+await import("./library-types.mjs");
+run(process.execPath, "--import", "tsx", join("scripts", "build", "man-page.ts"));
 if (!complete && process.env.npm_config_omit?.includes("dev"))
   run("npm", "prune", "--ignore-scripts", "--omit=dev");
 

@@ -18,7 +18,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { exitOnWindows, getNpmCommand } from "./portability.mjs";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = join(fileURLToPath(import.meta.url), "../../..");
 /** Written by each build. The build is current if this file is newer than every source. */
 const stamp = join(root, "dist", ".built");
 
@@ -47,7 +47,7 @@ function prepare() {
   }
   if (needsBuild && !buildIsFresh()) {
     say("building");
-    run(process.execPath, [join("scripts", "build.mjs")]);
+    run(process.execPath, [join("scripts", "build", "main.mjs")]);
   }
 }
 

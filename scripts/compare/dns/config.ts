@@ -1,4 +1,4 @@
-import type { Rng } from "../walk/rng.ts";
+import type { Rng } from "../rng.ts";
 
 /** Generates a random DNS configuration, which may use the given recursor. */
 export function generateDnsConfig(

@@ -1,20 +1,20 @@
 // Records a server's responses to the queries in test/unit/api/dns.
 //
-// Usage: node --import tsx scripts/record-dns.ts PATH [GROUP …]
+// Usage: node --import tsx scripts/compare/record-dns.ts PATH [GROUP …]
 //
 // Only Consul 1.8.7 may be recorded. Unless PATH ends in `consul`, the responses are only printed.
 import { writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { recordGroup } from "../test/unit/api/dns/recording.ts";
-import { GROUPS } from "../test/unit/api/dns/tables.ts";
+import { recordGroup } from "../../test/unit/api/dns/recording.ts";
+import { GROUPS } from "../../test/unit/api/dns/tables.ts";
 
 /**
  * Matches the queries that a server may ignore: truncated packets, packets with the response flag
  * set, and queries for records that Consul cannot encode.
  */
 const SILENT = /^raw (00|00010100|00018100.*)$|longmeta/;
-const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
+const ROOT = join(fileURLToPath(import.meta.url), "../../..");
 const [program = "", ...names] = process.argv.slice(2);
 for (const group of GROUPS) {
   if (names.length > 0 && !names.includes(group.name)) continue;

@@ -1,9 +1,9 @@
 // Prints the passes that the arguments of .ci/run select or, with --omitted, what they leave out.
-import { dirname } from "node:path";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { getErrorMessage } from "../src/lib/util/errors.ts";
-import { findTestFiles, planPass } from "./test/jobs.ts";
-import { PASSES, type Pass, resolvePasses } from "./test/passes.ts";
+import { getErrorMessage } from "../../src/lib/util/errors.ts";
+import { findTestFiles, planPass } from "./jobs.ts";
+import { PASSES, type Pass, resolvePasses } from "./passes.ts";
 
 /** The contents of the passes that run no test file of this checkout. */
 const DESCRIPTIONS: Partial<Record<Pass, string>> = {
@@ -25,7 +25,7 @@ try {
 }
 
 function printOmitted(passes: readonly Pass[]): void {
-  const files = findTestFiles(dirname(import.meta.dirname));
+  const files = findTestFiles(join(import.meta.dirname, "../.."));
   for (const pass of passes) {
     const names = planPass(files, pass).map(({ name, nodeVersion }) =>
       nodeVersion === undefined

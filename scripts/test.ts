@@ -11,8 +11,8 @@ import { buildOldRelease } from "../test/support/old-builds.ts";
 import { writeBundles } from "./test/bundle.ts";
 import { applyExpectedFailures, prepareContractJobs } from "./test/contract/pass.ts";
 import { formatDuration, readDurations } from "./test/durations.ts";
-import { explainEmptyRun } from "./test/empty-run.ts";
-import { findTestFiles, planJobs, planPass } from "./test/jobs.ts";
+import { explainEmptyRun, OTHER_SUITE_HINTS } from "./test/empty-run.ts";
+import { findTestFiles, isE2eFile, planCommand, planPass } from "./test/jobs.ts";
 import { REQUIRED_BUILDS, resolvePasses } from "./test/passes.ts";
 import { runPool } from "./test/pool.ts";
 import { type JobResult, type RunOptions, runJob, type TestResult } from "./test/run-job.ts";
@@ -40,8 +40,11 @@ const maxJobs = Number(options.jobs ?? Math.min(2 * cores, MAX_JOBS));
 
 const passes = resolvePasses(options.pass ?? []);
 const files = findTestFiles(ROOT).filter((file) => words.every((word) => file.includes(word)));
+const isFiltered = words.length > 0 || options.name !== undefined;
 const plannedJobs =
-  passes.length === 0 ? planJobs(files, suite) : passes.flatMap((pass) => planPass(files, pass));
+  passes.length === 0
+    ? planCommand(files, suite, isFiltered)
+    : passes.flatMap((pass) => planPass(files, pass));
 if (passes.includes("contract")) {
   ensureBuilt();
   plannedJobs.push(...(await prepareContractJobs(ROOT, words)));
@@ -74,11 +77,20 @@ await runPool(plannedJobs, { cores, minJobs, maxJobs, durations: readDurations()
 });
 if (results.every(({ tests }) => tests.length === 0)) failEmptyRun();
 if (options.slowest !== undefined) printSlowestTests(Number(options.slowest));
+if (words.length > 0 && passes.length === 0) printOtherSuite();
 process.exitCode = printSummary() ? 0 : 1;
 
 function failEmptyRun(): never {
   console.error(explainEmptyRun(ROOT, files, { suite, words, namePattern: options.name }));
   process.exit(2);
+}
+
+function printOtherSuite(): void {
+  const { length } = files.filter((file) => isE2eFile(file) !== (suite === "e2e"));
+  if (length > 0)
+    console.log(
+      `\nOther files that match: ${length}. ${OTHER_SUITE_HINTS[suite]} ${words.join(" ")}`,
+    );
 }
 
 function ensureBuilt(): void {

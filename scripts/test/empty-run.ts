@@ -3,9 +3,9 @@ import { join } from "node:path";
 import type { Suite } from "./jobs.ts";
 
 const MAX_LISTED_FILES = 10;
-const OTHER_SUITE_HINTS: Readonly<Record<Suite, string>> = {
-  unit: "End-to-end tests and [slow] tests run with: npm run test:e2e --",
-  e2e: "Unit tests that are not [slow] run with: npm test --",
+export const OTHER_SUITE_HINTS: Readonly<Record<Suite, string>> = {
+  unit: "End-to-end tests run with: npm run test:e2e --",
+  e2e: "Unit tests and simulations run with: npm test --",
 };
 
 interface TestFilter {

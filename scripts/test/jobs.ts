@@ -8,8 +8,8 @@ export type Suite = "unit" | "e2e";
 export interface Job {
   /** Identifies the job in the output and in the record of durations. */
   readonly name: string;
-  /** A job of the contract runs both the quick and the slow tests of its file. */
-  readonly suite: Suite | "contract";
+  /** A filtered run (`all`) and the contract run both the quick and the slow tests of a file. */
+  readonly suite: Suite | "all" | "contract";
   /** Whether the job consists of unit test files, which run from a bundle. */
   readonly isBundled: boolean;
   /** Paths relative to the repository. */
@@ -21,6 +21,8 @@ export interface Job {
 }
 
 const E2E_DIRECTORIES = ["test/e2e/", "test/conformance/"];
+/** Simulations that are all slow, and so long that each file gets a process. */
+const SEEDS_DIRECTORY = "test/sim/seeds/";
 /** Tests that use no API whose behavior depends on the version of Node. */
 const PURE_DIRECTORIES = ["test/architecture/", "test/sim/", "test/unit/orchestrator/plan/"];
 
@@ -41,6 +43,16 @@ export function isE2eFile(file: string): boolean {
   return hasPrefix(file, E2E_DIRECTORIES);
 }
 
+export function hasOwnProcess(file: string): boolean {
+  return isE2eFile(file) || file.startsWith(SEEDS_DIRECTORY);
+}
+
+/** Returns the jobs of `npm test` or `npm run test:e2e`. Only an unfiltered run omits slow tests. */
+export function planCommand(files: readonly string[], suite: Suite, isFiltered: boolean): Job[] {
+  const own = files.filter((file) => isE2eFile(file) === (suite === "e2e"));
+  return planJobs(own, suite === "unit" && isFiltered ? "all" : suite);
+}
+
 /** Returns the jobs of a pass, limited to the given files. */
 export function planPass(files: readonly string[], pass: Pass): Job[] {
   const own = files.filter((file) => findPass(file) === pass);
@@ -48,19 +60,19 @@ export function planPass(files: readonly string[], pass: Pass): Job[] {
   return [...planJobs(own, "e2e"), ...(pass === "compatibility" ? planOtherVersions(files) : [])];
 }
 
-/** Returns the jobs of a suite. The e2e suite loads the unit test files too, for their slow tests. */
-export function planJobs(files: readonly string[], suite: Suite): Job[] {
+/** Returns the jobs of a suite. The e2e suite of a unit test file consists of its slow tests. */
+function planJobs(files: readonly string[], suite: Suite | "all"): Job[] {
   const groups = new Map<string, string[]>();
   for (const file of files) {
-    if (suite === "unit" && isE2eFile(file)) continue;
+    if (suite === "unit" && hasOwnProcess(file)) continue;
     const directories = file.split("/").slice(0, -1);
     const depth = file.startsWith("test/unit/") ? 3 : 2;
-    const name = isE2eFile(file) ? file : directories.slice(0, depth).join("/");
+    const name = hasOwnProcess(file) ? file : directories.slice(0, depth).join("/");
     groups.set(name, [...(groups.get(name) ?? []), file]);
   }
   return [...groups].flatMap(([name, members]) => {
     const count = Math.ceil(members.length / MAX_FILES_PER_JOB);
-    const isBundled = !isE2eFile(name);
+    const isBundled = !hasOwnProcess(name);
     const suffix = isBundled && suite === "e2e" ? "-slow" : "";
     return Array.from({ length: count }, (_, part) => ({
       name: count === 1 ? `${name}${suffix}` : `${name}-${part + 1}${suffix}`,

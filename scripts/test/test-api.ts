@@ -1,6 +1,6 @@
-// Stands in for node:test in the bundles, and divides the tests between the two suites: a test with
-// "[slow]" in its title, or in that of a `describe` around it, belongs to `npm run test:e2e`. Node 20
-// has no option that excludes tests by title.
+// Stands in for node:test in the bundles, so that a job can run only the quick or only the slow tests.
+// A test is slow if its title has "[slow]", or that of a `describe` around it. Node 20 has no option
+// that excludes tests by title.
 import assert from "node:assert/strict";
 import * as nodeTest from "node:test";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { findTestFiles, isE2eFile, planPass } from "../../scripts/test/jobs.ts";
+import { findTestFiles, hasOwnProcess, planCommand, planPass } from "../../scripts/test/jobs.ts";
 import {
   findPass,
   PASSES,
@@ -9,6 +9,24 @@ import {
   SMOKE_TESTS,
 } from "../../scripts/test/passes.ts";
 import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
+
+describe("the test commands", () => {
+  const files = ["test/unit/a/b.test.ts", "test/sim/seeds/b.test.ts", "test/e2e/b.test.ts"];
+  const plan = (suite: "unit" | "e2e", isFiltered: boolean) =>
+    planCommand(files, suite, isFiltered).map((job) => [job.suite, ...job.files]);
+
+  it("omit slow tests and seeds only from an unfiltered npm test", () => {
+    assert.deepEqual(plan("unit", false), [["unit", files[0]]]);
+    assert.deepEqual(plan("unit", true), [
+      ["all", files[0]],
+      ["all", files[1]],
+    ]);
+  });
+
+  it("run only real processes as end-to-end tests", () => {
+    assert.deepEqual(plan("e2e", true), [["e2e", files[2]]]);
+  });
+});
 
 describe("the passes of CI", () => {
   const files = findTestFiles(ROOT);
@@ -23,7 +41,7 @@ describe("the passes of CI", () => {
     assert.deepEqual(listFiles("e2e"), all);
     assert.deepEqual(
       listFiles("unit"),
-      all.filter((file) => !isE2eFile(file)),
+      all.filter((file) => !hasOwnProcess(file)),
     );
   });
 
@@ -46,7 +64,9 @@ describe("the passes of CI", () => {
   });
 
   it("run new cluster tests, simulations and guides by default", () => {
-    const added = ["cluster", "sim", "guides", "other"].map((name) => `test/e2e/${name}/a.test.ts`);
+    const added = ["e2e/cluster", "sim/seeds", "e2e/guides", "e2e/other"].map(
+      (name) => `test/${name}/a.test.ts`,
+    );
     const planned = resolvePasses(["default"]).flatMap((pass) => planPass(added, pass));
     assert.deepEqual(planned.flatMap((job) => job.files).sort(), added.toSorted());
   });
@@ -56,7 +76,7 @@ describe("the passes of CI", () => {
     const slowJobs = planPass(files, "unit").filter(({ suite }) => suite === "e2e");
     assert.deepEqual(
       slowJobs.flatMap((job) => job.files).sort(),
-      files.filter((file) => !isE2eFile(file) || file.includes("sim/seeds-recoveries")),
+      files.filter((file) => !hasOwnProcess(file) || file.includes("seeds/seeds-recoveries")),
     );
   });
 

@@ -33,6 +33,13 @@ describe("the test runner", () => {
     assert.deepEqual([...parseLoggedDurations(log)], [["a@node20", duration]]);
   });
 
+  it("runs the slow tests that a filter matches [slow]", () => {
+    const args = ["--import=tsx", "scripts/test.ts", "stale-build", "--name", "keeps a build"];
+    const env = { ...process.env, KVORUM_TEST_COUNTS: undefined };
+    const { stdout } = spawnSync(process.execPath, args, { cwd: ROOT, env, encoding: "utf8" });
+    assert.match(stdout, /^unit: 1 passed, 0 failed, 0 skipped$/m);
+  });
+
   for (const [filter, hint] of [
     ["no-such-file", /No file in test\/ has all of these in its path: no-such-file/],
     ["package/laptop", /laptop.test.ts\n.*npm run test:e2e -- package\/laptop/],

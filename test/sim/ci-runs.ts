@@ -6,7 +6,7 @@ const CLIENTS = "slow-clients long-locks expiry";
 const LOSSY = "message-loss duplicates reordering resets";
 const ROUTINE = "agent-restarts deployments";
 
-/** The choices, faults and features of each run that CI makes, by file in `test/e2e/sim`. */
+/** The choices, faults and features of each run that CI makes, by file in `test/sim/seeds`. */
 const RUNS = {
   store: [
     `store acls clock-rates ${SMALL}`,

@@ -1,4 +1,4 @@
 import { describe } from "node:test";
-import { runGroupTests } from "../../sim/seeds.ts";
+import { runGroupTests } from "../seeds.ts";
 
 describe("years of operations in simulation", () => runGroupTests("years"));

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { listRuns } from "../../sim/ci-runs.ts";
-import type { SeedRun } from "../../sim/run-seed.ts";
-import { runInSandbox, type WorldModules } from "../../sim/sandbox/sandbox.ts";
-import { shrinkRun } from "../../sim/shrink.ts";
-import type { AgentWorld } from "../../sim/world/world.ts";
+import { listRuns } from "../ci-runs.ts";
+import type { SeedRun } from "../run-seed.ts";
+import { runInSandbox, type WorldModules } from "../sandbox/sandbox.ts";
+import { shrinkRun } from "../shrink.ts";
+import type { AgentWorld } from "../world/world.ts";
 
 const SMALL_CLUSTER = { world: "agents", seed: 1, servers: 1, clients: 1 } as const;
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftLog, RaftMessage, RaftStorage } from "../../../src/cluster/raft/index.ts";
 import { asLogIndex } from "../../../src/lib/util/ids.ts";
-import { type FaultProfile, NO_FAULTS } from "../../sim/fault-profile.ts";
-import { firstFailure } from "../../sim/first-failure.ts";
-import type { Tamper } from "../../sim/platform/raft-transport.ts";
-import type { RaftWorldOptions } from "../../sim/raft/raft-world.ts";
+import { type FaultProfile, NO_FAULTS } from "../fault-profile.ts";
+import { firstFailure } from "../first-failure.ts";
+import type { Tamper } from "../platform/raft-transport.ts";
+import type { RaftWorldOptions } from "../raft/raft-world.ts";
 
 /**
  * An injected bug and the invariants that may detect it. The tests inject bugs to verify that the

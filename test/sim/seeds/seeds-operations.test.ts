@@ -1,4 +1,4 @@
 import { describe } from "node:test";
-import { runGroupTests } from "../../sim/seeds.ts";
+import { runGroupTests } from "../seeds.ts";
 
 describe("a cluster with services and operators in simulation", () => runGroupTests("operations"));

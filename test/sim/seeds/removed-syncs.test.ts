@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
-import { DURABILITY_CHECKS } from "../../sim/disk/durability-checks.ts";
-import { loadStorageModules, type StorageModules } from "../../sim/disk/load-storage.ts";
-import { ROOT } from "../../sim/sandbox/bundle.ts";
 import { type EditedFile, loadEditedModule } from "../../support/edited-module.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
+import { DURABILITY_CHECKS } from "../disk/durability-checks.ts";
+import { loadStorageModules, type StorageModules } from "../disk/load-storage.ts";
+import { ROOT } from "../sandbox/bundle.ts";
 import { type SyncChecks, SyncTracker } from "./syncs/sync-tracker.ts";
 
 const SOURCES = join(ROOT, "src");

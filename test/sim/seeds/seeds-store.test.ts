@@ -1,4 +1,4 @@
 import { describe } from "node:test";
-import { runGroupTests } from "../../sim/seeds.ts";
+import { runGroupTests } from "../seeds.ts";
 
 describe("the store in simulation", () => runGroupTests("store"));

@@ -7,10 +7,10 @@ import type {
   RpcBackend,
 } from "../../../src/model/index.ts";
 import { getCommandOffset } from "../../../src/server/state/command-codec.ts";
-import { runInSandbox, type WorldModules } from "../../sim/sandbox/sandbox.ts";
-import { planPlainCluster } from "../../sim/scenarios/scenario.ts";
-import type { AgentWorld } from "../../sim/world/world.ts";
 import { READ } from "../../unit/cluster/rpc/helpers.ts";
+import { runInSandbox, type WorldModules } from "../sandbox/sandbox.ts";
+import { planPlainCluster } from "../scenarios/scenario.ts";
+import type { AgentWorld } from "../world/world.ts";
 
 /** Changes a world, or the copy of the modules that only this world uses. */
 type Plant = (world: AgentWorld, modules: WorldModules) => void;

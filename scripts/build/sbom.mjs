@@ -33,13 +33,18 @@ export function describePackages(root, paths) {
   return components;
 }
 
-/** Returns a component. Scanners look up advisories by its package URL, of the type `purlType`. */
+/**
+ * Returns a component. Scanners look up advisories by its package URL, of the type `purlType`. They
+ * know those of the Node runtime only by its CPE name.
+ */
 export function describeComponent(purlType, { name, version, license }) {
   return {
     type: "library",
     name,
     version,
     purl: `pkg:${purlType}/${name.replace("@", "%40")}@${version}`,
+    ...(name === "nodejs" &&
+      purlType !== "npm" && { cpe: `cpe:2.3:a:nodejs:node.js:${version}:*:*:*:*:*:*:*` }),
     licenses: typeof license === "string" ? [{ expression: license }] : [],
   };
 }

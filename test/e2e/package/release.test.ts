@@ -108,9 +108,13 @@ describe("a release", () => {
     const nodeVersion = execFileSync(node, ["-p", "process.versions.node"]).toString().trim();
     assert.match(nodeVersion, /^24\./);
     const sbom = readJson(unpacked, "dist/sbom.cdx.json");
-    const components: readonly Record<"name" | "version", string>[] = sbom.components;
+    const components: readonly Record<"name" | "version" | "cpe", string>[] = sbom.components;
     const listed = new Set(components.map(({ name, version }) => `${name}@${version}`));
     assert(listed.has(`nodejs@${nodeVersion}`));
+    assert.deepEqual(
+      components.flatMap(({ cpe }) => cpe ?? []),
+      [`cpe:2.3:a:nodejs:node.js:${nodeVersion}:*:*:*:*:*:*:*`],
+    );
     for (const path of listShippedPackages(unpacked)) {
       const { name, version } = readJson(ROOT, path, "package.json");
       assert(listed.has(`${name}@${version}`), `the SBOM names ${name}@${version}`);

@@ -43,7 +43,7 @@ if (!packagesMatch() || (needsBuild && !buildIsFresh())) {
 function prepare() {
   if (!packagesMatch()) {
     say("installing packages (npm ci), once");
-    run(...getNpmCommand(["ci", "--include=dev"]));
+    run(...getNpmCommand(["ci", "--include=dev"]), { KVORUM_INSTALL_ONLY: "1" });
   }
   if (needsBuild && !buildIsFresh()) {
     say("building");
@@ -136,8 +136,9 @@ function readJson(path) {
   }
 }
 
-function run(command, args) {
-  const { status, error } = spawnSync(command, args, { cwd: root, stdio: ["ignore", 2, 2] });
+function run(command, args, variables = {}) {
+  const env = { ...process.env, ...variables };
+  const { status, error } = spawnSync(command, args, { cwd: root, env, stdio: ["ignore", 2, 2] });
   if (status === 0) return;
   say(`"${command} ${args.join(" ")}" failed${error === undefined ? "" : `: ${error.message}`}`);
   process.exit(1);

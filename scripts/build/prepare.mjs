@@ -8,6 +8,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { exitOnWindows } from "./portability.mjs";
 
+// `ensure-installed.mjs` builds only what its command needs, which excludes types and the man page.
+if (process.env.KVORUM_INSTALL_ONLY) process.exit(0);
+
 // An install in a checkout must succeed, because the client package needs the build tools.
 const isCheckoutInstall =
   ["ci", "install"].includes(process.env.npm_command) && !process.env._PACOTE_NO_PREPARE_;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import {
   copyFileSync,
+  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -46,8 +47,10 @@ function createCheckout(t: TestContext): string {
   return root;
 }
 
-function prepare(root: string): string {
+function prepare(root: string, variables = {}): string {
+  const env = { ...process.env, ...variables };
   execFileSync(process.execPath, [join(root, "scripts/build/ensure-installed.mjs")], {
+    env,
     stdio: "pipe",
   });
   return readFileSync(join(root, "dist/main.cjs"), "utf8");
@@ -56,6 +59,25 @@ function prepare(root: string): string {
 describe("preparing a checkout [slow]", () => {
   it("keeps a build that is as new as its inputs", (t) => {
     assert.equal(prepare(createCheckout(t)), "old");
+  });
+
+  it("completes an interrupted build", (t) => {
+    const root = createCheckout(t);
+    rmSync(join(root, "dist/.built"));
+    assert.equal(prepare(root), "new");
+  });
+
+  // The checkout lacks the scripts for types and the man page, so `prepare` fails if it runs them.
+  it("completes an interrupted installation, and then builds only the program", (t) => {
+    const root = createCheckout(t);
+    rmSync(join(root, "node_modules/.package-lock.json"));
+    const script = "scripts/build/prepare.mjs";
+    copyFileSync(join(ROOT, script), join(root, script));
+    const npm = join(root, "npm-cli.js");
+    writeFileSync(npm, `require("node:fs").writeFileSync("installed", ""); import("./${script}");`);
+
+    assert.equal(prepare(root, { npm_execpath: npm }), "new");
+    assert(existsSync(join(root, "installed")));
   });
 
   for (const name of INPUTS)

@@ -42,7 +42,10 @@ function runShop(script: (shop: Shop) => Promise<void>): Promise<void> {
     );
     await expectWithin(world, 20_000, () => {
       const tasks = world.leader()?.server?.state.workloads.list("tasks").value ?? [];
-      return tasks.filter(({ status }) => status.state === "running").length === REPLICAS + 1;
+      const ready = tasks.filter(
+        ({ status }) => status.state === "running" && status.ready !== false,
+      );
+      return ready.length === REPLICAS + 1;
     });
     assert.deepEqual([count([home], "db"), count([home], "web")], [1, 1]);
     const others = world.agents.filter((agent) => agent !== home);

@@ -98,7 +98,7 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     bug: "followers commit entries before a quorum has them",
     caughtBy:
-      /durability|state-machine safety|committed entries stay|a committed entry is never replaced/,
+      /before a quorum has synced it|state-machine safety|committed entries stay|a committed entry is never replaced/,
     servers: 5,
     plant: {
       tamper: forge((message) =>
@@ -110,7 +110,7 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
   },
   {
     bug: "a write is acknowledged before it is synced",
-    caughtBy: /durability/,
+    caughtBy: /before a quorum has synced it/,
     plant: {
       storage: (storage, process) => {
         let last = Promise.resolve();

@@ -52,6 +52,7 @@ try {
     platform: "node",
     target: "node20",
     plugins: [directImports()],
+    minifySyntax: true,
     logLevel: "warning",
   };
   const { metafile } = await build({ ...options, format: "esm", splitting: true, metafile: true });

@@ -4,8 +4,8 @@ import type { Clock } from "../../lib/platform/index.ts";
 const MAX_SILENCE_MS = 2_000;
 
 /**
- * Lets callers wait for passes of the catalog sync while the servers answer. After one wait in vain,
- * no caller waits until they answer again.
+ * Lets callers wait for passes of the catalog sync while the servers answer. After a wait times
+ * out, no caller waits until they answer again.
  */
 export class SyncWaiters implements Disposable {
   readonly #clock: Pick<Clock, "now" | "after">;
@@ -39,7 +39,7 @@ export class SyncWaiters implements Disposable {
     }
   }
 
-  /** Records a sign of life from the servers. */
+  /** Records that a server has responded. */
   recordAnswer(): void {
     this.#heardAt = this.#clock.now();
     this.#areServersSilent = false;

@@ -15,14 +15,14 @@ export class CommitTimer {
     this.#clock = clock;
   }
 
-  /** How many times longer than a quick write such a write takes, and at least 1. */
+  /** The ratio of the estimate to the duration of a quick write. It is at least 1. */
   get scale(): number {
     return Math.max(1, Math.floor((this.#quickestMs ?? 0) / QUICK_WRITE_MS));
   }
 
   /**
-   * Runs a write. Only one that runs alone can raise the estimate, or a backlog would make its own
-   * room. A large one is no sample, because most of its time is work.
+   * Runs a write. Only a write that runs alone can raise the estimate, because a backlog would
+   * otherwise raise its own limit. A large write is not sampled, because its size decides its time.
    */
   async time<T>(send: () => MaybeAsync<T>, isLarge: boolean): Promise<T> {
     const startedAt = this.#clock.now();

@@ -91,7 +91,7 @@ export interface LocalServiceRegistry {
    * fails with code `internal`.
    */
   services(filter: string): readonly LocalService[];
-  /** `includesRemembered` adds the maintenance modes of absent instances. */
+  /** With `includesRemembered`, also lists the maintenance checks of deregistered instances. */
   checks(filter: string, options?: { readonly includesRemembered: boolean }): readonly LocalCheck[];
   /** Returns the checks that determine an instance's health: its own and the node's. */
   checksOf(serviceId: string): readonly LocalCheck[];

@@ -20,7 +20,7 @@ const OTHER_DATACENTERS = "other datacenters";
 /** An operation of a transaction costs the servers about as much as this many bytes of a value. */
 const OPERATION_WORK_BYTES = 2 * 1024;
 
-/** The most by which slow commits raise the work that may be in progress. */
+/** The maximum factor by which slow commits raise the limit on work in progress. */
 const MAX_WORK_SCALE = 16;
 /** Bytes fill the links that other writes need, so their limit rises less. */
 const MAX_BYTES_SCALE = 2;

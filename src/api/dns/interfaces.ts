@@ -102,5 +102,5 @@ export interface EmptyLookup {
   readonly isFiltered: boolean;
 }
 
-/** Returns the reason if the agent's token is at fault for an empty lookup. */
+/** Returns the reason if a lookup is empty because the agent's token lacks a permission. */
 export type EmptyLookupExplainer = (lookup: EmptyLookup) => string | undefined;

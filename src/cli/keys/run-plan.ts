@@ -113,7 +113,7 @@ async function printUndoCommand(
 
 /** Prints the difference, and warns if the plan omits purged keys or needs several transactions. */
 function showPlan(plan: RestorePlan, { flags, terminal, command }: PlanContext): void {
-  // A reverted value may be no document, and then the names within it count as its content.
+  // A reverted value may not be a document. Its member names then count as content.
   const isReversal = command === "undo" || command === "restore";
   const options = {
     showsAll: isReadOnlyRun(flags),

@@ -172,7 +172,7 @@ async function runCredentialPlugin(
   return { token: asString(token), cert, key };
 }
 
-/** Returns the base64 field `NAME-data`, or else the file that the field `NAME` names. */
+/** Reads PEM data from the base64 field `NAME-data`, or else from the path in the field `NAME`. */
 async function readPem(
   { fields, directory }: Section,
   name: string,

@@ -139,7 +139,7 @@ function readAws(parameters: Parameters): AwsLookup {
     kind: "aws",
     tagKey: get("tag_key"),
     tagValue: get("tag_value"),
-    // Consul also reads an unknown type as the default.
+    // Like Consul, treat an unknown `addr_type` as `private_v4`.
     addressType: type === "public_v4" || type === "public_v6" ? type : "private_v4",
     region: get("region"),
     endpoint: get("endpoint"),

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { expectWithin } from "../scenarios/scenario.ts";
 import { runSite, type Site } from "./site.ts";
 
 const FORCED = { isForced: true, isConfirmed: true };
@@ -48,8 +49,7 @@ describe("a recovery that races with other work [slow]", () => {
       };
       const { outcome } = await site.modules.runRecover(site.world, coordinator, FORCED);
       assert.notEqual(outcome, "done");
-      await site.world.scheduler.sleep(30_000);
-      assert.equal(raft.isPaused, false);
+      await expectWithin(site.world, 30_000, () => !raft.isPaused);
       await site.checkRecovered();
     }));
 

@@ -9,7 +9,7 @@ function countTrustedCas({ running }: WorldAgent): number | undefined {
 }
 
 describe("a CA rotation", () => {
-  it("takes the previous CA from a manager that was off when it ended [slow]", () =>
+  it("makes a manager that missed its end stop trusting the previous CA [slow]", () =>
     runScenario({ seed: 1, clients: 1, featureNames: ["swarm"] }, async (world) => {
       const [first, manager, worker] = [world.getAgent(0), world.getAgent(2), world.getAgent(3)];
       worker.crash(false);

@@ -38,7 +38,7 @@ describe("snapshot restore", () => {
     assert.equal(err, `${REVIVED_TOKENS_NOTICE}\n`);
   });
 
-  it("says nothing if no token comes back, or without ACLs", async () => {
+  it("prints no warning if it revives no token, or if ACLs are disabled", async () => {
     assert.equal(await restore(list(KEPT), RESTORE, list(KEPT)), "");
     assert.equal(await restore({ request: LIST, status: 401 }, RESTORE), "");
   });

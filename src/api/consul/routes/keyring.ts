@@ -91,7 +91,7 @@ function createKeyringRoute(
   };
 }
 
-/** Returns a header that names the members that have missed a change of the keys, if any have. */
+/** Returns a warning header that lists the members that missed a keyring change, if any did. */
 function warnOfFailedMembers(members: readonly AgentMember[]): readonly string[] {
   const failed = members.filter(({ status }) => status === MEMBER_FAILED);
   if (failed.length === 0) return [];

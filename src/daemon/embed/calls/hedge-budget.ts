@@ -17,9 +17,9 @@ export interface HedgeUse {
 export class HedgeBudget {
   #savedCalls = 0;
   #unsettledHedges = 0;
-  /** The duration of the last call that hedged in vain. */
+  /** The duration of the last call whose hedge did not win. */
   #slowCallMs = 0;
-  /** Each tries to send a waiting call's hedge, and reports whether the budget allowed it. */
+  /** Callbacks of the calls that wait for budget. Each returns whether it could send its hedge. */
   readonly #waiting = new Set<() => boolean>();
 
   recordCall(): void {

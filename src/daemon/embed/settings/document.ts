@@ -37,7 +37,7 @@ export function createDocumentLayout(name: string): SettingsLayout {
 async function validateJson<T>(json: Buffer, schema: SettingsSchema<T>): Promise<Validation<T>> {
   try {
     // Unlike `JSON.parse`, this parser neither rounds an integer nor quotes a secret in its errors.
-    // The clone gives its objects the usual prototype.
+    // It returns objects without a prototype, which `structuredClone` turns into plain objects.
     const document = structuredClone(parseJsonFile(decodeText(json, "the value")));
     return await runSchema(schema, document as SettingsDocument);
   } catch (error) {

@@ -24,7 +24,7 @@ describe("auto-join entries", () => {
     );
   });
 
-  it("take quoted keys and values, and spaces around the equals sign", async () => {
+  it("accept quoted keys and values, and spaces around the equals sign", async () => {
     const entry = String.raw` "tag_key" = "a=b \"c\" \\"  provider=aws tag_value=x+y/z other=1 `;
     const [lookup] = (await loadServerConfig({ retry_join: [entry] })).join.lookups;
     assert.ok(lookup?.kind === "aws");
@@ -80,7 +80,7 @@ describe("auto-join entries", () => {
     );
   });
 
-  it("need a restart after a change", async () => {
+  it("take effect only after a restart if they are changed", async () => {
     const before = await loadServerConfig({ retry_join: ["exec=servers a"] });
     const after = await loadServerConfig({ retry_join: ["exec=servers b"] });
     assert.deepEqual(getKeysRequiringRestart(before.merged, after.merged), ["retry_join"]);

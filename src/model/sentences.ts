@@ -181,6 +181,11 @@ export const COMPOSED_SENTENCES = {
   "awaits-finalizers": "Its deletion waits for these finalizers: {text}",
   "schedule-blocked":
     "Job {name} has not finished, and blocks the run that was due at {time}. Set activeDeadlineSeconds, or run: {command}",
+  "run-blocks-schedule":
+    "Run {run} has not finished, and blocks the run that was due at {time}. Limit the time of a run with the label {label}",
+  "run-out-of-time": "the last run has exceeded its time limit",
+  "cron-job-schedule": "runs on the schedule {text}",
+  "cron-job-suspended": "its schedule is suspended",
   "ports-stay-closed": "The ports stay closed because of {text}",
   "port-used-by-proxy":
     "The ingress proxy uses port {port}. Choose another port, or the type NodePort",
@@ -433,6 +438,7 @@ export const RECOGNIZED_SENTENCES = {
   "job-every-node": "the job runs once on every node",
   "job-new-run": "run {run} of the job has begun",
   "job-failed-often": "the job has failed too often",
+  "run-timed-out": "the run took longer than {limit}",
   "slot-released": "the slot was released from its node",
   "slot-empty": "the slot was empty",
   "follows-update": "follows task {task} with version {version} of the service",
@@ -443,6 +449,7 @@ export const RECOGNIZED_SENTENCES = {
     "follows task {task} with the old version, because the new one is not ready",
   "old-version-first": "the old version is recreated first",
   "job-edited": "the job was edited before this task had a node",
+  "retry-outdated": "the job was edited while this task waited for its restart delay",
   "capability-lost": "{what} are unavailable on the assigned node",
   followed: "another task has followed it",
   "replaced-by": "task {task} takes its place",

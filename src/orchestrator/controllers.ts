@@ -5,6 +5,7 @@ import {
   type RandomSource,
   sleepUnlessAborted,
   TimeSlicer,
+  WallClockMonitor,
   waitForTimeSlice,
 } from "../lib/platform/index.ts";
 import { isQuotaError, KvorumError } from "../lib/util/errors.ts";
@@ -63,6 +64,7 @@ export class ControllerManager {
     const wake = new InterruptibleSleeper(platform.clock);
     term.defer(() => (this.#planner = undefined));
     const job = term.use(platform.jobs.add({ name: "scheduler" }));
+    const wallClock = new WallClockMonitor(platform.clock);
     spawnOnWallClock(this.#context, term, "orchestrator", async (signal) => {
       this.#planner = undefined;
       this.quotaWaits.clear();
@@ -75,6 +77,7 @@ export class ControllerManager {
         newId: () => this.#ids.next(),
         newVolumeId: () => generateSwarmId(platform.random),
         nextRun: getNextRunTime,
+        findLastClockJump: () => wallClock.findLastJumpTime(),
         silentAgents,
         listRequests: this.#listRequests,
       });

@@ -1,6 +1,7 @@
 import { findPart, formatRemedy } from "../../model/index.ts";
 import type {
   AutoscalingExplanation,
+  ScheduleHistory,
   TaskPlacementExplanation,
   WorkloadExplainResponse,
 } from "../../model/workload/index.ts";
@@ -57,10 +58,8 @@ export const whyCommand: DockerCommand = {
   },
 };
 
-function formatExplanation(
-  { name, summary, kind, tasks, omitted, autoscaling, condition }: WorkloadExplainResponse,
-  now: number,
-): readonly string[] {
+function formatExplanation(explanation: WorkloadExplainResponse, now: number): readonly string[] {
+  const { name, summary, kind, tasks, omitted, autoscaling, condition, schedule } = explanation;
   const shortened = tasks.map((task) => omitRepeatedReason(task, summary));
   return [
     `${name}: ${summary}`,
@@ -69,6 +68,23 @@ function formatExplanation(
     ...(autoscaling === undefined ? [] : formatAutoscaling(autoscaling, now)),
     ...(kind === "task" ? tasks.flatMap(formatRemedies) : formatTasks(shortened, now)),
     ...(omitted > 0 ? [`  … and ${omitted} more`] : []),
+    ...(schedule === undefined ? [] : formatRuns(schedule, now)),
+  ];
+}
+
+function formatRuns({ runs, lastSuccessAt }: ScheduleHistory, now: number): readonly string[] {
+  const formatAge = (at: number): string => `${formatHumanDuration(now - at).toLowerCase()} ago`;
+  const lines = runs.map(({ name, result, startedAt, endedAt, reason }) => {
+    const duration =
+      endedAt === undefined
+        ? ""
+        : `, took ${formatHumanDuration(endedAt - startedAt).toLowerCase()}`;
+    const cause = reason === undefined ? "" : `: ${reason.Text}`;
+    return `  ${name}  ${result} (began ${formatAge(startedAt)}${duration})${cause}`;
+  });
+  return [
+    ...(lines.length > 0 ? ["Recent runs:", ...lines] : []),
+    `Last success: ${lastSuccessAt === undefined ? "none recorded" : formatAge(lastSuccessAt)}`,
   ];
 }
 

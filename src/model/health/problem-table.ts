@@ -341,7 +341,7 @@ const PROBLEMS = {
   "schedule-blocked": {
     title: "Schedule blocked",
     area: "workloads",
-    meaning: "A CronJob with the policy `Forbid` is 15 minutes late",
+    meaning: "An unfinished run has delayed a scheduled job or a CronJob for 15 minutes",
   },
   "deletion-stuck": {
     title: "Deletion stuck",

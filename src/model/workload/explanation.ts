@@ -24,6 +24,29 @@ export interface WorkloadExplainResponse {
   readonly awaitsPromotion?: boolean;
   /** Set for a service that autoscales. */
   readonly autoscaling?: AutoscalingExplanation;
+  /** Set for a scheduled job and for a CronJob. */
+  readonly schedule?: ScheduleHistory;
+}
+
+export interface ScheduleHistory {
+  /** The recent runs, newest first. */
+  readonly runs: readonly JobRunSummary[];
+  /** When the last successful run ended, in Unix milliseconds. */
+  readonly lastSuccessAt?: number;
+}
+
+/** A `canceled` run was replaced by the next one, or its job was stopped. */
+export type JobRunResult = "active" | "succeeded" | "failed" | "timed-out" | "canceled";
+
+export interface JobRunSummary {
+  /** The number of the run, or the name of a CronJob's Job. */
+  readonly name: string;
+  readonly result: JobRunResult;
+  /** Both times are in Unix milliseconds. */
+  readonly startedAt: number;
+  readonly endedAt?: number;
+  /** Why the run did not succeed. */
+  readonly reason?: Explanation;
 }
 
 export interface TaskPlacementExplanation {

@@ -347,7 +347,7 @@ export interface JobRun {
    * spec and the edit did not start a new run.
    */
   readonly completions?: number;
-  /** The time at which the run exceeded `MaxFailures`. After that, the run starts no more tasks. */
+  /** When the run exceeded `MaxFailures` or its time limit. It then starts no more tasks. */
   readonly failedAt?: number;
   /** Earlier runs that overlap with this one and have completions left to start, oldest first. */
   readonly earlierRuns?: readonly JobRunSize[];

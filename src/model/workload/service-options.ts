@@ -25,6 +25,7 @@ export const SERVICE_OPTION_LABELS = {
   schedule: "kvorum.schedule",
   timeZone: "kvorum.schedule.timezone",
   overlap: "kvorum.schedule.overlap",
+  runTimeoutMs: "kvorum.schedule.timeout",
   drainMs: "kvorum.publish.drain",
   proxyProtocol: "kvorum.publish.proxy-protocol",
   publishLocally: "kvorum.publish.local",
@@ -64,6 +65,8 @@ export interface ServiceOptions {
   readonly timeZone?: string;
   /** What to do when a run is due while the previous one is active. */
   readonly overlap?: "forbid" | "allow" | "replace";
+  /** How long a run of a scheduled job may take, with all its attempts. */
+  readonly runTimeoutMs?: number;
   /** How long a stopping task may take to finish in-flight requests. */
   readonly drainMs?: number;
   /** Sends the client's address to tasks with the PROXY protocol. */
@@ -115,6 +118,10 @@ const PARSERS: {
   schedule: (value) => ({ value }),
   timeZone: (value) => ({ value }),
   overlap: (text) => parseWord(text, "forbid", "allow", "replace"),
+  runTimeoutMs: (text) => {
+    const limit = parseDurationLabel(text);
+    return "value" in limit && limit.value === 0 ? { error: "it must be positive" } : limit;
+  },
   drainMs: parseDurationLabel,
   proxyProtocol: (text) => parseWord(text, "v1", "v2"),
   routes: (value) => {

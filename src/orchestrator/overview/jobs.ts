@@ -1,9 +1,20 @@
 import { type ClusterProblem, getResource, quote, toProblemText } from "../../model/index.ts";
 import { type CronJob, type Job, parseTime } from "../../model/kubernetes/index.ts";
-import { findLatestFailure, listTaskFailures } from "../../model/workload/index.ts";
+import {
+  findLatestFailure,
+  listTaskFailures,
+  type TaskFailure,
+} from "../../model/workload/index.ts";
 import { explainJobFailure } from "../kubernetes/events.ts";
 import { findCondition, findController } from "../kubernetes/objects.ts";
-import { hasSlotExhaustedRestarts } from "../plan/index.ts";
+import {
+  findRunEnd,
+  findUnresolvedFailure,
+  getJobSchedule,
+  hasSlotExhaustedRestarts,
+  isIncomplete,
+  listRecordedRuns,
+} from "../plan/index.ts";
 import { getFailureDetails, listTaskFailureProblems } from "./failures.ts";
 import { buildServiceProblem, type ServiceState } from "./service-state.ts";
 
@@ -28,10 +39,13 @@ export function isRepeatingFailedRun({ service, active, slots, isCurrent }: Serv
   return slots.some((slot) => slot.find((task) => !isCurrent(task))?.status.state === "failed");
 }
 
-/** Returns the failure of a job, or else the failures of its tasks. */
+/**
+ * Returns the failure of a job, or else the failures of its tasks. The failed run of a schedule
+ * remains a problem until a later run succeeds.
+ */
 export function listJobFailures(state: ServiceState): readonly ClusterProblem[] {
   const job = findKubernetesJob(state);
-  const problem = findFailedJob(state);
+  const problem = findFailedRun(state) ?? findFailedJob(state);
   const failed = findCondition(job?.status?.conditions, "Failed");
   if (job === undefined || failed === undefined) {
     if (state.service.spec.Suspended === true) return [];
@@ -59,16 +73,35 @@ function findCronJob({ view }: ServiceState, job: Job): CronJob | undefined {
   return getResource(view.resources, "CronJob", job.metadata.namespace, owner.name)?.object;
 }
 
+function findFailedRun(state: ServiceState): ClusterProblem | undefined {
+  const { service, tasks } = state;
+  if (!getJobSchedule(service).scheduled) return undefined;
+  const run = findUnresolvedFailure(listRecordedRuns(service, tasks));
+  if (run === undefined) return undefined;
+  const failures = run.slots.filter(isIncomplete).flat().flatMap(listTaskFailures);
+  if (run.result === "failed" && failures.length > 0) return describeFailedJob(state, failures);
+  // The run has timed out, or has lost its node.
+  const end = findRunEnd(run);
+  return buildServiceProblem(state, "job-failed", {
+    ...(end && { task: end.task, At: end.at, ...toProblemText(end.reason) }),
+    Severity: "critical",
+  });
+}
+
 function findFailedJob(state: ServiceState): ClusterProblem | undefined {
   const { job } = state.service;
   if (job === undefined) return undefined;
   const slots = state.slots.map((slot) => slot.filter(state.isCurrent));
   const failures = slots
     .filter((slot) => job.failedAt !== undefined || hasSlotExhaustedRestarts(slot))
-    .filter((slot) => !slot.some(({ status }) => status.state === "complete"))
+    .filter(isIncomplete)
     .flatMap((slot) => slot.flatMap(listTaskFailures));
+  if (failures.length === 0 && job.failedAt === undefined) return undefined;
+  return describeFailedJob(state, failures);
+}
+
+function describeFailedJob(state: ServiceState, failures: readonly TaskFailure[]): ClusterProblem {
   const latest = findLatestFailure(failures);
-  if (latest === undefined && job.failedAt === undefined) return undefined;
   const code = latest?.cause === "out-of-memory" ? "out-of-memory" : "job-failed";
   return buildServiceProblem(state, code, {
     ...(latest && getFailureDetails(latest)),

@@ -59,6 +59,7 @@ import { attributeToCronJob, listJobFailures } from "./jobs.ts";
 import { findMissingAccount, findStalledUpdate } from "./kubernetes.ts";
 import { MAX_CLAIM_LOOKUPS, MAX_STOP_DELAY_MS, RECENT_ROLLBACK_WINDOW_MS } from "./limits.ts";
 import { findOutageId, getNodeCondition, hasRestartingNode, isEngineOutageId } from "./node.ts";
+import { findBlockedSchedule, findWaitingJob } from "./schedules.ts";
 import {
   buildServiceProblem,
   getServiceState,
@@ -164,8 +165,25 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
   return [
     ...known,
     symptom,
+    findScheduleProblem(state, cause),
     isEffect ? { ...update, CausedBy: cause.CausedBy ?? getProblemId(cause) } : update,
   ].filter((each) => each !== undefined);
+}
+
+/** Finds a blocked schedule, which is an effect of any problem that keeps its run from ending. */
+function findScheduleProblem(
+  state: ServiceState,
+  cause: ClusterProblem | undefined,
+): ClusterProblem | undefined {
+  const blocked = findBlockedSchedule(findWaitingJob(state), state.now);
+  if (blocked === undefined) return undefined;
+  const task = state.view.tasks.get(cause?.TaskID ?? "");
+  const isEffect = cause !== undefined && (task === undefined || state.isCurrent(task));
+  return buildServiceProblem(state, blocked.Code, {
+    ...blocked,
+    Severity: "warning",
+    ...(isEffect && { CausedBy: cause.CausedBy ?? getProblemId(cause) }),
+  });
 }
 
 function findHeldUpdate(state: ServiceState): ClusterProblem | undefined {

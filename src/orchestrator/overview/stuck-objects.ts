@@ -1,6 +1,5 @@
 // Finds the Kubernetes objects that cannot do their work, although no task may have failed. Events
 // outlive their causes, so the current state decides wherever it can.
-import { crashOnBug } from "../../lib/util/assert.ts";
 import {
   type ClusterProblem,
   explain,
@@ -14,9 +13,7 @@ import {
 import {
   type AnyKubeObject,
   API_SERVICE,
-  type CronJob,
   type Event,
-  formatTime,
   type HorizontalPodAutoscaler,
   type KubeObject,
   type PersistentVolumeClaim,
@@ -25,14 +22,12 @@ import {
 import { listPersistentVolumes } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { isTerminating } from "../kubernetes/objects.ts";
-import { getNextDueTime } from "../kubernetes/workloads/cron-schedule.ts";
 import { describeObject } from "./kubernetes.ts";
 import { MAX_OBJECT_WAIT_MS, MAX_STOP_DELAY_MS } from "./limits.ts";
+import { findBlockedSchedule, findWaitingCronJob } from "./schedules.ts";
 
 /** How long an autoscaler may lack metrics. Its pods may take as long to start. */
 const MAX_METRICS_DELAY_MS = 5 * 60_000;
-/** How long a CronJob's run may delay the next one. `Forbid` exists to allow some delay. */
-const MAX_SCHEDULE_DELAY_MS = 15 * 60_000;
 
 type Finding = Pick<ClusterProblem, "Code" | "Message" | "Reason" | "Since"> & {
   /** The workload or claim, as `Kind namespace/name`, whose tasks' problem would cover this one. */
@@ -125,8 +120,12 @@ function inspect(inspection: Inspection, object: AnyKubeObject): Finding | undef
   const { reason, message: Message = "" } = findEvent(inspection, object) ?? {};
   if (reason === "FailedDelete") return { Code: "deletion-stuck", Message };
   switch (object.kind) {
-    case "CronJob":
-      return findBlockedSchedule(inspection, object);
+    case "CronJob": {
+      const { view, now } = inspection;
+      const blocked = findBlockedSchedule(findWaitingCronJob(view, object), now);
+      const related = `Job ${object.metadata.namespace}/${object.status?.active?.[0]?.name}`;
+      return blocked && { ...blocked, related };
+    }
     case "HorizontalPodAutoscaler":
       return findFailingAutoscaler(inspection, object);
     case "Namespace": {
@@ -150,30 +149,6 @@ function findStuckDeletion({ now }: Inspection, { metadata }: KubeObject): Findi
   if (finalizers.length === 0 || now - Since < MAX_STOP_DELAY_MS) return undefined;
   const reason = explain("awaits-finalizers", { text: finalizers.join(", ") });
   return { Code: "deletion-stuck", ...toProblemText(reason), Since };
-}
-
-function findBlockedSchedule(
-  { view, now }: Inspection,
-  { metadata, spec, status }: CronJob,
-): Finding | undefined {
-  if (spec.concurrencyPolicy !== "Forbid" || spec.suspend === true) return undefined;
-  const { namespace } = metadata;
-  const name = status?.active?.[0]?.name ?? "";
-  const job = getResource(view.resources, "Job", namespace, name)?.object;
-  if (job === undefined) return undefined;
-  const schedule = { ...spec, origin: parseTime(metadata.creationTimestamp) };
-  let Since: number | undefined;
-  try {
-    Since = getNextDueTime(schedule, parseTime(job.metadata.creationTimestamp));
-  } catch (error) {
-    // The API rejects invalid schedules, but this server may not know the time zone.
-    crashOnBug(error);
-  }
-  if (Since === undefined || now - Since < MAX_SCHEDULE_DELAY_MS) return undefined;
-  const command = `kubectl delete job -n ${namespace} ${name}`;
-  const reason = explain("schedule-blocked", { name, time: formatTime(Since), command });
-  const related = `Job ${namespace}/${name}`;
-  return { Code: "schedule-blocked", ...toProblemText(reason), Since, related };
 }
 
 function findFailingAutoscaler(

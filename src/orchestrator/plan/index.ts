@@ -2,6 +2,12 @@ export { findBlockingDependency } from "./dependencies.ts";
 export type { RequestSource } from "./draft.ts";
 export { evictTask } from "./eviction.ts";
 export { hasJobTaskFailed } from "./job-failures.ts";
+export {
+  findRunEnd,
+  findUnresolvedFailure,
+  isIncomplete,
+  listRecordedRuns,
+} from "./job-history.ts";
 export * from "./labels.ts";
 export {
   DYNAMIC_PORT_RANGE_END,
@@ -18,7 +24,7 @@ export { findMissingCapability, POLICY_REQUIREMENTS } from "./placement/capabili
 export { compilePlacement, parseConstraint } from "./placement/constraint.ts";
 export { isTaskScheduled } from "./placement/node-loads.ts";
 export { needsScheduling } from "./placement/place.ts";
-export { getJobSchedule, MAX_CONCURRENT_JOB_RUNS } from "./placement/schedule.ts";
+export { getJobSchedule, listBlockingRuns, MAX_CONCURRENT_JOB_RUNS } from "./placement/schedule.ts";
 export { includeRequestedNetworks } from "./placement/task-requirements.ts";
 export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";

@@ -49,10 +49,15 @@ export function mayStartJobTasks(draft: ServiceDraft): boolean {
   const failures = tasks.filter((task) => hasFailed(task) && task.status.at > succeededAt);
   if (!mode.backsOff || failures.length === 0) return true;
   const { now } = draft.context;
-  const delayMs = getBackoffMs(failures.length - 1, MIN_JOB_BACKOFF_MS, MAX_JOB_BACKOFF_MS);
+  const delayMs = getJobBackoffMs(failures.length);
   const end = getDelayEnd(getLatestEnd(failures), delayMs, now);
   if (end > now) draft.scheduleReplan(end);
   return end <= now;
+}
+
+/** Returns the delay that follows a job's consecutive failures. */
+export function getJobBackoffMs(failures: number): number {
+  return getBackoffMs(failures - 1, MIN_JOB_BACKOFF_MS, MAX_JOB_BACKOFF_MS);
 }
 
 function getLatestEnd(tasks: readonly TaskRow[]): number {

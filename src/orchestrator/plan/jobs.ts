@@ -9,6 +9,7 @@ import { addTask } from "./new-task.ts";
 import { needsScheduling } from "./placement/place.ts";
 import { getJobSchedule } from "./placement/schedule.ts";
 import { getRelocationCause } from "./restart.ts";
+import { getRestartDelayEnd } from "./restart-policy.ts";
 import type { SlotKey, SlotTaskList } from "./service-tasks.ts";
 import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./states.ts";
 
@@ -28,7 +29,8 @@ export function planJob(draft: ServiceDraft, mayStart: boolean): void {
         draft.stop(task, {
           by: "user",
           message: explain("job-new-run", { run: job.iteration }),
-          remove: true,
+          // A schedule lists the canceled run among its recent ones.
+          remove: !scheduled,
         });
       } else if (
         task.jobIteration === job.iteration &&
@@ -40,7 +42,9 @@ export function planJob(draft: ServiceDraft, mayStart: boolean): void {
           message: explain("job-edited"),
           remove: true,
         });
-      } else if (task.slot === 0 && fitness.kind === "lost" && fitness.gone)
+      } else if (scheduled && isOutdatedRetry(draft, task))
+        draft.stop(task, { by: "update", message: explain("retry-outdated"), remove: true });
+      else if (task.slot === 0 && fitness.kind === "lost" && fitness.gone)
         draft.stop(task, getRelocationCause(fitness));
     }
   }
@@ -53,6 +57,12 @@ export function planJob(draft: ServiceDraft, mayStart: boolean): void {
     const completions = workers ?? job.completions ?? mode.completions;
     planCompletions(draft, job.iteration, completions, mode.maxConcurrent ?? completions);
   } else if (!scheduled || !hasFinished(draft, job.iteration)) planGlobalJob(draft, job.iteration);
+}
+
+/** Reports whether a retry would keep a fix waiting, only to repeat the failure. */
+function isOutdatedRetry(draft: ServiceDraft, task: TaskRow): boolean {
+  const isDelayed = getRestartDelayEnd(task, draft.context.now) > draft.context.now;
+  return isDelayed && task.jobIteration === draft.service.job?.iteration && !draft.isCurrent(task);
 }
 
 /** Starts the waiting completions of earlier runs, and stops tracking the runs that have none. */

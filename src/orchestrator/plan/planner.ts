@@ -55,7 +55,7 @@ const POLICY_RECHECK_INTERVAL_MS = 5_000;
 
 type PlannerOptions = Pick<
   PlanContext,
-  "newId" | "newVolumeId" | "nextRun" | "silentAgents" | "listRequests"
+  "newId" | "newVolumeId" | "nextRun" | "silentAgents" | "listRequests" | "findLastClockJump"
 >;
 
 /**

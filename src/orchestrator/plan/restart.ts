@@ -16,9 +16,11 @@ import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
 import { holdsSlotIdentity, isBlockedByLowerOrdinal, isSlotOccupied } from "./identity.ts";
+import { getJobBackoffMs } from "./job-failures.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import type { TaskPlacementStatus } from "./placement/placement-checker.ts";
+import { getJobSchedule } from "./placement/schedule.ts";
 import { checkReach, isWorking } from "./reach.ts";
 import {
   buildRestartHistory,
@@ -182,9 +184,7 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
     });
   if (isBlockedByLowerOrdinal(draft, task.slot)) return;
   if (isSlotOccupied(draft, draft.slot(getSlotKey(task)))) return;
-  const { mode } = draft.view;
-  // A job that backs off has already waited before this call.
-  const delayMs = mode.kind === "replicated-job" && mode.backsOff ? 0 : getRestartDelayMs(task);
+  const delayMs = getReplacementDelayMs(draft, task);
   draft.stop(task, { by: "restart", message: ended });
   addTask(draft, {
     slot: task.slot,
@@ -198,6 +198,24 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
     by: "restart",
     message: explain("follows-ended", { task: task.id, reason: ended }),
   });
+}
+
+/**
+ * Returns the delay before the replacement of an ended task starts. Without a configured delay, a
+ * scheduled job backs off however long its attempts run, but never past its next due time.
+ */
+function getReplacementDelayMs(draft: ServiceDraft, task: TaskRow): number {
+  const { mode, isJob } = draft.view;
+  // A job that backs off has already waited before this call.
+  if (mode.kind === "replicated-job" && mode.backsOff) return 0;
+  const schedule = getJobSchedule(draft.service);
+  const hasFixedDelay = getTaskView(task.spec).restart.replacement.delayMs !== undefined;
+  if (!isJob || !schedule.scheduled || hasFixedDelay) return getRestartDelayMs(task);
+  // The first attempt after an edit does not wait.
+  if (!draft.isCurrent(task)) return 0;
+  const { now } = draft.context;
+  const dueAt = draft.context.nextRun(schedule, now) ?? Number.POSITIVE_INFINITY;
+  return Math.min(getJobBackoffMs((task.restarts?.count ?? 0) + 1), dueAt - now);
 }
 
 /**

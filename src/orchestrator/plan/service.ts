@@ -6,13 +6,15 @@ import { planGlobalService, stopDisplacedTasks } from "./global.ts";
 import { planTaskHandover } from "./handover.ts";
 import { holdsSlotIdentity, stopTasksInSlots } from "./identity.ts";
 import { enforceFailureLimit, getFailureLimit, mayStartJobTasks } from "./job-failures.ts";
+import { listRecordedRuns, listRunRecords } from "./job-history.ts";
 import { listOpenRuns } from "./job-runs.ts";
+import { enforceRunTimeout } from "./job-timeout.ts";
 import { listRunResults, planJob } from "./jobs.ts";
 import { planEndpoint } from "./network/endpoint.ts";
 import { replaceOrphanedSidecars } from "./network/shared-network.ts";
 import { placeTasks } from "./placement/place.ts";
 import { planRebalancing } from "./placement/rebalance.ts";
-import { planScheduledJobRun } from "./placement/schedule.ts";
+import { getJobSchedule, planScheduledJobRun } from "./placement/schedule.ts";
 import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts, releaseUnfilledSlots } from "./restart.ts";
@@ -86,6 +88,7 @@ function* planReleasedTask(draft: ServiceDraft): Generator<void, void> {
 }
 
 function planJobTasks(draft: ServiceDraft): void {
+  if (getJobSchedule(draft.service).scheduled) enforceRunTimeout(draft);
   planScheduledJobRun(draft);
   if (enforceFailureLimit(draft)) return;
   replaceOrphanedSidecars(draft);
@@ -111,7 +114,7 @@ function planServiceTasks(draft: ServiceDraft): void {
 
 /**
  * Deletes finished tasks that are marked for removal, and the oldest tasks beyond the history
- * limit. Keeps the results of a job's `openRuns`.
+ * limit. Keeps the results of a job's `openRuns`, and the record of a schedule's recent runs.
  */
 function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
   const { now } = draft.context;
@@ -122,6 +125,7 @@ function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
   const keepsRun =
     draft.service.spec.Owner !== undefined || getFailureLimit(draft.view) !== undefined;
   const isRefused = draft.context.quotaWaits?.wasRefused(draft.service.id) === true;
+  const records = findRunRecords(draft, limit);
   for (const [, slot] of draft.openSlots()) {
     // If a slot has exhausted its restarts, keep its last task, which records why the slot stopped.
     const last = hasSlotExhaustedRestarts(slot)
@@ -144,7 +148,7 @@ function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
         continue;
       if (!isFinal(draft, task, now) || holdsEarlierRevision(draft, task, slot)) continue;
       retained += 1;
-      if (results.includes(task)) continue;
+      if (results.includes(task) || (records?.has(task) && !needsRoom)) continue;
       if (
         (needsRoom && !isOfRun && task !== predecessor) ||
         task.desiredState === "remove" ||
@@ -155,6 +159,13 @@ function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
         draft.delete(task);
     }
   }
+}
+
+/** Returns the tasks that record the recent runs of a scheduled job. */
+function findRunRecords(draft: ServiceDraft, limit: number): ReadonlySet<TaskRow> | undefined {
+  if (!draft.view.isJob || !getJobSchedule(draft.service).scheduled) return undefined;
+  const tasks = draft.slots().flatMap(([, slot]) => slot);
+  return listRunRecords(listRecordedRuns(draft.service, tasks), limit);
 }
 
 /** Reports whether a stopped or drained slot will return to the earlier revision of this task. */

@@ -5,9 +5,11 @@ import {
   type ClusterProblem,
   type Explanation,
   explain,
+  getResource,
   joinExplanations,
   quote,
 } from "../../model/index.ts";
+import type { CronJob } from "../../model/kubernetes/index.ts";
 import type {
   ServiceRow,
   TaskRow,
@@ -34,6 +36,7 @@ import {
   getJobSchedule,
 } from "../plan/index.ts";
 import type { QueryContext } from "./context.ts";
+import { listCronJobRuns, listJobRuns } from "./job-runs.ts";
 
 const FINDERS: readonly ((view: WorkloadStateView, name: string) => ExplanationSubject)[] = [
   (view, name) => ({ kind: "service", row: findService(view, name) }),
@@ -63,20 +66,24 @@ export function* explainWorkload(
     return { ...explained, ...(condition && { condition }) };
   }
   const problems = call.objectProblems.listForService(subject.row.spec.Name);
+  const assessment = assessService(call.view, subject.row, call.now);
+  const blocked = assessment.problems.find(({ Code }) => Code === "schedule-blocked");
   const explanation = joinExplanations([
     explained.explanation,
     call.quotaWaits?.isWaiting(subject.row.id) ? explain("store-tasks-wait") : undefined,
-    describeNextRun(call, subject.row),
+    blocked ? getReason(blocked) : describeNextRun(call, subject.row),
     ...describeClosedPorts(call, subject.row),
     ...problems.map(getReason),
   ]);
   const autoscaling = call.autoscaler?.explain(subject.row);
+  const schedule = listJobRuns(subject.row, assessment.state.tasks);
   return {
     ...explained,
     summary: explanation.Text,
     explanation,
-    condition: applyProblems(assessService(call.view, subject.row, call.now).condition, problems),
+    condition: applyProblems(assessment.condition, problems),
     ...(autoscaling && { autoscaling }),
+    ...(schedule && { schedule }),
   };
 }
 
@@ -95,21 +102,43 @@ function* findWorkload(
   return undefined;
 }
 
-/** Explains a Kubernetes object that has no service. Throws `not-found` if it has no problem. */
+/**
+ * Explains a Kubernetes object that has no service. Throws `not-found` unless it has a problem or
+ * is a CronJob.
+ */
 function* explainObject(
-  { objectProblems }: QueryContext,
+  { view, objectProblems }: QueryContext,
   { target, kind }: WorkloadQuery<"Workload.Explain">,
 ): Generator<void, WorkloadExplainResponse> {
   const name = target.includes("/") ? target : `default/${target}`;
   const problems = yield* filterInSteps(objectProblems.all, ({ Resource = "" }) =>
     Resource.endsWith(` ${name}`),
   );
-  if (problems.length === 0 || kind !== undefined)
+  const at = name.indexOf("/");
+  const cronJob = getResource(view.resources, "CronJob", name.slice(0, at), name.slice(at + 1));
+  if ((problems.length === 0 && cronJob === undefined) || kind !== undefined)
     throw createNotFoundError(`${kind ?? "service, task or node"} ${target} not found`);
-  const explanation = joinExplanations(problems.map(getReason));
-  const condition = applyProblems("degraded", problems);
-  const summary = explanation.Text;
-  return { kind: "service", id: "", name, summary, explanation, condition, tasks: [], omitted: 0 };
+  const explanation =
+    cronJob && problems.length === 0
+      ? describeCronJob(cronJob.object)
+      : joinExplanations(problems.map(getReason));
+  return {
+    kind: "service",
+    id: "",
+    name,
+    summary: explanation.Text,
+    explanation,
+    ...(problems.length > 0 && { condition: applyProblems("degraded", problems) }),
+    tasks: [],
+    omitted: 0,
+    ...(cronJob && { schedule: yield* listCronJobRuns(view, cronJob.object) }),
+  };
+}
+
+function describeCronJob({ spec }: CronJob): Explanation {
+  return spec.suspend === true
+    ? explain("cron-job-suspended")
+    : explain("cron-job-schedule", { text: spec.schedule });
 }
 
 function getReason({ Reason, Message }: ClusterProblem): Explanation {

@@ -134,6 +134,13 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Задание {name} не завершилось и блокирует запуск, назначенный на {time}. Задайте activeDeadlineSeconds или выполните: {command}",
     zh: "作业 {name} 尚未结束，阻塞了应于 {time} 开始的运行。请设置 activeDeadlineSeconds，或运行：{command}",
   },
+  "run-blocks-schedule": {
+    ru: "Запуск {run} не завершился и блокирует запуск, назначенный на {time}. Ограничьте время запуска меткой {label}",
+    zh: "第 {run} 次运行尚未结束，阻塞了应于 {time} 开始的运行。请用标签 {label} 限制运行时间",
+  },
+  "run-out-of-time": { ru: "последний запуск превысил лимит времени", zh: "最近一次运行已超时" },
+  "cron-job-schedule": { ru: "запускается по расписанию {text}", zh: "按计划 {text} 运行" },
+  "cron-job-suspended": { ru: "расписание приостановлено", zh: "其计划已暂停" },
   "ports-stay-closed": {
     ru: "Порты остаются закрытыми из-за {text}",
     zh: "端口保持关闭，原因：{text}",
@@ -648,6 +655,11 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   },
   "job-new-run": { ru: "начался запуск {run} задания", zh: "作业的第 {run} 次运行已开始" },
   "job-failed-often": { ru: "задание слишком часто завершалось с ошибкой", zh: "作业失败次数过多" },
+  "run-timed-out": { ru: "запуск длился дольше {limit}", zh: "运行时间超过了 {limit}" },
+  "retry-outdated": {
+    ru: "задание изменили, пока эта задача ждала перезапуска",
+    zh: "此任务等待重启期间，作业已被修改",
+  },
   "slot-released": { ru: "слот отвязан от узла", zh: "槽位已与其节点解绑" },
   "slot-empty": { ru: "слот был пуст", zh: "槽位为空" },
   "follows-update": {

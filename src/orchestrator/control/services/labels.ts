@@ -39,11 +39,13 @@ export function checkLabels(
     const error = "error" in parsed ? parsed.error : findScheduleError(name, spec.Labels);
     if (error !== undefined)
       throw createBadRequestError(`invalid value "${value}" of label ${name}: ${error}`);
-    const { routes } = SERVICE_OPTION_LABELS;
+    const { routes, schedule, runTimeoutMs } = SERVICE_OPTION_LABELS;
     if (name.startsWith(`${routes}.`) && !(routes in spec.Labels))
       return [`Label ${name} has no effect without ${routes}`];
     if (name === routes) return warnAboutJoinedRoutes(spec.Labels);
-    if (name !== SERVICE_OPTION_LABELS.schedule) return [];
+    if (name === runTimeoutMs && !(schedule in spec.Labels))
+      return [`Label ${name} has no effect without ${schedule}`];
+    if (name !== schedule) return [];
     if (!getServiceView(spec).isJob)
       return [`Label ${name} has no effect: only jobs run at set times (--mode replicated-job)`];
     const isNeverDue = getNextCronTime(getJobSchedule({ spec }), now) === undefined;

@@ -2,7 +2,7 @@ import { getScheduleBaseTime } from "../../../lib/util/wall-time.ts";
 import { getServiceView, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { buildNextRun, listWaitingRuns } from "../job-runs.ts";
-import { isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { isTaskLive } from "../states.ts";
 
 /**
  * Maximum concurrent runs of a scheduled job that allows overlap, so that a hung job cannot fill
@@ -36,22 +36,28 @@ export function planScheduledJobRun(draft: ServiceDraft): void {
   const due = draft.context.nextRun(schedule, lastAt);
   if (due === undefined) return;
   if (due > now) return draft.scheduleReplan(due);
-  // Do not count a global task on a lost node as active, because it would block all later runs.
-  const isActive = (task: TaskRow): boolean =>
-    shouldTaskRun(task) &&
-    !isTaskTerminal(task) &&
-    !(task.slot === 0 && draft.getFitness(task).kind === "lost");
   const tasks = draft.slots().flatMap(([, slot]) => slot);
-  const runs = new Set([
-    ...tasks.filter(isActive).map(({ jobIteration }) => jobIteration),
-    ...listWaitingRuns(draft.service, tasks).map(({ iteration }) => iteration),
-  ]);
-  const skip =
-    schedule.overlap === "allow"
-      ? runs.size >= MAX_CONCURRENT_JOB_RUNS
-      : schedule.overlap === "forbid" && runs.size > 0;
+  const isLost = (task: TaskRow): boolean => draft.getFitness(task).kind === "lost";
+  const skip = listBlockingRuns(draft.service, tasks, isLost).length > 0;
   draft.changeService({
     job: skip ? { ...job, skippedAt: now } : buildNextRun(draft.service, tasks, now),
   });
   draft.scheduleReplan(draft.context.nextRun(schedule, now) ?? Number.POSITIVE_INFINITY);
+}
+
+/** Returns the unfinished runs, oldest first, if the overlap policy skips the next run for them. */
+export function listBlockingRuns(
+  service: ServiceRow,
+  tasks: readonly TaskRow[],
+  isLost: (task: TaskRow) => boolean,
+): readonly number[] {
+  // Do not count a global task on a lost node as active, because it would block all later runs.
+  const active = tasks.filter((task) => isTaskLive(task) && !(task.slot === 0 && isLost(task)));
+  const runs = new Set([
+    ...active.map(({ jobIteration = 0 }) => jobIteration),
+    ...listWaitingRuns(service, tasks).map(({ iteration }) => iteration),
+  ]);
+  const { overlap } = getJobSchedule(service);
+  const limit = overlap === "allow" ? MAX_CONCURRENT_JOB_RUNS : 1;
+  return overlap === "replace" || runs.size < limit ? [] : [...runs].sort((a, b) => a - b);
 }

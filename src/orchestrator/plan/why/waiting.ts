@@ -11,6 +11,7 @@ import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
 import { formatNodeRemoval, listNamesakes } from "../node-status.ts";
 import { isTaskScheduled } from "../placement/node-loads.ts";
+import { getJobSchedule } from "../placement/schedule.ts";
 import { explainLostReach } from "../reach.ts";
 import { groupBySlot } from "../service-tasks.ts";
 import { isRunning, isTaskLive, isTaskTerminal } from "../states.ts";
@@ -25,7 +26,8 @@ export function listServiceBlockers(
   const { spec, job } = service;
   const { mode, identity, isSuspended } = getServiceView(spec);
   if (isSuspended) return [explain("service-suspended")];
-  if (job?.failedAt !== undefined) return [explain("job-gave-up")];
+  if (job?.failedAt !== undefined)
+    return [explain(getJobSchedule(service).scheduled ? "run-out-of-time" : "job-gave-up")];
   const slots = groupBySlot(tasks);
   const active = tasks.filter(isTaskLive);
   const unready = active.filter((task) => isRunning(task) && !isTaskServing(task));

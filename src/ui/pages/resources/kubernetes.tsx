@@ -16,6 +16,7 @@ import { useModule } from "../../on-demand.ts";
 import { IfWritable, NamespaceContext } from "../../permissions.tsx";
 import { buildHref, useQueryParam } from "../../router.ts";
 import { formatNumber, formatTime, t } from "../../text.ts";
+import { CronJobRuns } from "../service/runs.tsx";
 import type { ObjectEditor } from "./object-editor.tsx";
 import { buildObjectHref, EmptyHint, MAX_ROWS } from "./parts.tsx";
 
@@ -198,6 +199,7 @@ export function KubernetesObjectPage({ path }: { readonly path: readonly string[
               {mode === "deployed" && <p role="status">{t("specDeployed")}</p>}
               {isSecret && <p class="hint-above">{t("revealIsAudited")}</p>}
               {isCustom && <p class="hint-above">{t("objectNeedsKubectl")}</p>}
+              {kind === "CronJob" && <CronJobRuns name={path.slice(1).join("/")} />}
               {yaml && (
                 <CodeEditor
                   label="YAML"

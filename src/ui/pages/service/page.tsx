@@ -31,6 +31,7 @@ import {
   VolumeTable,
 } from "./details.tsx";
 import { ServiceLogs } from "./logs.tsx";
+import { RunTable } from "./runs.tsx";
 import { TaskTables } from "./tasks.tsx";
 import { ServiceTerminal } from "./terminal.tsx";
 
@@ -106,6 +107,7 @@ function WorkloadSections({ workload: { why, details } }: { readonly workload: W
         {details === undefined ? why.summary : <ServiceSummary details={details} />}
         {details === undefined ? null : <ServiceActions why={why} details={details} />}
       </div>
+      <RunTable history={why.schedule} />
       <UsageCharts kind="service" name={why.id} />
       {autoscaling === undefined ? null : (
         <Section title={t("autoscaling")}>

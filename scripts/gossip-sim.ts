@@ -4,7 +4,7 @@ import {
   measureDetection,
   measureFalsePositives,
   measureSpread,
-} from "../test/unit/cluster/gossip/sim/experiments.ts";
+} from "../test/support/gossip/experiments.ts";
 
 const USAGE = `npm run gossip-sim -- [--sizes 10,100,1000,5000] [--loss 0,0.25] [--seed S] [--only spread|detection|false]
 Runs the real gossip rules with many members on virtual time. Beyond 2000 members it needs memory: NODE_OPTIONS=--max-old-space-size=12000.`;

@@ -1,7 +1,7 @@
 import dgram from "node:dgram";
 import net from "node:net";
+import { encodeTestQuery } from "../../test/support/dns/client.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
-import { encodeTestQuery } from "../../test/unit/api/dns/client.ts";
 import { alternate, type BenchContext, withClusters } from "./contestants.ts";
 
 const PORT = 8600;

@@ -1,8 +1,8 @@
 import { parseArgs } from "node:util";
 import dnsPacket from "dns-packet";
+import { DnsAgent } from "../../test/support/dns/recording.ts";
+import { reply, TestRecursor } from "../../test/support/dns/servers.ts";
 import { findPeerProgram, PROGRAM } from "../../test/support/programs.ts";
-import { DnsAgent } from "../../test/unit/api/dns/recording.ts";
-import { reply, TestRecursor } from "../../test/unit/api/dns/support.ts";
 import { generateCatalog } from "./dns/catalog.ts";
 import { type Difference, DnsComparison } from "./dns/comparison.ts";
 import { generateDnsConfig } from "./dns/config.ts";

@@ -1,4 +1,4 @@
-// Records a server's responses to the queries in test/unit/api/dns.
+// Records a server's responses to the queries in test/support/dns.
 //
 // Usage: node --import tsx scripts/compare/record-dns.ts PATH [GROUP …]
 //
@@ -6,8 +6,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { recordGroup } from "../../test/unit/api/dns/recording.ts";
-import { GROUPS } from "../../test/unit/api/dns/tables.ts";
+import { recordGroup } from "../../test/support/dns/recording.ts";
+import { GROUPS } from "../../test/support/dns/tables.ts";
 
 /**
  * Matches the queries that a server may ignore: truncated packets, packets with the response flag

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
-import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
+import { listProjectFiles, parseImports, ROOT, readProjectFile } from "./files.ts";
 import { ALLOWED_IMPORTS } from "./modules.ts";
 
 const files = listProjectFiles();
@@ -59,6 +59,19 @@ describe("the codebase", () => {
       code.filter(
         (path) =>
           path !== own && path.startsWith("test/") && /\bt\.skip\(/.test(readProjectFile(path)),
+      ),
+      [],
+    );
+  });
+
+  it("keeps the helpers that scripts use out of test/unit and test/e2e", () => {
+    const users = code.filter((path) => /^(scripts\/(?!bench)|test\/support\/)/.test(path));
+    assert.deepEqual(
+      users.flatMap((path) =>
+        parseImports(readProjectFile(path))
+          .map((specifier) => join(dirname(path), specifier))
+          .filter((target) => /^test\/(unit|e2e)\//.test(target))
+          .map((target) => `${path} imports ${target}`),
       ),
       [],
     );

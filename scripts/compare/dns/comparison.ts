@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import type { TestDnsResponse } from "../../../test/unit/api/dns/client.ts";
-import type { DnsAgent } from "../../../test/unit/api/dns/recording.ts";
+import type { TestDnsResponse } from "../../../test/support/dns/client.ts";
+import type { DnsAgent } from "../../../test/support/dns/recording.ts";
 
 export interface Difference {
   readonly question: string;

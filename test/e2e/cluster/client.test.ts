@@ -4,11 +4,11 @@ import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { getSerfHealth, holdKey, isHeld, QUICK_GOSSIP } from "../../support/catalog.ts";
 import { Cluster, RAFT_MULTIPLIER } from "../../support/cluster.ts";
+import { queryDns } from "../../support/dns/client.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
-import { queryDns } from "../../unit/api/dns/client.ts";
 
 const SETTINGS = {
   ...QUICK_GOSSIP,

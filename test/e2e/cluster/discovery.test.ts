@@ -5,11 +5,11 @@ import { after, before, describe, it } from "node:test";
 import { Client } from "../../../src/index.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Cluster } from "../../support/cluster.ts";
+import { queryDns } from "../../support/dns/client.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
-import { queryDns } from "../../unit/api/dns/client.ts";
 import { kvorum } from "../../unit/cli/support.ts";
 
 describe("an external service", { timeout: 200_000 }, () => {

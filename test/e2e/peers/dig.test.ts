@@ -3,9 +3,9 @@ import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
+import { DnsAgent } from "../../support/dns/recording.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { PROGRAM } from "../../support/programs.ts";
-import { DnsAgent } from "../../unit/api/dns/recording.ts";
 
 const DIG = "/usr/bin/dig";
 const run = promisify(execFile);

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
+import { queryDns, type TestDnsResponse } from "../../support/dns/client.ts";
+import { DnsAgent } from "../../support/dns/recording.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
-import { queryDns, type TestDnsResponse } from "../../unit/api/dns/client.ts";
-import { DnsAgent } from "../../unit/api/dns/recording.ts";
 
 const DNSMASQ = "/usr/sbin/dnsmasq";
 const PORT = 5353;

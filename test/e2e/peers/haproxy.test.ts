@@ -4,11 +4,11 @@ import { createServer, type Server } from "node:http";
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { Api } from "../../support/api.ts";
+import { DnsAgent } from "../../support/dns/recording.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
-import { DnsAgent } from "../../unit/api/dns/recording.ts";
 
 const HAPROXY = "/usr/sbin/haproxy";
 const FRONTENDS = { every: 8081, tagged: 8082, node: 8083 } as const;

@@ -5,7 +5,7 @@ import { createDnsMetrics, listenDnsUdp } from "../../../src/api/dns/index.ts";
 import { RelayingResponder } from "../../../src/daemon/dns-proxy/responder.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import { SETTINGS } from "../api/dns/support.ts";
+import { SETTINGS } from "../../support/dns/servers.ts";
 
 const IDENTITY = {
   domain: "consul",

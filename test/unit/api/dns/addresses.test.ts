@@ -8,7 +8,7 @@ import {
 import { RECORD_TYPE } from "../../../../src/api/dns/codes.ts";
 import type { DnsIdentity } from "../../../../src/api/dns/settings.ts";
 import type { CatalogNode, ServiceInstance } from "../../../../src/model/index.ts";
-import { buildInstances } from "./support.ts";
+import { buildInstances } from "../../../support/dns/servers.ts";
 
 const HERE: DnsIdentity = {
   domain: "consul",

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { buildResponseCacheKey } from "../../../../src/api/dns/response-cache.ts";
-import { encodeTestQuery, exchangeUdp } from "./client.ts";
-import { buildInstances, TestDns } from "./support.ts";
+import { encodeTestQuery, exchangeUdp } from "../../../support/dns/client.ts";
+import { buildInstances, TestDns } from "../../../support/dns/servers.ts";
 
 /** Pairs of queries, and whether they share a cached response. */
 const PAIRS: readonly (readonly [one: string, other: string, same: boolean])[] = [

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { describe, it } from "node:test";
-import { queryDns } from "./client.ts";
-import { TestDns } from "./support.ts";
+import { queryDns } from "../../../support/dns/client.ts";
+import { TestDns } from "../../../support/dns/servers.ts";
 
 describe("client-specific names", () => {
   it("take precedence over the catalog and return all addresses of the queried type", async () => {

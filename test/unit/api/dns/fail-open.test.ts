@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { describe, it } from "node:test";
 import type { Check, InstanceWithChecks } from "../../../../src/model/index.ts";
-import { buildInstances, TestDns } from "./support.ts";
+import { buildInstances, TestDns } from "../../../support/dns/servers.ts";
 
 /** Builds one instance for each ID of a critical check. An empty ID gives a healthy instance. */
 function buildFailing(...checkIds: readonly string[]): readonly InstanceWithChecks[] {

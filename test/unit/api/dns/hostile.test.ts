@@ -8,10 +8,15 @@ import { encodeReply } from "../../../../src/api/dns/encode.ts";
 import { buildCnameTargetQuestion } from "../../../../src/api/dns/question.ts";
 import { buildTxtRecord } from "../../../../src/api/dns/records.ts";
 import { createEmptyReply } from "../../../../src/api/dns/reply.ts";
+import {
+  encodeTestQuery,
+  exchangeTcp,
+  exchangeUdp,
+  queryDns,
+} from "../../../support/dns/client.ts";
+import { buildInstances, TestDns } from "../../../support/dns/servers.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { until } from "../../../support/until.ts";
-import { encodeTestQuery, exchangeTcp, exchangeUdp, queryDns } from "./client.ts";
-import { buildInstances, TestDns } from "./support.ts";
 
 const WEB = { web: buildInstances("web", 3) };
 

@@ -11,9 +11,9 @@ import type { FetchedLookup } from "../../../../src/api/dns/lookups.ts";
 import { ResponseDependencyTracker } from "../../../../src/api/dns/response-dependencies.ts";
 import { type ErrorCode, KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { InstanceWithChecks } from "../../../../src/model/index.ts";
+import { queryDns } from "../../../support/dns/client.ts";
+import { buildInstances, SETTINGS, TestDns } from "../../../support/dns/servers.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
-import { queryDns } from "./client.ts";
-import { buildInstances, SETTINGS, TestDns } from "./support.ts";
 
 /** Returns a result whose index is its number of instances. */
 function buildResult(count: number, lastContactMs = 0): FetchedLookup {

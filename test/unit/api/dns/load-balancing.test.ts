@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { encodeTestQuery, exchangeUdp } from "./client.ts";
-import { buildInstances, TestDns } from "./support.ts";
+import { encodeTestQuery, exchangeUdp } from "../../../support/dns/client.ts";
+import { buildInstances, TestDns } from "../../../support/dns/servers.ts";
 
 /** The offset of the last byte of the first address, after the header and the question. */
 const FIRST_ADDRESS_END = 12 + 24 + 15;

@@ -3,10 +3,10 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
+import type { TestDnsResponse } from "../../../support/dns/client.ts";
+import { type Answers, recordGroup } from "../../../support/dns/recording.ts";
+import { GROUPS } from "../../../support/dns/tables.ts";
 import { PROGRAM } from "../../../support/programs.ts";
-import type { TestDnsResponse } from "./client.ts";
-import { type Answers, recordGroup } from "./recording.ts";
-import { GROUPS } from "./tables.ts";
 
 const RECORDINGS = join(dirname(fileURLToPath(import.meta.url)), "recordings");
 /** Queries with truncated responses, whose records are a random subset. */

@@ -1,8 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { InstanceWithChecks } from "../../../../src/model/index.ts";
-import { queryDns, type TestDnsResponse } from "./client.ts";
-import { buildInstances, type RecursorHandler, reply, TestDns, TestRecursor } from "./support.ts";
+import { queryDns, type TestDnsResponse } from "../../../support/dns/client.ts";
+import {
+  buildInstances,
+  type RecursorHandler,
+  reply,
+  TestDns,
+  TestRecursor,
+} from "../../../support/dns/servers.ts";
 
 const GOOD: RecursorHandler = (question) => reply(question, ["192.0.2.1"]);
 const SILENT: RecursorHandler = () => undefined;

@@ -4,9 +4,9 @@ import type { DnsLocalStateReader, DnsOptions } from "../../../../src/api/dns/in
 import { SHORT_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
 import { SharedLookups } from "../../../../src/api/dns/shared-lookups.ts";
 import { MAX_SMALL_LOOKUP_ROWS, type MethodRequest } from "../../../../src/model/index.ts";
+import { queryDns } from "../../../support/dns/client.ts";
+import { buildInstances, TestDns } from "../../../support/dns/servers.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
-import { queryDns } from "./client.ts";
-import { buildInstances, TestDns } from "./support.ts";
 
 const LOCAL = buildInstances("web", 1);
 const REMOTE = buildInstances("web", 2);

@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import { SharedLookups } from "../../../../src/api/dns/shared-lookups.ts";
 import type { RunningServer } from "../../../../src/daemon/roles/index.ts";
 import { MAX_SMALL_LOOKUP_ROWS } from "../../../../src/model/index.ts";
+import { queryDns, type TestDnsResponse } from "../../../support/dns/client.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, TestCluster, WRITE } from "../../server/cluster.ts";
-import { queryDns, type TestDnsResponse } from "./client.ts";
 
 const DNS = { ...createServerConfig(1).dns, listen: ["127.0.0.1:0"] };
 

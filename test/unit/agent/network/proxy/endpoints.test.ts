@@ -9,9 +9,9 @@ import { isClientAllowed } from "../../../../../src/agent/network/proxy/route.ts
 import { parseCidrs } from "../../../../../src/lib/util/net/subnet.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
+import { TestDns } from "../../../../support/dns/servers.ts";
 import { cannotRun, HAS_LOOPBACK_RANGE, LOOPBACK_RANGE } from "../../../../support/missing.ts";
 import { until } from "../../../../support/until.ts";
-import { TestDns } from "../../../api/dns/support.ts";
 import { PublishedService } from "./published-service.ts";
 import { buildEndpoint, buildTask, TestRouter } from "./test-router.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LAN_TIMING } from "../../../../../src/cluster/gossip/core/index.ts";
-import { Pool } from "../sim/pool.ts";
+import { Pool } from "../../../../support/gossip/pool.ts";
 
 const createConvergedPool = (size: number, seed: number, loss = 0): Pool => {
   const pool = new Pool({ seed, size, timing: LAN_TIMING, loss });

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LAN_TIMING } from "../../../../../src/cluster/gossip/core/index.ts";
-import { measureDetection, measureFalsePositives, measureSpread } from "./experiments.ts";
+import {
+  measureDetection,
+  measureFalsePositives,
+  measureSpread,
+} from "../../../../support/gossip/experiments.ts";
 
 describe("gossip measurements (see npm run gossip-sim for more)", () => {
   for (const [n, loss] of [

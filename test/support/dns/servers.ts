@@ -6,13 +6,13 @@ import {
   type DnsServer,
   type DnsSettings,
   startDnsServer,
-} from "../../../../src/api/dns/index.ts";
-import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platform/index.ts";
-import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { InstanceWithChecks } from "../../../../src/model/index.ts";
-import { ImmediateJobSupervisor } from "../../../support/job-failures.ts";
-import { sampleService } from "../../../support/samples.ts";
+} from "../../../src/api/dns/index.ts";
+import { createRealPlatform, type RealPlatform } from "../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
+import { Scope } from "../../../src/lib/util/scope.ts";
+import type { InstanceWithChecks } from "../../../src/model/index.ts";
+import { ImmediateJobSupervisor } from "../job-failures.ts";
+import { sampleService } from "../samples.ts";
 
 export const SETTINGS: DnsSettings = {
   allowStale: true,

@@ -1,4 +1,4 @@
-import { type GossipTiming, LAN_TIMING } from "../../../../../src/cluster/gossip/core/index.ts";
+import { type GossipTiming, LAN_TIMING } from "../../../src/cluster/gossip/core/index.ts";
 import { Pool } from "./pool.ts";
 
 /** Measured and modeled time for a broadcast to reach a share of the pool. */

@@ -6,9 +6,9 @@ import {
   type GossipTiming,
   type Member,
   type PushPullNode,
-} from "../../../../../src/cluster/gossip/core/index.ts";
-import { encodeMessage } from "../../../../../src/cluster/gossip/wire/memberlist.ts";
-import { Heap, type HeapItem } from "../../../../../src/lib/util/collections/heap.ts";
+} from "../../../src/cluster/gossip/core/index.ts";
+import { encodeMessage } from "../../../src/cluster/gossip/wire/memberlist.ts";
+import { Heap, type HeapItem } from "../../../src/lib/util/collections/heap.ts";
 
 export interface PoolOptions {
   readonly seed: number;

@@ -1,14 +1,10 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freeLoopback } from "../../../support/addresses.ts";
-import { Api } from "../../../support/api.ts";
-import {
-  createTempDirectory,
-  RunningProgram,
-  removeDirectory,
-} from "../../../support/processes.ts";
-import { until } from "../../../support/until.ts";
+import { freeLoopback } from "../addresses.ts";
+import { Api } from "../api.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../processes.ts";
+import { until } from "../until.ts";
 import { queryDns, type TestDnsResponse } from "./client.ts";
 import { QUERIES, REGISTRATIONS } from "./fixture.ts";
 import type { Group } from "./tables.ts";

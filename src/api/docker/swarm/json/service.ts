@@ -17,6 +17,7 @@ import {
 import { selectKnownFields } from "../schemas/go-schema.ts";
 import { endpointSpecGoSchema, serviceSpecGoSchema, taskSpecGoSchema } from "../schemas/service.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
+import { withServiceDefaults, withTaskDefaults } from "./spec-defaults.ts";
 
 /** Serializes a service for `GET /services/{id}`. */
 export function serializeService(row: ServiceRow): EngineService {
@@ -57,7 +58,8 @@ export function serializeServiceVersions({
 }
 
 /** Serializes the fields of a service spec that Docker has. */
-export function serializeServiceSpec({ TaskTemplate, ...spec }: ServiceSpec): ServiceSpec {
+export function serializeServiceSpec(stored: ServiceSpec): ServiceSpec {
+  const { TaskTemplate, ...spec } = withServiceDefaults(stored);
   return {
     ...selectKnownFields(serviceSpecGoSchema, spec),
     TaskTemplate: serializeTaskSpec(TaskTemplate),
@@ -69,7 +71,7 @@ export function serializeServiceSpec({ TaskTemplate, ...spec }: ServiceSpec): Se
  * omitted.
  */
 export function serializeTaskSpec(spec: TaskSpec): TaskSpec {
-  const known = selectKnownFields(taskSpecGoSchema, spec);
+  const known = selectKnownFields(taskSpecGoSchema, withTaskDefaults(spec));
   const container = known.ContainerSpec;
   if (container === undefined) return known;
   const { Privileges } = container;

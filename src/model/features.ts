@@ -112,6 +112,8 @@ export const FEATURES = {
     storedFields: { "volumes/directoryId": "omit" },
     rpcFields: { "Swarm.Report/report.volumeDirectory": "keep" },
   },
+  // Under an older leader, an empty volume keeps pinning its job.
+  "empty volumes of jobs": { since: 10, rpcFields: { "Swarm.Report/report.emptyVolumes": "keep" } },
   "services in key history": { since: 10 },
   "instance events": {
     since: 10,

@@ -29,6 +29,7 @@ import {
   handleControlRequest,
   judgeVolumeRequest,
   recordVolumeDirectory,
+  releaseEmptySlot,
 } from "./control/index.ts";
 import { ControllerManager } from "./controllers.ts";
 import { DeliveryBroker } from "./delivery-broker.ts";
@@ -71,8 +72,17 @@ const loadRegistry = () => import("./kubernetes/registry/index.ts");
 /** Answers the questions in a node's report. */
 async function answerReport(
   context: OrchestratorContext,
-  { nodeId, inventory, volumeRequest, volumeDirectory, unhealthyTask, images }: NodeReport,
+  {
+    nodeId,
+    inventory,
+    volumeRequest,
+    volumeDirectory,
+    unhealthyTask,
+    images,
+    emptyVolumes,
+  }: NodeReport,
 ): Promise<NodeReportResult> {
+  if (emptyVolumes) await releaseEmptySlot(context, nodeId, emptyVolumes);
   if (volumeDirectory) await recordVolumeDirectory(context, nodeId, volumeDirectory);
   const search = images && findUnusedImages(context.view(), images);
   return {

@@ -11,7 +11,12 @@ import type {
   VolumeInventory,
   VolumeRow,
 } from "./rows.ts";
-import type { VolumeDirectoryReport, VolumeRequest, VolumeVerdict } from "./volume-records.ts";
+import type {
+  EmptyVolumesReport,
+  VolumeDirectoryReport,
+  VolumeRequest,
+  VolumeVerdict,
+} from "./volume-records.ts";
 
 /** A cluster-level Docker Engine API request, which an agent forwards to the leader. */
 export interface EngineRequest {
@@ -157,6 +162,7 @@ export interface NodeReport {
   readonly inventory?: VolumeInventory | undefined;
   readonly volumeRequest?: VolumeRequest | undefined;
   readonly volumeDirectory?: VolumeDirectoryReport | undefined;
+  readonly emptyVolumes?: EmptyVolumesReport | undefined;
   readonly volumeSizes?:
     | readonly { readonly localName: string; readonly bytes: number }[]
     | undefined;

@@ -31,6 +31,12 @@ export interface VolumeDirectoryReport {
   readonly directoryId: string;
 }
 
+/** A node's report of the anonymous volumes in which a job's task has left no file. */
+export interface EmptyVolumesReport {
+  readonly taskId: string;
+  readonly localNames: readonly string[];
+}
+
 export type VolumeVerdict =
   | { readonly kind: "granted" }
   /** The volume has had data, so the node must not create it. */
@@ -64,6 +70,11 @@ export function addVolumeSlot(row: VolumeRow, slot: string | undefined): VolumeR
 
 export function removeVolumeSlots(row: VolumeRow, removed: readonly string[]): VolumeRow {
   return { ...row, slots: row.slots?.filter((slot) => !removed.includes(slot)) ?? [] };
+}
+
+/** Reports whether a volume has lost its last slot, and holds nothing that a task needs. */
+export function isVacatedVolume({ slots, data }: VolumeRow): boolean {
+  return slots?.length === 0 && data !== "required";
 }
 
 /** Reports whether a volume keeps its slots on `node`, its own. A deleted volume does not. */

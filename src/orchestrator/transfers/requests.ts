@@ -9,6 +9,7 @@ import {
   isAbsentFromNode,
   isEngineManagedVolume,
   isHeldAfterFailedRestore,
+  isVacatedVolume,
   type NodeRow,
   protectStaleCopies,
   type StaleVolumeCopy,
@@ -108,7 +109,11 @@ function startDrain(tx: Transaction, node: NodeRow): ReturnType<typeof startTran
   const candidates = listRows(tx.view.nodes).filter(({ id }) => id !== node.id);
   const volumeIds: string[] = [];
   const warnings: Explanation[] = [];
-  const groups = listVolumeGroups(tx.view, node);
+  // The empty volumes that jobs have left behind stay where they are.
+  const groups = listVolumeGroups(tx.view, node).filter(
+    ({ rows, services }) =>
+      services.length > 0 || !rows.every((row) => row.data === undefined && isVacatedVolume(row)),
+  );
   const placements = new RelocationChecker(
     tx.view,
     groups.flatMap(({ tasks }) => tasks),

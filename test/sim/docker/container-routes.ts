@@ -39,11 +39,16 @@ export const CONTAINER_ROUTES: Routes = {
   },
   "GET /containers/*/logs": streamLogs,
   "GET /containers/*/stats": (call) => ({ id: getRunning(call).id }),
-  // Owners and modes are not simulated: every path is a new directory, and uploads are discarded.
-  "GET /containers/*/archive": ({ engine, target }) => {
+  // Owners and modes are not simulated: every path is a directory, which has a file only if it is
+  // a volume with records. Uploads are discarded.
+  "GET /containers/*/archive": ({ engine, target, query }) => {
     const archive = pack();
     const mtime = new Date(WALL_START + engine.getContainer(target).createdAt);
     archive.entry({ name: ".", type: "directory", mode: 0o755, mtime });
+    const mount = engine
+      .getContainer(target)
+      .mounts.find((one) => one.target === query.get("path"));
+    if (mount?.volume?.contents.length) archive.entry({ name: "records", mtime }, "");
     archive.finalize();
     return buffer(archive);
   },

@@ -1,50 +1,16 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import type { HttpClientRequest, OutboundHttpClient } from "../../../src/lib/platform/index.ts";
 import type { Api } from "../world/api.ts";
 import type { World } from "../world/interfaces.ts";
 import type { AgentWorld } from "../world/world.ts";
 import { expectWithin, runScenario } from "./scenario.ts";
+import { HEARTBEAT_URL, Webhook } from "./webhook.ts";
 
 const DELAY_MS = 1_000;
 const WITHIN_MS = 60_000;
 const CHECK = "node/db/check-failing";
 const NO_LEADER = "cluster/no-leader";
 const STALLED = "cluster/commits-stalled";
-const HEARTBEAT_URL = "http://hook/alive";
-
-class Webhook implements OutboundHttpClient {
-  /** The starts (`+ID`) and ends (`-ID`) that the webhook has accepted, with their message IDs. */
-  readonly received: { readonly event: string; readonly messageId: string }[] = [];
-  /** With `mute`, the webhook accepts a message, but its response never arrives. */
-  state: "up" | "down" | "mute" = "up";
-  heartbeats = 0;
-
-  list(id: string): string {
-    return this.received.map(({ event }) => (event.slice(1) === id ? event[0] : "")).join("");
-  }
-
-  async request({
-    url,
-    body = new Uint8Array(),
-  }: HttpClientRequest): ReturnType<OutboundHttpClient["request"]> {
-    if (url === HEARTBEAT_URL) this.heartbeats += 1;
-    const text = Buffer.from(body).toString() || "{}";
-    const { ID: messageId, Problems = [], Resolved = [] } = JSON.parse(text);
-    if (this.state !== "down") {
-      for (const { ID } of Problems) this.received.push({ event: `+${ID}`, messageId });
-      for (const { ID } of Resolved) this.received.push({ event: `-${ID}`, messageId });
-    }
-    if (this.state === "mute") return new Promise(() => undefined);
-    const status = this.state === "up" ? 200 : 503;
-    return {
-      status,
-      statusText: "",
-      headers: {},
-      body: { retained: Buffer.alloc(0), totalBytes: 0 },
-    };
-  }
-}
 
 /** Runs a script with a receiver. `archive` is a snapshot from before the receiver existed. */
 function runWithWebhook(

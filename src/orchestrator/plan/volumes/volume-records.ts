@@ -34,6 +34,7 @@ import { isTaskScheduled } from "../placement/node-loads.ts";
 import { noteSlowStart, noteUnreadyTime } from "../slow-start.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { listAdoptableCopies } from "./resolver/holders.ts";
+import { isReleasedJobTask } from "./resolver/unlisted-slots.ts";
 import { resolveVolumeClaims } from "./volume-objects.ts";
 import { adoptSubstitutes, listServiceVolumes } from "./volume-takeover.ts";
 import { hasPersistentVolumes, listSlotRecords, usesVolumes } from "./volumes.ts";
@@ -222,6 +223,7 @@ function recordTaskVolumes(
   const { service, context } = draft;
   const { volumes, nodeLoads } = draft.planState;
   if (!shouldTaskRun(task) || !usesVolumes(service, task)) return false;
+  if (isReleasedJobTask(service, task)) return false;
   const ref = toVolumeNodeRef(node.id, node);
   // The labels of a volume can change without a new task.
   const spec = draft.isCurrent(task) ? draft.view.taskSpec : task.spec;

@@ -10,6 +10,7 @@ import {
   isEngineManagedVolume,
   isFromSameNamespace,
   isReleasedDirectory,
+  isVacatedVolume,
   listPersistentVolumes,
   type NodeRow,
   type SlotStorage,
@@ -146,6 +147,9 @@ export function listSlotHolders(
   const holders = all
     .filter((holder) => !mayDiffer || isOwn(holder) || isEligible(holder.node))
     .filter(({ isDoubtful }) => !(isDoubtful && isChosen));
+  // A job leaves an empty volume on each node on which it has run.
+  if (storage.kind === "anonymous" && service.job !== undefined)
+    return holders.filter(({ row }) => row === undefined || !isVacatedVolume(row));
   if (storage.kind === "anonymous" || storage.mount?.Source?.includes(".Task.Slot")) return holders;
   const isLabelled = ({ reported }: DataHolder): boolean => reported?.service === service.spec.Name;
   const own = holders.filter(

@@ -10,7 +10,6 @@ import { AclResourceEditorPage } from "../pages/access-item.tsx";
 import { ApplicationsPage } from "../pages/application/list.tsx";
 import { ApplicationPage } from "../pages/application/page.tsx";
 import { ClusterPage } from "../pages/cluster.tsx";
-import { ComposePage } from "../pages/compose.tsx";
 import { EventsPage } from "../pages/events.tsx";
 import { InstancePage } from "../pages/instance.tsx";
 import { KvEditorPage } from "../pages/key.tsx";
@@ -129,8 +128,6 @@ function Page({ parts: segments }: { readonly parts: readonly string[] }) {
     case "applications":
     case "stacks":
       return name === "" ? <ApplicationsPage /> : <ApplicationPage segments={segments.slice(1)} />;
-    case "compose":
-      return <ComposePage />;
     case "cluster":
       return <ClusterPage />;
     case "notifications":

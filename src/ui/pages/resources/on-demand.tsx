@@ -2,7 +2,15 @@ import { ErrorMessage } from "../../components.tsx";
 import { useModule } from "../../on-demand.ts";
 
 /** The first path segments whose pages `ResourcePage` shows. */
-export const RESOURCE_AREAS = ["volumes", "routes", "secrets", "configs", "networks", "kubernetes"];
+export const RESOURCE_AREAS = [
+  "compose",
+  "volumes",
+  "routes",
+  "secrets",
+  "configs",
+  "networks",
+  "kubernetes",
+];
 
 /** Loads these pages on first use, so that a cluster without workloads never downloads them. */
 export function ResourcePage({ segments }: { readonly segments: readonly string[] }) {

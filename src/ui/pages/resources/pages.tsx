@@ -1,4 +1,6 @@
 import { useLayoutEffect } from "preact/hooks";
+import { ComposePage } from "../compose.tsx";
+import { NotFoundPage } from "../not-found.tsx";
 import { VolumesPage } from "../volumes/list.tsx";
 import { VolumePage } from "../volumes/page.tsx";
 import { KubernetesObjectPage, KubernetesPage } from "./kubernetes.tsx";
@@ -10,6 +12,8 @@ export function Page({ segments: [area, ...path] }: { readonly segments: readonl
   useLayoutEffect(() => document.querySelector("h1")?.focus({ preventScroll: true }), []);
   const name = path.join("/");
   switch (area) {
+    case "compose":
+      return name === "" ? <ComposePage /> : <NotFoundPage />;
     case "volumes":
       return name === "" ? <VolumesPage /> : <VolumePage name={name} />;
     case "routes":

@@ -48,6 +48,9 @@ interface DesiredLink extends HostLink {
  * and a veth pair, one end of which stays on the host.
  */
 export class HostVethManager implements AsyncDisposable {
+  /** Resolves once the node has first had a link to each network that was set. */
+  readonly joined: Promise<void>;
+  #resolveJoined: () => void = () => undefined;
   readonly #options: HostVethManagerOptions;
   readonly #reconciler: Reconciler;
   /** IDs of the networks to join. Until this is set, the node stays in its current networks. */
@@ -65,6 +68,7 @@ export class HostVethManager implements AsyncDisposable {
 
   constructor(options: HostVethManagerOptions) {
     this.#options = options;
+    this.joined = new Promise((resolve) => (this.#resolveJoined = resolve));
     this.#reconciler = new Reconciler({
       ...options,
       subject: "this node's links to overlay networks",
@@ -109,6 +113,8 @@ export class HostVethManager implements AsyncDisposable {
     });
     const retained = joined.filter(({ row }) => this.#wanted?.has(row.id) ?? true);
     const changed = await this.#syncDevices(retained, verify);
+    const isLinked = (id: string): boolean => retained.some(({ row }) => row.id === id);
+    if (this.#wanted !== undefined && [...this.#wanted].every(isLinked)) this.#resolveJoined();
     // The attach and detach requests below cause a cluster update, which triggers another
     // reconciliation.
     for (const { row, address } of joined.filter((link) => !retained.includes(link)))

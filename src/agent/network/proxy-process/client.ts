@@ -96,6 +96,11 @@ export class ProxyProcessClient implements TrafficProxy {
     return this.#sync();
   }
 
+  async isAdopted(): Promise<boolean> {
+    await this.#sync();
+    return this.#connection?.hasState === true;
+  }
+
   async getStatus(): Promise<ProxyStatus> {
     const connection = this.#connection;
     const status = await connection?.link.call("getStatus").catch((error: unknown) => {

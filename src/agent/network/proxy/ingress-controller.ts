@@ -82,14 +82,14 @@ export class IngressController {
     return this.#taskNetworks.size < before;
   }
 
-  /** Returns the proxy's state for the routes. A port that a service publishes stays closed. */
-  getState(isPublished: (port: number) => boolean): Pick<ProxyState, "ingress" | "services"> {
+  /** Returns the proxy's state for the routes. A port for which `staysClosed` holds is omitted. */
+  getState(staysClosed: (port: number) => boolean): Pick<ProxyState, "ingress" | "services"> {
     const services = new Map<string, ServiceRoutingInfo>();
     for (const { backend } of this.routes) {
       const service = backend && this.#table.get(backend.id);
       if (service !== undefined) services.set(service.id, service);
     }
-    const openPorts = this.ports.filter((port) => !isPublished(port));
+    const openPorts = this.ports.filter((port) => !staysClosed(port));
     return { services, ingress: { config: this.#config, openPorts } };
   }
 }

@@ -31,6 +31,8 @@ export interface RoutingTableClient {
 export interface HostOverlayConnector {
   /** Sets the networks to join. Failures are logged and retried. */
   setNetworks(ids: ReadonlySet<string>): Promise<void>;
+  /** Resolves once the node has first had a link to each network that was set. */
+  readonly joined: Promise<void>;
   /** Leaves the links in place when the agent stops, because the proxy still uses them. */
   keepLinks(): void;
 }
@@ -139,6 +141,8 @@ export interface TrafficProxy {
    * replaces the state of a proxy that has outlived the previous agent.
    */
   apply(state: ProxyState, source: "leader" | "disk"): Promise<void>;
+  /** Reports whether a proxy that has outlived the previous agent is still serving. */
+  isAdopted?(): Promise<boolean>;
   /** Returns why the proxy does not serve its ports, or `undefined` if it does. */
   check?(): Promise<string | undefined>;
   getStatus(): Promise<ProxyStatus>;

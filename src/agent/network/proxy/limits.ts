@@ -35,3 +35,9 @@ export const RETRY_MAX_MS = 2_000;
 export const LOST_TASK_CHECK_INTERVAL_MS = 2_000;
 /** How long such a task may ignore a connection attempt before its connections are aborted. */
 export const LOST_TASK_PROBE_TIMEOUT_MS = 5_000;
+
+/**
+ * How long a starting node keeps its ingress ports closed while it joins the routes' networks. The
+ * limit keeps one broken network from closing the routes of the others.
+ */
+export const INGRESS_JOIN_TIMEOUT_MS = 60_000;

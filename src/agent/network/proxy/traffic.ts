@@ -20,6 +20,7 @@ import {
 import { ApiRelay } from "./api-relay.ts";
 import type { EndpointDnsResolver } from "./endpoint-dns.ts";
 import { IngressController } from "./ingress-controller.ts";
+import { IngressGate } from "./ingress-gate.ts";
 import type {
   HostOverlayConnector,
   IngressOptions,
@@ -99,6 +100,9 @@ export class TrafficRouter implements AsyncDisposable {
   readonly #neighborCheck: NeighborPortCheck;
   readonly #ports: PublishedPortPlanner;
   readonly #ingress: IngressController;
+  readonly #gate: IngressGate;
+  /** Resolves once it is known whether the previous agent's proxy still has its ports open. */
+  readonly #adoption: Promise<void>;
   readonly #saved: RoutingTableStore;
   readonly #fallbackTimer: Disposable;
   readonly #pathSelector: ForwardingPathSelector | undefined;
@@ -113,6 +117,8 @@ export class TrafficRouter implements AsyncDisposable {
    * not used after that.
    */
   #hasUpdate = false;
+  /** The origin of the table that the proxy was last given. */
+  #source: "leader" | "disk" = "disk";
   /**
    * Incremented whenever `forget` clears the routing state. After that, incremental updates are
    * ignored until a complete table arrives.
@@ -139,6 +145,12 @@ export class TrafficRouter implements AsyncDisposable {
     );
     this.#ports = new PublishedPortPlanner(options);
     this.#ingress = new IngressController(options.ingress?.ports ?? NO_INGRESS_PORTS, this.#table);
+    this.#gate = new IngressGate({
+      ...options,
+      onOpen: () => runInBackground(this.#updateDataPaths(this.#source), this.#logError),
+    });
+    this.#adoption = this.#openGateIfAdopted();
+    void options.hostLinks?.joined.then(() => this.#gate.open());
     const { overlayNetwork: network } = options;
     this.#apiRelay = network && new ApiRelay({ ...options, network });
     this.#saved = new RoutingTableStore(options);
@@ -286,6 +298,7 @@ export class TrafficRouter implements AsyncDisposable {
 
   async #dispose(): Promise<void> {
     this.#fallbackTimer[Symbol.dispose]();
+    this.#gate[Symbol.dispose]();
     // Stop the firewall reconcilers first, so that closing the ports does not remove their rules.
     await Promise.all([
       this.#pathSelector?.[Symbol.asyncDispose](),
@@ -423,10 +436,20 @@ export class TrafficRouter implements AsyncDisposable {
     this.#updateHostLinks();
   }
 
+  /** Returns the IDs of the networks that the node itself must join. */
+  #listHostNetworks(): ReadonlySet<string> {
+    return new Set([...this.endpointNames.networkIds, ...this.#ingress.networkIds]);
+  }
+
   #updateHostLinks(): void {
     const { hostLinks } = this.#options;
-    const networks = new Set([...this.endpointNames.networkIds, ...this.#ingress.networkIds]);
-    if (hostLinks !== undefined) runInBackground(hostLinks.setNetworks(networks), this.#logError);
+    if (hostLinks !== undefined)
+      runInBackground(hostLinks.setNetworks(this.#listHostNetworks()), this.#logError);
+  }
+
+  async #openGateIfAdopted(): Promise<void> {
+    if (this.#options.hostLinks === undefined || (await this.#proxy.isAdopted?.()))
+      this.#gate.open();
   }
 
   async #throttle(ms: number, signal: AbortSignal): Promise<void> {
@@ -475,7 +498,14 @@ export class TrafficRouter implements AsyncDisposable {
 
   /** Passes the routing table to the proxy, and then to the kernel. */
   async #updateDataPaths(source: "leader" | "disk"): Promise<void> {
-    const routes = this.#ingress.getState((port) => this.#ports.findPublisher(port) !== undefined);
+    this.#source = source;
+    await this.#adoption;
+    const isAdmitted = this.#gate.admits(
+      () => this.#ingress.ports.length > 0 && this.#listHostNetworks().size > 0,
+    );
+    const routes = this.#ingress.getState(
+      (port) => !isAdmitted || this.#ports.findPublisher(port) !== undefined,
+    );
     await this.#proxy.apply({ ...routes, ports: this.#ports.listPorts() }, source);
     if (this.#pathSelector !== undefined)
       await this.#updateKernelRoutes((await this.#proxy.getStatus()).ports);

@@ -98,6 +98,18 @@ export const FEATURES = {
       "Swarm.Traffic/signals.requests.revisions.hasJustFailed": "keep",
     },
   },
+  "requests that hang or break off": {
+    since: 10,
+    rpcFields: {
+      "Swarm.Traffic/signals.requests.isBroken": "keep",
+      "Swarm.Traffic/signals.requests.revisions.clientErrors": "keep",
+      "Swarm.Traffic/signals.requests.revisions.hung": "keep",
+      "Swarm.Traffic/signals.requests.revisions.waiting": "keep",
+      "Swarm.Traffic/signals.requests.revisions.waitSeconds": "keep",
+      "Swarm.Traffic/signals.requests.revisions.longestWaitSeconds": "keep",
+      "Swarm.Traffic/signals.requests.revisions.overall": "keep",
+    },
+  },
   "kv undo": {
     since: 10,
     rpcFields: {

@@ -63,6 +63,7 @@ export const COMPOSED_SENTENCES = {
     "no task answered on port {port}. Check the target port, that the application listens on 0.0.0.0, and the network",
   "request-timeout": "the client gave up before a task responded",
   "request-server-error": "a task responded with a server error (5xx)",
+  "request-broken": "a task broke off its response",
   "overlay-drops":
     "Network {name} loses packets between {node} and {names}. Check the link, and that UDP port {port} is open between the nodes",
   "overlay-drops-large":
@@ -520,6 +521,8 @@ export const RECOGNIZED_SENTENCES = {
   "update-rolled-back-for": "update rolled back because {reason}",
   "revision-fails":
     "the new revision failed {percent}% of its requests, and the old one {previousPercent}%",
+  "request-counts":
+    "{failed} of {total} requests failed on the new revision ({hung} hung), and {previousFailed} of {previousTotal} on the old one",
   "revision-refuses": "the new revision does not accept the connections of its route",
   canaries:
     "{updated} of {n} tasks are updated as canaries: promote the service to update the others",

@@ -25,6 +25,12 @@ const revisionSchema = record<RevisionRequests>({
   failed: list(nonNegativeIntSchema),
   refused: list(nonNegativeIntSchema),
   hasJustFailed: optional(booleanSchema),
+  clientErrors: optional(nonNegativeIntSchema),
+  hung: optional(nonNegativeIntSchema),
+  waiting: optional(nonNegativeIntSchema),
+  waitSeconds: optional(nonNegativeIntSchema),
+  longestWaitSeconds: optional(nonNegativeIntSchema),
+  overall: optional(record({ total: nonNegativeIntSchema, failed: nonNegativeIntSchema })),
 });
 
 const requestSchema = record<RequestSignal>({
@@ -34,6 +40,7 @@ const requestSchema = record<RequestSignal>({
   verdict,
   isActive: optional(booleanSchema),
   cause: optional(oneOf("no-task", "unreachable", "timeout", "server-error")),
+  isBroken: optional(booleanSchema),
   revisions: optional(list(revisionSchema)),
 });
 

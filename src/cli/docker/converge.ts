@@ -108,11 +108,13 @@ export async function waitForServiceConvergence(
     const monitorMs = Number(service.Spec.UpdateConfig?.Monitor ?? MONITOR_MS * 1e6) / 1e6;
     const isUpdating = ["updating", "rollback_started"].includes(service.UpdateStatus?.State ?? "");
     if (since !== undefined && now - since >= monitorMs && !isUpdating) {
-      const doubt = findPart(
+      const verdict = findPart(
         recognizeExplanation(service.UpdateStatus?.Message ?? ""),
         "no-verdict",
+        "request-counts",
       );
-      if (doubt !== undefined) terminal.error(`Warning: ${doubt.Text}`);
+      const prefix = verdict?.Code === "no-verdict" ? "Warning: " : "";
+      if (verdict !== undefined) terminal.error(`${prefix}${verdict.Text}`);
       report("verify", "Service converged");
       return 0;
     }

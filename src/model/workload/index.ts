@@ -36,7 +36,7 @@ export * from "./network/route-hosts.ts";
 export * from "./network/route-label.ts";
 export * from "./network/route-options.ts";
 export * from "./network/routing.ts";
-export type * from "./network/signals.ts";
+export * from "./network/signals.ts";
 export type * from "./network/traffic.ts";
 export * from "./nfs.ts";
 export * from "./node-labels.ts";

@@ -22,6 +22,7 @@ export const SERVICE_OPTION_LABELS = {
   allowsOtherWriters: "kvorum.volumes.multi-writer",
   canaries: "kvorum.update.canary",
   updateDeadlineMs: "kvorum.update.deadline",
+  compareMs: "kvorum.update.compare",
   schedule: "kvorum.schedule",
   timeZone: "kvorum.schedule.timezone",
   overlap: "kvorum.schedule.overlap",
@@ -59,6 +60,8 @@ export interface ServiceOptions {
   readonly canaries?: number;
   /** How long a new task may take to start during an update. */
   readonly updateDeadlineMs?: number;
+  /** Asks for the strict comparison of a new revision's requests, for this long. */
+  readonly compareMs?: number;
   /** When a job runs: a cron expression, such as `0 3 * * *`. */
   readonly schedule?: string;
   /** The time zone of the schedule, such as `Europe/Paris`. */
@@ -115,6 +118,10 @@ const PARSERS: {
   canaries: (text) =>
     /^\s*\d+\s*$/.test(text) ? { value: Number(text) } : { error: "expected a number of tasks" },
   updateDeadlineMs: parseDurationLabel,
+  compareMs: (text) => {
+    const period = parseDurationLabel(text);
+    return "value" in period && period.value === 0 ? { error: "it must not be zero" } : period;
+  },
   schedule: (value) => ({ value }),
   timeZone: (value) => ({ value }),
   overlap: (text) => parseWord(text, "forbid", "allow", "replace"),

@@ -51,12 +51,12 @@ function buildProblem(
   const backend = describeBackend(view, upstream);
   if (backend === undefined) return undefined;
   const { subject, port } = backend;
-  const cause = failures[0]?.cause ?? "unreachable";
+  const cause = failures[0]?.isBroken ? "broken" : (failures[0]?.cause ?? "unreachable");
   const names = formatNodeNames(
     view,
     failures.map(({ nodeId }) => nodeId),
   );
-  const hasLogs = subject.Service !== "" && (cause === "server-error" || cause === "timeout");
+  const hasLogs = subject.Service !== "" && cause !== "unreachable" && cause !== "no-task";
   const command = `kvorum service logs --tail 50 ${quoteShellWord(subject.Service)}`;
   return {
     Code: cause === "unreachable" ? "route-broken" : "requests-failing",

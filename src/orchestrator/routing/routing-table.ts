@@ -6,6 +6,7 @@ import {
   getTaskLabels,
   listTaskBackendPorts,
   type RoutingTableUpdate,
+  SERVICE_OPTION_LABELS,
   type ServiceRoutingInfo,
   type ServiceRow,
   STACK_NAMESPACE_LABEL,
@@ -422,7 +423,9 @@ function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | u
   const { NetworkOwner: networkOwner } = spec.TaskTemplate;
   if (ports.length === 0 && networks.length === 0 && !hasRoute && !networkOwner) return undefined;
   const labels = Object.fromEntries(
-    Object.entries(spec.Labels).filter(([name]) => name.startsWith(PUBLISH_LABELS)),
+    Object.entries(spec.Labels).filter(
+      ([name]) => name.startsWith(PUBLISH_LABELS) || name === SERVICE_OPTION_LABELS.compareMs,
+    ),
   );
   const project = spec.Labels[STACK_NAMESPACE_LABEL];
   return {

@@ -365,6 +365,7 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "клиенты отключаются, не дождавшись ответа задачи",
     zh: "客户端在任务响应之前已放弃",
   },
+  "request-broken": { ru: "задача оборвала ответ", zh: "任务中断了响应" },
   "request-server-error": {
     ru: "задачи отвечают ошибками сервера (5xx)",
     zh: "任务返回服务器错误（5xx）",
@@ -786,6 +787,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "revision-fails": {
     ru: "у новой ревизии {percent}% неудачных запросов, а у старой {previousPercent}%",
     zh: "新修订版本有 {percent}% 的请求失败，旧修订版本为 {previousPercent}%",
+  },
+  "request-counts": {
+    ru: "неудачных запросов у новой ревизии: {failed} из {total} (зависших: {hung}), у старой: {previousFailed} из {previousTotal}",
+    zh: "新修订版本的 {total} 个请求中 {failed} 个失败（{hung} 个挂起），旧修订版本的 {previousTotal} 个请求中 {previousFailed} 个失败",
   },
   "revision-refuses": {
     ru: "новая ревизия не принимает соединения своего маршрута",

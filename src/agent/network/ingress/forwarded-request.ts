@@ -1,4 +1,5 @@
 import type { BackendProtocol, IngressRoute } from "../../../model/workload/index.ts";
+import type { CountedAttempt } from "../signals/index.ts";
 import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 
 /** A request that has passed its route's checks, in the form in which a task receives it. */
@@ -15,6 +16,8 @@ export interface ForwardedRequest {
   readonly headers: readonly string[];
   readonly protocol: BackendProtocol;
   readonly maxBodyBytes: number;
+  /** The current attempt, if it counts for a revision. */
+  attempt: CountedAttempt | undefined;
 }
 
 /** The result of one attempt to send a request to a task. */
@@ -23,6 +26,10 @@ export type RequestOutcome =
   | "reusable"
   /** The request is over and must not be retried. */
   | "finished"
+  /** The client has left before the response was complete. */
+  | "abandoned"
+  /** The task has begun its response, but has not completed it. */
+  | "broken"
   /** The task did not accept the connection. The request's body is still unread. */
   | "unsent"
   /** The task may have received the request, but sent no valid response. */

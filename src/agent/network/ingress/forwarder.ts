@@ -1,7 +1,10 @@
 import type { Clock } from "../../../lib/platform/index.ts";
-import type { AttemptOutcome, RequestFailure } from "../../../model/workload/index.ts";
+import {
+  type AttemptOutcome,
+  CLIENT_PATIENCE_MS,
+  type RequestFailure,
+} from "../../../model/workload/index.ts";
 import { LostTaskDetector, type ProxyBackend, type RoundRobinBalancer } from "../proxy/index.ts";
-import { CLIENT_PATIENCE_MS } from "../signals/index.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 import type { ForwardedRequest, RequestOutcome } from "./forwarded-request.ts";
@@ -20,14 +23,14 @@ interface Attempts {
   readonly wasDropped: boolean;
 }
 
+/** Receives the outcome of an attempt, or `undefined` if that says nothing about the task. */
+export type AttemptListener = (outcome: AttemptOutcome | undefined) => void;
+
 interface RequestListener {
   /** Receives each request that has ended, with the cause if it has failed. */
   onEnd(request: ForwardedRequest, failure: RequestFailure | undefined): void;
-  /**
-   * Receives the outcome of each attempt, unless the client left early or a pooled connection
-   * broke.
-   */
-  onAttempt(request: ForwardedRequest, backend: ProxyBackend, outcome: AttemptOutcome): void;
+  /** Receives each attempt as it begins, and returns the function that takes its outcome. */
+  onAttempt(request: ForwardedRequest, backend: ProxyBackend): AttemptListener | undefined;
 }
 
 const NO_ATTEMPTS: Attempts = { tried: new Set(), count: 0, wasDropped: false };
@@ -86,6 +89,7 @@ export class HttpRequestForwarder implements Disposable {
       return;
     }
     let { fallback } = backend;
+    const endAttempt = this.#listener.onAttempt(request, backend);
     const onOutcome = (outcome: RequestOutcome, wasPooled: boolean): void => {
       if (outcome === "unsent" && fallback !== undefined) {
         const previous = fallback;
@@ -93,10 +97,16 @@ export class HttpRequestForwarder implements Disposable {
         return this.#send(request, previous, getBalancer, onOutcome);
       }
       this.#count(backend.taskId, -1);
-      if (outcome === "finished" || outcome === "reusable") return this.#finish(request, backend);
-      if (!wasPooled) this.#listener.onAttempt(request, backend, "refused");
-      if (outcome === "unanswered" && !isRepeatable(exchange))
-        return this.#fail(request, "unreachable");
+      // A task that has left the routing table is being stopped, which ends its streams.
+      const isCut = outcome === "broken" || outcome === "unanswered";
+      const isFaulty =
+        isCut && getBalancer().backends.some(({ taskId }) => taskId === backend.taskId);
+      if (outcome !== "unsent" && outcome !== "unanswered")
+        return this.#finish(request, outcome === "abandoned", isFaulty, endAttempt);
+      const isLost = outcome === "unanswered" && !isRepeatable(exchange);
+      if (isFaulty && (isLost || !wasPooled)) endAttempt?.("dropped");
+      else endAttempt?.(wasPooled ? undefined : "refused");
+      if (isLost) return this.#fail(request, "unreachable");
       // A closed pooled connection does not mean that the task has failed, so the task stays
       // eligible for the retry.
       if (!wasPooled) balancer.markFailed(backend);
@@ -110,12 +120,22 @@ export class HttpRequestForwarder implements Disposable {
     this.#send(request, backend, getBalancer, onOutcome);
   }
 
-  #finish(request: ForwardedRequest, backend: ProxyBackend): void {
+  #finish(
+    request: ForwardedRequest,
+    isAbandoned: boolean,
+    isBroken: boolean,
+    endAttempt: AttemptListener | undefined,
+  ): void {
     const { status } = request.exchange;
-    if (status === 0 && this.#clock.now() - request.startedAt < CLIENT_PATIENCE_MS) return;
-    const serverError = status >= 500 ? "server-error" : undefined;
-    const failure = status === 0 ? "timeout" : serverError;
-    this.#listener.onAttempt(request, backend, failure === undefined ? "succeeded" : "failed");
+    if (status === 0 && this.#clock.now() - request.startedAt < CLIENT_PATIENCE_MS)
+      return endAttempt?.(undefined);
+    const failure = findFailure(status, isBroken);
+    // Clients also leave quiet streams, so this counts only in a comparison of revisions.
+    const isStalled =
+      isAbandoned && (request.attempt?.getWaitMs(this.#clock.now()) ?? 0) >= CLIENT_PATIENCE_MS;
+    if (failure !== undefined) endAttempt?.("failed");
+    else if (isStalled) endAttempt?.("hung");
+    else endAttempt?.(status >= 400 ? "client-error" : "succeeded");
     this.#listener.onEnd(request, failure);
   }
 
@@ -191,6 +211,13 @@ export class HttpRequestForwarder implements Disposable {
     if (count === 0) this.#active.delete(taskId);
     else this.#active.set(taskId, count);
   }
+}
+
+/** Returns why a request has failed. Its status is 0 if the client has left without a response. */
+function findFailure(status: number, isBroken: boolean): RequestFailure | undefined {
+  if (status === 0) return "timeout";
+  if (status >= 500) return "server-error";
+  return isBroken ? "broken" : undefined;
 }
 
 function isRepeatable({ body, method }: HttpExchange): boolean {

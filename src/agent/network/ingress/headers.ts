@@ -154,3 +154,8 @@ function copyHeaders(
   }
   return copy;
 }
+
+/** Reports whether a request asks for server-sent events, or is a gRPC call, which may stream. */
+export function asksForStream({ accept, "content-type": type }: IncomingHttpHeaders): boolean {
+  return accept === "text/event-stream" || type?.startsWith("application/grpc") === true;
+}

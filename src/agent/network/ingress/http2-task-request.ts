@@ -40,7 +40,7 @@ export class Http2TaskRequest {
   }
 
   start(session: TaskSession): void {
-    this.#exchange.response.on("close", () => this.#settle("finished"));
+    this.#exchange.response.on("close", () => this.#settle("abandoned"));
     session.whenConnected((connected) => {
       if (connected === undefined) this.#fail("unsent");
       else if (!this.#isSettled) this.#send(connected);
@@ -90,6 +90,8 @@ export class Http2TaskRequest {
   #onHead(stream: ClientHttp2Stream, fields: IncomingHttpHeaders, flags: number): void {
     if (this.#isSettled) return;
     const exchange = this.#exchange;
+    const { attempt } = this.#request;
+    attempt?.recordData();
     this.#bodyRelay?.stopTimers();
     const status = Number(fields[":status"]);
     const stated = fields["content-length"];
@@ -103,6 +105,7 @@ export class Http2TaskRequest {
     }
     if (!isComplete && exchange.method !== "HEAD" && status !== 304) this.#remaining = length;
     stream.on("data", (data: Buffer) => {
+      attempt?.recordData();
       if (this.#remaining !== undefined) this.#remaining -= data.length;
       if (this.#isSettled || exchange.response.write(data)) return;
       stream.pause();
@@ -120,7 +123,7 @@ export class Http2TaskRequest {
   #fail(outcome: "unsent" | "unanswered"): void {
     if (this.#isSettled) return;
     if (this.#exchange.hasSentHead || this.#exchange.isClosed) {
-      this.#settle("finished");
+      this.#settle(this.#exchange.isClosed ? "abandoned" : "broken");
       this.#exchange.abort();
     } else this.#settle(outcome);
   }

@@ -3,6 +3,7 @@ import { createServer as createTlsServer, type Server as TlsServer } from "node:
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { parseCidrs, type Subnet } from "../../../lib/util/net/subnet.ts";
 import {
+  getServiceOptions,
   type IngressProxyConfig,
   type IngressRoute,
   type RequestFailure,
@@ -14,6 +15,7 @@ import {
   type IngressOptions,
   type IngressProxy,
   type IngressState,
+  type ProxyBackend,
   RoundRobinBalancer,
 } from "../proxy/index.ts";
 import { logAccess } from "./access-log.ts";
@@ -21,8 +23,9 @@ import { addDefaultRedirects, findChallengeResponse } from "./acme.ts";
 import { ALPN_PROTOCOLS, CertificateStore } from "./certificates.ts";
 import { type Client, identifyClient } from "./client.ts";
 import { type HttpExchange, sendStatusResponse, sendTextResponse } from "./exchange.ts";
-import { HttpRequestForwarder } from "./forwarder.ts";
-import { buildRequestHeaders } from "./headers.ts";
+import type { ForwardedRequest } from "./forwarded-request.ts";
+import { type AttemptListener, HttpRequestForwarder } from "./forwarder.ts";
+import { asksForStream, buildRequestHeaders } from "./headers.ts";
 import { RESTORE_WAIT_MS, ROUTE_SETTLE_MS } from "./limits.ts";
 import { INGRESS_HTTP_SERVER_OPTIONS, IngressListener } from "./listener.ts";
 import {
@@ -42,6 +45,8 @@ interface Upstream {
   readonly balancer: RoundRobinBalancer;
   /** The routing table entry that the balancer's tasks were taken from. */
   service: ServiceRoutingInfo | undefined;
+  /** How long the service's rollouts compare requests, if it sets a period. */
+  compareMs?: number | undefined;
 }
 
 /** Routes HTTP and HTTPS requests to tasks by host and path. */
@@ -71,12 +76,7 @@ export class HttpIngressProxy implements IngressProxy {
       options.clock,
       {
         onEnd: ({ upstream }, failure) => this.#recordOutcome(upstream, failure),
-        onAttempt: ({ upstream }, backend, outcome) => {
-          if (backend.revision === undefined) return;
-          const key = getUpstreamKey(upstream);
-          const backends = this.#upstreams.get(key)?.balancer.backends ?? [];
-          options.requests?.getRevisionCounter(key).record(backend, outcome, backends);
-        },
+        onAttempt: (request, backend) => this.#beginAttempt(request, backend),
       },
       options.startupWaitMs,
     );
@@ -227,8 +227,23 @@ export class HttpIngressProxy implements IngressProxy {
       headers: buildRequestHeaders(exchange, { client, authority, prefix, omitsCredentials }),
       protocol: options?.Protocol ?? "http",
       maxBodyBytes: options?.MaxBodyBytes ?? Number.POSITIVE_INFINITY,
+      attempt: undefined,
     };
     this.#forwarder.forward(request, () => this.#getBalancer(backend));
+  }
+
+  /** Counts an attempt for its task's revision. Only the tasks of routed services have one. */
+  #beginAttempt(request: ForwardedRequest, backend: ProxyBackend): AttemptListener | undefined {
+    if (backend.revision === undefined) return undefined;
+    const key = getUpstreamKey(request.upstream);
+    const upstream = this.#upstreams.get(key);
+    const counter = this.#options.requests?.getRevisionCounter(key);
+    if (upstream === undefined || counter === undefined) return undefined;
+    counter.setPeriod(upstream.compareMs);
+    const isStream = asksForStream(request.exchange.headers);
+    const attempt = counter.begin(backend, upstream.balancer.backends, isStream);
+    request.attempt = attempt;
+    return attempt && ((outcome) => counter.end(attempt, outcome));
   }
 
   #recordOutcome(
@@ -255,6 +270,7 @@ export class HttpIngressProxy implements IngressProxy {
     const service = this.#options.findService(backend.id);
     if (service !== upstream.service) {
       upstream.service = service;
+      upstream.compareMs = service && getServiceOptions(service.labels).compareMs;
       upstream.balancer.backends = service ? getRouteBackends(service, backend.port) : [];
       upstream.balancer.isSticky = service?.endpoint?.isSticky ?? false;
     }

@@ -40,7 +40,7 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
   /** Sends the request, but only once the task has accepted the connection. */
   start(): void {
     this.#connection.user = this;
-    this.#exchange.response.on("close", () => this.#close("finished"));
+    this.#exchange.response.on("close", () => this.#close("abandoned"));
     if (this.#connection.isConnected) this.onConnect();
   }
 
@@ -52,6 +52,7 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
   }
 
   onData(data: Buffer): void {
+    this.#request.attempt?.recordData();
     // Cork the response, so that everything parsed from this chunk is sent with one system call.
     const { output } = this.#exchange;
     output.cork();
@@ -129,7 +130,7 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
   #fail(): void {
     if (this.#isSettled) return;
     if (this.#exchange.hasSentHead || this.#exchange.isClosed) {
-      this.#close("finished");
+      this.#close(this.#exchange.isClosed ? "abandoned" : "broken");
       this.#exchange.abort();
     } else this.#close(this.#progress === "connecting" ? "unsent" : "unanswered");
   }

@@ -6,7 +6,8 @@ import {
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import { CLIENT_PATIENCE_MS, type RequestMonitor } from "../signals/index.ts";
+import { CLIENT_PATIENCE_MS } from "../../../model/workload/index.ts";
+import type { RequestMonitor } from "../signals/index.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { ListenFunction } from "./listen.ts";
 import type { TrafficMetrics } from "./metrics.ts";

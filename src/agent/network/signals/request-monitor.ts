@@ -10,8 +10,6 @@ import { runInBackground } from "../../../lib/util/async/background.ts";
 import type { RequestFailure, RequestSignal } from "../../../model/workload/index.ts";
 import { RevisionCounter } from "./revision-counter.ts";
 
-/** A request counts as failed if its client disconnects after waiting this long. */
-export const CLIENT_PATIENCE_MS = 2_000;
 /** Bounds a node's report. Upstreams with failures come first. */
 const MAX_REPORTED_UPSTREAMS = 100;
 const MAX_PROBED_TASKS = 4;
@@ -67,14 +65,16 @@ export class RequestMonitor implements Disposable {
     const signals: RequestSignal[] = [];
     for (const [upstream, { requests, attempts, revisions, probing }] of this.#upstreams) {
       const byRevision = revisions.list();
-      if (attempts.count().total === 0 && probing === undefined) this.#upstreams.delete(upstream);
+      const { cause } = attempts;
+      if (attempts.count().total === 0 && probing === undefined && revisions.isIdle)
+        this.#upstreams.delete(upstream);
       else
         signals.push({
           upstream,
           ...requests.count(),
           ...(requests.isActive && { isActive: true }),
           verdict: attempts.judge(),
-          cause: attempts.cause,
+          ...(cause === "broken" ? { cause: "server-error", isBroken: true } : { cause }),
           ...(byRevision.length > 0 && { revisions: byRevision }),
         });
     }

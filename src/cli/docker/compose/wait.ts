@@ -135,7 +135,7 @@ export async function waitForServices(
     for (const { row } of states) printAnonymousVolumes(terminal, row, contents, knownVolumes);
     for (const { row, state } of states) {
       if (reported.get(row.id) !== state && state === "ready")
-        warnOfMissingVerdict(terminal, row, options.before);
+        printVerdict(terminal, row, options.before);
       if (reported.get(row.id) !== state && ["started", "ready", "completed"].includes(state))
         terminal.print(`Service ${row.spec.Name} ${describeState(row, state, contents)}`);
       reported.set(row.id, state);
@@ -172,15 +172,13 @@ function getHint({ row, lastExit }: ServiceState): string {
   return isRejected ? `${logs}, or run kvorum service rollback ${row.spec.Name}` : logs;
 }
 
-function warnOfMissingVerdict(
-  terminal: Terminal,
-  row: ServiceRow,
-  before: NamespaceContents,
-): void {
-  const warning = findPart(readMessage(row.updateStatus), "no-verdict");
+/** Prints the counts with which this deployment's revision has passed, or got no verdict. */
+function printVerdict(terminal: Terminal, row: ServiceRow, before: NamespaceContents): void {
+  const verdict = findPart(readMessage(row.updateStatus), "no-verdict", "request-counts");
   const earlier = before.services.find(({ id }) => id === row.id)?.updateStatus;
-  if (warning !== undefined && !deepEqual(earlier, row.updateStatus))
-    terminal.error(`Warning: ${row.spec.Name}: ${warning.Text}`);
+  if (verdict === undefined || deepEqual(earlier, row.updateStatus)) return;
+  const prefix = verdict.Code === "no-verdict" ? "Warning: " : "";
+  terminal.error(`${prefix}${row.spec.Name}: ${verdict.Text}`);
 }
 
 /**

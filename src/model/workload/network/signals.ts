@@ -1,3 +1,8 @@
+/** A request counts as failed if its client disconnects after waiting this long. */
+export const CLIENT_PATIENCE_MS = 2_000;
+/** A request hangs once its task has sent nothing for this long. */
+export const HANG_TIMEOUT_MS = 30_000;
+
 /** The outcomes of a node's traffic. The node sends them with each poll for the routing table. */
 export interface TrafficSignals {
   readonly requests: readonly RequestSignal[];
@@ -19,7 +24,7 @@ export interface SilentPort {
 /** `degraded`: attempts keep failing. `failing`: at least half of them do. */
 type OutcomeVerdict = "ok" | "degraded" | "failing";
 
-export type RequestFailure = "no-task" | "unreachable" | "timeout" | "server-error";
+export type RequestFailure = "no-task" | "unreachable" | "timeout" | "server-error" | "broken";
 
 /** The requests of the last five minutes. A connection to a published port is one request. */
 export interface RequestCounts {
@@ -33,15 +38,18 @@ export interface RequestSignal extends RequestCounts {
   readonly verdict: OutcomeVerdict;
   /** True if a request has arrived in the last few seconds. */
   readonly isActive?: boolean | undefined;
-  /** The cause of the latest failure. */
-  readonly cause?: RequestFailure | undefined;
+  /** The cause of the latest failure. Servers of 0.7.0 refuse a report with any other value. */
+  readonly cause?: Exclude<RequestFailure, "broken"> | undefined;
+  /** True if the `server-error` was a response that broke off. */
+  readonly isBroken?: boolean | undefined;
   /** Absent unless a route has sent requests to the tasks of a service. */
   readonly revisions?: readonly RevisionRequests[] | undefined;
 }
 
 /**
  * The recent requests that one proxy sent to one revision of a service. Each total is the sum of a
- * list, because agents of 0.6.0 send a count for each second.
+ * list, because agents of 0.6.0 send a count for each second. Older agents omit the optional
+ * fields.
  */
 export interface RevisionRequests {
   /** The `specIndex` of the tasks. */
@@ -49,15 +57,34 @@ export interface RevisionRequests {
   /** The age of the newest request. */
   readonly idleSeconds: number;
   readonly succeeded: readonly number[];
-  /** Requests that got a 5xx status, or whose client gave up waiting. */
+  /** Requests that got a 5xx status or broke off, or whose client gave up waiting. */
   readonly failed: readonly number[];
-  /** Attempts whose connection the task refused, or closed without a response. */
+  /** Attempts whose connection the task has refused since it last accepted one. */
   readonly refused: readonly number[];
   /** True if the newest request failed. */
   readonly hasJustFailed?: boolean | undefined;
+  /** The part of `succeeded` that got a 4xx status. */
+  readonly clientErrors?: number | undefined;
+  /** Requests that hang, or whose client left while the response's body was stalled. */
+  readonly hung?: number | undefined;
+  /** Requests that wait for their task, but do not hang yet. */
+  readonly waiting?: number | undefined;
+  /** The longest wait among `waiting`. */
+  readonly waitSeconds?: number | undefined;
+  /** The longest wait of any recent request, even before the revisions were compared. */
+  readonly longestWaitSeconds?: number | undefined;
+  /** All requests that have ended, including those of a warm-up or an earlier step. */
+  readonly overall?: RequestCounts | undefined;
 }
 
-export type AttemptOutcome = "succeeded" | "failed" | "refused";
+/** `dropped`: the task closed the connection without a response. */
+export type AttemptOutcome =
+  | "succeeded"
+  | "client-error"
+  | "failed"
+  | "hung"
+  | "refused"
+  | "dropped";
 
 export interface OverlaySignal {
   /** True if the node has sent probes for so long that their absence means that they were lost. */

@@ -29,6 +29,7 @@ export function checkLabels(
   now: number,
   before: Labels = {},
 ): readonly string[] {
+  checkComparisonOrder(spec);
   return Object.entries(spec.Labels).flatMap(([name, value]) => {
     if (!name.startsWith(LABEL_PREFIX) || before[name] === value) return [];
     if (KEY_ACCESS_LABELS.includes(name)) return [];
@@ -39,8 +40,9 @@ export function checkLabels(
     const error = "error" in parsed ? parsed.error : findScheduleError(name, spec.Labels);
     if (error !== undefined)
       throw createBadRequestError(`invalid value "${value}" of label ${name}: ${error}`);
-    const { routes, schedule, runTimeoutMs } = SERVICE_OPTION_LABELS;
-    if (name.startsWith(`${routes}.`) && !(routes in spec.Labels))
+    const { routes, schedule, runTimeoutMs, compareMs } = SERVICE_OPTION_LABELS;
+    const needsRoute = name.startsWith(`${routes}.`) || name === compareMs;
+    if (needsRoute && !(routes in spec.Labels))
       return [`Label ${name} has no effect without ${routes}`];
     if (name === routes) return warnAboutJoinedRoutes(spec.Labels);
     if (name === runTimeoutMs && !(schedule in spec.Labels))
@@ -51,6 +53,17 @@ export function checkLabels(
     const isNeverDue = getNextCronTime(getJobSchedule({ spec }), now) === undefined;
     return isNeverDue ? [`Schedule "${value}" is never due: the job runs only with --force`] : [];
   });
+}
+
+/** Rejects a strict comparison during which an old replica would be stopped. */
+function checkComparisonOrder(spec: ServiceSpec): void {
+  const { options, update } = getServiceView(spec);
+  if (options.compareMs === undefined || update.order === "start-first") return;
+  throw createBadRequestError(
+    `label ${SERVICE_OPTION_LABELS.compareMs} runs a new task beside the old ones, but the update ` +
+      "order is stop-first; if two tasks of a replica may run together, set " +
+      "update_config.order or --update-order to start-first",
+  );
 }
 
 /** Returns a warning for each path that looks like several routes with a wrong separator. */

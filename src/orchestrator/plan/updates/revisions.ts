@@ -240,7 +240,7 @@ function getPauseRules(spec: ServiceSpec): readonly unknown[] {
   const failureRules = [update, rollback].map(
     (strategy) => strategy.kind === "batches" && [strategy.onFailure, strategy.maxFailureRatio],
   );
-  return [options.canaries, options.updateDeadlineMs, failureRules];
+  return [options.canaries, options.updateDeadlineMs, options.compareMs, failureRules];
 }
 
 /**

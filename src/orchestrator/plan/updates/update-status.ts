@@ -5,6 +5,7 @@ import {
   findPart,
   getResource,
   joinExplanations,
+  quote,
   readMessage,
 } from "../../../model/index.ts";
 import {
@@ -71,8 +72,12 @@ export function completeUpdate(draft: ServiceDraft): void {
   // Failed requests leave no failed task behind, so only the status can explain the rollback.
   const reason = findRequestFailure(updateStatus);
   const result = reason ? explain("because", { what, reason }) : what;
-  const warning = findPart(readMessage(updateStatus), "no-verdict", "rollback-leaves-data");
-  const message = encodeMessage(joinExplanations([result, warning]));
+  const previous = readMessage(updateStatus);
+  const counts = findPart(previous, "request-counts");
+  // Older clients find this reason only by its code, and discard all codes if one is new to them.
+  const evidence = reason && counts ? quote(counts.Text) : counts;
+  const warning = findPart(previous, "no-verdict", "rollback-leaves-data");
+  const message = encodeMessage(joinExplanations([result, evidence, warning]));
   draft.changeService({
     updateStatus: { ...updateStatus, state, ...message, completedAt: draft.context.now },
   });

@@ -14,7 +14,7 @@ import type { SlotTaskList } from "../service-tasks.ts";
 import { chooseRoles } from "../slots.ts";
 import { isRunning, isTaskLive, shouldTaskRun } from "../states.ts";
 import { fitsInPlace, labelNewTask } from "../write-labels.ts";
-import { checkRequests } from "./request-check.ts";
+import { checkRequests, updateUnjudgedCounts } from "./request-check.ts";
 import { isLastHealthy, isWithheld } from "./revision-health.ts";
 import { hasRevisionSizes } from "./revision-sizes.ts";
 import { rollBackFailedUpdate } from "./revisions.ts";
@@ -79,6 +79,7 @@ export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
     // An outdated task that still waits for a node would take the next free room.
     for (const task of progress.stranded.flat().flatMap((each) => draft.task(each) ?? []))
       if (needsScheduling(task) && !draft.isCurrent(task)) stopOutdatedTask(draft, task);
+    updateUnjudgedCounts(draft);
     completeUpdate(draft);
   }
 }

@@ -26,6 +26,7 @@ describe("Kvorum service labels", () => {
       /of label kvorum\.schedule\.timezone: .* in time zone "Mars\/Base"/,
     ],
     ["kvorum.update.deadline", "soon", /expected a duration, such as 30s or 5m$/],
+    ["kvorum.update.compare", "0s", /it must not be zero$/],
     ["kvorum.placement", "bin", /expected spread or binpack$/],
     ["kvorum.update.canary", "one", /expected a number of tasks$/],
   ] as const) {
@@ -48,6 +49,15 @@ describe("Kvorum service labels", () => {
       "Unknown label kvorum.shedule has no effect",
       "Label kvorum.schedule has no effect: only jobs run at set times (--mode replicated-job)",
     ]);
+  });
+
+  it("accepts the strict comparison only if the old replicas keep serving", async () => {
+    await using swarm = new ApiSwarm();
+    const spec = service({ "kvorum.update.compare": "5m" });
+    assert.match(await swarm.requestError("POST /services/create", spec), /^400 .* start-first$/);
+    const startFirst = { ...spec, UpdateConfig: { Order: "start-first" } };
+    const { Warnings } = await swarm.requestOk("POST /services/create", startFirst);
+    assert.deepEqual(Warnings, ["Label kvorum.update.compare has no effect without kvorum.route"]);
   });
 
   it("accepts upper-case values and does not revalidate unchanged labels on update", async () => {

@@ -3,7 +3,14 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { seeded } from "../support/fake-swarm.ts";
-import { type Application, failIf, RoutedSite } from "../support/routed-site.ts";
+import {
+  type Application,
+  compareFor,
+  failIf,
+  HANGS,
+  RoutedSite,
+  type SiteOptions,
+} from "../support/routed-site.ts";
 
 const RELEASES = Number(process.env["RELEASES"] ?? 4);
 const REQUESTS_PER_SECOND = [0.2, 0.5, 2, 10, 100];
@@ -22,6 +29,16 @@ const GOOD_RELEASES: Readonly<Record<string, Scenario>> = {
     return failIf(({ sinceUpdateMs }) => sinceUpdateMs >= startMs && sinceUpdateMs < endMs);
   },
   "chance errors": (random) => failIf(() => random.int(10) === 0),
+  "long polls, downloads and 404s": (random) => () => {
+    const afterMs = random.int(90_000);
+    const responses: readonly ReturnType<Application>[] = [
+      { afterMs },
+      { afterMs, kind: "download" },
+      { afterMs, kind: "page", outcome: "hung" },
+      "client-error",
+    ];
+    return responses[random.int(8)] ?? "succeeded";
+  },
 };
 
 /** Runs rollouts with two or three replicas, and returns the seeds that end in `wrongState`. */
@@ -29,12 +46,14 @@ async function listErrors(
   t: TestContext,
   scenario: Scenario,
   wrongState: string,
+  options: SiteOptions = {},
+  releases = RELEASES,
 ): Promise<number[]> {
   const errors: number[] = [];
   for (const [position, perSecond] of REQUESTS_PER_SECOND.entries()) {
     const before = errors.length;
     let totalMs = 0;
-    for (let release = 0; release < RELEASES; release++) {
+    for (let release = 0; release < releases; release++) {
       const seed = release * REQUESTS_PER_SECOND.length + position;
       const random = seeded(~seed);
       const hasHealthCheck = random.int(2) === 0;
@@ -45,15 +64,16 @@ async function listErrors(
         count: 2 + random.int(2),
         proxyCount: 1 + random.int(3),
         update: { Order: random.int(2) === 0 ? "start-first" : "stop-first" },
+        ...options,
       });
       const state = await site.finish();
       assert.notEqual(state, "updating", `seed ${seed}`);
       if (state === wrongState) errors.push(seed);
       totalMs += site.swarm.clock.wall() - site.status.startedAt;
     }
-    const seconds = Math.round(totalMs / RELEASES / 1000);
+    const seconds = Math.round(totalMs / releases / 1000);
     t.diagnostic(
-      `${perSecond}/s: ${errors.length - before} of ${RELEASES} wrong, mean ${seconds} s`,
+      `${perSecond}/s: ${errors.length - before} of ${releases} wrong, mean ${seconds} s`,
     );
   }
   return errors;
@@ -72,9 +92,37 @@ describe("the errors of the request check [slow]", () => {
     assert.deepEqual(await listErrors(t, () => failIf(({ isNew }) => isNew), "completed"), []);
   });
 
+  it("misses no release whose every second request hangs, unless the site is quiet", async (t) => {
+    const scenario: Scenario = (random) => (visit) =>
+      visit.isNew && random.int(2) === 0 ? HANGS : "succeeded";
+    const isBusy = (seed: number): boolean => seed % REQUESTS_PER_SECOND.length >= 2;
+    assert.deepEqual((await listErrors(t, scenario, "completed")).filter(isBusy), []);
+  });
+
   it("catches most releases that fail half of their requests", async (t) => {
     const scenario: Scenario = (random) => failIf(({ isNew }) => isNew && random.int(2) === 0);
     const seeds = await listErrors(t, scenario, "completed");
     assert.ok(seeds.length < total / 2, `seeds ${seeds}`);
+  });
+});
+
+describe("the errors of the strict comparison [slow]", () => {
+  const options = compareFor("1m");
+
+  it("rejects at most 1 of 200 good releases", async (t) => {
+    const scenarios = Object.values(GOOD_RELEASES);
+    // The default of `RELEASES` makes 200 rollouts, each of which repeats the test every second.
+    const releases = 2 * RELEASES;
+    const seeds: number[] = [];
+    for (const scenario of scenarios)
+      seeds.push(...(await listErrors(t, scenario, "paused", options, releases)));
+    const total = scenarios.length * releases * REQUESTS_PER_SECOND.length;
+    assert.ok(seeds.length <= total / 200, `seeds ${seeds} of ${total}`);
+  });
+
+  it("misses no release that fails a tenth of its requests on a busy site", async (t) => {
+    const scenario: Scenario = (random) => failIf(({ isNew }) => isNew && random.int(10) === 0);
+    const isBusy = (seed: number): boolean => seed % REQUESTS_PER_SECOND.length >= 3;
+    assert.deepEqual((await listErrors(t, scenario, "completed", options)).filter(isBusy), []);
   });
 });

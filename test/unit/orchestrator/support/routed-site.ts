@@ -5,6 +5,7 @@ import { RoundRobinBalancer } from "../../../../src/agent/network/proxy/balancer
 import { RequestMonitor } from "../../../../src/agent/network/signals/request-monitor.ts";
 import {
   type AttemptOutcome,
+  getServiceOptions,
   getTaskReadyTime,
   type ServiceRoutingInfo,
   type UpdateConfig,
@@ -23,7 +24,15 @@ interface Visit {
   readonly sequence: number;
 }
 
-export type Application = (visit: Visit) => AttemptOutcome;
+/** A response that takes time. It never ends if `afterMs` is infinite. */
+interface SlowResponse {
+  readonly afterMs: number;
+  /** `page` and `stream` send their headers at once, and `download` keeps sending. */
+  readonly kind?: "page" | "stream" | "download";
+  readonly outcome?: AttemptOutcome;
+}
+
+export type Application = (visit: Visit) => AttemptOutcome | SlowResponse;
 
 export interface SiteOptions {
   readonly seed?: number;
@@ -40,6 +49,13 @@ const UPSTREAM = "web:80";
 const STEP_MS = 500;
 const MAX_ROLLOUT_MS = 700_000;
 
+export const HANGS: SlowResponse = { afterMs: Number.POSITIVE_INFINITY };
+
+/** Returns the options of a site that asks for the strict comparison. */
+export function compareFor(period: string): Pick<SiteOptions, "labels" | "update"> {
+  return { labels: { "kvorum.update.compare": period }, update: { Order: "start-first" } };
+}
+
 export class RoutedSite implements AsyncDisposable {
   readonly swarm: FakeSwarm = createSwarm(3);
   respond: Application;
@@ -51,6 +67,8 @@ export class RoutedSite implements AsyncDisposable {
   #routing: ServiceRoutingInfo | undefined;
   #updatedAt = 0;
   #sequence = 0;
+  /** Each function advances a response in progress, and returns whether it has ended. */
+  #responses: (() => boolean)[] = [];
   /** The expected number of requests until the next one arrives. */
   #gap = 0;
 
@@ -135,6 +153,7 @@ export class RoutedSite implements AsyncDisposable {
       return { taskId: id, host, port: 80, isLocal: false, revision };
     });
     for (const { balancer } of this.#proxies) balancer.backends = backends;
+    this.#responses = this.#responses.filter((advance) => !advance());
     // Requests arrive as a Poisson process.
     this.#gap -= (this.perSecond * STEP_MS) / 1000;
     while (this.#gap < 0) {
@@ -149,14 +168,29 @@ export class RoutedSite implements AsyncDisposable {
     const backend = proxy.balancer.next();
     const task = backend && view.tasks.get(backend.taskId);
     if (backend === undefined || task === undefined) return;
-    const outcome = this.respond({
+    const response = this.respond({
       isNew: task.spec.ContainerSpec?.Image === "app:2",
       sinceUpdateMs: clock.now() - this.#updatedAt,
       taskAgeMs: clock.wall() - (getTaskReadyTime(task) ?? 0),
       sequence: this.#sequence++,
     });
-    proxy.monitor.getRevisionCounter(UPSTREAM).record(backend, outcome, proxy.balancer.backends);
-    proxy.monitor.record(UPSTREAM, outcome === "failed" ? "server-error" : undefined);
+    const slow = typeof response === "string" ? { afterMs: 0, outcome: response } : response;
+    const { afterMs, kind, outcome = "succeeded" }: SlowResponse = slow;
+    const counter = proxy.monitor.getRevisionCounter(UPSTREAM);
+    counter.setPeriod(getServiceOptions(this.#routing?.labels ?? {}).compareMs);
+    const attempt = counter.begin(backend, proxy.balancer.backends, kind === "stream");
+    assert.ok(attempt !== undefined);
+    if (kind !== undefined) attempt.recordData();
+    const endsAt = clock.now() + afterMs;
+    const advance = (): boolean => {
+      if (kind === "download") attempt.recordData();
+      const isStopped = this.swarm.view.tasks.get(task.id)?.status.state !== "running";
+      if (clock.now() < endsAt && !isStopped) return false;
+      counter.end(attempt, clock.now() < endsAt ? undefined : outcome);
+      proxy.monitor.record(UPSTREAM, outcome === "failed" ? "server-error" : undefined);
+      return true;
+    };
+    if (!advance()) this.#responses.push(advance);
   }
 }
 

@@ -421,7 +421,6 @@ export const RECOGNIZED_SENTENCES = {
   "replica-was-unready": "the replica had been unready for {n}s",
   "volume-disk-changed":
     "warning: {volume} is now on the disk at {text}, which lacks any earlier writes that were not copied to it",
-  "volume-files-gone": "warning: the files of {volume} were gone, so it started empty",
   "volume-started-empty": "warning: volume {volume} was not found in Docker, so it started empty",
   "volume-held": { text: "volume {volume} is held for {text}", wait: "open-ended" },
   "volume-data-missing": "the data of volume {volume} is missing on node {node}",
@@ -779,6 +778,10 @@ export const RECOGNIZED_SENTENCES = {
   "directory-missing": "the data in {text} is missing on node {node}",
   "directory-replaced":
     "the data of {text} is missing on node {node}, and an empty directory is in its place",
+  "mount-missing": "nothing is mounted at {text} on node {node}, which {label} requires",
+  "mount-replaced":
+    "{text} on node {node} has another file system ({to}) than the one first seen there ({from})",
+  "mount-unknown": "the agent on node {node} cannot see whether {text} is mounted on the host",
   "backup-blocks-tasks":
     "its tasks are stopped for a backup that waits for {text}. To start them, run: {command}",
   "restore-mixed":
@@ -792,6 +795,10 @@ export const RECOGNIZED_SENTENCES = {
   "fix-directory": "bring it back, or create it to start without its data",
   "fix-unmounted": "mount its disk at {text}, or start with what is there now: {command}",
   "fix-mount": "mount its disk or put the files back, or start without them: {command}",
+  "fix-mount-replaced":
+    "mount the first one again, or restore any backups to the new one and accept it: {command}",
+  "fix-mount-unknown":
+    "run the agent directly on the engine's Linux host, with access to /proc/1, or remove {label}",
   "fix-missing-data":
     "restore it, adopt another copy if kvorum volume ls lists one, or give it up with: {command}",
 

@@ -153,6 +153,8 @@ export class VolumeBackupRunner {
     try {
       result = await perform(this.#options, grant, lease);
       logger.info("Finished a backup job", { ...fields, backup: result.backupId ?? "" });
+      for (const warning of result.warnings ?? [])
+        logger.warn("A backup job finished with a warning", { ...fields, warning });
     } catch (cause) {
       crashOnBug(cause);
       const reason = explainError(lease.signal.aborted ? lease.signal.reason : cause);

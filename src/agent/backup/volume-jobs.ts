@@ -66,8 +66,12 @@ export interface JobContext {
     | "stageArchive"
     | "run"
   >;
-  /** Returns an error if a volume's disk or files are missing. */
-  findMissingData(volume: VolumeRow, signal: AbortSignal): Promise<ExplainedError | undefined>;
+  /** Returns an error if a volume's disk, or one of the declared mounts, is missing. */
+  findMissingData(
+    volume: VolumeRow,
+    signal: AbortSignal,
+    requiredMounts?: readonly string[],
+  ): Promise<ExplainedError | undefined>;
   /** Gets the images and files with which a task can start again. Rejects if that fails. */
   readonly prefetch: (arriving: ArrivingTask, signal: AbortSignal) => Promise<void>;
   /** Runs a shell command in a task's container, and returns why it failed, if it did. */
@@ -88,17 +92,21 @@ export interface JobContext {
 /** Saves a volume to the repository. Everything that can fail early does so before tasks stop. */
 export async function backUpVolume(
   context: JobContext,
-  { volume, job, hook, clusterId, recoveryEpoch, series, arriving = [] }: BackupGrant,
+  grant: BackupGrant,
   lease: JobLease,
 ): Promise<BackupResult> {
+  const { volume, job, hook, clusterId, recoveryEpoch, series, arriving = [] } = grant;
   const { repository, volumes } = context;
   const { signal } = lease;
   const localName = getVolumeLocalName(volume);
   const policy = parseBackupPolicy(volume);
+  // A missing mount also hides the volume, and is the cause to report.
+  if (grant.requiredMounts?.length) await requireData(context, grant, signal);
   if ((await volumes.getLabels(localName)) === undefined)
     throw new ExplainedError("not-found", explain("backup-no-data", { node: context.nodeName }));
-  await requireData(context, volume, signal);
+  await requireData(context, grant, signal);
   if (hook !== undefined && "error" in hook) throw new KvorumError("conflict", hook.error);
+  const earlyWarnings = hook ? await checkBeforeHook(context, volume, lease) : [];
   // The hook runs outside the queue, so that a slow one delays no other volume.
   const failure = hook && (await context.runHook(hook, policy.hook ?? "", signal));
   if (failure !== undefined) throw new KvorumError("unavailable", `the hook failed: ${failure}`);
@@ -109,10 +117,12 @@ export async function backUpVolume(
     const stored = await lease.watchQuery(listing);
     await lease.reportWait("");
     // The disk may have been unmounted while the job waited.
-    await requireData(context, volume, signal);
+    await requireData(context, grant, signal);
     await volumes.prepare();
     const { dataId, totalBytes } = await identifyData(context, localName, lease);
-    const emptyWarnings = totalBytes === 0 ? checkEmptyBackup(stored, volume) : [];
+    const emptyWarnings = totalBytes === 0 ? checkEmptyBackup(stored, volume) : earlyWarnings;
+    const dataWarnings =
+      emptyWarnings.length > 0 ? emptyWarnings : listReplacementWarnings(stored, volume, dataId);
     const proposed = { volumeId: volume.id, clusterId, series, ...(dataId && { dataId }) };
     for (const task of arriving) await context.prefetch(task, signal);
     const set = policy.stopsTasks ? await stopForBackup(context, volume, lease) : undefined;
@@ -146,7 +156,7 @@ export async function backUpVolume(
       },
       signal,
     );
-    warnings = [...emptyWarnings, ...warnings];
+    warnings = [...dataWarnings, ...warnings];
     const hasCluster = stored.some((one) => one.kind === "cluster" && one.clusterId === clusterId);
     const advice = repository.isDirectory
       ? "backup-snapshot-directory"
@@ -282,11 +292,37 @@ export async function cleanUpRestore(
 
 async function requireData(
   context: JobContext,
-  volume: VolumeRow,
+  { volume, requiredMounts }: BackupGrant,
   signal: AbortSignal,
 ): Promise<void> {
-  const error = await context.findMissingData(volume, signal);
+  const error = await context.findMissingData(volume, signal, requiredMounts);
   if (error !== undefined) throw error;
+}
+
+/** Applies `checkEmptyBackup` before a hook writes to the volume, which would then not be empty. */
+async function checkBeforeHook(
+  context: JobContext,
+  volume: VolumeRow,
+  lease: JobLease,
+): Promise<Explanation[]> {
+  await context.volumes.prepare();
+  const { totalBytes } = await identifyData(context, getVolumeLocalName(volume), lease);
+  if (totalBytes !== 0) return [];
+  return checkEmptyBackup(await lease.watchQuery(context.repository.list(lease.signal)), volume);
+}
+
+/** Warns if no backup is of the volume's current directory, in which a database may have begun anew. */
+function listReplacementWarnings(
+  stored: readonly StoredBackup[],
+  volume: VolumeRow,
+  dataId: string | undefined,
+): Explanation[] {
+  const own = stored.filter(({ volumeId }) => volumeId === volume.id);
+  const last = own.at(-1);
+  if (dataId === undefined || last?.dataId === undefined || !last.bytes) return [];
+  if (own.some((backup) => backup.dataId === dataId)) return [];
+  const change = `the volume's data was replaced since backup ${describeBackups([last])}`;
+  return [quote(`${change}, so it may have started empty; that backup is kept`)];
 }
 
 /** Throws if an empty volume's last backup has data, or warns if the volume has started over. */

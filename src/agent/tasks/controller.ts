@@ -15,7 +15,6 @@ import {
   encodeMessage,
   explain,
   explainError,
-  findPart,
   quote,
   readError,
   readMessage,
@@ -23,6 +22,7 @@ import {
 import {
   type ContainerStatus,
   hasTaskContainerExited,
+  isAboutDisk,
   listDeliveries,
   mayReceiveTraffic,
   type TaskState,
@@ -500,9 +500,7 @@ function isOutOfService(status: TaskStatus): boolean {
  * missing volume data, returns that container's message, so that commands report it at once.
  */
 function selectError(status: TaskStatus, { containers }: TaskProgress): Explanation | undefined {
-  const isAboutData = (message: Explanation | undefined): boolean =>
-    findPart(message, "directory-missing", "directory-replaced") !== undefined;
   const error = readError(status);
-  if (status.state === "running" || (error !== undefined && !isAboutData(error))) return error;
-  return containers.map(readMessage).find(isAboutData);
+  if (status.state === "running" || (error !== undefined && !isAboutDisk(error))) return error;
+  return containers.map(readMessage).find(isAboutDisk);
 }

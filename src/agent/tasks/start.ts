@@ -24,6 +24,7 @@ import {
   type TaskNetwork,
   type TaskRow,
   type TaskStream,
+  type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { LocalTaskLister } from "../usage/index.ts";
 import { ClientGate } from "./client-gate.ts";
@@ -50,6 +51,9 @@ import type {
   TaskDriver,
   TaskRegistrar,
 } from "./interfaces.ts";
+import { HostMountReader } from "./mounts/host-mounts.ts";
+import { MountRecordStore } from "./mounts/mount-records.ts";
+import { RequiredMountChecker } from "./mounts/required-mounts.ts";
 import { TaskOutcomeLog } from "./outcomes.ts";
 import { ProcessDriver, type ProcessDriverOptions } from "./process/driver.ts";
 import { RemovalTracker } from "./removal-tracker.ts";
@@ -72,7 +76,7 @@ export interface TaskRunnerOptions {
     RealPlatform,
     | "clock"
     | "jobs"
-    | "inspectDirectory"
+    | "disks"
     | "random"
     | "files"
     | "network"
@@ -139,7 +143,11 @@ export interface TaskRunner {
   setKubeletPort(port: number): void;
   /** Gets the images and files of a task that is about to start here. Rejects if that fails. */
   prefetch(arriving: ArrivingTask, signal: AbortSignal): Promise<void>;
-  readonly findMissingData: VolumeDiskChecker["findMissingData"];
+  readonly findMissingData: (
+    row: VolumeRow,
+    signal: AbortSignal,
+    requiredMounts?: readonly string[],
+  ) => Promise<TaskError | undefined>;
   /** Reports the node's inventory again. */
   refreshInventory(): Promise<void>;
   /** Runs `remove`, which deletes a volume, while the volume is not protected from deletion. */
@@ -177,12 +185,14 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
   const engineError = options.engine === undefined ? NO_ENGINE : validateDockerHost(options.engine);
   if (options.engine !== undefined && engineError !== undefined)
     logger.warn("Cannot run containers", { reason: engineError });
+  const host = new HostMountReader(platform);
   const docker =
     options.engine === undefined || engineError !== undefined
       ? undefined
-      : connectEngine(scope, options.engine, options);
+      : connectEngine(scope, options.engine, host, options);
   const { engine, monitor, orphanCleaner, pulledImages, inventory, keeper } = docker ?? {};
   const node = (): Promise<NodeDescription> => description.current();
+  const requiredMounts = createMountChecker(options, { host, engine, node });
   const taskFiles = createTaskFileStore(options, monitor);
   const removals = new RemovalTracker(clock);
   const clients = new ClientGate(clock);
@@ -190,7 +200,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     docker &&
     new DockerTaskDriver(scope, {
       ...docker,
-      ...{ nodeId, clock, logger, deliveries, removals },
+      ...{ nodeId, clock, logger, deliveries, removals, requiredMounts },
       beforeStart: options.beforeStart,
       clients,
       files: taskFiles,
@@ -205,12 +215,8 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
         (await port.report({ nodeId, statuses: [], unhealthyTask })).verdict ?? "replace",
     });
   const processDirectory = `${options.directory}/processes`;
-  const processOptions = options.processes && {
-    ...platform,
-    ...options.processes,
-    taskFiles,
-    node,
-  };
+  const shared = { taskFiles, node, requiredMounts };
+  const processOptions = options.processes && { ...platform, ...options.processes, ...shared };
   const processes =
     processOptions && new ProcessDriver({ ...processOptions, logger, directory: processDirectory });
   const processDriver: TaskDriver = processes ?? unavailableDriver("processes", PROCESSES_OFF);
@@ -248,6 +254,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     reporter,
     removals,
     diskCheck: docker?.diskCheck,
+    requiredMounts,
     inventory,
     deliveries,
     ...options.networkHooks,
@@ -275,7 +282,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     measured: { engine, list: () => listTasksToSample(tasks, processDirectory) },
     ...exposeToKubelet(tasks, description, getDriver),
     prefetch,
-    ...exposeVolumes(docker),
+    ...exposeVolumes(docker, requiredMounts),
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
     serveStream(request, stream) {
       const find = (): TargetContainer => findContainer(tasks, request.taskId, request.container);
@@ -301,6 +308,22 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       await orphanCleaner?.recordOwner();
     },
   };
+}
+
+function createMountChecker(
+  { platform, directory, logger }: TaskRunnerOptions,
+  deps: {
+    readonly host: HostMountReader;
+    readonly engine: DockerClient | undefined;
+    readonly node: () => Promise<NodeDescription>;
+  },
+): RequiredMountChecker {
+  return new RequiredMountChecker({
+    host: deps.host,
+    records: new MountRecordStore(platform.files, `${directory}/mounts.json`, logger),
+    hasLocalEngine: deps.engine?.address.socketPath !== undefined,
+    getHostname: async () => (await deps.node()).Hostname,
+  });
 }
 
 function noteContainerExit(tasks: TaskManager, taskId: string): void {
@@ -389,6 +412,7 @@ function createTaskFileStore(
 function connectEngine(
   scope: Scope,
   address: string,
+  host: HostMountReader,
   options: TaskRunnerOptions,
 ): Pick<DockerTaskDriverOptions, "engine" | "monitor" | "orphanCleaner"> & {
   readonly inventory: VolumeInventoryReporter;
@@ -427,7 +451,7 @@ function connectEngine(
       keeper,
       monitor,
     }),
-    diskCheck: new VolumeDiskChecker(scope, { ...deps, platform, port, monitor }),
+    diskCheck: new VolumeDiskChecker(scope, { ...deps, host, port, monitor }),
     pulledImages: new PulledImageStore({ ...deps, directory, findUnused }),
   };
 }
@@ -535,9 +559,11 @@ function unavailableDriver(capability: "containers" | "processes", reason: strin
 /** Returns the operations that backups and transfers need. */
 function exposeVolumes(
   docker: ReturnType<typeof connectEngine> | undefined,
+  requiredMounts: RequiredMountChecker,
 ): Pick<TaskRunner, "findMissingData" | "refreshInventory" | "whileVolumeReleased"> {
   return {
-    findMissingData: async (row, signal) => docker?.diskCheck.findMissingData(row, signal),
+    findMissingData: async (row, signal, points = []) =>
+      (await requiredMounts.findProblem(points)) ?? docker?.diskCheck.findMissingData(row, signal),
     refreshInventory: async () => docker?.inventory.refresh(),
     whileVolumeReleased: (name, remove) => docker?.keeper.whileReleased(name, remove) ?? remove(),
   };

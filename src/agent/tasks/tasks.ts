@@ -23,6 +23,7 @@ import type {
   TaskLifecycle,
 } from "./interfaces.ts";
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
+import type { RequiredMountChecker } from "./mounts/required-mounts.ts";
 import type { TaskOutcomeLog } from "./outcomes.ts";
 import { listNetworkKeys } from "./pod-networks.ts";
 import type { RemovalTracker } from "./removal-tracker.ts";
@@ -64,6 +65,7 @@ export interface TaskManagerOptions
   /** Absent if the node has no engine. */
   readonly inventory?: Pick<VolumeInventoryReporter, "follow"> | undefined;
   readonly diskCheck?: Pick<VolumeDiskChecker, "follow"> | undefined;
+  readonly requiredMounts?: Pick<RequiredMountChecker, "follow">;
   readonly volumeRemover: Pick<VolumeRemover, "sweep">;
   readonly removals: RemovalTracker;
   /**
@@ -224,10 +226,11 @@ export class TaskManager {
    * the previous assignments, if known.
    */
   #applyAssignments(
-    { tasks, secrets, configs, networks, volumes = [], searchedPaths = [] }: NodeAssignments,
+    { node, tasks, secrets, configs, networks, volumes = [], searchedPaths = [] }: NodeAssignments,
     delta: NodeAssignments["delta"],
   ): void {
     const assigned = { secrets, configs, networks, volumes };
+    void this.#options.requiredMounts?.follow(delta?.tasks ?? tasks, node?.mountAdoptions);
     for (const task of delta?.tasks ?? tasks) this.#assign({ task, assigned }, delta === undefined);
     for (const id of delta?.removed ?? this.#listUnassigned(tasks)) {
       this.#restored.delete(id);

@@ -29,7 +29,11 @@ export interface ActionContext {
   readonly volumes: VolumeAccess;
   readonly copies: PendingCopyStore;
   prefetch(arriving: ArrivingTask, signal: AbortSignal): Promise<void>;
-  findMissingData(volume: VolumeRow, signal: AbortSignal): Promise<Error | undefined>;
+  findMissingData(
+    volume: VolumeRow,
+    signal: AbortSignal,
+    requiredMounts?: readonly string[],
+  ): Promise<Error | undefined>;
 }
 
 /** Performs one job of a transfer. Each job can be repeated after the agent has restarted. */
@@ -56,11 +60,13 @@ export class TransferActionRunner {
   /** Returns the job's warnings. */
   async run(): Promise<readonly string[]> {
     const { volumes } = this.#context;
-    const { action, volume, transfer, arriving = [] } = this.#job;
+    const { action, volume, transfer, arriving = [], requiredMounts = [] } = this.#job;
     const { id, kind, stopsTasks, keepsSetuid = false } = transfer;
     await volumes.removeWorkers(this.#name);
     switch (action) {
       case "prepare": {
+        // Both nodes of a move need the declared mounts, and the tasks have not stopped yet.
+        if (requiredMounts.length > 0) await this.#requireData();
         const existing = await this.#checkVolume();
         await volumes.prepare();
         for (const task of arriving) await this.#context.prefetch(task, this.#signal);
@@ -72,8 +78,7 @@ export class TransferActionRunner {
       case "send": {
         if (stopsTasks) await this.#waitUntilUnused();
         // A copy of an empty mount point must not take the place of the data.
-        const error = await this.#context.findMissingData(volume, this.#signal);
-        if (error !== undefined) throw error;
+        await this.#requireData();
         return this.#runWorker({ kind: "send", isCopy: kind === "move" });
       }
       case "copy":
@@ -89,6 +94,12 @@ export class TransferActionRunner {
       default:
         return assertNever(action);
     }
+  }
+
+  async #requireData(): Promise<void> {
+    const { volume, requiredMounts } = this.#job;
+    const error = await this.#context.findMissingData(volume, this.#signal, requiredMounts);
+    if (error !== undefined) throw error;
   }
 
   /** Classifies the engine's volume with the job's name. Throws if the job cannot use it. */

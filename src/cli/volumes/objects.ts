@@ -104,7 +104,8 @@ running until the node reconnects.
     $ kvorum volume adopt --node h2 shop_data           use the data on h2
     $ kvorum volume adopt --node h2 /srv/notes          the same for a bind mount
     $ kvorum volume adopt --from old_db default/data    give a Docker volume to a new claim
-    $ kvorum volume adopt --empty --node h3 shop_data   start again without the data`,
+    $ kvorum volume adopt --empty --node h3 shop_data   start again without the data
+    $ kvorum volume adopt /srv/disk@h2                  accept a new disk (kvorum.volumes.mounts)`,
   flags: [
     {
       name: "node",

@@ -233,10 +233,20 @@ export interface FileSystem {
 
 export interface DirectoryState {
   readonly realPath: string;
-  /** A single file, and a directory that cannot be read, both count as data. */
-  readonly contents: "absent" | "empty" | "data";
-  /** The inode number of an empty directory. */
-  readonly inode?: bigint;
+  /**
+   * A single file, and a directory that cannot be read, both count as data. With `unknown`, this
+   * process cannot tell whether the path exists.
+   */
+  readonly contents: "absent" | "empty" | "data" | "unknown";
+}
+
+/** Inspects the host's directories and file systems. No method needs root, and none rejects. */
+export interface HostDisks {
+  inspectDirectory(path: string): Promise<DirectoryState>;
+  /** Returns the UUID that udev has found on a block device. */
+  findUuid(device: string): Promise<string | undefined>;
+  /** Returns the statfs(2) ID of the file system that holds a path. */
+  readFileSystemId(path: string): Promise<string | undefined>;
 }
 
 export type LogLevel = "trace" | "debug" | "info" | "warn" | "error";
@@ -456,7 +466,7 @@ export interface Platform {
   readonly network: Network;
   readonly files: FileSystem;
   /** Absent in a simulation, whose volumes have no directories. */
-  readonly inspectDirectory?: ((path: string) => Promise<DirectoryState>) | undefined;
+  readonly disks?: HostDisks | undefined;
   readonly log: LogBroadcaster;
   readonly metrics: Metrics;
   readonly jobs: JobSupervisor;

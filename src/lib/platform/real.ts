@@ -4,8 +4,8 @@ import { getHeapStatistics } from "node:v8";
 import type { Scope } from "../util/scope.ts";
 import { EventLoopLagProbe } from "./event-loop/loop-lag.ts";
 import { registerQueueMetrics } from "./flow/queue-metrics.ts";
-import { inspectDirectory } from "./fs/directory-state.ts";
 import { LocalFileSystem } from "./fs/files.ts";
+import { hostDisks } from "./fs/host-disks.ts";
 import { LocalPrivateFileWriter } from "./fs/private-files.ts";
 import { OsHostInfoProvider } from "./host-info.ts";
 import type {
@@ -140,7 +140,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
     random: new SystemRandom(),
     network,
     files: new LocalFileSystem(),
-    inspectDirectory,
+    disks: hostDisks,
     log,
     metrics,
     jobs: new JobSupervisor(realClock),

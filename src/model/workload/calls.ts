@@ -11,6 +11,7 @@ import type {
   VolumeInventory,
   VolumeRow,
 } from "./rows.ts";
+import type { Labels } from "./spec.ts";
 import type {
   EmptyVolumesReport,
   VolumeDirectoryReport,
@@ -54,6 +55,8 @@ export interface AssignedNode {
    */
   readonly observedRole: NodeRole;
   readonly availability: string;
+  /** The node's labels that store a `MountAdoption`. Servers before 0.8.0 omit them. */
+  readonly mountAdoptions?: Labels;
 }
 
 /** The tasks that a node must run, and their dependencies. */

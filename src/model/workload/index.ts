@@ -46,6 +46,7 @@ export * from "./plans.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./process-options.ts";
 export * from "./queries.ts";
 export * from "./query-calls.ts";
+export * from "./required-mounts.ts";
 export * from "./rows.ts";
 export * from "./run-state.ts";
 export { applyRequestSchema } from "./schemas/objects.ts";

@@ -667,7 +667,7 @@ export interface VolumeRow extends Row {
    * data. With `removable`, no service refers to the volume, so a user may delete it in the engine.
    */
   readonly data?: "required" | "removable";
-  /** The encoded `DiskRecord`. Nodes of 0.6.0 store `INODE-BIRTHTIME` once they find files. */
+  /** The mount point, from `formatDiskRecord`. Nodes of 0.6.0 store `INODE-BIRTHTIME`. */
   readonly directoryId?: string;
   /**
    * The slots that mount the volume by its local name and have used it, as `SERVICE.NUMBER`. They

@@ -1,5 +1,5 @@
 // The rules for a volume's record that nodes, the leader and restores share.
-import { type Explanation, explain } from "../explanations.ts";
+import { type Explanation, explain, findPart } from "../explanations.ts";
 import { hasBackupLabels } from "./backup/backups.ts";
 import type { NodeRow, TaskRow, VolumeRow } from "./rows.ts";
 import { ONE_OFF_LABEL } from "./run-state.ts";
@@ -25,7 +25,7 @@ export interface VolumeRequest {
   readonly imagePath?: string | undefined;
 }
 
-/** A node's report of a volume's encoded `DiskRecord`. */
+/** A node's report of a volume's mount point, from `formatDiskRecord`. */
 export interface VolumeDirectoryReport {
   readonly volumeId: string;
   readonly directoryId: string;
@@ -105,35 +105,32 @@ export function isAbsentFromNode(row: VolumeRow, { inventory }: NodeRow): boolea
   return !inventory.volumes.some((volume) => volume.localName === localName);
 }
 
-/** Where a volume's node last found it. */
-interface DiskRecord {
-  readonly mountPoint: string;
-  readonly hasFiles: boolean;
+/**
+ * Encodes the mount point at which a volume's node has found it. Nodes of 0.7.0 need the first
+ * field, and a leader of 0.6.0 accepts only 64 characters, so the node's ID is shortened.
+ */
+export function formatDiskRecord({ binding }: VolumeRow, mountPoint: string): string {
+  return `empty:${binding?.nodeId.slice(-8)}:${mountPoint}`;
 }
 
-/** Shortens the node's ID, because a leader of 0.6.0 accepts only 64 characters. */
-export function formatDiskRecord(
-  { binding }: VolumeRow,
-  { mountPoint, hasFiles }: DiskRecord,
-): string {
-  return `${hasFiles ? "files" : "empty"}:${binding?.nodeId.slice(-8)}:${mountPoint}`;
+/** Returns the recorded mount point, unless another node or 0.6.0 has made the record. */
+export function parseDiskRecord({ binding, directoryId = "" }: VolumeRow): string | undefined {
+  const [, node = "", mountPoint] = /^\w+:([^:]+):(.+)$/s.exec(directoryId) ?? [];
+  return binding?.nodeId.endsWith(node) ? mountPoint : undefined;
 }
 
-/** Returns `undefined` unless the volume's current node has made the record. */
-export function parseDiskRecord({ binding, directoryId = "" }: VolumeRow): DiskRecord | undefined {
-  const [, contents, node = "", mountPoint] = /^(\w+):([^:]+):(.+)$/s.exec(directoryId) ?? [];
-  if (mountPoint === undefined || !binding?.nodeId.endsWith(node)) return undefined;
-  return { mountPoint, hasFiles: contents === "files" };
-}
-
-/** Returns a warning if a volume's new record shows that files are gone, or on another disk. */
+/** Returns a warning if a volume's new record shows that it is on another disk. */
 export function explainDiskChange(row: VolumeRow, next: VolumeRow): Explanation | undefined {
   const [before, after] = [parseDiskRecord(row), parseDiskRecord(next)];
-  if (before === undefined || after === undefined) return undefined;
-  const volume = getVolumeDisplayName(row);
-  if (before.hasFiles && !after.hasFiles) return explain("volume-files-gone", { volume });
-  if (before.mountPoint === after.mountPoint) return undefined;
-  return explain("volume-disk-changed", { volume, text: after.mountPoint });
+  if (before === undefined || after === undefined || before === after) return undefined;
+  return explain("volume-disk-changed", { volume: getVolumeDisplayName(row), text: after });
+}
+
+/** Reports whether a task's message says that it waits for a directory or a mount. */
+export function isAboutDisk(message: Explanation | undefined): boolean {
+  const directoryCodes = ["directory-missing", "directory-replaced"] as const;
+  const mountCodes = ["mount-missing", "mount-replaced", "mount-unknown"] as const;
+  return findPart(message, ...directoryCodes, ...mountCodes) !== undefined;
 }
 
 /** Reports whether a row remains only to remember the disk of a directory that no service uses. */
@@ -141,7 +138,7 @@ export function isReleasedDirectory({ data, spec }: VolumeRow): boolean {
   return data === "removable" && spec.HostPath !== undefined;
 }
 
-/** Returns the row without its `DiskRecord`, so that its node accepts any directory. */
+/** Returns the row without its mount point, so that its node accepts any directory. */
 export function forgetDirectory(row: VolumeRow): VolumeRow {
   const { directoryId: _directoryId, ...rest } = row;
   return rest;

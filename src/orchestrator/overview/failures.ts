@@ -22,11 +22,11 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import {
-  findMissingDirectory,
   hasSlotExhaustedRestarts,
   isRunning,
   isSlowToStart,
   isTaskTerminal,
+  isWaitingForDisk,
   shouldTaskRun,
 } from "../plan/index.ts";
 import { RECENT_FAILURE_WINDOW_MS } from "./limits.ts";
@@ -216,8 +216,7 @@ function listSlotFailures(state: ServiceState, slot: readonly TaskRow[]): readon
 function isBlockedOnNode(task: TaskRow, now: number): boolean {
   const { state, error } = task.status;
   // A supervised task checks its data while it is starting.
-  const hasReason =
-    (state === "preparing" && error !== "") || findMissingDirectory(task) !== undefined;
+  const hasReason = (state === "preparing" && error !== "") || isWaitingForDisk(task);
   return shouldTaskRun(task) && hasReason && isSlowToStart(task, now);
 }
 

@@ -46,6 +46,7 @@ export {
   getSlowStartNote,
   isSlowToStart,
   isUnreadyAcrossStops,
+  isWaitingForDisk,
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "./slow-start.ts";
 export {

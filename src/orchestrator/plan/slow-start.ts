@@ -9,7 +9,12 @@ import {
   readError,
   readMessage,
 } from "../../model/index.ts";
-import { isTaskReady, normalizeMountPath, type TaskRow } from "../../model/workload/index.ts";
+import {
+  isAboutDisk,
+  isTaskReady,
+  normalizeMountPath,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { isTaskScheduled } from "./placement/node-loads.ts";
 
 /** How long a new task may take to pull its image, start and become ready before it is reported. */
@@ -21,10 +26,15 @@ export const BRIEF_WAIT_MS = 30_000;
 export function isSlowToStart(task: TaskRow, now: number): boolean {
   const { status, reason, createdAt, notBefore = 0 } = task;
   if (!isTaskScheduled(task) || status.state === "running") return false;
-  // Only an operator can bring a directory back, so a grace period would hide the outage.
-  if (findMissingDirectory(task) !== undefined) return true;
+  // Only an operator can bring a disk back, so a grace period would hide the outage.
+  if (isWaitingForDisk(task)) return true;
   const since = Math.max(notBefore, reason?.kind === "placed" ? reason.at : createdAt);
   return now - since >= (status.error === "" ? TASK_STARTUP_GRACE_PERIOD_MS : BRIEF_WAIT_MS);
+}
+
+/** Reports whether a task's node has found a directory or a mount missing. */
+export function isWaitingForDisk({ status }: TaskRow): boolean {
+  return [readError(status), ...(status.containers ?? []).map(readMessage)].some(isAboutDisk);
 }
 
 /** Returns the host path or the name of a volume whose data a task's node reports as missing. */

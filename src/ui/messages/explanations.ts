@@ -625,10 +625,6 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "предупреждение: {volume} теперь на диске {text}, где нет прежних записей, если их туда не скопировали",
     zh: "警告：{volume} 现在位于挂载在 {text} 的磁盘上，其中没有未复制过去的先前写入",
   },
-  "volume-files-gone": {
-    ru: "предупреждение: файлы {volume} исчезли, поэтому том запущен пустым",
-    zh: "警告：{volume} 的文件已消失，因此以空卷启动",
-  },
   "volume-started-empty": {
     ru: "предупреждение: том {volume} не найден в Docker и создан пустым",
     zh: "警告：Docker 中找不到卷 {volume}，因此以空卷启动",
@@ -1480,6 +1476,18 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "на узле {node} нет данных {text}",
     zh: "节点 {node} 缺少 {text} 的数据",
   },
+  "mount-missing": {
+    ru: "на узле {node} в {text} ничего не смонтировано, хотя этого требует {label}",
+    zh: "节点 {node} 的 {text} 未挂载任何文件系统，而 {label} 要求挂载",
+  },
+  "mount-replaced": {
+    ru: "в {text} на узле {node} другая файловая система ({to}), а не та, что была там вначале ({from})",
+    zh: "节点 {node} 的 {text} 上的文件系统（{to}）与最初所见的（{from}）不同",
+  },
+  "mount-unknown": {
+    ru: "агент на узле {node} не видит, смонтирован ли {text} на хосте",
+    zh: "节点 {node} 上的代理无法查看主机是否挂载了 {text}",
+  },
   "backup-blocks-tasks": {
     ru: "его задачи остановлены для резервного копирования, которое ожидает: {text}. Чтобы запустить их, выполните: {command}",
     zh: "其任务因备份而停止，备份正在等待 {text}。要启动任务，请运行：{command}",
@@ -1511,6 +1519,14 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "fix-mount": {
     ru: "смонтируйте диск, верните файлы или запустите без них: {command}",
     zh: "请挂载其磁盘或放回文件，或在无数据时启动：{command}",
+  },
+  "fix-mount-replaced": {
+    ru: "снова смонтируйте прежнюю или восстановите резервные копии на новую и примите её: {command}",
+    zh: "请重新挂载原来的文件系统，或将备份恢复到新的文件系统并接受它：{command}",
+  },
+  "fix-mount-unknown": {
+    ru: "запустите агент прямо на Linux-хосте Docker, с доступом к /proc/1, или удалите {label}",
+    zh: "请直接在引擎所在的 Linux 主机上运行代理并允许其访问 /proc/1，或移除 {label}",
   },
   "fix-missing-data": {
     ru: "восстановите их, выберите другую копию из kvorum volume ls или откажитесь от них: {command}",

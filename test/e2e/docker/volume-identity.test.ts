@@ -95,19 +95,18 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     // The API does not show the records, so look for them in the store.
     await untilSucceeds("both directories have their mounts recorded", () =>
       site.shell(
-        `kvorum snapshot save s.snap; test $(zcat s.snap | grep -aoE 'files:.{8}:/' | wc -l) = 2`,
+        `kvorum snapshot save s.snap; test $(zcat s.snap | grep -aoE 'empty:.{8}:/' | wc -l) = 2`,
       ),
     );
     assert.equal(await readStart(), start);
   });
 
-  it("starts without a helper after its logs are deleted, and warns", async (t) => {
+  it("starts without a helper after its logs are deleted", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
     await site.host("h2").engine("image", "prune", "-af");
     await runWhileStopped("rm -r logs");
     assert.equal(await countRows(), "100");
     assert.doesNotMatch(await site.host("h2").engine("images"), /volume-worker/);
-    assert.match(await site.shell("kvorum why shop_db"), /files of \S+logs were gone/);
   });
 
   it("waits after a reboot, saves no backup, and starts once the disk is mounted", async (t) => {
@@ -148,17 +147,19 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
 
   it("restores the backup into the empty directory without --force", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
+    await runWhileStopped("umount pgdisk; mount --bind disk pgdisk");
+    await countRows();
+    // The backup makes the node record the disk now.
+    await site.shell(`kvorum volume backup ${mountPoint}`);
     await runWhileStopped("umount pgdisk");
     await waitForProblem(REPLACED);
     await site.shell("kvorum volume restore --missing");
     assert.equal(await countRows(), "100");
   });
 
-  it("starts without a deleted directory after adopt --empty", async (t) => {
+  it("starts empty after its directory is deleted", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
     await runWhileStopped("rm -r pgdisk");
-    await waitForProblem(/pgdisk is missing on node h2; mount its disk/);
-    await site.shell(`kvorum volume adopt --empty ${mountPoint}@h2`);
     assert.equal(await countTables(), "0");
   });
 
@@ -177,7 +178,7 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     assert.equal(await countTables(), "0");
   });
 
-  it("waits for the files of a named volume until adopt --empty", async (t) => {
+  it("warns at the next backup if a named volume's directory was replaced", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
     assert.match(await deploy("pg"), /data stays in \S+pgdisk@h2/);
     const volume = "h2/d/volumes/shop_pg/_data";
@@ -185,8 +186,7 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     await query("create table orders as select 1");
     await site.shell("kvorum volume backup shop_pg");
     await runWhileStopped(`mv ${volume} lost; mkdir ${volume}`);
-    await waitForProblem(REPLACED);
-    await site.shell("kvorum volume adopt --empty shop_pg");
     assert.equal(await countTables(), "0");
+    assert.match(await site.shell("kvorum volume backup shop_pg 2>&1"), /may have started empty/);
   });
 });

@@ -51,10 +51,10 @@ describe("the recorded directory of a volume", () => {
   });
 
   const shop = { project: "shop", mounts: [bind("/srv/pg")] };
-  const reportDisk = (swarm: VolumeSwarm, mountPoint: string, hasFiles = true) =>
+  const reportDisk = (swarm: VolumeSwarm, mountPoint: string) =>
     recordVolumeDirectory(swarm.context, getRow(swarm).binding?.nodeId ?? "", {
       volumeId: getRow(swarm).id,
-      directoryId: formatDiskRecord(getRow(swarm), { mountPoint, hasFiles }),
+      directoryId: formatDiskRecord(getRow(swarm), mountPoint),
     });
 
   /** Runs a project on h3, takes it down, and removes its files from that host. */
@@ -72,7 +72,7 @@ describe("the recorded directory of a volume", () => {
     await using swarm = await createReleased("/srv");
     await deploy(swarm, "db", shop);
     assert.equal(swarm.hosts("db"), "h3");
-    assert.deepEqual(parseDiskRecord(getRow(swarm)), { mountPoint: "/srv", hasFiles: false });
+    assert.equal(parseDiskRecord(getRow(swarm)), "/srv");
   });
 
   it("ends with down if it is on the root disk", async () => {
@@ -110,12 +110,12 @@ describe("the recorded directory of a volume", () => {
     assert.match(listReasons().join(), /warning: \/srv\/pg is now on the disk at \/srv,/);
   });
 
-  it("gives a task one warning, however often its files vanish", async () => {
+  it("gives a task one warning, however often its disk changes", async () => {
     await using swarm = await VolumeSwarm.create();
     await deploy(swarm, "db", shop);
-    for (const hasFiles of [true, false, true, false]) await reportDisk(swarm, "/", hasFiles);
+    for (const point of ["/", "/srv", "/", "/srv"]) await reportDisk(swarm, point);
     const { reason } = listRows(swarm.view.tasks)[0] ?? assert.fail();
-    assert.equal(reason?.message?.match(/files of \/srv\/pg were gone/g)?.length, 1);
+    assert.equal(reason?.message?.match(/\/srv\/pg is now on the disk/g)?.length, 1);
   });
 });
 

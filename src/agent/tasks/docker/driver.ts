@@ -47,6 +47,7 @@ import {
   PAUSE_GRACE_PERIOD_MS,
   UNHEALTHY_REVIEW_INTERVAL_MS,
 } from "../limits.ts";
+import type { RequiredMountChecker } from "../mounts/required-mounts.ts";
 import { buildContainerConfig } from "./container.ts";
 import { ContainerNameReporter } from "./container-name-reporter.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
@@ -103,6 +104,7 @@ export interface DockerTaskDriverOptions
   readonly clients: Pick<ClientGate, "wait">;
   readonly inventory: Pick<VolumeInventoryReporter, "refresh" | "mustKeep">;
   readonly diskCheck: Pick<VolumeDiskChecker, "findMissingData">;
+  readonly requiredMounts: Pick<RequiredMountChecker, "checkTask">;
   readonly keeper: Pick<VolumeKeeper, "whileReleased">;
   readonly orphanCleaner: OrphanedContainerCleaner;
   readonly nodeId: string;
@@ -152,6 +154,7 @@ export class DockerTaskDriver implements TaskDriver {
       engine,
       options.inventory,
       options.diskCheck,
+      options.requiredMounts,
       options.sendVolumeRequest,
     );
     this.#volumes = new DockerVolumeManager({ ...options, watch: this.#watch, guard: this.#guard });

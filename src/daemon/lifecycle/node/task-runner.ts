@@ -117,7 +117,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     ...{ nodeId, node, backend, directory, platform, logger },
     engine: engineAddress,
     prefetch: (arriving, signal) => runner.prefetch(arriving, signal),
-    findMissingData: (volume, signal) => runner.findMissingData(volume, signal),
+    findMissingData: (volume, signal, points) => runner.findMissingData(volume, signal, points),
     refreshInventory: () => runner.refreshInventory(),
     whileReleased: (volume, remove) => runner.whileVolumeReleased(volume, remove),
   });

@@ -98,6 +98,8 @@ export interface BackupGrant {
   readonly notBefore?: number | undefined;
   /** The working tasks that a backup stops, whose images and files the node must have first. */
   readonly arriving?: readonly ArrivingTask[] | undefined;
+  /** The mount points that the volume's services declare. Leaders before 0.8.0 omit them. */
+  readonly requiredMounts?: readonly string[] | undefined;
   /** Where a backup's hook must run, or why it cannot. */
   readonly hook?:
     | { readonly taskId: string; readonly container: string }

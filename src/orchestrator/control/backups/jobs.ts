@@ -48,6 +48,7 @@ import type { Transaction } from "../transaction.ts";
 import { findCompanions, listPlacementWarnings } from "../volumes/companions.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { listVolumeServices, listVolumeTasks } from "../volumes/references.ts";
+import { listVolumeMounts } from "../volumes/required-mounts.ts";
 import { listHookTasks, locateHook } from "./hooks.ts";
 import { putRecovery } from "./recovery.ts";
 import { checkCanStartJob, releaseFailedRestore, requireVolume } from "./requests.ts";
@@ -107,7 +108,8 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
   const stopsTasks = job.kind === "backup" && parseBackupPolicy(row).stopsTasks;
   const stopped = stopsTasks ? listVolumeTasks(view, row).filter(isWorking) : [];
   const arriving = stopped.map((task) => toArrivingTask(view, task));
-  return { volume: row, job, ...origin, series: series.id, hook, notBefore, arriving };
+  const needs = { arriving, requiredMounts: listVolumeMounts(view, row) };
+  return { volume: row, job, ...origin, series: series.id, hook, notBefore, ...needs };
 }
 
 /**

@@ -14,8 +14,10 @@ import {
   listSlotStorage,
   mayReplaceVolume,
   type NodeRow,
+  normalizeMountPath,
   parseDiskRecord,
   protectStaleCopies,
+  type ServiceRow,
   toVolumeNodeRef,
   type VolumeChange,
   type VolumeRow,
@@ -24,6 +26,7 @@ import type { WorkloadStateView } from "../../../server/state/index.ts";
 import {
   bindSlots,
   chooseAdoptingSlot,
+  isTaskLive,
   needsScheduling,
   omitStoreMetadata,
 } from "../../plan/index.ts";
@@ -34,6 +37,7 @@ import { findCompanionNode, findCompanions, listPlacementWarnings } from "./comp
 import { rebindVolumes } from "./rebind.ts";
 import { checkVolumeIsIdle, findVolume, findVolumeOnNode, isDataMissing } from "./references.ts";
 import { describeVolumeUse } from "./remove.ts";
+import { adoptMount, listDeclaringServices } from "./required-mounts.ts";
 
 type AdoptRequest = ControlRequest<"Volume.Adopt">;
 
@@ -42,7 +46,9 @@ export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly V
   if (request.targets.length === 0) throw createBadRequestError("name the volume to adopt");
   if (request.from !== undefined && (request.targets.length !== 1 || request.empty === true))
     throw createBadRequestError("--from needs exactly one volume, and excludes --empty");
-  const changes = request.targets.map((target) => adoptVolume(tx, target, request));
+  const changes = request.targets.map(
+    (target) => adoptMountPoint(tx, target, request) ?? adoptVolume(tx, target, request),
+  );
   // Check last, because one request can give all volumes of a task a new node.
   return changes.map((change) => {
     const [row] = findVolumes(tx.view, `${change.name}@${change.node}`);
@@ -50,6 +56,41 @@ export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly V
     const warnings = [...(change.warnings ?? []), ...placement];
     return warnings.length === 0 ? change : { ...change, warnings };
   });
+}
+
+/** Returns `undefined` unless a service declares the target as a mount point. */
+function adoptMountPoint(
+  tx: Transaction,
+  target: string,
+  request: AdoptRequest,
+): VolumeChange | undefined {
+  if (!target.startsWith("/") || request.from !== undefined) return undefined;
+  const { view } = tx;
+  const [, path = target, hostname] = /^(.+)@([^@/]+)$/.exec(target) ?? [];
+  const point = normalizeMountPath(path);
+  const services = listDeclaringServices(view, point);
+  if (services.length === 0) return undefined;
+  const rows = findVolumes(view, point);
+  const tasks = services.flatMap(({ id }) => view.tasksOfService(id)).filter(isTaskLive);
+  const nodeIds = [...tasks, ...rows.flatMap(({ binding }) => binding ?? [])].flatMap(
+    ({ nodeId }) => nodeId || [],
+  );
+  const chosen = request.node ?? hostname ?? (new Set(nodeIds).size === 1 ? nodeIds[0] : undefined);
+  if (chosen === undefined)
+    throw createBadRequestError(`choose the node of the mount point ${point} with --node`);
+  const node = findNode(view, chosen);
+  const isEmpty = request.empty === true;
+  adoptMount(tx, point, node, isEmpty);
+  // The path can also be a volume's directory. Only `--node` takes that volume from another node.
+  const isChoice = request.node !== undefined;
+  if (rows.some(({ binding }) => isChoice || binding?.nodeId === node.id))
+    return adoptVolume(tx, point, { ...request, node: node.id });
+  if (isChoice && listWaitingSlots(tx.view, point, node).length > 0)
+    return adoptVolume(tx, point, request);
+  const warnings = [
+    `if a disk is missing at ${point}, mounting it later hides everything that is written until then, so stop the service and copy those files first`,
+  ];
+  return { name: point, node: getNodeHostname(node), ...(isEmpty && { warnings }) };
 }
 
 function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): VolumeChange {
@@ -85,8 +126,8 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
     tx.put("volumes", { ...omitStoreMetadata(adopted), binding });
   }
   const rebound = tx.view.volumes.get(row.id) ?? adopted;
-  // Keep the directory ID when adopting a copy on another node, so that an empty copy counts as
-  // missing data.
+  // Keep the directory ID when adopting a copy on another node, so that an absent directory counts
+  // as missing data.
   const expectsFiles = request.empty !== true && row.binding?.nodeId !== node.id;
   const stored = expectsFiles ? rebound : forgetDirectory(rebound);
   // The backups were made of other data, so new ones must not expire them.
@@ -105,7 +146,7 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
 
 /** Warns that the disk which a volume is about to do without must not simply be mounted again. */
 function listHiddenWriteWarnings(row: VolumeRow, node: NodeRow): readonly string[] {
-  const { mountPoint = "/" } = parseDiskRecord(row) ?? {};
+  const mountPoint = parseDiskRecord(row) ?? "/";
   if (mountPoint === "/" || row.binding?.nodeId !== node.id) return [];
   return [
     `${getVolumeDisplayName(row)} was on the disk at ${mountPoint}; if that disk is missing, mounting it later hides everything that is written until then, so stop the service and copy those files first`,
@@ -177,14 +218,7 @@ function bindWaitingSlots(tx: Transaction, localName: string, node: NodeRow): bo
   const binding = { ...toVolumeNodeRef(node.id, node), index: view.index };
   const rows = findVolumes(view, localName);
   let hasBound = false;
-  for (const service of listRows(view.services)) {
-    const slots = view
-      .tasksOfService(service.id)
-      .filter((task) => needsScheduling(task) && task.slot > 0)
-      .filter((task) =>
-        listSlotStorage(service, task, node).some((one) => one.localName === localName),
-      )
-      .map(({ slot }) => slot);
+  for (const { service, slots } of listWaitingSlots(view, localName, node)) {
     const chosen = chooseAdoptingSlot(view, service, slots, { hostname: binding.hostname, rows });
     if (chosen === undefined) continue;
     tx.put("services", omitStoreMetadata(bindSlots(service, [chosen], binding)));
@@ -192,6 +226,24 @@ function bindWaitingSlots(tx: Transaction, localName: string, node: NodeRow): bo
   }
   if (hasBound || !localName.startsWith("/") || rows.length > 0) return hasBound;
   throw createNotFoundError(`no service is waiting for the directory ${localName}`);
+}
+
+/** Returns the services that mount a name in slots that have no node yet, with those slots. */
+function listWaitingSlots(
+  view: WorkloadStateView,
+  localName: string,
+  node: NodeRow,
+): readonly { readonly service: ServiceRow; readonly slots: readonly number[] }[] {
+  return listRows(view.services).flatMap((service) => {
+    const slots = view
+      .tasksOfService(service.id)
+      .filter((task) => needsScheduling(task) && task.slot > 0)
+      .filter((task) =>
+        listSlotStorage(service, task, node).some((one) => one.localName === localName),
+      )
+      .map(({ slot }) => slot);
+    return slots.length === 0 ? [] : [{ service, slots }];
+  });
 }
 
 /** Builds the row of data that has none. It gets its owner when a task starts with it. */

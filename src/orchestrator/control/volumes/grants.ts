@@ -77,7 +77,7 @@ export async function judgeVolumeRequest(
   });
 }
 
-/** Records a volume's disk unless the report is outdated, and notes lost or hidden files for `why`. */
+/** Records a volume's disk unless the report is outdated, and notes hidden files for `why`. */
 export async function recordVolumeDirectory(
   context: OrchestratorContext,
   nodeId: string,

@@ -44,7 +44,7 @@ export function rebindVolumes(
       ...rest,
       binding,
       data: "required",
-      // Keeping the old ID makes the new node refuse an empty directory. A move needs no such
+      // Keeping the old ID makes the new node refuse a missing directory. A move needs no such
       // check, because it has verified its copy.
       ...(!isMove && row.directoryId && { directoryId: row.directoryId }),
       generation: (row.generation ?? 0) + 1,

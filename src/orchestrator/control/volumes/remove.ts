@@ -233,8 +233,8 @@ export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): voi
     if (other.id !== service.id)
       for (const { id } of iterateServiceVolumes(tx.view, other)) released.delete(id);
   for (const row of [...released.values()].slice(0, MAX_VOLUMES_RELEASED_WITH_SERVICE)) {
-    const { mountPoint = "/" } = parseDiskRecord(row) ?? {};
-    const directoryId = formatDiskRecord(row, { mountPoint, hasFiles: false });
+    const mountPoint = parseDiskRecord(row) ?? "/";
+    const directoryId = formatDiskRecord(row, mountPoint);
     const record = mountPoint === "/" ? forgetDirectory(row) : { ...row, directoryId };
     const unused = { ...omitStoreMetadata(record), data: "removable" as const };
     if (row.spec.HostPath === undefined) {

@@ -7,6 +7,7 @@ import {
 } from "../../../model/kubernetes/index.ts";
 import {
   generateSwarmId,
+  SERVICE_OPTION_LABELS,
   type ServiceRow,
   type ServiceSpec,
   type TaskRow,
@@ -104,9 +105,11 @@ function* buildServiceSpec(
   row: ServiceRow | undefined,
 ): Steps<ServiceSpec | undefined> {
   const { object, pod, service } = workload;
+  const label = SERVICE_OPTION_LABELS.requiredMounts;
+  const mountPoints = pod.template.metadata?.annotations?.[label];
   const header = {
     Name: row?.spec.Name ?? chooseServiceName(pass, object),
-    Labels: {},
+    Labels: mountPoints === undefined ? {} : { [label]: mountPoints },
     Namespace: pass.namespace,
     Owner: toObjectOwner(object),
     ...service,

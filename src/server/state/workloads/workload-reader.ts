@@ -21,6 +21,7 @@ import {
   type RouteRow,
   type SecretRow,
   type ServiceRow,
+  selectMountAdoptions,
   type TaskRow,
   type VolumeRow,
   type WorkloadRows,
@@ -392,11 +393,13 @@ function taskTables({
 }
 
 function assignedNode({ id, spec, observedRole }: NodeRow): AssignedNode {
+  const mountAdoptions = selectMountAdoptions(spec.Labels);
   return {
     id,
     role: spec.Role,
     observedRole: observedRole ?? spec.Role,
     availability: spec.Availability,
+    ...(mountAdoptions && { mountAdoptions }),
   };
 }
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
 import { VolumeBackupRunner } from "../../../../src/agent/backup/index.ts";
 import type { JobContext } from "../../../../src/agent/backup/volume-jobs.ts";
-import type { TaskError } from "../../../../src/agent/tasks/errors.ts";
+import { TaskError } from "../../../../src/agent/tasks/errors.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { RpcBackend } from "../../../../src/model/index.ts";
@@ -40,6 +40,9 @@ export class Fixture implements AsyncDisposable {
   dataId: string | undefined;
   /** The result of comparing the volume with its record. */
   missingData: TaskError | undefined;
+  /** A mount point at which nothing is mounted. */
+  unmounted = "";
+  onHook = (): void => undefined;
   isLocked = false;
   isConsistent = true;
   hasUnreadableBackup = false;
@@ -93,9 +96,13 @@ export class Fixture implements AsyncDisposable {
       repository: this.#createRepository(),
       volumes: this.#createVolumes(scope),
       refreshInventory: async () => undefined,
-      findMissingData: async () => this.missingData,
+      findMissingData: async (_volume, _signal, points = []) =>
+        points.includes(this.unmounted) ? new TaskError("nothing is mounted") : this.missingData,
       prefetch: () => this.onPrefetch(),
-      runHook: async () => this.hookFailure,
+      runHook: async () => {
+        this.onHook();
+        return this.hookFailure;
+      },
     });
   }
 

@@ -390,6 +390,40 @@ describe("a volume with an empty directory in place of its data", () => {
     assert.equal(fixture.backups.length, 1);
   });
 
+  it("is not backed up while a mount that its service declares is missing", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const labels = { "kvorum.volumes.mounts": "/srv" };
+    await fixture.swarm.deploy("db", { labels, mounts: [volume("data")] });
+    fixture.unmounted = "/srv";
+    assert.equal(await fixture.request("backup"), "nothing is mounted");
+    assert.deepEqual(fixture.backups, []);
+  });
+
+  it("counts as empty even if its hook would write to it", async () => {
+    await using fixture = await Fixture.create({ "kvorum.backup.hook": "dump" });
+    await fixture.request("backup");
+    fixture.totalBytes = 0;
+    fixture.onHook = () => {
+      fixture.totalBytes = 4096;
+    };
+    assert.match((await fixture.request("backup")) ?? "", /the volume is empty/);
+    assert.deepEqual([fixture.backups.length, fixture.totalBytes], [1, 0]);
+  });
+
+  it("is backed up with a warning if a program has filled a new directory", async () => {
+    await using fixture = await Fixture.create(STOP);
+    for (const [dataId, warns] of [
+      ["old", false],
+      ["new", true],
+      ["new", false],
+    ] as const) {
+      fixture.dataId = dataId;
+      assert.equal(await fixture.request("backup"), undefined);
+      const warnings = String(fixture.row.backup?.outcome?.warnings);
+      assert.equal(/replaced since backup 0000 .* started empty/.test(warnings), warns);
+    }
+  });
+
   it("is backed up only after adopt, with a warning, even if the agent cannot see it", async () => {
     await using fixture = await Fixture.create(STOP);
     await fixture.request("backup");

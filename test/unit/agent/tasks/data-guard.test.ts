@@ -11,6 +11,7 @@ import {
 } from "../../../../src/model/workload/index.ts";
 import { supervisedTask } from "./supervised.ts";
 
+const MOUNTS_LABEL = "kvorum.volumes.mounts";
 const HERE = { nodeId: "n1", agentId: "a1", hostname: "h1", index: 1 };
 const DATA: Mount = { Type: "volume", Source: "data", Target: "/data" };
 const BIND: Mount = { Type: "bind", Source: "/srv/db", Target: "/db" };
@@ -48,7 +49,15 @@ function createGuard(Mounts: readonly Mount[], fields: Partial<TaskRow> = {}, vo
   const guard = new VolumeDataGuard(
     engine as unknown as DockerClient,
     { refresh: async () => void calls.push("report") },
-    { findMissingData: async ({ id }) => void calls.push(`check ${id}`) },
+    {
+      findMissingData: async ({ id }, _signal, facts) =>
+        void calls.push(`check ${id}${facts?.propagatesMounts ? " with its own mounts" : ""}`),
+    },
+    {
+      checkTask: async ({ serviceLabels }) => {
+        if (MOUNTS_LABEL in serviceLabels) throw new Error("nothing is mounted");
+      },
+    },
     async ({ action, localName }) => {
       calls.push(`ask to ${action} ${localName}`);
       return { known: true };
@@ -71,11 +80,39 @@ function createGuard(Mounts: readonly Mount[], fields: Partial<TaskRow> = {}, vo
     createTaskVolume: (name: string) =>
       guard.createTaskVolume(work, name, create, signal).then(listCalls),
     prepare: () => guard.prepare(work, spec, signal).then(listCalls),
+    listPreparedMounts: async () => (await guard.prepare(work, spec, signal)).Mounts,
     admitStart: () => guard.admitStart(work, spec, signal).then(listCalls),
   };
 }
 
 describe("the guard of a container's data", () => {
+  it("checks the declared mounts at each step, even for a task without volumes", async () => {
+    const guard = createGuard([], { serviceLabels: { [MOUNTS_LABEL]: "/srv" } });
+    for (const step of [guard.checkVolumes, guard.prepare, guard.admitStart])
+      await assert.rejects(step(), /nothing is mounted/);
+  });
+
+  it("tells the check if a container's own mounts reach the host", async () => {
+    const guard = createGuard([{ ...BIND, BindOptions: { Propagation: "rshared" } }], ATTACHED);
+    for (const step of [guard.checkVolumes, guard.prepare, guard.admitStart])
+      assert.equal((await step())[0], "check directory with its own mounts");
+  });
+
+  it("lets the engine create a backed-up directory only on a node that has had it", async () => {
+    const mount = { ...BIND, BindOptions: { CreateMountpoint: true } };
+    const mayCreate = async (directoryId: string) => {
+      const row = {
+        ...ROWS[2],
+        data: "required",
+        backup: { savedAt: 1 },
+        directoryId,
+      } as VolumeRow;
+      const mounts = await createGuard([mount], {}, [row]).listPreparedMounts();
+      return mounts?.[0]?.BindOptions?.CreateMountpoint;
+    };
+    assert.deepEqual([await mayCreate("files:n1:/"), await mayCreate("files:n2:/")], [true, false]);
+  });
+
   it("checks a volume before creating it, and again before the container starts", async () => {
     const guard = createGuard([DATA]);
     assert.deepEqual(await guard.prepare(), [

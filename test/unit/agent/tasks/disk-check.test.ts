@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { realpathSync, statSync } from "node:fs";
+import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { VolumeDiskChecker } from "../../../../src/agent/tasks/docker/data/disk-check.ts";
+import { HostMountReader } from "../../../../src/agent/tasks/mounts/host-mounts.ts";
 import { DockerApiError, type DockerClient } from "../../../../src/lib/docker-client/index.ts";
-import { inspectDirectory } from "../../../../src/lib/platform/fs/directory-state.ts";
+import { hostDisks } from "../../../../src/lib/platform/fs/host-disks.ts";
 import type { FileSystem, Job, Logger } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import {
@@ -25,6 +26,7 @@ interface Change {
   /** The agent's mounts, if they differ from the host's. */
   readonly ownMounts?: Mounts;
   readonly row?: Partial<VolumeRow>;
+  readonly facts?: Parameters<VolumeDiskChecker["findMissingData"]>[2];
 }
 
 const BACKED_UP = { backup: { savedAt: 1 } };
@@ -34,7 +36,7 @@ const EMPTY = "rm srv/data/rows";
 const REPLACE = "mv srv/data old; mkdir srv/data";
 const UNMOUNTED =
   /the data .* is missing on node h1.*mount its disk at .*\/srv, .*adopt --empty data/;
-const VANISHED = /is missing on node h1.*put the files back.*adopt --empty data/;
+const NEW_NODE = /is missing on node h1.*put the files back.*adopt --empty data/;
 
 /** Creates a host with real files and a fake /proc. `data` links to a directory on the disk `srv`. */
 function createHost(test: TestContext) {
@@ -57,7 +59,7 @@ function createHost(test: TestContext) {
     list: async () => ["1", "7", "self"],
     read: async (name: string) => Buffer.from(proc.get(name) ?? ""),
   };
-  const platform = { inspectDirectory, files: files as unknown as FileSystem };
+  const disks = { ...hostDisks };
   const engine = { address: { socketPath: "engine" }, inspect: async () => ({ Mountpoint: path }) };
   const spec = { Name: "data", HostPath: path, Labels: {} };
   const row = { id: "v1", spec, binding: BINDING, data: "required" } as VolumeRow;
@@ -65,7 +67,8 @@ function createHost(test: TestContext) {
   const clock = new SkippingClock();
   const job = { run: (pass: () => unknown) => pass(), [Symbol.dispose]: () => undefined } as Job;
   const checker = new VolumeDiskChecker(scope, {
-    ...{ nodeId: "n1", clock, platform },
+    ...{ nodeId: "n1", clock },
+    host: new HostMountReader({ clock, disks, files: files as unknown as FileSystem }),
     engine: engine as unknown as DockerClient,
     monitor: { localDirectory: join(root, "srv"), addJob: () => job },
     logger: { warn: () => state.warnings++ } as unknown as Logger,
@@ -84,17 +87,17 @@ function createHost(test: TestContext) {
     proc.set("/proc/1/mountinfo", formatMounts(mounts));
     proc.set("/proc/self/mountinfo", formatMounts(ownMounts));
     state.row = { ...state.row, ...change.row };
-    return (await checker.findMissingData(state.row, scope.signal))?.message ?? "";
+    return (await checker.findMissingData(state.row, scope.signal, change.facts))?.message ?? "";
   };
-  return { path, run, proc, platform, engine, state, clock, checker, check };
+  return { run, proc, disks, engine, state, clock, checker, check };
 }
 
 describe("ordinary work on directories and disks", () => {
   const cases: readonly (readonly [work: string, warnings: number, change: Change])[] = [
-    ["rotating a log directory", 1, { script: REPLACE }],
-    ["a fresh checkout", 1, { script: `${REPLACE}; touch data/.gitkeep` }],
-    ["deleting a cache directory", 1, { script: "rm -r srv/data" }],
-    ["an empty spool with another device number", 1, { script: EMPTY, mounts: { srv: "8:2" } }],
+    ["rotating a log directory", 0, { script: REPLACE }],
+    ["emptying a backed-up inbox", 0, { script: EMPTY, row: BACKED_UP }],
+    ["deleting a backed-up directory", 0, { script: "rm -r srv/data", row: BACKED_UP }],
+    ["an empty spool with another device number", 0, { script: EMPTY, mounts: { srv: "8:2" } }],
     [
       "a new disk at the same mount point",
       0,
@@ -128,10 +131,23 @@ describe("ordinary work on directories and disks", () => {
       assert.equal(state.warnings, warnings);
     });
 
+  it("blocks nothing if 0.7.0 has recorded files that are gone", async (test) => {
+    const { check } = createHost(test);
+    const row = { ...BACKED_UP, directoryId: "files:n1:/" };
+    assert.equal(await check({ script: EMPTY, mounts: {}, row }), "");
+  });
+
   it("blocks nothing after a tmpfs is removed", async (test) => {
     const { check } = createHost(test);
     await check({ mounts: { srv: "0:9 tmpfs" } });
     assert.equal(await check({ script: EMPTY, mounts: {} }), "");
+  });
+
+  it("blocks nothing after a task has removed its own mount", async (test) => {
+    const { check } = createHost(test);
+    await check({ mounts: { "srv/data": "0:50 fuse.rclone" } });
+    assert.equal(await check({ mounts: {}, facts: { propagatesMounts: true } }), "");
+    assert.match(await check({ mounts: {} }), /mount its disk at .*srv\/data,/);
   });
 
   it("blocks nothing if the agent runs in a container", async (test) => {
@@ -150,19 +166,16 @@ describe("the check of a volume's disk", () => {
     ["a named volume lacks its disk", UNMOUNTED, { mounts: {}, row: NAMED }],
     ["the disk is missing after down", UNMOUNTED, { mounts: {}, row: { data: "removable" } }],
     ["only the agent still has the mount", UNMOUNTED, { mounts: {}, ownMounts: { srv: "8:1" } }],
-    ["a backed-up directory is deleted", VANISHED, { script: "rm -r srv/data", row: BACKED_UP }],
     [
-      "backed-up files vanish",
-      VANISHED,
-      { script: `${EMPTY}; mkdir data/lost+found`, row: BACKED_UP },
+      "a mount above its own is missing",
+      UNMOUNTED,
+      { mounts: {}, facts: { propagatesMounts: true } },
     ],
     [
-      "backed-up files vanish from a directory that the agent's unit binds",
-      VANISHED,
-      { script: EMPTY, ownMounts: { "srv/data": "8:1 ext4 /data" }, row: BACKED_UP },
+      "its new node lacks the directory",
+      NEW_NODE,
+      { script: "rm -r srv/data", row: { directoryId: "files:n2:/" } },
     ],
-    ["another node had the files", VANISHED, { script: EMPTY, row: { directoryId: "files:n2:/" } }],
-    ["0.6.0 found files elsewhere", VANISHED, { script: REPLACE, row: { directoryId: "0-1" } }],
   ];
   for (const [condition, error, change] of cases)
     it(`keeps a task waiting if ${condition}`, async (test) => {
@@ -187,8 +200,8 @@ describe("the check of a volume's disk", () => {
   });
 
   it("converts the record of 0.6.0 for a directory that its workload has emptied", async (test) => {
-    const { check, path } = createHost(test);
-    const directoryId = `${statSync(path, { bigint: true }).ino}-1-2049`;
+    const { check } = createHost(test);
+    const directoryId = "12-1-2049";
     assert.equal(await check({ script: EMPTY, row: { directoryId } }), "");
     assert.match(await check({ mounts: {} }), UNMOUNTED);
   });
@@ -203,9 +216,9 @@ describe("the check of a volume's disk", () => {
   });
 
   it("finds a missing disk while a file system hangs", async (test) => {
-    const { check, platform, clock } = createHost(test);
+    const { check, disks, clock } = createHost(test);
     await check();
-    platform.inspectDirectory = () => new Promise(() => undefined);
+    disks.inspectDirectory = () => new Promise(() => undefined);
     const results: string[] = [];
     void check({ mounts: {} }).then((result) => results.push(result));
     await clock.skipUntil("the check ends", () => results.length > 0);
@@ -218,13 +231,20 @@ describe("the check of a volume's disk", () => {
     assert.equal(state.row.directoryId, undefined);
   });
 
-  it("records the disk, and later the files, without a start", async (test) => {
-    const { check, checker, clock, run, state } = createHost(test);
-    await check({ script: EMPTY });
+  it("keeps another node's record until an unreachable directory is known to exist", async (test) => {
+    const { check, disks, state } = createHost(test);
+    disks.inspectDirectory = async (realPath) => ({ realPath, contents: "unknown" });
+    await check({ row: { directoryId: "files:n2:/" } });
+    assert.equal(parseDiskRecord(state.row), undefined);
+    await check({ facts: { isCreated: true } });
+    assert.equal(parseDiskRecord(state.row), "/");
+  });
+
+  it("records the disk without a start", async (test) => {
+    const { check, checker, clock, state } = createHost(test);
+    await check();
     state.row = forgetDirectory(state.row);
     checker.follow([state.row]);
-    await clock.skipUntil("it has a disk", () => parseDiskRecord(state.row)?.hasFiles === false);
-    run("touch data/rows");
-    await clock.skipUntil("it has files", () => parseDiskRecord(state.row)?.hasFiles === true);
+    await clock.skipUntil("it has a disk", () => parseDiskRecord(state.row) !== undefined);
   });
 });

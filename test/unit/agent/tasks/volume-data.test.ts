@@ -50,6 +50,7 @@ async function prepare(
           ? createMissingDataError(LocalName, LocalName)
           : undefined,
     },
+    { checkTask: async () => undefined },
     async (request) => {
       requests.push(`${request.action} ${request.localName}`);
       return answer(request);

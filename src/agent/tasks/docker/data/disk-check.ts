@@ -1,12 +1,5 @@
-import { join, relative } from "node:path";
-import {
-  type DirectoryState,
-  type Platform,
-  RecurringTask,
-} from "../../../../lib/platform/index.ts";
+import { RecurringTask } from "../../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../../lib/util/assert.ts";
-import { raceWithAbortSignal } from "../../../../lib/util/async/abort.ts";
-import { SerialQueue } from "../../../../lib/util/async/serial-queue.ts";
 import type { Scope } from "../../../../lib/util/scope.ts";
 import { quoteShellWord } from "../../../../lib/util/shell.ts";
 import { explain, joinExplanations } from "../../../../model/index.ts";
@@ -18,54 +11,45 @@ import {
   getVolumeDisplayName,
   getVolumeLocalName,
   isEngineManagedVolume,
-  isVolumeBackedUp,
   isVolumeHeld,
   parseDiskRecord,
   type VolumeRow,
 } from "../../../../model/workload/index.ts";
 import { StartDeferredError, type TaskError } from "../../errors.ts";
+import {
+  type HostMountReader,
+  type HostPath,
+  isWithinDirectory,
+} from "../../mounts/host-mounts.ts";
 import { isDockerErrorWithStatus } from "../errors.ts";
 import type { EngineMonitor } from "../monitor.ts";
 import type { VolumeInventoryOptions } from "../volume-inventory.ts";
 import { createMissingDataError } from "./volume-grants.ts";
 
-/** The pause between checks of the volumes without recorded files doubles within these limits. */
+/** The pause between checks of the volumes without a record doubles within these limits. */
 const MIN_PAUSE_MS = 1_000;
 const MAX_PAUSE_MS = 300_000;
-/** After this long, or with a full queue, a directory's contents count as unknown. */
-const INSPECTION_TIMEOUT_MS = 5_000;
-const MAX_QUEUED_INSPECTIONS = 1_000;
 
-interface MountEntry {
-  readonly point: string;
-  /** The device, and the directory of it that is mounted. */
-  readonly source: string;
-  readonly isMemory: boolean;
-}
-
-interface HostPath {
-  /** The mount that holds the path. */
-  readonly mount: MountEntry;
-  readonly mounts: readonly MountEntry[];
-  /** Absent if the directory does not respond, or if the agent sees another one than the host. */
-  readonly directory: DirectoryState | undefined;
+/** What the caller of a check knows about the container that mounts the volume. */
+interface VolumeMountFacts {
+  /** Whether the container's own mounts appear on the host, as with `rshared`. */
+  readonly propagatesMounts?: boolean;
+  /** Whether the engine has created the container, and so has found its directories. */
+  readonly isCreated?: boolean;
 }
 
 interface DiskCheckOptions
   extends Pick<VolumeInventoryOptions, "engine" | "nodeId" | "port" | "clock" | "logger"> {
-  readonly platform: Pick<Platform, "inspectDirectory" | "files">;
+  readonly host: HostMountReader;
   readonly monitor: Pick<EngineMonitor, "localDirectory" | "addJob">;
 }
 
 /** Has the leader record the mount of each volume, and compares volumes with their records. */
 export class VolumeDiskChecker {
   readonly #options: DiskCheckOptions;
-  /** Keeps hung file systems from occupying more than one thread of the pool that storage uses. */
-  readonly #queue = new SerialQueue(MAX_QUEUED_INSPECTIONS);
   readonly #task: RecurringTask;
   #unrecorded: ReadonlyMap<string, VolumeRow> = new Map();
   #pauseMs = MAX_PAUSE_MS;
-  #isOnEngineHost = false;
 
   constructor(scope: Scope, options: DiskCheckOptions) {
     const job = options.monitor.addJob("volume identification");
@@ -80,9 +64,9 @@ export class VolumeDiskChecker {
     );
   }
 
-  /** Keeps checking the assigned volumes until their records say that they have files. */
+  /** Keeps checking the assigned volumes until their mount points are recorded. */
   follow(volumes: readonly VolumeRow[]): void {
-    const rows = volumes.filter((row) => this.#mayRecord(row) && !parseDiskRecord(row)?.hasFiles);
+    const rows = volumes.filter((row) => this.#mayRecord(row) && !parseDiskRecord(row));
     const hasNewRow = rows.some(({ id }) => !this.#unrecorded.has(id));
     this.#unrecorded = new Map(rows.map((row) => [row.id, row]));
     if (!hasNewRow) return;
@@ -91,8 +75,12 @@ export class VolumeDiskChecker {
   }
 
   /** Returns an error with a remedy if a volume's tasks must wait. This needs no server. */
-  async findMissingData(row: VolumeRow, signal: AbortSignal): Promise<TaskError | undefined> {
-    const { engine, monitor, nodeId } = this.#options;
+  async findMissingData(
+    row: VolumeRow,
+    signal: AbortSignal,
+    { propagatesMounts = false, isCreated = false }: VolumeMountFacts = {},
+  ): Promise<TaskError | undefined> {
+    const { engine, host, monitor, nodeId } = this.#options;
     const isUnused = row.data !== "required" && row.directoryId === undefined;
     if (row.binding?.nodeId !== nodeId || isUnused) return undefined;
     // Volumes on devices, exports and plugins have no path to check. Their mounts fail instead.
@@ -111,41 +99,17 @@ export class VolumeDiskChecker {
       path = `${monitor.localDirectory}/volumes`;
     }
     if (path === undefined || engine.address.socketPath === undefined) return undefined;
-    const found = await this.#locate(path);
-    const error = found && findReasonToWait(row, found);
-    if (found && error === undefined && this.#mayRecord(row)) this.#record(row, found);
+    const found = (await host.seesEngine()) ? await host.locate(path) : undefined;
+    if (found === undefined) return undefined;
+    // The task may be the one that mounts a file system on its own directory.
+    const recorded = parseDiskRecord(row);
+    if (propagatesMounts && recorded === found.realPath) return undefined;
+    const error = findReasonToWait(row, found);
+    // The record of an earlier node must stay until the directory is known to exist on this one.
+    const isOfOtherNode = recorded === undefined && row.directoryId?.includes(":") === true;
+    const mayBeAbsent = isOfOtherNode && found.directory?.contents === "unknown" && !isCreated;
+    if (error === undefined && this.#mayRecord(row) && !mayBeAbsent) this.#record(row, found);
     return error;
-  }
-
-  /** Returns `undefined` if the agent cannot see the engine's host, as in a container. */
-  async #locate(path: string): Promise<HostPath | undefined> {
-    const { platform, clock } = this.#options;
-    this.#isOnEngineHost ||= platform.inspectDirectory !== undefined && (await this.#seesEngine());
-    if (!this.#isOnEngineHost) return undefined;
-    const timeout = new AbortController();
-    using _timer = clock.after(INSPECTION_TIMEOUT_MS, () => timeout.abort());
-    // Read the directory before the mount table, because that triggers an automount.
-    const inspection = this.#queue.run(async () => platform.inspectDirectory?.(path));
-    const seen = await raceWithAbortSignal(inspection, timeout.signal).catch(crashOnBug);
-    const realPath = seen?.realPath ?? path;
-    const mounts = parseMounts(await this.#read("/proc/1/mountinfo"));
-    const mount = findMount(mounts, realPath);
-    // A systemd unit can have a mount namespace of its own.
-    const own = findMount(parseMounts(await this.#read("/proc/self/mountinfo")), realPath);
-    if (mount === undefined || own === undefined) return undefined;
-    const resolve = ({ source, point }: MountEntry) => join(source, relative(point, realPath), ".");
-    return { mount, mounts, directory: seen && resolve(own) === resolve(mount) ? seen : undefined };
-  }
-
-  async #seesEngine(): Promise<boolean> {
-    const names = (await this.#options.platform.files.list("/proc").catch(crashOnBug)) ?? [];
-    for (const pid of names.filter(Number))
-      if (/^(dockerd|podman)/.test(await this.#read(`/proc/${pid}/comm`))) return true;
-    return false;
-  }
-
-  async #read(path: string): Promise<string> {
-    return String((await this.#options.platform.files.read(path).catch(crashOnBug)) ?? "");
   }
 
   /** A restore or an import may be replacing the files of a held volume. */
@@ -155,23 +119,26 @@ export class VolumeDiskChecker {
 
   #record(row: VolumeRow, { mount, directory }: HostPath): void {
     const { logger, nodeId, port } = this.#options;
-    if (parseDiskRecord(row) !== undefined && directory === undefined) return;
-    const hasFiles = directory?.contents === "data";
-    const mountPoint = mount.isMemory ? "/" : mount.point;
-    const directoryId = formatDiskRecord(row, { mountPoint, hasFiles });
+    const recorded = parseDiskRecord(row);
+    const mountPoint = mount.type === "tmpfs" || mount.type === "ramfs" ? "/" : mount.point;
+    const isPresent = directory !== undefined && directory.contents !== "absent";
+    if (recorded === mountPoint || (recorded !== undefined && !isPresent)) return;
+    const directoryId = formatDiskRecord(row, mountPoint);
     const change = explainDiskChange(row, { ...row, directoryId });
     if (change !== undefined)
       logger.warn("The data of a volume has changed", { reason: change.Text });
     const report = { nodeId, statuses: [], volumeDirectory: { volumeId: row.id, directoryId } };
     // If the report fails, the next check repeats it.
-    if (directoryId !== row.directoryId) port.report(report).catch(crashOnBug);
+    port.report(report).catch(crashOnBug);
   }
 }
 
 function findReasonToWait(row: VolumeRow, found: HostPath): TaskError | undefined {
-  const { mountPoint = "/" } = parseDiskRecord(row) ?? {};
-  const isUnmounted = isDiskGone(mountPoint, found);
-  if (!isUnmounted && !needsLostFiles(row, found)) return undefined;
+  const mountPoint = parseDiskRecord(row);
+  const isUnmounted = mountPoint !== undefined && isDiskGone(mountPoint, found);
+  // A node that has never had the directory, such as a replacement machine, must not create it.
+  const isNewHere = mountPoint === undefined && row.data === "required";
+  if (!isUnmounted && !(isNewHere && found.directory?.contents === "absent")) return undefined;
   const text = getHostDirectory(row) ?? getVolumeLocalName(row);
   const node = row.binding?.hostname ?? "";
   const command = `kvorum volume adopt --empty ${quoteShellWord(formatVolumeReference(row))}`;
@@ -190,37 +157,4 @@ function isDiskGone(recorded: string, { mount, mounts, directory }: HostPath): b
   if (isMounted || isWithinDirectory(mount.point, recorded)) return false;
   if (directory === undefined || directory.contents === "absent") return true;
   return isWithinDirectory(directory.realPath, recorded);
-}
-
-/** Reports whether a volume has lost its files, and a backup or another disk may have them. */
-function needsLostFiles(row: VolumeRow, { directory }: HostPath): boolean {
-  if (row.data !== "required" || !directory || directory.contents === "data") return false;
-  const recorded = parseDiskRecord(row);
-  // The engine creates the directory of a bind mount, but not that of a volume.
-  if (directory.contents === "absent")
-    return recorded === undefined || isVolumeBackedUp(row) || row.spec.HostPath === undefined;
-  if (recorded !== undefined) return recorded.hasFiles && isVolumeBackedUp(row);
-  // The record is of another node, or of 0.6.0, where only the same inode proves the right disk.
-  const { directoryId = "empty" } = row;
-  return !directoryId.startsWith("empty") && !directoryId.startsWith(`${directory.inode}-`);
-}
-
-function isWithinDirectory(path: string, directory: string): boolean {
-  return directory === "/" || `${path}/`.startsWith(`${directory}/`);
-}
-
-function findMount(mounts: readonly MountEntry[], path: string): MountEntry | undefined {
-  const holders = mounts.filter(({ point }) => isWithinDirectory(path, point));
-  return holders.sort((a, b) => a.point.length - b.point.length).at(-1);
-}
-
-function parseMounts(table: string): readonly MountEntry[] {
-  const decode = (text = ""): string =>
-    text.replace(/\\([0-7]{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8)));
-  const lines = table.matchAll(/^\d+ \d+ (\S+) ([^ ]+) ([^ ]+) .*? - (\S+)/gm);
-  return Array.from(lines, ([, device, root, point, type]) => ({
-    point: decode(point),
-    source: `${device}${decode(root)}`,
-    isMemory: type === "tmpfs" || type === "ramfs",
-  }));
 }

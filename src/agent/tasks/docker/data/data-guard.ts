@@ -235,9 +235,9 @@ function awaitsRestore(row: VolumeRow): boolean {
 }
 
 function findBindMount({ task }: TaskAssignment, { spec }: VolumeRow): Mount | undefined {
-  return task.spec.ContainerSpec?.Mounts?.find(
-    ({ Type, Source = "" }) => Type === "bind" && normalizeMountPath(Source) === spec.HostPath,
-  );
+  return getTaskView(task.spec)
+    .storage.flatMap((one) => (one.kind === "writable-bind" ? [one.mount] : []))
+    .find(({ Source = "" }) => normalizeMountPath(Source) === spec.HostPath);
 }
 
 /** A read-only or exempt bind mount needs no data, even if another service keeps data there. */

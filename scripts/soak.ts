@@ -1,4 +1,5 @@
-// Runs a secured cluster under steady load and network faults. See scripts/soak/README.md.
+// Runs a secured cluster under steady load, network faults and rotations of its credentials.
+// See scripts/soak/README.md.
 import { spawnSync } from "node:child_process";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";

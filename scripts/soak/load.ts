@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
 import type { Client, KvPair, Lock } from "../../src/client.ts";
-import { sleep } from "../../test/support/until.ts";
+import { sleep, until } from "../../test/support/until.ts";
+import { SETTLE_TIMEOUT_MS } from "./site.ts";
 
 const KEYS_PER_WRITER = 200;
 const INSTANCES_PER_AGENT = 10;
@@ -18,6 +19,8 @@ export interface Load {
   step(): Promise<void>;
   /** Checks the final state. The caller repeats it while the cluster settles. */
   verify(): Promise<void>;
+  /** Does what a new token requires, apart from reading its file, before the old one is revoked. */
+  switchToken?(): Promise<void>;
 }
 
 /** Returns the loads of one client agent. `rate` is its number of key updates per second. */
@@ -116,14 +119,22 @@ function replaceInstances(client: Client, node: string, intervalMs: number): Loa
   const Name = `web-${node}`;
   const registered: string[] = [];
   let sequence = 0;
+  let hasNewToken = false;
+  const register = (ID: string): Promise<unknown> => {
+    const Checks = [{ TTL: "24h", Status: "passing" }] as const;
+    return client.agent.registerService({ Name, ID, Port: 80, Checks }, options);
+  };
   return {
     name: "registrations",
     intervalMs,
     async step() {
+      if (hasNewToken) {
+        for (const id of registered) await register(id);
+        hasNewToken = false;
+      }
       // After a failure, the next step repeats the request with the same ID.
       const ID = `web-${sequence}`;
-      const Checks = [{ TTL: "24h", Status: "passing" }] as const;
-      await client.agent.registerService({ Name, ID, Port: 80, Checks }, options);
+      await register(ID);
       registered.push(ID);
       sequence++;
       for (const id of registered.slice(0, -INSTANCES_PER_AGENT)) {
@@ -134,6 +145,12 @@ function replaceInstances(client: Client, node: string, intervalMs: number): Loa
     async verify() {
       const { value } = await client.health.service(Name, { passing: true });
       assert.deepEqual(value.map(({ Service }) => Service.ID).sort(), registered.toSorted());
+    },
+    async switchToken() {
+      // The next step registers the instances again, so that this cannot race with a removal.
+      hasNewToken = true;
+      const timeoutMs = intervalMs + SETTLE_TIMEOUT_MS;
+      await until(`${Name} is registered with the new token`, () => !hasNewToken, timeoutMs);
     },
   };
 }

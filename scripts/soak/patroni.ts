@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { chownSync, mkdirSync, writeFileSync } from "node:fs";
+import { chownSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RunningProgram } from "../../test/support/processes.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { until, untilSucceeds } from "../../test/support/until.ts";
 import type { Load } from "./load.ts";
-import { APPLICATION_TOKEN, HTTPS_PORT, runProgram, SETTLE_TIMEOUT_MS, type Site } from "./site.ts";
+import { HTTPS_PORT, runProgram, SETTLE_TIMEOUT_MS, type Site } from "./site.ts";
 
 /** Debian 12's PostgreSQL, which matches its Patroni. */
 export const POSTGRES_BIN = "/usr/lib/postgresql/15/bin";
@@ -13,12 +13,15 @@ export const POSTGRES_BIN = "/usr/lib/postgresql/15/bin";
 const NOBODY = 65534;
 const REST_PORT = 8008;
 const QUERY_TIMEOUT_MS = 20_000;
+/** Patroni logs this when it handles SIGHUP, before its next request to the agent. */
+const RELOAD_MESSAGE = "Reloading PostgreSQL configuration";
 
 /** A synchronously replicated PostgreSQL on the client hosts, with a writer that inserts rows. */
 export class Patroni implements Load {
   readonly name = "patroni";
   readonly intervalMs = 5_000;
   readonly #site: Site;
+  readonly #members = new Map<ServerProcess, RunningProgram>();
   readonly #acknowledged: number[] = [];
   #sequence = 0;
 
@@ -27,7 +30,8 @@ export class Patroni implements Load {
   }
 
   async start(): Promise<void> {
-    for (const agent of this.#site.clients) startMember(this.#site, agent);
+    for (const agent of this.#site.clients)
+      this.#members.set(agent, startMember(this.#site, agent));
     const hasStandby = async (): Promise<boolean> => (await this.listHosts("sync")).length > 0;
     await until("Patroni has a standby", hasStandby, 2 * SETTLE_TIMEOUT_MS, 1_000);
     await untilSucceeds("a table", () => this.#query("CREATE TABLE IF NOT EXISTS soak (id int)"));
@@ -44,6 +48,17 @@ export class Patroni implements Load {
     const lost = this.#acknowledged.filter((id) => !stored.has(id));
     assert(lost.length === 0, `PostgreSQL has lost the rows ${lost.join(", ")}`);
     assert.equal((await this.listHosts("sync")).length, 1, "Patroni has no standby");
+  }
+
+  async switchToken(): Promise<void> {
+    for (const [agent, member] of this.#members) {
+      const readLog = (): string => readFileSync(getLogFile(agent), "utf8");
+      const logStart = readLog().length;
+      writeConfig(this.#site, agent);
+      member.signal("SIGHUP");
+      const hasReloaded = (): boolean => readLog().includes(RELOAD_MESSAGE, logStart);
+      await until(`Patroni has reloaded on ${agent.name}`, hasReloaded, SETTLE_TIMEOUT_MS, 1_000);
+    }
   }
 
   /** Returns the number of promotions since the start. */
@@ -72,10 +87,17 @@ export class Patroni implements Load {
   }
 }
 
-function startMember(site: Site, agent: ServerProcess): RunningProgram {
-  const home = join(agent.directory, "patroni");
-  mkdirSync(home);
-  chownSync(home, NOBODY, NOBODY);
+function getHome(agent: ServerProcess): string {
+  return join(agent.directory, "patroni");
+}
+
+function getLogFile(agent: ServerProcess): string {
+  return join(agent.directory, "patroni.log");
+}
+
+/** Writes a member's configuration with the current token, and returns its path. */
+function writeConfig(site: Site, agent: ServerProcess): string {
+  const home = getHome(agent);
   const listenOn = (port: number): object => ({
     listen: `${agent.address}:${port}`,
     connect_address: `${agent.address}:${port}`,
@@ -89,7 +111,7 @@ function startMember(site: Site, agent: ServerProcess): RunningProgram {
       url: `https://127.0.0.1:${HTTPS_PORT}`,
       cacert: site.caFile,
       verify: true,
-      token: APPLICATION_TOKEN,
+      token: readFileSync(site.applicationTokenFile, "utf8"),
       register_service: true,
       // The leader's session then lasts for its TTL, even if gossip declares its node failed.
       checks: [],
@@ -107,6 +129,14 @@ function startMember(site: Site, agent: ServerProcess): RunningProgram {
   };
   const file = join(home, "patroni.yml");
   writeFileSync(file, JSON.stringify(config));
+  return file;
+}
+
+function startMember(site: Site, agent: ServerProcess): RunningProgram {
+  const home = getHome(agent);
+  mkdirSync(home);
+  chownSync(home, NOBODY, NOBODY);
+  const file = writeConfig(site, agent);
   return new RunningProgram({
     command: "setpriv",
     args: [
@@ -119,7 +149,7 @@ function startMember(site: Site, agent: ServerProcess): RunningProgram {
       "patroni",
       file,
     ],
-    logFile: join(agent.directory, "patroni.log"),
+    logFile: getLogFile(agent),
     namespace: site.network.hosts[site.agents.indexOf(agent)]?.namespace,
     env: { HOME: home },
   });

@@ -10,6 +10,7 @@ import { endFault, startFault } from "./faults.ts";
 import { MIN_JUDGED_MINUTES } from "./growth.ts";
 import { createLoads, type Load } from "./load.ts";
 import { Patroni } from "./patroni.ts";
+import { countCas, planRotations, type Rotation } from "./rotations.ts";
 import { SETTLE_TIMEOUT_MS, Site } from "./site.ts";
 import { Usage } from "./usage.ts";
 
@@ -34,11 +35,12 @@ export async function runSoak(options: SoakOptions): Promise<boolean> {
   chmodSync(directory, 0o755);
   console.log(`Logs and data stay in ${directory}`);
   try {
-    const site = await Site.start(options.program, directory);
+    const rotations = planRotations(Math.floor(options.durationMs / options.faultIntervalMs));
+    const site = await Site.start(options.program, directory, countCas(rotations));
     console.log(await site.run("version"));
     const patroni = new Patroni(site);
     await patroni.start();
-    console.log(`PASSED: ${await new Soak(site, patroni, options).run()}`);
+    console.log(`PASSED: ${await new Soak(site, patroni, options).run(rotations)}`);
     return true;
   } catch (error) {
     const cause = error instanceof Error && error.cause ? `: ${getErrorMessage(error.cause)}` : "";
@@ -54,6 +56,8 @@ class Soak {
   readonly #usage: Usage;
   readonly #startedAt = performance.now();
   readonly #counts = new Map<string, { succeeded: number; failed: number }>();
+  /** Unknown until the last fault has ended, which slow rotations can delay. */
+  #endMs = Number.POSITIVE_INFINITY;
 
   constructor(site: Site, patroni: Patroni, options: SoakOptions) {
     this.#site = site;
@@ -63,12 +67,12 @@ class Soak {
   }
 
   /** Returns the verdict, or rejects at the first broken guarantee. */
-  async run(): Promise<string> {
+  async run(rotations: readonly Rotation[]): Promise<string> {
     const loads = await this.#createLoads();
     const names = this.#site.agents.map(({ name }) => name).join(" ");
     console.log(`Resources are those of ${names}. Operations are succeeded/failed.`);
     const steps = loads.map((load) => this.#repeat(load));
-    await Promise.all([this.#injectFaults(), this.#takeSamples(), ...steps]);
+    await Promise.all([this.#disturb(rotations, loads), this.#takeSamples(), ...steps]);
     const growth = this.#usage.listGrowth();
     console.log("Medians of the middle and the last third:");
     for (const { name, middle, last } of growth) console.log(`  ${name}: ${middle}, ${last}`);
@@ -96,7 +100,7 @@ class Soak {
     const counts = this.#counts.get(load.name) ?? { succeeded: 0, failed: 0 };
     this.#counts.set(load.name, counts);
     let succeededAtMs = 0;
-    while (succeededAtMs < this.#options.durationMs) {
+    while (succeededAtMs < this.#endMs) {
       const pause = sleep(load.intervalMs);
       const beganAtMs = this.#elapsedMs;
       try {
@@ -115,20 +119,35 @@ class Soak {
     }
   }
 
-  /** Starts a fault in the middle of each interval. */
-  async #injectFaults(): Promise<void> {
+  /**
+   * Starts a rotation at the beginning of each interval, and a fault in its middle. Each waits for
+   * the other to end, because a rotation must reach every agent.
+   */
+  async #disturb(rotations: readonly Rotation[], loads: readonly Load[]): Promise<void> {
     const { durationMs, faultIntervalMs } = this.#options;
-    for (let number = 0; (number + 1) * faultIntervalMs <= durationMs; number++) {
+    for (const [number, rotation] of rotations.entries()) {
+      await sleep(Math.max(0, number * faultIntervalMs - this.#elapsedMs));
+      await this.#rotate(rotation, loads);
       await sleep(Math.max(0, (number + 0.5) * faultIntervalMs - this.#elapsedMs));
       this.#print(`Fault ${number + 1}: ${await startFault(this.#site, this.#patroni, number)}`);
       await sleep(Math.min(MAX_FAULT_MS, faultIntervalMs / 2));
       endFault(this.#site);
       this.#print(`Fault ${number + 1} has ended`);
     }
+    this.#endMs = Math.max(durationMs, this.#elapsedMs);
+  }
+
+  async #rotate({ name, run }: Rotation, loads: readonly Load[]): Promise<void> {
+    const countFailures = (): number =>
+      [...this.#counts.values()].reduce((sum, { failed }) => sum + failed, 0);
+    const failuresBefore = countFailures();
+    this.#print(`Rotating ${name}`);
+    await run(this.#site, loads);
+    this.#print(`Rotated ${name}. Failed operations: ${countFailures() - failuresBefore}`);
   }
 
   async #takeSamples(): Promise<void> {
-    while (this.#elapsedMs < this.#options.durationMs) {
+    while (this.#elapsedMs < this.#endMs) {
       await sleep(SAMPLE_INTERVAL_MS);
       const counts = [...this.#counts].map(
         ([name, { succeeded, failed }]) => `${name} ${succeeded}/${failed}`,

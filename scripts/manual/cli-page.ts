@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
 import {
   type CommandPage,
@@ -9,18 +10,20 @@ import {
 import {
   contains,
   type Definition,
+  DefinitionIndex,
   findShared,
   formatDefinitions,
   linkShared,
   subtract,
 } from "./definitions.ts";
 import { parseHelpText } from "./help-text.ts";
-import { cell, formatLabeledList, joinParagraphs, table } from "./markdown.ts";
+import { cell, formatLabeledList, joinParagraphs, table, toAnchor } from "./markdown.ts";
 
 /** A top-level command, with its subcommands at every depth. */
 interface Family {
   readonly root: CommandPage;
   readonly subcommands: readonly CommandPage[];
+  readonly aliases: readonly CommandPage[];
 }
 
 /** Options that are described once, at the link `target`. */
@@ -33,15 +36,13 @@ interface OptionSet {
 export async function cliPage(): Promise<string> {
   const { pages, missing } = await commandPages();
   const roots = pages.filter(({ name }) => !name.includes(" "));
-  const families = roots.map((root) => ({
-    root,
-    subcommands: pages.filter(({ name }) => name.startsWith(`${root.name} `)),
-  }));
+  const families = roots.map((root) => findFamily(root, pages));
   const optionsByFamily = families.map(({ root, subcommands }) =>
     [root, ...subcommands].flatMap(defineOptions),
   );
   const common = { target: "#common-options", options: findShared(optionsByFamily, 3) };
   const contents = roots.map(({ name, synopsis }) => [`[\`${name}\`](#${name})`, cell(synopsis)]);
+  const index = new DefinitionIndex();
   return joinParagraphs([
     "## Commands",
     table(["Command", "What it does"], contents).join("\n"),
@@ -57,14 +58,33 @@ export async function cliPage(): Promise<string> {
     "## Common options",
     "The commands that take one of these options link to it.",
     formatDefinitions(common.options),
-    ...families.flatMap((family) => formatFamily(family, common)),
+    ...families.flatMap((family) => formatFamily(family, common, index)),
   ]);
 }
 
+function findFamily(root: CommandPage, pages: readonly CommandPage[]): Family {
+  const members = pages.filter(({ name }) => name.startsWith(`${root.name} `));
+  const aliases = members.filter((page) => members.some((other) => isAliasOf(page, other)));
+  return { root, subcommands: members.filter((page) => !aliases.includes(page)), aliases };
+}
+
+/** Reports whether `alias` has the help of `command`, whose usage line names `command` itself. */
+function isAliasOf(alias: CommandPage, command: CommandPage): boolean {
+  return (
+    alias !== command &&
+    `${command.usage} `.startsWith(`${command.name} `) &&
+    isDeepStrictEqual({ ...alias, name: command.name, synopsis: command.synopsis }, command)
+  );
+}
+
 /** Formats a top-level command, then the options that its subcommands share, and then those. */
-function formatFamily({ root, subcommands }: Family, common: OptionSet): readonly string[] {
+function formatFamily(
+  { root, subcommands, aliases }: Family,
+  common: OptionSet,
+  index: DefinitionIndex,
+): readonly string[] {
   if (subcommands.length === 0)
-    return [...formatHelp(root), ...formatOptions(root, [common, findSettingFlags(root)])];
+    return [...formatHelp(root), ...formatOptions(root, [common, findSettingFlags(root)], index)];
 
   const leaves = subcommands.filter(
     ({ name }) => !subcommands.some((other) => other.name.startsWith(`${name} `)),
@@ -89,7 +109,11 @@ function formatFamily({ root, subcommands }: Family, common: OptionSet): readonl
     formatDefinitions(partial.options),
     ...subcommands.flatMap((page) => [
       ...formatHelp(page),
-      ...formatOptions(omitUniversal(page), [partial, common]),
+      formatLabeledList(
+        "Also named",
+        aliases.filter((alias) => isAliasOf(alias, page)).map(({ name }) => `\`${name}\``),
+      ),
+      ...formatOptions(omitUniversal(page), [partial, common], index),
     ]),
   ];
 }
@@ -108,14 +132,19 @@ function formatHelp({ name, usage, help }: CommandPage): readonly string[] {
   ];
 }
 
-/** Describes a command's own options, and links to those in `sets`. */
-function formatOptions(page: CommandPage, sets: readonly OptionSet[]): readonly string[] {
+/** Describes a command's own options, and links to those in `sets` or of an earlier command. */
+function formatOptions(
+  page: CommandPage,
+  sets: readonly OptionSet[],
+  index: DefinitionIndex,
+): readonly string[] {
   const all = defineOptions(page);
   const described = sets.flatMap(({ options }) => options);
   const links = sets.flatMap(({ options, target }) => linkShared(all, options, target));
+  const { own, links: earlier } = index.split(subtract(all, described), toAnchor(page.name));
   return [
-    formatDefinitions(subtract(all, described)),
-    formatLabeledList("Shared options", [...links, ...page.shared.map(linkGroup)]),
+    formatDefinitions(own),
+    formatLabeledList("Shared options", [...earlier, ...links, ...page.shared.map(linkGroup)]),
   ];
 }
 

@@ -7,6 +7,34 @@ export interface Definition {
   readonly text: string;
 }
 
+/** A shorter description is easier to read again than to look up. */
+const MIN_LINKED_LENGTH = 80;
+
+/** Remembers where a page has described each long definition, so that it can link to that place. */
+export class DefinitionIndex {
+  readonly #targetsByText = new Map<string, string>();
+
+  /**
+   * Splits the definitions of the section at `target` into those that it must describe, and links
+   * to those that an earlier section has described.
+   */
+  split(
+    list: readonly Definition[],
+    target: string,
+  ): { readonly own: readonly Definition[]; readonly links: readonly string[] } {
+    const own: Definition[] = [];
+    const links: string[] = [];
+    for (const definition of list) {
+      const earlier = this.#targetsByText.get(definition.text);
+      if (earlier === undefined) own.push(definition);
+      else links.push(formatLink(definition, earlier));
+    }
+    for (const { text } of own)
+      if (text.length >= MIN_LINKED_LENGTH) this.#targetsByText.set(text, target);
+    return { own, links };
+  }
+}
+
 /**
  * Returns the definitions that at least `minCount` lists contain, sorted by name. If a name has
  * several meanings, one of them is shared only if it accounts for most of the uses.
@@ -51,5 +79,9 @@ export function linkShared(
 ): readonly string[] {
   return list
     .filter((definition) => contains(shared, definition))
-    .map(({ name }) => `[\`${name}\`](${target})`);
+    .map((definition) => formatLink(definition, target));
+}
+
+function formatLink({ name }: Definition, target: string): string {
+  return `[\`${name}\`](${target})`;
 }

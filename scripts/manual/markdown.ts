@@ -20,3 +20,12 @@ export function joinParagraphs(paragraphs: readonly string[]): string {
 export function formatLabeledList(label: string, items: readonly string[]): string {
   return items.length === 0 ? "" : `${label}: ${items.join(", ")}.`;
 }
+
+/** Returns the link target of a heading on the same page. */
+export function toAnchor(heading: string): string {
+  const anchor = heading
+    .toLowerCase()
+    .replace(/[^\w -]/g, "")
+    .replaceAll(" ", "-");
+  return `#${anchor}`;
+}

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import type { Route } from "../../../src/api/consul/route.ts";
 import { mapValues } from "../../../src/lib/util/objects.ts";
-import { type Definition, findShared, formatDefinitions } from "../definitions.ts";
-import { joinParagraphs } from "../markdown.ts";
+import { type Definition, DefinitionIndex, findShared, formatDefinitions } from "../definitions.ts";
+import { joinParagraphs, toAnchor } from "../markdown.ts";
 import { COMMON_STATUSES, HEADERS, IDEMPOTENCY_STATUSES } from "./common.ts";
 import { formatCommand, formatJson, type Recordings } from "./examples.ts";
 import {
@@ -41,6 +41,7 @@ export function formatPage(page: Page, reference: Reference, recordings: Recordi
   const contents = operations.map(({ route }) => `- ${formatLink(formatRouteName(route))}`);
   const parameters = operations.map(({ route }) => defineOwnParameters(route));
   const shared = findShared(parameters, MIN_SHARING_ROUTES);
+  const index = new DefinitionIndex();
   const objects = collectFields(reference.requests);
   const requests = Object.keys(page.requests).flatMap((name) => {
     const request = reference.requests.get(name) ?? assert.fail(`No route accepts ${name}`);
@@ -61,7 +62,7 @@ export function formatPage(page: Page, reference: Reference, recordings: Recordi
     contents.join("\n"),
     "The [common rules](../http-api.md) cover types, tokens, filters and the errors of all routes.",
     ...formatShared(shared),
-    ...operations.flatMap((operation) => formatOperation(operation, shared, recordings)),
+    ...operations.flatMap((operation) => formatOperation(operation, shared, index, recordings)),
     "## Objects",
     ...requests,
     ...responses,
@@ -89,9 +90,10 @@ function formatBriefPage(
 /** Returns the generated part of `other.md`, which groups the routes by their first segment. */
 export function formatOtherRoutes({ otherRoutes }: Reference): string {
   const areas = [...new Set(otherRoutes.map(getArea))].sort();
+  const index = new DefinitionIndex();
   const sections = areas.flatMap((area) => {
     const routes = otherRoutes.filter((route) => getArea(route) === area);
-    return formatArea(area, routes);
+    return formatArea(area, routes, index);
   });
   return joinParagraphs([areas.map(formatLink).join(",\n"), ...sections]);
 }
@@ -123,6 +125,7 @@ export function formatVerbBlocks(): Readonly<Record<string, string>> {
 function formatOperation(
   { page, route, text, requestSchema }: Operation,
   shared: readonly Definition[],
+  index: DefinitionIndex,
   recordings: Recordings,
 ): readonly string[] {
   const bodyType = requestSchema === undefined ? "raw bytes" : formatType(requestSchema);
@@ -138,7 +141,7 @@ function formatOperation(
       formatExample(example, recordings[page.name]?.[example.title]),
     ),
     route.body === undefined ? "" : `**Body:** ${route.body.description} (${bodyType}).`,
-    ...formatDetails(route, [...defineOwnParameters(route), ...statuses], shared, "#routes"),
+    ...formatDetails(route, [...defineOwnParameters(route), ...statuses], shared, "#routes", index),
     text.headers === undefined
       ? ""
       : `**[Response headers](../http-api.md#response-headers):** ${formatNames(text.headers)}.`,
@@ -165,21 +168,28 @@ function formatContent(content: Content): string {
 }
 
 /** Formats an area of `other.md`. Routes with the same description share one entry. */
-function formatArea(area: string, routes: readonly Route[]): readonly string[] {
+function formatArea(
+  area: string,
+  routes: readonly Route[],
+  index: DefinitionIndex,
+): readonly string[] {
   const shared = findShared(routes.map(defineDetails), MIN_SHARING_ROUTES);
-  const namesByText = new Map<string, readonly string[]>();
-  for (const route of routes) {
-    const text = joinParagraphs([
+  const describe = (route: Route, described: DefinitionIndex): string =>
+    joinParagraphs([
       `${route.description}.`,
       route.body === undefined ? "" : `**Body:** ${route.body.description}.`,
-      ...formatDetails(route, defineDetails(route), shared, `#${area}`),
+      ...formatDetails(route, defineDetails(route), shared, `#${area}`, described),
     ]).trimEnd();
-    namesByText.set(text, [...(namesByText.get(text) ?? []), formatRouteName(route)]);
+  const groupsByText = new Map<string, readonly [Route, ...Route[]]>();
+  for (const route of routes) {
+    const text = describe(route, new DefinitionIndex());
+    const group = groupsByText.get(text);
+    groupsByText.set(text, group === undefined ? [route] : [...group, route]);
   }
-  const entries = [...namesByText].flatMap(([text, [name, ...others]]) => [
-    `### ${name}`,
-    text,
-    others.length === 0 ? "" : `The same applies to ${formatNames(others)}.`,
+  const entries = [...groupsByText.values()].flatMap(([first, ...others]) => [
+    `### ${formatRouteName(first)}`,
+    describe(first, index),
+    others.length === 0 ? "" : `The same applies to ${formatNames(others.map(formatRouteName))}.`,
   ]);
   return [`## ${area}`, ...formatShared(shared), ...entries];
 }
@@ -203,9 +213,5 @@ function getArea({ path }: Route): string {
 
 /** Links to a heading on the same page. */
 function formatLink(heading: string): string {
-  const anchor = heading
-    .toLowerCase()
-    .replace(/[^\w -]/g, "")
-    .replaceAll(" ", "-");
-  return `[\`${heading}\`](#${anchor})`;
+  return `[\`${heading}\`](${toAnchor(heading)})`;
 }

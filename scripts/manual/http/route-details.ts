@@ -1,8 +1,14 @@
 // Describes the parameters and statuses of a route, without those that `http-api.md` covers.
 import type { Route, RouteParameter, RouteParameterKind } from "../../../src/api/consul/route.ts";
-import { type Definition, formatDefinitions, linkShared, subtract } from "../definitions.ts";
-import { formatLabeledList } from "../markdown.ts";
-import { hasParameters, PARAMETER_GROUPS } from "./reference.ts";
+import {
+  type Definition,
+  type DefinitionIndex,
+  formatDefinitions,
+  linkShared,
+  subtract,
+} from "../definitions.ts";
+import { formatLabeledList, toAnchor } from "../markdown.ts";
+import { formatRouteName, hasParameters, PARAMETER_GROUPS } from "./reference.ts";
 
 const PARAMETER_TYPES: Readonly<Record<RouteParameterKind, string>> = {
   text: "string",
@@ -40,21 +46,24 @@ export function listOwnStatuses(route: Route): readonly [status: string, meaning
 
 /**
  * Lists a route's `details`, except the `shared` ones, which are described at `target`. Links to
- * those, and to the route's common parameters.
+ * those, to those that `index` has from an earlier route, and to the route's common parameters.
  */
 export function formatDetails(
   route: Route,
   details: readonly Definition[],
   shared: readonly Definition[],
   target: string,
+  index: DefinitionIndex,
 ): readonly string[] {
+  const unshared = index.split(subtract(details, shared), toAnchor(formatRouteName(route)));
   const hasDatacenter = listUngrouped(route).some(({ name }) => name === "dc");
   const links = [
+    ...unshared.links,
     ...linkShared(details, shared, target),
     ...(hasDatacenter ? ["[`dc`](../http-api.md#requests-and-types)"] : []),
     ...listGroups(route).map(([name]) => `[${name.replace("-", " ")}](../http-api.md#${name})`),
   ];
-  return [formatDefinitions(subtract(details, shared)), formatLabeledList("Shared", links)];
+  return [formatDefinitions(unshared.own), formatLabeledList("Shared", links)];
 }
 
 function listGroups(route: Route): readonly [name: string, group: readonly RouteParameter[]][] {

@@ -19,6 +19,9 @@ import {
 import { parseHelpText } from "./help-text.ts";
 import { cell, formatLabeledList, joinParagraphs, table, toAnchor } from "./markdown.ts";
 
+/** The reference of settings says this once, for all lists and maps. */
+const REPEATABLE = " Can be specified multiple times.";
+
 /** A top-level command, with its subcommands at every depth. */
 interface Family {
   readonly root: CommandPage;
@@ -153,7 +156,9 @@ function findSettingFlags({ options }: CommandPage): OptionSet {
   const flags = options.filter(({ names, help }) =>
     ALL_SETTINGS.some(
       ({ flag, description, effect }) =>
-        effect === undefined && names.includes(`-${flag}`) && help === description,
+        effect === undefined &&
+        names.includes(`-${flag}`) &&
+        help.replace(REPEATABLE, "") === description,
     ),
   );
   return { target: "configuration.md#settings", options: flags.map(defineOption) };

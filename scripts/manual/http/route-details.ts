@@ -18,12 +18,15 @@ const PARAMETER_TYPES: Readonly<Record<RouteParameterKind, string>> = {
   duration: "duration",
 };
 
-/** Meanings that add nothing to the statuses that any route can return. */
+/** Meanings that add nothing to the statuses that any route, or any route of the mesh, can return. */
 const COMMON_MEANINGS: ReadonlySet<string> = new Set([
   "400 A parameter is invalid",
   "400 The request body is invalid",
   "403 Permission denied, or the token does not exist",
   "500 The filter is invalid",
+  "200 The response that Consul returns with Connect disabled",
+  "404 Not found",
+  "500 The service mesh is not supported",
 ]);
 
 export function defineParameter(parameter: RouteParameter): Definition {

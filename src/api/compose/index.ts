@@ -9,6 +9,7 @@ export {
   findDeployedImage,
   followReplacements,
   hasExitedReplica,
+  isAwaited,
   isTargeted,
 } from "./lifecycle.ts";
 export { planOneOff } from "./one-off.ts";

@@ -61,7 +61,8 @@ export function getForceUpdate(
 
 /**
  * Reports whether a service has ended as a whole, or its update has failed. A job that succeeded
- * runs again only if the user names it, or if it is stale.
+ * runs again only if the user names it, or if it is stale. So does a scheduled job that failed,
+ * unless another service waits for it.
  */
 function mustRunAgain(key: string, row: ServiceRow, options: LifecycleOptions): boolean {
   const { current, named = [], skipsStart = false, skipsExited = false } = options;
@@ -70,10 +71,22 @@ function mustRunAgain(key: string, row: ServiceRow, options: LifecycleOptions): 
   if (row.job !== undefined) {
     const isScheduled = getServiceView(row.spec).options.schedule !== undefined;
     const isDue = named.includes(key) || options.staleJobs?.includes(key) === true;
-    return state === "failed" || (state === "completed" && isDue && !isScheduled);
+    const waitsForSchedule = isScheduled && !isDue && !isAwaited(row, current.services);
+    if (state === "failed") return !waitsForSchedule;
+    return state === "completed" && isDue && !isScheduled;
   }
   const hasExited = state === "failed" || (state === "completed" && hasExitedReplica(row, current));
   return hasFailedUpdate || isStoppedInFailedUpdate(row, current) || (hasExited && !skipsExited);
+}
+
+/** Reports whether one of `services` cannot start until this one is ready or has completed. */
+export function isAwaited({ spec }: ServiceRow, services: readonly ServiceRow[]): boolean {
+  return services.some((other) =>
+    other.spec.DependsOn?.some(
+      ({ Service, Condition, Optional }) =>
+        Service === spec.Name && Condition !== "started" && !Optional,
+    ),
+  );
 }
 
 /** Reports whether starting a stopped service would bring back replicas of an earlier revision. */

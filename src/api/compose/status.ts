@@ -128,7 +128,8 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
   const complete = count(
     (task) => task.status.state === "complete" && (job !== undefined || isTaskAbandoned(task)),
   );
-  if (job?.failedAt !== undefined) return toProgress("failed");
+  if (job?.failedAt !== undefined)
+    return { ...toProgress("failed"), detail: detail || (newest[0]?.reason?.message ?? "") };
   if (complete >= desired) return toProgress("completed");
   const hasSurplus = ready > desired;
   if (job === undefined && ready + complete >= desired && !hasOldTasks && !hasSurplus)

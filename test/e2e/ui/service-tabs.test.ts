@@ -57,6 +57,22 @@ describe("the tabs of a service", { timeout: 600_000 }, () => {
     assert.equal(lines.length, 601);
   });
 
+  it("list the runs of a scheduled job, with their results and the last success", async (t) => {
+    const marker = `${server.directory}/has-run`;
+    await createScriptService(server, "report", `mkdir ${marker} || { ${IDLE}; }`, {
+      Mode: { ReplicatedJob: {} },
+      Labels: { "kvorum.schedule": "*/2 * * * * *", "kvorum.schedule.timeout": "10s" },
+    });
+    const page = await open(t, getUiUrl(server, "dc1/services/report/instances"), PHONE);
+    if (page === undefined) return;
+    const runs = page.getByRole("region", { name: "Recent runs" }).last();
+    await runs.getByText("Succeeded").waitFor();
+    await runs.getByText("the run took longer than 10s").first().waitFor();
+    await page.getByText("Last success:").waitFor();
+    await assertAccessible(page);
+    await send(server, "DELETE /v1/engine/services/report");
+  });
+
   it("open with the service's address and its failed requests", async (t) => {
     await createScriptService(server, "deaf", IDLE, {
       Labels: { "kvorum.route": `${server.address}:81` },

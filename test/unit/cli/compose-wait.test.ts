@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { getForceUpdate } from "../../../src/api/compose/lifecycle.ts";
 import {
   excuseDependents,
   hasServiceFailed,
@@ -10,7 +11,11 @@ import {
 import type { NamespaceContents } from "../../../src/model/workload/index.ts";
 
 it("compose up fails on repeated exits only if the last one happens while it waits", () => {
-  const service = { id: "s", specIndex: 1, spec: { Name: "db", Mode: { Replicated: {} } } };
+  const service = {
+    id: "s",
+    specIndex: 1,
+    spec: { Name: "db", Labels: {}, Mode: { Replicated: {} } },
+  };
   const createTask = (count: number, state: string): object => ({
     ...{ id: `t${count}`, createIndex: count, serviceId: "s", slot: 1, specIndex: 1 },
     restarts: { count },
@@ -23,6 +28,27 @@ it("compose up fails on repeated exits only if the last one happens while it wai
     listServiceStates(now, ["db"], before).some((state) => hasServiceFailed(state, [], "ready"));
   assert.equal(hasFailedSince(now), false);
   assert.equal(hasFailedSince(toContents(createTask(2, "running"))), true);
+});
+
+it("compose up neither repeats nor fails on a schedule's failed run, unless it is named or awaited", () => {
+  const TaskTemplate = { ForceUpdate: 0 };
+  const Labels = { "kvorum.schedule": "@daily" };
+  const spec = { Name: "report", Labels, Mode: { ReplicatedJob: {} }, TaskTemplate };
+  const job = { id: "j", spec, job: { iteration: 1, failedAt: 1 } };
+  const DependsOn = [{ Service: "report", Condition: "completed" }];
+  const app = { id: "a", spec: { Name: "app", Labels: {}, Mode: {}, TaskTemplate, DependsOn } };
+  const judge = (services: readonly object[], named: readonly string[] = []) => {
+    const current = { services, tasks: [] } as unknown as NamespaceContents;
+    const states = listServiceStates(current, ["report", "app"].slice(0, services.length), current);
+    const state = states.find(({ row }) => row.id === "j") ?? assert.fail();
+    return {
+      repeats: getForceUpdate("report", state.row, { current, named }) === 1,
+      fails: hasServiceFailed(state, states, "ready"),
+    };
+  };
+  assert.deepEqual(judge([job]), { repeats: false, fails: false });
+  assert.equal(judge([job], ["report"]).repeats, true);
+  assert.deepEqual(judge([job, app]), { repeats: true, fails: true });
 });
 
 it("compose up --wait says once why a service is blocked", () => {

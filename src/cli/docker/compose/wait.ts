@@ -3,6 +3,7 @@ import {
   describeUnpairedSidecar,
   getServiceProgress,
   hasContainerStarted,
+  isAwaited,
   isTaskAbandoned,
   isTaskLive,
   type ServiceProgress,
@@ -293,7 +294,8 @@ function describeObstacle(row: ServiceRow, tasks: readonly TaskRow[]): string | 
   const progress = getServiceProgress(row, tasks);
   if (progress.state === "blocked") return `cannot start: ${progress.detail}`;
   if (progress.state === "completed" && row.job === undefined) return "has exited";
-  const hasFailed = hasServiceFailed({ row, ...progress }, [], "ready");
+  const hasFailed =
+    progress.state === "failed" || hasServiceFailed({ row, ...progress }, [], "ready");
   return hasFailed ? `has failed: ${progress.detail}` : undefined;
 }
 
@@ -367,19 +369,20 @@ export function hasServiceFailed(
   goal: WaitOptions["goal"],
 ): boolean {
   if (state === "ready" || state === "completed") return false;
+  const isNeeded = isAwaited(
+    row,
+    all.map((other) => other.row),
+  );
+  // `status` reports the failed run of a schedule, which must not fail every later deployment.
+  const isScheduled = getServiceOptions(row.spec.Labels).schedule !== undefined;
+  if (state === "failed" && row.job !== undefined && isScheduled && !isNeeded) return false;
   if (lastExit !== undefined && !hasContainerStarted(lastExit))
     return state === "failed" || (lastExit.restarts?.count ?? 0) >= 2;
-  const isAwaited = all.some(({ row: other }) =>
-    other.spec.DependsOn?.some(
-      ({ Service, Condition, Optional }) =>
-        Service === row.spec.Name && Condition !== "started" && !Optional,
-    ),
-  );
   const keepsFailing =
     state === "failed" ||
     isUnhealthy === true ||
     (lastExit?.status.state === "failed" && (lastExit.restarts?.count ?? 0) >= 2);
-  return keepsFailing && (goal === "ready" || isAwaited);
+  return keepsFailing && (goal === "ready" || isNeeded);
 }
 
 /**

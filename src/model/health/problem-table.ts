@@ -341,7 +341,7 @@ const PROBLEMS = {
   "schedule-blocked": {
     title: "Schedule blocked",
     area: "workloads",
-    meaning: "An unfinished run has delayed a scheduled job or a CronJob for 15 minutes",
+    meaning: "An unfinished run delays the next by 15 minutes",
   },
   "deletion-stuck": {
     title: "Deletion stuck",

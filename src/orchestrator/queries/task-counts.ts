@@ -1,6 +1,7 @@
 import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
 import { CowTree, type FrozenTree, type TreeView } from "../../lib/util/collections/cow-tree.ts";
 import {
+  getServiceView,
   isTaskNodeUnreachable,
   isTaskServing,
   type NodeRow,
@@ -42,10 +43,12 @@ export function getServiceStatus(
   { id, job, spec }: ServiceRow,
 ): ServiceTaskCounts {
   const { running, completed, wanted } = counts.get(countsKey(id, job?.iteration)) ?? NO_TASKS;
-  const { Replicated, ReplicatedJob } = spec.Mode;
+  const { mode } = getServiceView(spec);
+  const concurrent =
+    mode.kind === "replicated-job" ? (mode.maxConcurrent ?? mode.completions) : undefined;
   return {
     RunningTasks: running,
-    DesiredTasks: Replicated?.Replicas ?? ReplicatedJob?.MaxConcurrent ?? wanted,
+    DesiredTasks: mode.kind === "replicated" ? mode.replicas : (concurrent ?? wanted),
     CompletedTasks: job === undefined ? 0 : completed,
   };
 }

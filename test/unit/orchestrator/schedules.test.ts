@@ -9,9 +9,12 @@ import {
 } from "../../../src/model/workload/index.ts";
 import { checkLabels } from "../../../src/orchestrator/control/services/labels.ts";
 import { handleQuery } from "../../../src/orchestrator/index.ts";
-import { ServiceTaskCounter } from "../../../src/orchestrator/queries/task-counts.ts";
+import {
+  getServiceStatus,
+  ServiceTaskCounter,
+} from "../../../src/orchestrator/queries/task-counts.ts";
 import { buildTemplate, KubeSwarm } from "./kubernetes/support.ts";
-import { summarize } from "./support/views.ts";
+import { finish, summarize } from "./support/views.ts";
 import { listActive, template } from "./support/workloads.ts";
 
 const MINUTE_MS = 60_000;
@@ -163,6 +166,15 @@ describe("the runs of a scheduled job [slow]", () => {
     assert.equal(await site.results(), "active,active");
     await site.wait(6_000);
     assert.equal(await site.results(), "active,timed-out");
+  });
+
+  it("count as desired in Docker's API, although the spec omits their size", async () => {
+    await using site = await Site.start({});
+    site.outcome = undefined;
+    await site.nextMinute();
+    const counts = finish(new ServiceTaskCounter().count(site.swarm.view));
+    const { RunningTasks, DesiredTasks } = getServiceStatus(counts, site.swarm.service("job"));
+    assert.deepEqual([RunningTasks, DesiredTasks], [1, 1]);
   });
 
   it("time out while they have no node", async () => {

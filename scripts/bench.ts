@@ -16,42 +16,23 @@ import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { findPeerProgram, getProgramFamily, PROGRAM } from "../test/support/programs.ts";
-import { benchAgents } from "./bench/agents.ts";
 import { benchAvailability } from "./bench/availability/index.ts";
 import type { BenchContext } from "./bench/contestants.ts";
 import { benchCosts } from "./bench/cpu-cost.ts";
+import { benchCutover } from "./bench/cutover.ts";
 import { benchDeployed, benchHeavy, benchMixed } from "./bench/deployed/index.ts";
-import { benchDiscovery } from "./bench/discovery.ts";
 import { benchDns } from "./bench/dns.ts";
-import { benchEncryption } from "./bench/encryption.ts";
-import { benchExpiry } from "./bench/expiry.ts";
-import { benchFlips } from "./bench/flips.ts";
-import { benchGossip } from "./bench/gossip.ts";
-import { GROWTH_SECTIONS } from "./bench/growth.ts";
 import { benchIngress } from "./bench/ingress.ts";
-import { benchIntegrity } from "./bench/integrity.ts";
 import { benchKeys } from "./bench/keys.ts";
-import { benchKubernetes } from "./bench/kubernetes/index.ts";
 import { Loader } from "./bench/loader.ts";
-import { benchLocks } from "./bench/locks.ts";
-import { benchLostRequests } from "./bench/lost-requests.ts";
-import { benchCutover, benchMigration } from "./bench/migration.ts";
-import { benchMillion } from "./bench/million.ts";
 import { countPublishedRuns, PAGE_SECTION_NAMES, ResultsPage } from "./bench/page.ts";
-import { benchPlanning } from "./bench/planning.ts";
-import { benchPolicies } from "./bench/policies.ts";
-import { benchPressure } from "./bench/pressure/index.ts";
 import { benchRates } from "./bench/rates.ts";
 import { benchRecovery } from "./bench/recovery.ts";
 import { type BenchResult, BenchResults, printTable, SECTION_PEERS } from "./bench/results.ts";
 import { combineRuns, describeRuns, renderTable } from "./bench/runs.ts";
 import { benchScheduling } from "./bench/scheduling.ts";
-import { benchServiceCalls } from "./bench/service-calls.ts";
 import { benchStart } from "./bench/start.ts";
 import { benchStreams } from "./bench/streams.ts";
-import { benchTraffic } from "./bench/traffic.ts";
-import { benchUsage, benchUsageQueries } from "./bench/usage.ts";
-import { benchVolumes } from "./bench/volumes.ts";
 import { benchWaiting } from "./bench/waiting.ts";
 
 const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>> = {
@@ -63,34 +44,13 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   keys: benchKeys,
   streams: benchStreams,
   waiting: benchWaiting,
-  locks: benchLocks,
   availability: benchAvailability,
   start: benchStart,
-  gossip: benchGossip,
-  million: benchMillion,
-  expiry: benchExpiry,
-  integrity: benchIntegrity,
   recovery: benchRecovery,
-  pressure: benchPressure,
-  migration: benchMigration,
   cutover: benchCutover,
-  ...GROWTH_SECTIONS,
-  discovery: benchDiscovery,
-  "service-calls": benchServiceCalls,
-  flips: benchFlips,
-  agents: benchAgents,
   dns: benchDns,
-  planning: benchPlanning,
   scheduling: benchScheduling,
-  traffic: benchTraffic,
-  "lost-requests": benchLostRequests,
-  encryption: benchEncryption,
-  volumes: benchVolumes,
-  policies: benchPolicies,
-  usage: benchUsage,
-  "usage-queries": benchUsageQueries,
   ingress: benchIngress,
-  kubernetes: benchKubernetes,
 };
 
 const { values: options } = parseArgs({

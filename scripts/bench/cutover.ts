@@ -1,56 +1,17 @@
-// Follows the migration guide and prints each measurement as JSON. `migration.ts` runs this file in
-// a network namespace, because the site uses Consul's default ports.
-import { Guide } from "../../test/e2e/peers/migration/guide.ts";
-import { type Host, Site } from "../../test/e2e/peers/migration/site.ts";
-import { PROGRAM } from "../../test/support/programs.ts";
-import { sleep } from "../../test/support/until.ts";
-import { fill } from "./fill.ts";
+import { execFileSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import type { BenchContext } from "./contestants.ts";
 
-const [keys = 0, rounds = 0] = process.argv.slice(2).map(Number);
+const CUTOVER_KEYS = 100_000;
 
-function report(name: string, ms: number): void {
-  console.log(JSON.stringify({ name, seconds: ms / 1000 }));
-}
-
-async function measure(name: string, action: () => Promise<void>): Promise<void> {
-  const startedAt = performance.now();
-  await action();
-  report(name, performance.now() - startedAt);
-}
-
-/** Returns the latency of the slowest write during a cutover. Rejects if a write fails. */
-async function measurePause(client: Host, server: Host, to: string): Promise<number> {
-  let slowestMs = 0;
-  let isDone = false;
-  const write = async (): Promise<void> => {
-    for (; !isDone; await sleep(20)) {
-      const startedAt = performance.now();
-      await client.put("kv/probe", startedAt);
-      slowestMs = Math.max(slowestMs, performance.now() - startedAt);
-    }
-  };
-  const cutover = server.output(PROGRAM, `migrate cutover -to=${to} -max-pause=55s`);
-  await Promise.all([write(), cutover.then(console.error).finally(() => (isDone = true))]);
-  return slowestMs;
-}
-
-await using site = new Site();
-await site.printLogsOnFailure(async () => {
-  const guide = new Guide(site);
-  await site.start();
-  await guide.prepare();
-  for (const host of site.clients) {
-    await guide.preload(host);
-    await measure("gap while Kvorum replaces a client", () => guide.swap(host));
+/** Measures the gap of a client swap and the pause of a cutover, in both directions. Needs root. */
+export async function benchCutover({ figures, manyKeys, rounds }: BenchContext): Promise<void> {
+  const script = fileURLToPath(new URL("cutover-main.ts", import.meta.url));
+  const isolate = ["--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
+  const counts = [Math.min(CUTOVER_KEYS, manyKeys), rounds].map(String);
+  const args = [...isolate, process.execPath, "--import", "tsx", script, ...counts];
+  for (const line of execFileSync("unshare", args, { encoding: "utf8" }).trim().split("\n")) {
+    const { name, seconds } = JSON.parse(line);
+    figures.add(0, name, "s", "less", seconds);
   }
-  await fill(site.host("s1"), "cutover", { keys, valueBytes: 100 });
-  await guide.startServers();
-  for (let round = 0; round < rounds; round++)
-    for (const store of ["Kvorum", "Consul"])
-      report(
-        `pause of a cutover to ${store} (${keys.toLocaleString("en-US")} keys)`,
-        await measurePause(site.host("c1"), site.host("k1"), store.toLowerCase()),
-      );
-  for (const host of site.clients)
-    await measure("gap while a client goes back to Consul", () => guide.swapBack(host));
-});
+}

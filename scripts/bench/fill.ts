@@ -11,25 +11,12 @@ export function keyName(directory: string, n: number): string {
   return `bench/${directory}/${String(n).padStart(8, "0")}`;
 }
 
-/**
- * Writes keys `from` up to `keys` in transactions, with incompressible values. Returns the elapsed
- * seconds. `expiresAt` is a time of `performance.now`.
- */
+/** Writes keys in transactions, with incompressible values. */
 export async function fill(
   server: Pick<ServerProcess, "api">,
   directory: string,
-  {
-    from = 0,
-    keys,
-    valueBytes,
-    expiresAt,
-  }: {
-    readonly from?: number;
-    readonly keys: number;
-    readonly valueBytes: number;
-    readonly expiresAt?: number;
-  },
-): Promise<number> {
+  { keys, valueBytes }: { readonly keys: number; readonly valueBytes: number },
+): Promise<void> {
   const pool = Buffer.from(crypto.getRandomValues(new Uint8Array(POOL_BYTES)));
   const valueFor = (n: number): string =>
     pool.toString(
@@ -37,21 +24,18 @@ export async function fill(
       n % (POOL_BYTES - valueBytes),
       (n % (POOL_BYTES - valueBytes)) + valueBytes,
     );
-  let next = from;
-  const begun = performance.now();
+  let next = 0;
   const writer = async (): Promise<void> => {
     while (next < keys) {
       const first = next;
       next += BATCH;
       const count = Math.min(BATCH, keys - first);
-      const ExpiresAfter = expiresAt && `${Math.ceil(expiresAt - performance.now())}ms`;
       const body = JSON.stringify(
         Array.from({ length: count }, (_, at) => ({
           KV: {
             Verb: "set",
             Key: keyName(directory, first + at),
             Value: valueFor(first + at),
-            ExpiresAfter,
           },
         })),
       );
@@ -64,5 +48,4 @@ export async function fill(
     }
   };
   await Promise.all(Array.from({ length: WRITERS }, writer));
-  return (performance.now() - begun) / 1000;
 }

@@ -12,10 +12,6 @@ export interface BenchResult {
 /** The sections that compare Kvorum with a program other than Consul, and that program's name. */
 export const SECTION_PEERS: Readonly<Record<string, string>> = {
   ingress: "Traefik",
-  integrity: "no backup",
-  kubernetes: "Kubernetes",
-  "service-calls": "fetch",
-  volumes: "tar",
 };
 
 /** Collects the measurements of each program by name, over all rounds. */

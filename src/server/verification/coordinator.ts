@@ -15,7 +15,7 @@ import { generateUuid } from "../uuid.ts";
 import { judgeReplicas } from "./verdict.ts";
 
 /** Keeps the cost of verifying a million keys far below 1% of a core. */
-export const VERIFICATION_INTERVAL_MS = 15 * 60_000;
+const VERIFICATION_INTERVAL_MS = 15 * 60_000;
 /** A new leader starts sooner, so that frequent elections cannot prevent verification. */
 const FIRST_VERIFICATION_DELAY_MS = 5 * 60_000;
 

@@ -18,9 +18,6 @@ const CHECKS = 5;
 const CONCURRENCY = 16;
 const TIMEOUT_MS = 40_000;
 
-/**
- * The `agents` section of the benchmark covers the full scale of 1,000 services and 5,000 checks.
- */
 describe(`an agent with ${SERVICES} services and ${SERVICES * CHECKS} checks`, {
   timeout: 120_000,
 }, () => {

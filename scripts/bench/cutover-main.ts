@@ -1,7 +1,7 @@
 // Follows the migration guide and prints each measurement as JSON. `cutover.ts` runs this file in
 // a network namespace, because the site uses Consul's default ports.
-import { Guide } from "../../test/e2e/peers/migration/guide.ts";
-import { type Host, Site } from "../../test/e2e/peers/migration/site.ts";
+import { Guide } from "../../test/support/migration/guide.ts";
+import { type Host, Site } from "../../test/support/migration/site.ts";
 import { PROGRAM } from "../../test/support/programs.ts";
 import { sleep } from "../../test/support/until.ts";
 import { fill } from "./fill.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
+import type { Host } from "../../../support/migration/site.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
-import type { Host } from "./site.ts";
 
 const TEXTS = ["", "plain", "имя 名前", 'a "quoted"\n<line>', "x".repeat(300)];
 const KEY_PARTS = ["a", "b", "%D0%B8", "%FF%FE", "with%20space", "k".repeat(40)];

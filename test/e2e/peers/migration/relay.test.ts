@@ -3,10 +3,10 @@ import { Resolver } from "node:dns/promises";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { after, describe, it } from "node:test";
 import { inNamespace } from "../../../support/in-namespace.ts";
+import { Guide, tolerateSlowRestarts, waitForWrite } from "../../../support/migration/guide.ts";
+import { CONSUL, ROOT_TOKEN, Site } from "../../../support/migration/site.ts";
 import { PROGRAM } from "../../../support/programs.ts";
 import { sleep, until } from "../../../support/until.ts";
-import { Guide, tolerateSlowRestarts, waitForWrite } from "./guide.ts";
-import { CONSUL, ROOT_TOKEN, Site } from "./site.ts";
 
 const CUTOVER = "migrate cutover -to=kvorum";
 

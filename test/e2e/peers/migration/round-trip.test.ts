@@ -1,9 +1,9 @@
 import { it } from "node:test";
 import { inNamespace } from "../../../support/in-namespace.ts";
+import { Guide, tolerateSlowRestarts } from "../../../support/migration/guide.ts";
+import { CONSUL, Site } from "../../../support/migration/site.ts";
 import { PROGRAM } from "../../../support/programs.ts";
 import { until } from "../../../support/until.ts";
-import { Guide, tolerateSlowRestarts } from "./guide.ts";
-import { CONSUL, Site } from "./site.ts";
 import { VAULT, Workloads } from "./workloads.ts";
 
 async function moveThereAndBack(site: Site, workloads: Workloads): Promise<void> {

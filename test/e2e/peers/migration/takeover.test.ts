@@ -5,10 +5,10 @@ import { buffer } from "node:stream/consumers";
 import { it } from "node:test";
 import { exportConsulSnapshot } from "../../../../src/server/consul-snapshot/index.ts";
 import { inNamespace, shell } from "../../../support/in-namespace.ts";
+import { CONSUL, type Host, ROOT_TOKEN, Site } from "../../../support/migration/site.ts";
 import { PROGRAM } from "../../../support/programs.ts";
 import { until } from "../../../support/until.ts";
 import { changeRandomly, readStore } from "./random-store.ts";
-import { CONSUL, type Host, ROOT_TOKEN, Site } from "./site.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
 const ROUNDS = Number(process.env["ROUNDS"] ?? 2);

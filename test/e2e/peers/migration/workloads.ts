@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { Api } from "../../../support/api.ts";
+import { CONSUL, type Host, type Site } from "../../../support/migration/site.ts";
 import { findCurrentProgram } from "../../../support/programs.ts";
 import { sleep, until } from "../../../support/until.ts";
-import { CONSUL, type Host, type Site } from "./site.ts";
 
 export const VAULT = findCurrentProgram("vault") ?? "vault-from-scripts/peers";
 

@@ -3,14 +3,10 @@ import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Api } from "../../../support/api.ts";
-import {
-  createTempDirectory,
-  RunningProgram,
-  removeDirectory,
-} from "../../../support/processes.ts";
-import { findPeerProgram, PROGRAM } from "../../../support/programs.ts";
-import { until } from "../../../support/until.ts";
+import { Api } from "../api.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../processes.ts";
+import { findPeerProgram, PROGRAM } from "../programs.ts";
+import { until } from "../until.ts";
 
 export const CONSUL = findPeerProgram("usr/bin/consul") ?? "consul-1.8.7-from-scripts/peers";
 export const ROOT_TOKEN = "11111111-1111-4111-8111-111111111111";

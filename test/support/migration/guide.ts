@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import type { RunningProgram } from "../../../support/processes.ts";
-import { PROGRAM } from "../../../support/programs.ts";
-import { until, untilSucceeds } from "../../../support/until.ts";
+import type { RunningProgram } from "../processes.ts";
+import { PROGRAM } from "../programs.ts";
+import { until, untilSucceeds } from "../until.ts";
 import { CONSUL, type Host, ROOT_TOKEN, type Site } from "./site.ts";
 
-const TEXT = readFileSync(new URL("../../../../docs/guides/migration.md", import.meta.url), "utf8");
+const TEXT = readFileSync(new URL("../../../docs/guides/migration.md", import.meta.url), "utf8");
 const BLOCKS = [...TEXT.matchAll(/```\w+\n(.*?)```/gs)].map(([, block = ""]) => block);
 const COMMANDS = BLOCKS.flatMap((block) => block.split("\n")).map((line) =>
   line.replace(/^ *(\$ )?/, ""),

@@ -1,14 +1,14 @@
 // Usage: npm run bench [-- --peer PATH] [--etcd PATH] [--only SECTION,…] [--rounds N] [--seconds S]
-// [--runs N] [--keys N] [--nodes N] [--program PATH] [--json FILE] [--page]
+// [--runs N] [--keys N] [--nodes N] [--warm-up S] [--program PATH] [--json FILE] [--page | --quick]
 //
 // Prints the median results after each section and again at the end. With --peer (a
 // Consul-compatible executable), both programs run in alternating rounds and the ratio Kvorum/peer
 // is printed. With --etcd, `deployed`, `keys` and `streams` also measure etcd. Both
 // default to the installed program; `none` excludes it.
 //
-// With --page, each published section runs three times with default settings, and its results
-// replace its tables in docs/reference/benchmarks.md and README.md. A section that fails, or that
-// --only omits, keeps its tables.
+// With --page, each published section runs with default settings, and its results replace its
+// tables in docs/reference/benchmarks.md and README.md. A section that fails, or that --only
+// omits, keeps its tables.
 //
 // bench/README.md lists the sections.
 
@@ -16,42 +16,15 @@ import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { findPeerProgram, getProgramFamily, PROGRAM } from "../test/support/programs.ts";
-import { benchAvailability } from "./bench/availability/index.ts";
-import type { BenchContext } from "./bench/contestants.ts";
-import { benchCosts } from "./bench/cpu-cost.ts";
-import { benchCutover } from "./bench/cutover.ts";
-import { benchDeployed, benchHeavy, benchMixed } from "./bench/deployed/index.ts";
-import { benchDns } from "./bench/dns.ts";
-import { benchIngress } from "./bench/ingress.ts";
-import { benchKeys } from "./bench/keys.ts";
 import { Loader } from "./bench/loader.ts";
 import { countPublishedRuns, PAGE_SECTION_NAMES, ResultsPage } from "./bench/page.ts";
-import { benchRates } from "./bench/rates.ts";
-import { benchRecovery } from "./bench/recovery.ts";
 import { type BenchResult, BenchResults, printTable, SECTION_PEERS } from "./bench/results.ts";
 import { combineRuns, describeRuns, renderTable } from "./bench/runs.ts";
-import { benchScheduling } from "./bench/scheduling.ts";
-import { benchStart } from "./bench/start.ts";
-import { benchStreams } from "./bench/streams.ts";
-import { benchWaiting } from "./bench/waiting.ts";
+import { SECTIONS } from "./bench/sections.ts";
 
-const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>> = {
-  deployed: benchDeployed,
-  mixed: benchMixed,
-  heavy: benchHeavy,
-  rates: benchRates,
-  costs: benchCosts,
-  keys: benchKeys,
-  streams: benchStreams,
-  waiting: benchWaiting,
-  availability: benchAvailability,
-  start: benchStart,
-  recovery: benchRecovery,
-  cutover: benchCutover,
-  dns: benchDns,
-  scheduling: benchScheduling,
-  ingress: benchIngress,
-};
+const FULL_SIZES = { rounds: 5, seconds: 2, keys: 1_000_000, nodes: 2_384, warmUpSeconds: 300 };
+const PAGE_SIZES = { ...FULL_SIZES, rounds: 3, seconds: 1 };
+const QUICK_SIZES = { rounds: 1, seconds: 0.1, keys: 1_000, nodes: 30, warmUpSeconds: 1 };
 
 const { values: options } = parseArgs({
   options: {
@@ -62,10 +35,12 @@ const { values: options } = parseArgs({
     runs: { type: "string" },
     rounds: { type: "string" },
     seconds: { type: "string" },
-    keys: { type: "string", default: "1000000" },
-    nodes: { type: "string", default: "2384" },
+    keys: { type: "string" },
+    nodes: { type: "string" },
+    "warm-up": { type: "string" },
     json: { type: "string" },
     page: { type: "boolean", default: false },
+    quick: { type: "boolean", default: false },
   },
 });
 
@@ -83,12 +58,17 @@ if (unknown !== undefined)
   throw new Error(`No section "${unknown}"; there are ${available.join(", ")}`);
 if (options.runs !== undefined && (options.page || !/^[1-9]\d*$/.test(options.runs)))
   throw new Error("--runs takes a positive integer, and cannot be combined with --page");
-const rounds = Number(options.rounds ?? (options.page ? 3 : 5));
-const seconds = Number(options.seconds ?? (options.page ? 1 : 2));
+if (options.page && options.quick) throw new Error("--quick cannot be combined with --page");
+const sizes = options.quick ? QUICK_SIZES : options.page ? PAGE_SIZES : FULL_SIZES;
+const rounds = Number(options.rounds ?? sizes.rounds);
+const seconds = Number(options.seconds ?? sizes.seconds);
+const warmUpSeconds = Number(options["warm-up"] ?? sizes.warmUpSeconds);
+if (!Number.isInteger(warmUpSeconds) || warmUpSeconds < 1)
+  throw new Error("--warm-up takes a positive number of whole seconds");
 const etcd = resolveProgram(options.etcd, "/usr/bin/etcd");
-const manyKeys = Number(options.keys);
+const manyKeys = Number(options.keys ?? sizes.keys);
 const page = options.page
-  ? new ResultsPage({ contestants, etcd, rounds, seconds, manyKeys })
+  ? new ResultsPage({ contestants, etcd, rounds, seconds, manyKeys, warmUpSeconds })
   : undefined;
 if (page !== undefined) {
   // Node loads any extra CA certificates on every start. Unset the variable so that startup times
@@ -141,10 +121,12 @@ async function runSection(name: string): Promise<readonly BenchResult[]> {
     figures,
     loader,
     page: options.page,
+    quick: options.quick,
     rounds,
     seconds,
     manyKeys,
-    nodes: Number(options.nodes),
+    nodes: Number(options.nodes ?? sizes.nodes),
+    warmUpSeconds,
   });
   console.error(`${name} took ${Math.round((performance.now() - startedAt) / 1000)} s`);
   return figures.all();

@@ -27,6 +27,8 @@ export interface BenchContext {
    * settings and each section runs fewer workloads.
    */
   readonly page: boolean;
+  /** Whether this run only checks that the sections work. Its figures are meaningless. */
+  readonly quick: boolean;
   readonly rounds: number;
   /** Length of one round of load. */
   readonly seconds: number;
@@ -34,6 +36,15 @@ export interface BenchContext {
   readonly manyKeys: number;
   /** Node count for the scheduling benchmarks. Lower it for a quick run. */
   readonly nodes: number;
+  /** How long the ordinary day runs before it is measured. */
+  readonly warmUpSeconds: number;
+}
+
+const QUICK_PERIOD_MS = 500;
+
+/** Returns the length of a fixed waiting or measuring period, which `--quick` cuts short. */
+export function limitPeriod({ quick }: BenchContext, ms: number): number {
+  return quick ? Math.min(ms, QUICK_PERIOD_MS) : ms;
 }
 
 export interface RunningContestant extends Contestant {

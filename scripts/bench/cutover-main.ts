@@ -1,15 +1,16 @@
-// Follows the migration guide and prints each measurement as JSON. `cutover.ts` runs this file in
-// a network namespace, because the site uses Consul's default ports.
+// Follows the migration guide. It needs its own network, because it uses Consul's default ports.
 import { Guide } from "../../test/support/migration/guide.ts";
 import { type Host, Site } from "../../test/support/migration/site.ts";
 import { PROGRAM } from "../../test/support/programs.ts";
 import { sleep } from "../../test/support/until.ts";
+import type { CutoverInput } from "./cutover.ts";
 import { fill } from "./fill.ts";
+import { reportFigure } from "./isolated.ts";
 
-const [keys = 0, rounds = 0] = process.argv.slice(2).map(Number);
+const { keys, rounds }: CutoverInput = JSON.parse(process.argv[2] ?? "");
 
 function report(name: string, ms: number): void {
-  console.log(JSON.stringify({ name, seconds: ms / 1000 }));
+  reportFigure(0, name, "s", "less", ms / 1000);
 }
 
 async function measure(name: string, action: () => Promise<void>): Promise<void> {

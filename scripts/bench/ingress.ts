@@ -76,10 +76,7 @@ interface ProxyHost {
  */
 export async function benchIngress(bench: BenchContext): Promise<void> {
   const missing = findMissingNetworkRequirement();
-  if (missing !== undefined) {
-    console.error(`Skipping the ingress proxy, which requires ${missing}`);
-    return;
-  }
+  if (missing !== undefined) throw new Error(`The ingress section needs ${missing}`);
   await using scope = new Scope();
   const host = createHost(scope);
   const kvorum = await startKvorum(host, bench.contestants[0]?.program ?? "");
@@ -91,7 +88,7 @@ export async function benchIngress(bench: BenchContext): Promise<void> {
 
   for (const protocol of PROTOCOLS) {
     for (const proxy of proxies)
-      for (let sent = 0; sent < WARM_UP_REQUESTS; )
+      for (let sent = 0; !bench.quick && sent < WARM_UP_REQUESTS; )
         sent += (await measure(bench, host, proxy, protocol)).count;
     await alternate(bench.rounds, proxies, async (proxy) => {
       const { perSecond, perCpuSecond, p99Ms } = await measure(bench, host, proxy, protocol);

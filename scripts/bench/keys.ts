@@ -4,6 +4,7 @@ import {
   alternate,
   type BenchContext,
   ETCD_COLUMN,
+  limitPeriod,
   type RunningContestant,
   withClusters,
 } from "./contestants.ts";
@@ -132,9 +133,11 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
 }
 
 async function measureIdle(
-  { figures, rounds, etcd: etcdProgram }: BenchContext,
+  bench: BenchContext,
   standings: readonly RunningContestant[],
 ): Promise<void> {
+  const { figures, rounds, etcd: etcdProgram } = bench;
+  const idleMs = limitPeriod(bench, IDLE_MS);
   await using etcd = etcdProgram === undefined ? undefined : await Etcd.form(etcdProgram);
   const clusters = standings.map(({ at, cluster: { servers } }) => ({
     at,
@@ -143,12 +146,12 @@ async function measureIdle(
   }));
   if (etcd !== undefined)
     clusters.push({ at: ETCD_COLUMN, used: () => etcd.used(), memory: () => etcd.memory() });
-  await sleep(SETTLE_MS);
+  await sleep(limitPeriod(bench, SETTLE_MS));
   for (let round = 0; round < rounds; round++) {
     const before = clusters.map((cluster) => ({ ...cluster, usedMs: cluster.used() }));
-    await sleep(IDLE_MS);
+    await sleep(idleMs);
     for (const { at, used, usedMs, memory } of before) {
-      const cpuPercent = ((used() - usedMs) / IDLE_MS) * 100;
+      const cpuPercent = ((used() - usedMs) / idleMs) * 100;
       figures.add(at, "Three idle servers: memory", "MiB", "less", memory() / 2 ** 20);
       figures.add(at, "Three idle servers: CPU", "% of a core", "less", cpuPercent);
     }

@@ -11,6 +11,7 @@ import {
   renderAvailabilityTable,
 } from "./availability/report.ts";
 import type { BenchContext } from "./contestants.ts";
+import { DAY_SUMMARY } from "./day/report.ts";
 import { replaceFigures } from "./readme-table.ts";
 import { type BenchResult, SECTION_PEERS } from "./results.ts";
 import { describeRuns, renderTable } from "./runs.ts";
@@ -18,11 +19,16 @@ import { describeRuns, renderTable } from "./runs.ts";
 const PAGE_PATH = "docs/reference/benchmarks.md";
 const PUBLISHED_RUNS = 3;
 
+type PageSettings = Pick<
+  BenchContext,
+  "contestants" | "etcd" | "rounds" | "seconds" | "manyKeys" | "warmUpSeconds"
+>;
+
 interface PageSection {
-  /** Whether the section has no ratios and no rounds, and is therefore measured only once. */
+  /** Whether the section has no rounds, and is measured only once. */
   readonly runsOnce?: boolean;
-  /** Whether the results depend on `--keys`. */
-  readonly usesManyKeys?: boolean;
+  /** Returns the options on which the results depend, besides those for rounds. */
+  readonly formatSize?: (settings: PageSettings) => string;
   /** Text that precedes the table. */
   readonly summary?: string;
   /** Text that follows the table. */
@@ -31,13 +37,18 @@ interface PageSection {
 }
 
 const PAGE_SECTIONS: Readonly<Record<string, PageSection>> = {
+  day: {
+    runsOnce: true,
+    formatSize: ({ warmUpSeconds }) => ` --warm-up ${warmUpSeconds}`,
+    summary: DAY_SUMMARY,
+  },
   deployed: {},
   start: {},
   keys: {},
   heavy: {},
   dns: {},
   waiting: {},
-  streams: { usesManyKeys: true },
+  streams: { formatSize: ({ manyKeys }) => ` --keys ${manyKeys}` },
   ingress: {},
   mixed: {},
   availability: {
@@ -54,8 +65,6 @@ export const PAGE_SECTION_NAMES = Object.keys(PAGE_SECTIONS);
 export function countPublishedRuns(name: string): number {
   return PAGE_SECTIONS[name]?.runsOnce ? 1 : PUBLISHED_RUNS;
 }
-
-type PageSettings = Pick<BenchContext, "contestants" | "etcd" | "rounds" | "seconds" | "manyKeys">;
 
 /** Writes the results of sections to the documentation. */
 export class ResultsPage {
@@ -88,9 +97,9 @@ export class ResultsPage {
     if (rows.length === 0) throw new Error(`Section ${name} has no results`);
 
     const source = `${this.#listVersions(name, rows)}: ${describeRuns(countPublishedRuns(name))}`;
-    const { rounds, seconds, manyKeys } = this.#settings;
-    const size = section.usesManyKeys ? ` --keys ${manyKeys}` : "";
-    const options = section.runsOnce ? "" : ` --rounds ${rounds} --seconds ${seconds}${size}`;
+    const { rounds, seconds } = this.#settings;
+    const size = section.formatSize?.(this.#settings) ?? "";
+    const options = section.runsOnce ? size : ` --rounds ${rounds} --seconds ${seconds}${size}`;
     const conditions = [
       `- ${source}, on ${new Date().toISOString().slice(0, 10)}`,
       `- ${describeMachine()}`,

@@ -1,5 +1,5 @@
 import { sleep } from "../../test/support/until.ts";
-import type { BenchContext } from "./contestants.ts";
+import { type BenchContext, limitPeriod } from "./contestants.ts";
 import { median } from "./results.ts";
 import { buildBenchService, REPLICAS, TASKS_PER_NODE } from "./simulated-agents/services.ts";
 import { type MeasuredCost, type ServiceJson, SwarmRun } from "./simulated-agents/swarm-run.ts";
@@ -18,7 +18,9 @@ const CLIENTS = 8;
  * Benchmarks scheduling with three servers and thousands of simulated agents, at 40 tasks per
  * agent. Runs once, for Kvorum only.
  */
-export async function benchScheduling({ figures, nodes }: BenchContext): Promise<void> {
+export async function benchScheduling(bench: BenchContext): Promise<void> {
+  const { figures, nodes } = bench;
+  const idleMs = limitPeriod(bench, IDLE_MS);
   await using run = await SwarmRun.start();
   const tasks = Math.round(nodes * TASKS_PER_NODE);
   const note = (name: string, unit: string, value: number): void => {
@@ -57,7 +59,7 @@ export async function benchScheduling({ figures, nodes }: BenchContext): Promise
   note(
     "three servers while nothing happens",
     "% of a core",
-    ((await run.measure(() => sleep(IDLE_MS))).processorMs / IDLE_MS) * 100,
+    ((await run.measure(() => sleep(idleMs))).processorMs / idleMs) * 100,
   );
   note("nodes wrongly taken for lost", "", nodes - (await run.readyNodes()));
 

@@ -2,6 +2,7 @@ import { sleep } from "../../test/support/until.ts";
 import {
   alternate,
   type BenchContext,
+  limitPeriod,
   type RunningContestant,
   withClusters,
 } from "./contestants.ts";
@@ -9,8 +10,7 @@ import { processorMs } from "./cpu-cost.ts";
 import { measureFanOut, openBlockingQueries } from "./watchers.ts";
 
 const IDLE = 10_000;
-const LABEL = `${IDLE.toLocaleString("en-US")} idle blocking queries`;
-const IDLE_SECONDS = 4;
+const IDLE_MS = 4_000;
 const WATCHERS = 1_000;
 const FAN_OUT_LABEL = `Waking ${WATCHERS.toLocaleString("en-US")} blocking queries`;
 /** Number of notifications after which the servers count as warm. */
@@ -57,31 +57,34 @@ async function measureWakeCost({ cluster }: RunningContestant): Promise<number> 
 
 async function idle(bench: BenchContext, standing: RunningContestant): Promise<void> {
   const server = await standing.leader();
+  const count = bench.quick ? WATCHERS : IDLE;
+  const label = `${count.toLocaleString("en-US")} idle blocking queries`;
+  const idleMs = limitPeriod(bench, IDLE_MS);
   const used = async (): Promise<number> => {
     const from = server.process.cpuTimeMs();
-    await sleep(IDLE_SECONDS * 1000);
-    return (server.process.cpuTimeMs() - from) / IDLE_SECONDS / 10;
+    await sleep(idleMs);
+    return ((server.process.cpuTimeMs() - from) / idleMs) * 100;
   };
   const before = server.process.memory();
   const end = await openBlockingQueries(
     server,
-    IDLE,
+    count,
     "/v1/kv/watched?index=1000000000&wait=10m",
     () => {},
   );
-  await sleep(SETTLE_MS);
+  await sleep(limitPeriod(bench, SETTLE_MS));
   const after = server.process.memory();
   bench.figures.add(
     standing.at,
-    `${LABEL}: memory per query`,
+    `${label}: memory per query`,
     "KiB",
     "less",
-    (after - before) / IDLE / 1024,
+    (after - before) / count / 1024,
   );
   for (let round = 0; round < bench.rounds; round++)
     bench.figures.add(
       standing.at,
-      `${LABEL}: CPU of the leader`,
+      `${label}: CPU of the leader`,
       "% of a core",
       "less",
       await used(),

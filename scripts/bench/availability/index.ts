@@ -1,7 +1,7 @@
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { sleep, until } from "../../../test/support/until.ts";
-import type { BenchContext } from "../contestants.ts";
-import { FAULTS } from "./faults.ts";
+import { type BenchContext, limitPeriod } from "../contestants.ts";
+import { FAULT_SECONDS, FAULTS } from "./faults.ts";
 import { observe } from "./observe.ts";
 import { type System, startAgents } from "./systems.ts";
 
@@ -26,12 +26,15 @@ export async function benchAvailability(bench: BenchContext): Promise<void> {
     const running = await Promise.all(
       listEntrants(bench).map(async (each) => ({ ...each, system: await each.start(scope) })),
     );
-    await warmUp(running.map(({ system }) => system));
+    await warmUp(
+      bench,
+      running.map(({ system }) => system),
+    );
     const measurements = running.map(async ({ name, column, suffix, system }) => {
       const targets = await system.chooseTargets();
       const { slowSeconds, failures } = await observe(system.operations, async () => {
-        await inject(targets);
-        await sleep(RECOVERY_SECONDS * 1000);
+        await inject(targets, limitPeriod(bench, FAULT_SECONDS * 1000));
+        await sleep(limitPeriod(bench, RECOVERY_SECONDS * 1000));
       });
       const lostSessions = await system.countLostSessions();
       const record = (figure: string, unit: string, value: number): void =>
@@ -47,10 +50,11 @@ export async function benchAvailability(bench: BenchContext): Promise<void> {
 }
 
 /** Waits for a period without slow requests, so that the results show the fault and not the start. */
-async function warmUp(systems: readonly System[]): Promise<void> {
+async function warmUp(bench: BenchContext, systems: readonly System[]): Promise<void> {
   const operations = systems.flatMap((system) => system.operations);
   // A get fails until its key exists.
   for (const send of operations) await until("a first request succeeds", send);
+  if (bench.quick) return;
   await until("all requests are fast without a fault, which needs an idle machine", async () => {
     const { slowSeconds, failures } = await observe(operations, () => sleep(QUIET_MS));
     if (failures.length > 0) throw new Error(failures[0]);

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { sleep } from "../../../test/support/until.ts";
-import { alternate, type BenchContext, ETCD_COLUMN } from "../contestants.ts";
+import { alternate, type BenchContext, ETCD_COLUMN, limitPeriod } from "../contestants.ts";
 import { median } from "../results.ts";
 import { type Certificates, createCertificates } from "./certificates.ts";
 import { startFloor } from "./floor.ts";
@@ -54,17 +54,18 @@ export async function benchDeployed(bench: BenchContext): Promise<void> {
       await measure(bench, entrant, workload, `${workload.name}, first round`);
     // The first round has warmed up the agents, so etcd and its client get a warm-up too.
     const etcd = entrants.find(({ column }) => column === ETCD_COLUMN);
-    await etcd?.target.load(workload, MIN_DEPLOYED_ROUND_SECONDS);
+    await etcd?.target.load(workload, limitLoad(bench, MIN_DEPLOYED_ROUND_SECONDS));
     await alternate(bench.rounds, entrants, (entrant) =>
       measure(bench, entrant, workload, workload.name),
     );
   }
   recordMemory("after the load");
 
-  const rested = sleep(REST_MS).then(() => recordMemory(`${REST_MS / 1000} s later`));
+  const restMs = limitPeriod(bench, REST_MS);
+  const rested = sleep(restMs).then(() => recordMemory(`${restMs / 1000} s later`));
   const floor = { column: 0, target: scope.use(await startFloor(certificates)) };
   for (const workload of WORKLOADS.filter(({ connections }) => connections === 1)) {
-    await floor.target.load(workload, MIN_DEPLOYED_ROUND_SECONDS);
+    await floor.target.load(workload, limitLoad(bench, MIN_DEPLOYED_ROUND_SECONDS));
     for (let round = 0; round < bench.rounds; round++)
       await measure(bench, floor, workload, `${workload.name}, bare relay`);
   }
@@ -77,7 +78,8 @@ export async function benchMixed(bench: BenchContext): Promise<void> {
   const { sites, agents } = await startSites(bench, scope);
   for (const site of sites) await site.registerApplication();
   for (const workload of MIXED_WORKLOADS) {
-    for (const site of sites) await site.load(workload, MIN_DEPLOYED_ROUND_SECONDS);
+    for (const site of sites)
+      await site.load(workload, limitLoad(bench, MIN_DEPLOYED_ROUND_SECONDS));
     await alternate(bench.rounds, agents, (entrant) =>
       measure(bench, entrant, workload, workload.name),
     );
@@ -89,7 +91,7 @@ export async function benchHeavy(bench: BenchContext): Promise<void> {
   await using scope = new Scope();
   const { sites, agents } = await startSites(bench, scope);
   for (const workload of HEAVY_WORKLOADS) {
-    for (const site of sites) await site.load(workload, HEAVY_WARM_UP_SECONDS);
+    for (const site of sites) await site.load(workload, limitLoad(bench, HEAVY_WARM_UP_SECONDS));
     await alternate(bench.rounds, agents, (entrant) =>
       measure(bench, entrant, workload, workload.name),
     );
@@ -123,8 +125,13 @@ async function timeQuietPuts(site: Site, seconds: number): Promise<number[]> {
   return waitsMs;
 }
 
-function getRoundSeconds({ seconds }: BenchContext): number {
-  return Math.max(MIN_DEPLOYED_ROUND_SECONDS, Math.ceil(seconds));
+function getRoundSeconds(bench: BenchContext): number {
+  return Math.max(limitLoad(bench, MIN_DEPLOYED_ROUND_SECONDS), Math.ceil(bench.seconds));
+}
+
+/** Like `limitPeriod`, but in the whole seconds that wrk needs. */
+function limitLoad(bench: BenchContext, seconds: number): number {
+  return Math.ceil(limitPeriod(bench, seconds * 1000) / 1000);
 }
 
 async function startSites(

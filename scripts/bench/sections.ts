@@ -1,0 +1,35 @@
+import { benchAvailability } from "./availability/index.ts";
+import type { BenchContext } from "./contestants.ts";
+import { benchCosts } from "./cpu-cost.ts";
+import { benchCutover } from "./cutover.ts";
+import { benchDay } from "./day/index.ts";
+import { benchDeployed, benchHeavy, benchMixed } from "./deployed/index.ts";
+import { benchDns } from "./dns.ts";
+import { benchIngress } from "./ingress.ts";
+import { benchKeys } from "./keys.ts";
+import { benchRates } from "./rates.ts";
+import { benchRecovery } from "./recovery.ts";
+import { benchScheduling } from "./scheduling.ts";
+import { benchStart } from "./start.ts";
+import { benchStreams } from "./streams.ts";
+import { benchWaiting } from "./waiting.ts";
+
+/** The benchmarks by name. README.md says what each one measures, and who uses it. */
+export const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>> = {
+  day: benchDay,
+  deployed: benchDeployed,
+  mixed: benchMixed,
+  heavy: benchHeavy,
+  rates: benchRates,
+  costs: benchCosts,
+  keys: benchKeys,
+  streams: benchStreams,
+  waiting: benchWaiting,
+  availability: benchAvailability,
+  start: benchStart,
+  recovery: benchRecovery,
+  cutover: benchCutover,
+  dns: benchDns,
+  scheduling: benchScheduling,
+  ingress: benchIngress,
+};

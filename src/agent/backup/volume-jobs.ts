@@ -311,7 +311,7 @@ async function checkBeforeHook(
   return checkEmptyBackup(await lease.watchQuery(context.repository.list(lease.signal)), volume);
 }
 
-/** Warns if no backup is of the volume's current directory, in which a database may have begun anew. */
+/** Warns if the volume's directory is new since its backups, as after a disk was replaced. */
 function listReplacementWarnings(
   stored: readonly StoredBackup[],
   volume: VolumeRow,

@@ -34,7 +34,7 @@ export interface HostPath {
 
 /** The facts about a mounted file system that survive a reboot. */
 export interface FileSystemIdentity {
-  /** The type, the source unless it is a device, and the mounted directory unless it is the root. */
+  /** The type, any source other than a device, and any mounted subdirectory. */
   readonly origin: string;
   readonly uuid?: string | undefined;
   readonly fsid?: string | undefined;

@@ -66,7 +66,7 @@ function checkComparisonOrder(spec: ServiceSpec): void {
   );
 }
 
-/** Warns if the mount points are declared among the container's labels, where nothing reads them. */
+/** Warns if the container's labels declare the mount points, because nothing reads them there. */
 export function warnAboutMisplacedMounts({ Labels, TaskTemplate }: ServiceSpec): readonly string[] {
   const label = SERVICE_OPTION_LABELS.requiredMounts;
   if (label in Labels || TaskTemplate.ContainerSpec?.Labels?.[label] === undefined) return [];

@@ -11,7 +11,7 @@ const MAX_QUEUED_INSPECTIONS = 1_000;
 /** These derive their statfs(2) ID from their UUID. Others use the device number, which varies. */
 const TYPE_WITH_STABLE_ID = /^(ext[234]|btrfs)$/;
 
-export interface MountEntry {
+interface MountEntry {
   readonly id: string;
   readonly parentId: string;
   readonly point: string;

@@ -65,7 +65,7 @@ describe("the codebase", () => {
   });
 
   it("keeps the helpers that scripts use out of test/unit and test/e2e", () => {
-    const users = code.filter((path) => /^(scripts\/(?!bench)|test\/support\/)/.test(path));
+    const users = code.filter((path) => /^(scripts|test\/support)\//.test(path));
     assert.deepEqual(
       users.flatMap((path) =>
         parseImports(readProjectFile(path))

@@ -140,7 +140,7 @@ export class HttpConnection {
     if (exchange === undefined) return false;
     this.#consume(request.totalBytes);
     this.#exchange = exchange;
-    this.#isClosing ||= request.headers.closes;
+    this.#isClosing ||= request.headers.closes || request.isHttp10;
     exchange.run(this.#finishRequest);
     return true;
   }

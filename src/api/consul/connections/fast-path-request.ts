@@ -64,6 +64,8 @@ export interface FastPathRequest {
   readonly method: string;
   readonly target: string;
   readonly headers: FastPathHeaders;
+  /** True for HTTP/1.0, whose response has no chunks and closes the connection. */
+  readonly isHttp10: boolean;
   readonly body: Buffer;
   /** The size of the head and the body. */
   readonly totalBytes: number;
@@ -71,7 +73,7 @@ export interface FastPathRequest {
 
 const NO_BODY = Buffer.alloc(0);
 /** Allows non-ASCII bytes, because clients such as curl send UTF-8 unescaped. */
-const REQUEST_LINE = /^(GET|PUT|DELETE) (\/v1\/[!-~\x80-\xff]*) HTTP\/1\.[1-9]$/;
+const REQUEST_LINE = /^(GET|PUT|DELETE) (\/v1\/[!-~\x80-\xff]*) HTTP\/1\.([0-9])$/;
 const RAW_LINE = /^([A-Z]+ [!-~\x80-\xff]* HTTP\/)0*1\.0*([0-9]+)$/;
 const UNSUPPORTED_HEADER = /^(?:transfer-encoding|expect|upgrade|te|trailer):/im;
 const RAW_BYTE = /[\x80-\xff]/g;
@@ -96,13 +98,16 @@ export function parseFastPathRequest(
   if (headers === undefined) return undefined;
   const totalBytes = end + 4 + headers.bodyBytes;
   if (chunk.length < totalBytes) return undefined;
-  const [, method = "", raw = ""] = line;
+  const [, method = "", raw = "", minorVersion] = line;
+  const isHttp10 = minorVersion === "0";
+  if (isHttp10 && !headers.closes && headers.get("connection") !== "") return undefined;
   const target = escapeNonAscii(raw);
   if (headers.bodyBytes > 0 && method !== "PUT") return undefined;
   return {
     method,
     target,
     headers,
+    isHttp10,
     body: headers.bodyBytes === 0 ? NO_BODY : Buffer.from(chunk.subarray(end + 4, totalBytes)),
     totalBytes,
   };

@@ -14,7 +14,7 @@ import {
   type ResponseFormat,
 } from "../responses/response-encoder.ts";
 import { isJsonStream, type RouteResponse } from "../responses/route-response.ts";
-import { createChunkedBodyWriter, sendListBody } from "../responses/send-list.ts";
+import { createBodyWriter, sendListBody } from "../responses/send-list.ts";
 import type { Route } from "../route.ts";
 import type { Exchange } from "./exchange.ts";
 import type { FastPathRequest } from "./fast-path-request.ts";
@@ -132,7 +132,8 @@ class FastExchange implements Exchange, RequestTransportInfo {
     const format = {
       pretty: query.has("pretty") || routeContext.config.alwaysPretty,
       zip: request.headers.acceptsGzip,
-      closes: request.headers.closes,
+      closes: request.headers.closes || request.isHttp10,
+      isHttp10: request.isHttp10,
     };
     dispatchBufferedApiRequest(route, call, routeContext, this.#context.gate, (response) => {
       this.#cancellations = undefined;
@@ -171,10 +172,10 @@ class FastExchange implements Exchange, RequestTransportInfo {
     format: ResponseFormat,
   ): Promise<void> {
     if (this.#socket.destroyed) return body[Symbol.dispose]();
-    this.#write({ head: this.#writer.formatChunkedHead(response, format), body: undefined });
-    const chunked = createChunkedBodyWriter(this.#socket);
-    const closed = new Promise((resolve) => chunked.once("close", resolve));
-    await sendListBody(body, chunked, format, this.#context.routeContext);
+    this.#write({ head: this.#writer.formatStreamHead(response, format), body: undefined });
+    const writer = createBodyWriter(this.#socket, { isChunked: !format.isHttp10 });
+    const closed = new Promise((resolve) => writer.once("close", resolve));
+    await sendListBody(body, writer, format, this.#context.routeContext);
     await closed;
   }
 

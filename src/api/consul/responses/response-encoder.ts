@@ -21,6 +21,7 @@ export interface ResponseFormat {
   readonly zip: boolean;
   /** Whether the connection closes after the response. */
   readonly closes: boolean;
+  readonly isHttp10: boolean;
 }
 
 /** A promise while a large body is being compressed, or `undefined` for a streaming body. */
@@ -54,12 +55,13 @@ export class ResponseEncoder {
   write(response: RouteResponse, format: ResponseFormat): EncodeResult {
     const date = this.#date.text;
     const last = this.#last;
-    const { pretty, zip, closes } = format;
+    const { pretty, zip, closes, isHttp10 } = format;
     if (
       last?.date === date &&
       last.format.pretty === pretty &&
       last.format.zip === zip &&
       last.format.closes === closes &&
+      last.format.isHttp10 === isHttp10 &&
       isSameResponse(last.response, response)
     )
       return last.encoded;
@@ -73,8 +75,8 @@ export class ResponseEncoder {
     return encoded;
   }
 
-  /** Returns the status line and headers of a response whose body follows in chunks. */
-  formatChunkedHead(response: RouteResponse, format: ResponseFormat): string {
+  /** Returns the status line and headers of a response whose length is not known yet. */
+  formatStreamHead(response: RouteResponse, format: ResponseFormat): string {
     return this.#formatHead(response, undefined, format);
   }
 
@@ -114,14 +116,16 @@ export class ResponseEncoder {
   }
 
   #formatHead(response: RouteResponse, bytes: number | undefined, format: ResponseFormat): string {
-    let head = `HTTP/1.1 ${response.status} ${STATUS_CODES[response.status] ?? "Unknown"}\r\n`;
+    const version = format.isHttp10 ? "HTTP/1.0" : "HTTP/1.1";
+    let head = `${version} ${response.status} ${STATUS_CODES[response.status] ?? "Unknown"}\r\n`;
     if (format.zip) head += "Content-Encoding: gzip\r\n";
     if (response.contentType !== "") head += `Content-Type: ${response.contentType}\r\n`;
     head += "Vary: Accept-Encoding\r\n";
     head += formatHeaderLines(response.headers) + this.#extraHeaders;
     const connection = format.closes ? this.#closeHeader : "";
+    const encoding = format.isHttp10 ? "" : "Transfer-Encoding: chunked\r\n";
     if (bytes === undefined)
-      return `${head}Date: ${this.#date.text}\r\n${connection}Transfer-Encoding: chunked\r\n\r\n`;
+      return `${head}Date: ${this.#date.text}\r\n${connection}${encoding}\r\n`;
     return `${head}Content-Length: ${bytes}\r\nDate: ${this.#date.text}\r\n${connection}\r\n`;
   }
 }

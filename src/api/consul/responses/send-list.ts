@@ -38,23 +38,25 @@ export function logListFailure(error: unknown, log: Logger): void {
 }
 
 /**
- * Returns a stream that writes a chunked body (RFC 9112 §7.1) to a socket. Destroying the stream
- * before its end closes the socket.
+ * Returns a stream that writes a body to a socket, in chunks (RFC 9112 §7.1) or without framing.
+ * Destroying the stream before its end closes the socket.
  */
-export function createChunkedBodyWriter(socket: Socket): Writable {
+export function createBodyWriter(socket: Socket, { isChunked = true } = {}): Writable {
   const abort = (): void => void body.destroy();
   const body = new Writable({
     write(chunk: Buffer, _encoding, done) {
       // An empty chunk would end the body.
       if (chunk.length === 0) return done();
+      const onWritten = (error?: Error | null): void => (error ? abort() : done());
+      if (!isChunked) return void socket.write(chunk, onWritten);
       socket.cork();
       socket.write(`${chunk.length.toString(16)}\r\n`);
       socket.write(chunk);
-      socket.write("\r\n", (error) => (error ? abort() : done()));
+      socket.write("\r\n", onWritten);
       socket.uncork();
     },
     final(done) {
-      socket.write("0\r\n\r\n");
+      if (isChunked) socket.write("0\r\n\r\n");
       done();
     },
     destroy(_error, done) {

@@ -104,14 +104,17 @@ describe("the fast path", () => {
   for (const [method, target, body] of targets) {
     it(`matches node:http byte for byte for ${method} ${target} with a body of ${body.length} bytes`, async () => {
       const length = body === "" ? "" : `Content-Length: ${body.length}\r\n`;
-      const request = (headers: string): string =>
-        `${method} ${target} HTTP/1.1\r\nHost: x\r\n${headers}${length}\r\n${body}`;
-      for (const requested of ["", "Accept-Encoding: gzip\r\n", "Connection: close\r\n"]) {
+      const variants = ["1.1", "1.0"].flatMap((version) =>
+        ["", "Accept-Encoding: gzip\r\n", "Connection: close\r\n"].map((each) => [version, each]),
+      );
+      for (const [version, requested = ""] of variants) {
+        const request = (headers: string): string =>
+          `${method} ${target} HTTP/${version}\r\nHost: x\r\n${headers}${length}\r\n${body}`;
         const [plain, odd] = await Promise.all([
           sendRaw(port, request(requested)),
           sendRaw(port, request(`${requested}TE: trailers\r\n`)),
         ]);
-        assert.match(plain.text, /^HTTP\/1\.1 [2-5]\d\d /);
+        assert.match(plain.text, new RegExp(`^HTTP/${version} [2-5]\\d\\d `));
         assert.equal(stripDateHeader(plain.text), stripDateHeader(odd.text));
         assert.equal(plain.closed, odd.closed);
       }
@@ -210,6 +213,29 @@ describe("the fast path", () => {
     socket.resetAndDestroy();
     await until("the query is canceled", () => cancelled === before + 1);
   });
+});
+
+describe("a list in pages on the fast path", () => {
+  for (const version of ["1.1", "1.0"])
+    it(`matches node:http byte for byte for HTTP/${version}`, async () => {
+      const more = () => {
+        const pages = [[ENTRY]];
+        return { next: async () => pages.pop(), [Symbol.dispose]() {} };
+      };
+      const backend = new ScriptedBackend({
+        "KV.List": () => ({ value: [ENTRY], meta: META, more: more() }),
+      });
+      const options = { ...testOptions(backend), listenAddresses: ["127.0.0.1:0"] };
+      await using server = await startHttpServer(options);
+      const { port } = parseAddress(server.addresses[0] ?? "");
+      const head = `GET /v1/kv/?recurse HTTP/${version}\r\nHost: x\r\nConnection: close\r\n`;
+      const send = async (headers: string) =>
+        stripDateHeader((await sendRaw(port, `${head}${headers}\r\n`, () => false)).text);
+      const fast = await send("");
+      assert.equal(fast.match(/"LockIndex"/g)?.length, 2);
+      assert.doesNotMatch(fast, /Content-Length/);
+      assert.equal(fast, await send("TE: trailers\r\n"));
+    });
 });
 
 describe("a privileged route on the fast path", () => {
@@ -311,7 +337,8 @@ describe("parseFastPathRequest", () => {
 
   const odd: readonly (readonly [what: string, request: string])[] = [
     ["an incomplete head", plain.slice(0, 30)],
-    ["another version", plain.replace("1.1", "1.0")],
+    ["another version", plain.replace("1.1", "2.0")],
+    ["HTTP/1.0 with keep-alive", plain.replace("1.1", "1.0\r\nConnection: keep-alive")],
     ["another method", plain.replace("GET", "HEAD")],
     ["a path outside the API", plain.replace("/v1/", "/ui/")],
     ["a chunked body", plain.replace("Host: x", "Host: x\r\nTransfer-Encoding: chunked")],

@@ -30,7 +30,7 @@ import type { DnsSettings } from "./settings.ts";
  * failed lookup to the next successful one.
  */
 const OUTAGE_ANSWER_DELAY_MS = 100;
-/** How often lookups are checked against their delay. */
+/** Minimum interval between two searches for late lookups. */
 const LATE_LOOKUP_SWEEP_MS = 50;
 /** An outage also ends after this long without a failure. */
 const OUTAGE_MEMORY_MS = 30_000;
@@ -88,7 +88,7 @@ export class LastAnswers {
   /** Bounded by `MAX_PENDING_QUERIES`. */
   readonly #waiters = new IdTable<Waiter>();
   #lastWaiterId = 0;
-  #isSweepScheduled = false;
+  #sweep: { readonly at: number; readonly timer: Disposable } | undefined;
   #generation = 0;
 
   constructor(options: LastAnswersOptions) {
@@ -99,6 +99,8 @@ export class LastAnswers {
   clear(): void {
     this.#generation++;
     this.#waiters.clear();
+    this.#sweep?.timer[Symbol.dispose]();
+    this.#sweep = undefined;
     this.#entries.clear();
     this.#emptyEntries.clear();
   }
@@ -119,8 +121,10 @@ export class LastAnswers {
     const lateAt = now + (isOutage ? OUTAGE_ANSWER_DELAY_MS : LAST_ANSWER_DELAY_MS);
     return new Promise((resolve, reject) => {
       const waiter = { id: ++this.#lastWaiterId, lookup, lateAt, resolve };
-      if (entry !== undefined) this.#waiters.set(waiter.id, waiter);
-      this.#scheduleSweep();
+      if (entry !== undefined) {
+        this.#waiters.set(waiter.id, waiter);
+        this.#scheduleSweep(lateAt);
+      }
       lookup
         .fetch()
         .then((fetched) => {
@@ -137,16 +141,19 @@ export class LastAnswers {
   }
 
   /** Finds late lookups with one timer, because a timer for each would slow down every query. */
-  #scheduleSweep(): void {
-    if (this.#isSweepScheduled || this.#waiters.size === 0) return;
+  #scheduleSweep(at: number): void {
+    if (this.#sweep !== undefined && this.#sweep.at <= at) return;
     const { clock } = this.#options;
-    this.#isSweepScheduled = true;
-    clock.after(LATE_LOOKUP_SWEEP_MS, () => {
-      this.#isSweepScheduled = false;
+    this.#sweep?.timer[Symbol.dispose]();
+    const timer = clock.after(Math.max(LATE_LOOKUP_SWEEP_MS, at - clock.now()), () => {
+      this.#sweep = undefined;
       const now = clock.now();
-      for (const waiter of this.#waiters.values()) if (now >= waiter.lateAt) this.#fallBack(waiter);
-      this.#scheduleSweep();
+      for (const waiter of this.#waiters.values()) {
+        if (now >= waiter.lateAt) this.#fallBack(waiter);
+        else this.#scheduleSweep(waiter.lateAt);
+      }
     });
+    this.#sweep = { at, timer };
   }
 
   /** Resolves a pending lookup with its cached result, unless that has expired. */

@@ -62,6 +62,24 @@ describe("last DNS answers", () => {
     assert.equal(await count(respondAt(60_000, 3)), 2);
   });
 
+  it("need no timer for each lookup that the servers answer in time", async () => {
+    const { clock, count } = setUp();
+    for (let ms = 0; ms < LAST_ANSWER_DELAY_MS; ms += 100) {
+      clock.advanceTo(ms);
+      await count(buildResult(2));
+    }
+    assert.equal(clock.timers, 1);
+  });
+
+  it("are served on time for a lookup that starts after another", async () => {
+    const { clock, count, respondAt } = setUp();
+    for (const _ of [1, 2]) await count(buildResult(2));
+    clock.advanceTo(400);
+    const late = count(respondAt(60_000, 3));
+    clock.advanceTo(400 + LAST_ANSWER_DELAY_MS);
+    assert.equal(await late, 2);
+  });
+
   it("are not replaced by an older response that arrives later", async () => {
     const { clock, count, respondAt } = setUp();
     const older = count(respondAt(20, 1));

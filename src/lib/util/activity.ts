@@ -16,11 +16,10 @@ let currentName = "";
 let onEnd: ((kind: ActivityKind, name: string) => void) | undefined;
 
 /**
- * Attributes the work that follows to an activity, until the next mark or the end of the event-loop
- * tick. A mark does not survive an `await` for I/O, so a loop marks each of its passes.
+ * Attributes the work that follows to an activity, until the next mark. Other work runs during an
+ * `await` for I/O, so a loop marks each of its passes.
  */
 export function markActivity(kind: ActivityKind, name: string): void {
-  if (name === currentName && kind === currentKind) return;
   onEnd?.(currentKind, currentName);
   currentKind = kind;
   currentName = name;

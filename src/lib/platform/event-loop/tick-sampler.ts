@@ -14,20 +14,14 @@ import {
 import type { EventLoopStall } from "../interfaces.ts";
 
 /** Shorter event-loop ticks are normal, and are not recorded in the stall metrics. */
-const MIN_RECORDED_STALL_MS = 10;
+const MIN_RECORDED_STALL_MS = 20;
 /** Shorter activities are not candidates for the cause of a stall, which keeps marks cheap. */
 const MIN_ATTRIBUTED_ACTIVITY_MS = 1;
-/** After this many ticks within one interval, the next sample is taken by a timer. */
-const MAX_TICK_SAMPLES_PER_INTERVAL = 8;
-const BUSY_LOOP_SAMPLE_INTERVAL_MS = 10;
-/** The timer keeps taking the samples while each of its intervals has this much work. */
-const MIN_BUSY_MS_PER_INTERVAL = 0.5;
-/**
- * Ticks are sampled for this long after the last marked activity, which covers its continuations.
- */
-const SAMPLER_PARK_DELAY_MS = 250;
-/** With more ticks than this between two polls, their total time is not taken for a stall. */
-const MAX_PARKED_TICKS = 64;
+const SAMPLE_INTERVAL_MS = 10;
+/** With this much work between two samples, the loop is busy, and a timer takes the next sample. */
+const MIN_BUSY_MS = 3;
+/** With more ticks than this between two samples at rest, their total time is no stall. */
+const MAX_RESTING_TICKS = 64;
 /** Node delivers a collection's entry up to two ticks after the tick in which it happened. */
 const GC_ENTRY_DELAY_TICKS = 3;
 
@@ -44,10 +38,8 @@ interface LongTick extends Span, Pick<EventLoopStall, "totalMs" | "cause" | "cau
 /**
  * Measures event-loop ticks, and reports the long ones. A process has at most one sampler.
  *
- * A sample costs microseconds, so the sampler has three modes:
- * - `tick`: an unreferenced immediate samples every tick, without keeping the loop from sleeping.
- * - `timer`: ticks are frequent, and a timer samples many of them together.
- * - `parked`: no activity was marked lately, so only `poll` or the next mark takes a sample.
+ * While the loop is busy, a timer takes the samples. At rest, the next mark or `poll` takes one, so
+ * that a lightly loaded process runs no timer or immediate for them.
  *
  * A sample of several ticks overestimates a stall by the work of the other ticks.
  */
@@ -62,17 +54,14 @@ export class TickSampler implements Disposable {
   /** The latest period of incremental marking. Its end is infinite while it lasts. */
   #marking: Span = { start: 0, end: 0 };
   #isDisposed = false;
-  #mode: "tick" | "timer" | "parked" = "tick";
-  #activeAt = performance.now();
-  #tickCountWhenParked = 0;
+  #isResting = true;
+  #tickCountAtSample = readTickCount();
   #sampledAt = performance.now();
   #idleAtSampleMs = readIdleMs();
   #markedAt = this.#sampledAt;
   #idleAtMarkMs = this.#idleAtSampleMs;
   #cpuBaselineMs = this.#cpu.readMs();
   #busySinceBaselineMs = 0;
-  #intervalStart = 0;
-  #samplesInInterval = 0;
 
   /** `onMarking` is called when V8 starts or finishes marking the heap for a full collection. */
   constructor(report: (stall: EventLoopStall) => void, onMarking: (isMarking: boolean) => void) {
@@ -100,16 +89,15 @@ export class TickSampler implements Disposable {
     });
     this.#gcObserver.observe({ entryTypes: ["gc"] });
     setActivityEndListener((kind, name) => {
-      this.#activeAt = performance.now();
-      if (this.#mode === "parked") this.#sample();
-      else this.#endActivity(kind, name, this.#activeAt);
+      const now = performance.now();
+      if (this.#isResting) this.#sampleAtRest(now);
+      this.#endActivity(kind, name, now);
     });
-    setImmediate(this.#sample).unref();
   }
 
-  /** Call this about once per second, to detect stalls in unmarked work while the process idles. */
+  /** Call this about once per second, to detect a stall that no other activity follows. */
   poll(): void {
-    if (this.#mode === "parked") this.#sample();
+    markActivity("unknown", "");
   }
 
   [Symbol.dispose](): void {
@@ -131,46 +119,40 @@ export class TickSampler implements Disposable {
     this.#activityMs.set(cause, (this.#activityMs.get(cause) ?? 0) + busyMs);
   }
 
+  /** Starts a new interval if the last one had little work, and otherwise samples after this tick. */
+  #sampleAtRest(now: number): void {
+    if (now - this.#sampledAt < MIN_BUSY_MS) return;
+    const idleMs = readIdleMs();
+    const busyMs = now - this.#sampledAt - (idleMs - this.#idleAtSampleMs);
+    const tickCount = readTickCount();
+    const isCrowded = tickCount - this.#tickCountAtSample > MAX_RESTING_TICKS;
+    if (busyMs < MIN_BUSY_MS || isCrowded) {
+      this.#updateCpuBaseline(busyMs);
+      this.#startInterval(now, idleMs, tickCount);
+    }
+    if (busyMs < MIN_BUSY_MS) return;
+    this.#isResting = false;
+    setImmediate(this.#sample).unref();
+  }
+
   readonly #sample = (): void => {
     if (this.#isDisposed) return;
     const now = performance.now();
     const idleMs = readIdleMs();
     const busyMs = now - this.#sampledAt - (idleMs - this.#idleAtSampleMs);
-    // A parked sampler cannot tell a stall from many short ticks, so it resumes sampling.
-    const isCrowded =
-      this.#mode === "parked" && readTickCount() - this.#tickCountWhenParked > MAX_PARKED_TICKS;
-    if (isCrowded) this.#activeAt = now;
-    const otherTicksMs = this.#mode === "tick" ? 0 : BUSY_LOOP_SAMPLE_INTERVAL_MS;
-    if (!isCrowded && busyMs >= MIN_RECORDED_STALL_MS + otherTicksMs)
-      this.#recordLongTick(now, busyMs);
+    if (busyMs >= MIN_RECORDED_STALL_MS) this.#recordLongTick(now, busyMs);
     else this.#updateCpuBaseline(busyMs);
-    this.#sampledAt = this.#markedAt = now;
-    this.#idleAtSampleMs = this.#idleAtMarkMs = idleMs;
-    // Leave the parked mode first, because a mark makes a parked sampler take another sample.
-    if (this.#mode === "parked") this.#mode = "tick";
+    this.#startInterval(now, idleMs, readTickCount());
     markActivity("unknown", "");
-    if (this.#activityMs.size > 0) this.#activityMs.clear();
-    this.#scheduleSample(now, busyMs);
+    this.#isResting = busyMs < MIN_BUSY_MS;
+    if (!this.#isResting) setTimeout(this.#sample, SAMPLE_INTERVAL_MS).unref();
   };
 
-  #scheduleSample(now: number, busyMs: number): void {
-    if (now - this.#intervalStart >= BUSY_LOOP_SAMPLE_INTERVAL_MS) {
-      this.#intervalStart = now;
-      this.#samplesInInterval = 0;
-    }
-    const isBusy =
-      ++this.#samplesInInterval >= MAX_TICK_SAMPLES_PER_INTERVAL ||
-      (this.#mode === "timer" && busyMs >= MIN_BUSY_MS_PER_INTERVAL);
-    if (isBusy) {
-      this.#mode = "timer";
-      setTimeout(this.#sample, BUSY_LOOP_SAMPLE_INTERVAL_MS).unref();
-    } else if (now - this.#activeAt < SAMPLER_PARK_DELAY_MS) {
-      this.#mode = "tick";
-      setImmediate(this.#sample).unref();
-    } else {
-      this.#mode = "parked";
-      this.#tickCountWhenParked = readTickCount();
-    }
+  #startInterval(now: number, idleMs: number, tickCount: number): void {
+    this.#sampledAt = this.#markedAt = now;
+    this.#idleAtSampleMs = this.#idleAtMarkMs = idleMs;
+    this.#tickCountAtSample = tickCount;
+    if (this.#activityMs.size > 0) this.#activityMs.clear();
   }
 
   /** Reads the CPU clock only after several milliseconds of work, because it is a system call. */

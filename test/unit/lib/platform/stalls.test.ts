@@ -67,7 +67,58 @@ describe("an event-loop stall", () => {
   });
 });
 
+/** Replaces the time with one that only `work` and `idle` advance. */
+function mockLoopTime(t: TestContext) {
+  let [now, idleMs] = [performance.now(), 0];
+  t.mock.method(performance, "now", () => now);
+  t.mock.getter(performance.nodeTiming, "idleTime", () => idleMs);
+  const work = (ms: number) => {
+    now += ms;
+  };
+  const idle = (ms: number) => {
+    idleMs += ms;
+    now += ms;
+  };
+  return { work, idle };
+}
+
 describe("the tick sampler", () => {
+  it("schedules nothing under a light load", async (t) => {
+    const { work, idle } = mockLoopTime(t);
+    using _sampler = new TickSampler(
+      () => assert.fail("no stall"),
+      () => {},
+    );
+    const immediates = t.mock.method(globalThis, "setImmediate");
+    const timers = t.mock.method(globalThis, "setTimeout");
+    for (let query = 0; query < 200; query++) {
+      markActivity("dns", "query");
+      work(1);
+      await nextTick();
+      idle(50);
+    }
+    assert.deepEqual([immediates.mock.callCount(), timers.mock.callCount()], [0, 0]);
+  });
+
+  it("reports a long tick that consists of many short activities", async (t) => {
+    const { work, idle } = mockLoopTime(t);
+    const stalls: EventLoopStall[] = [];
+    using _sampler = new TickSampler(
+      (stall) => void stalls.push(stall),
+      () => {},
+    );
+    idle(500);
+    for (let request = 0; request < 200; request++) {
+      markActivity("route", `/${request}`);
+      work(0.5);
+    }
+    for (let tick = 0; tick < 10; tick++) await nextTick();
+    assert.deepEqual(
+      stalls.map(({ totalMs, cause }) => [Math.round(totalMs), cause]),
+      [[100, "many short activities"]],
+    );
+  });
+
   it("keeps sampling after the process pauses while an activity wakes it", async (t) => {
     let now = performance.now();
     t.mock.method(performance, "now", () => {

@@ -102,7 +102,7 @@ export class SocketConnection implements Connection {
     }
   }
 
-  /** Delivers decrypted data without allocating a buffer and a tick callback for each read. */
+  /** Delivers data without allocating a buffer and a tick callback for each read. */
   #bypassStream(socket: Socket): void {
     enableSharedReadBuffer(socket, (shared) => {
       // TLS delivers the records that it has already read even after a pause.
@@ -127,6 +127,9 @@ export class SocketConnection implements Connection {
     const handlers = this.#handlers;
     if (handlers === undefined) return;
     socket.on("data", (bytes: Buffer) => handlers.onData(bytes));
+    // The first bytes may start a TLS handshake, which takes over the socket's reads.
+    if (handlers.onBorrowedData !== undefined && !("encrypted" in socket))
+      socket.once("data", () => this.#isHandshaking || this.#bypassStream(socket));
     socket.on("drain", () => handlers.onDrain?.());
     socket.on("end", () => (handlers.onEnd === undefined ? socket.end() : handlers.onEnd()));
   }

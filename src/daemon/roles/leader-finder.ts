@@ -4,10 +4,11 @@ import { runInBackground } from "../../lib/util/async/background.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 
 /**
- * An agent looks for the leader once per interval in which it makes this many calls that need it.
- * Quieter agents stay with their follower, so that thousands of them do not connect to the leader.
+ * An agent looks for the leader after this many calls that need it, if it makes them within the
+ * window. Quieter agents stay with their follower, so that thousands do not connect to the leader.
  */
-const BUSY_CALLS_PER_INTERVAL = 10;
+const CALLS_PER_SEARCH = 10;
+const CALL_WINDOW_MS = 5_000;
 const LEADER_SEARCH_INTERVAL_MS = 1_000;
 
 interface LeaderFinderOptions {
@@ -22,7 +23,8 @@ interface LeaderFinderOptions {
  */
 export class LeaderFinder {
   readonly #options: LeaderFinderOptions;
-  #intervalEnd = Number.NEGATIVE_INFINITY;
+  #windowEnd = Number.NEGATIVE_INFINITY;
+  #nextSearchAt = Number.NEGATIVE_INFINITY;
   #calls = 0;
 
   constructor(options: LeaderFinderOptions) {
@@ -32,18 +34,22 @@ export class LeaderFinder {
   /** Counts a call that only the leader can serve, and returns the leader if it is known. */
   chooseServer(now: number): KnownServer | undefined {
     const { servers } = this.#options;
-    if (now >= this.#intervalEnd) {
+    if (now >= this.#windowEnd) {
       // A quiet agent would not notice that its hint is out of date.
-      const isQuiet =
-        this.#calls < BUSY_CALLS_PER_INTERVAL ||
-        now >= this.#intervalEnd + LEADER_SEARCH_INTERVAL_MS;
-      if (isQuiet) servers.setLeader(undefined);
-      this.#intervalEnd = now + LEADER_SEARCH_INTERVAL_MS;
-      this.#calls = 0;
+      servers.setLeader(undefined);
+      this.#startWindow(now);
     }
-    if (++this.#calls === BUSY_CALLS_PER_INTERVAL && servers.size > 1)
-      runInBackground(this.#search(), crashOnBug);
+    if (++this.#calls >= CALLS_PER_SEARCH && now >= this.#nextSearchAt) {
+      this.#nextSearchAt = now + LEADER_SEARCH_INTERVAL_MS;
+      this.#startWindow(now);
+      if (servers.size > 1) runInBackground(this.#search(), crashOnBug);
+    }
     return servers.leader;
+  }
+
+  #startWindow(now: number): void {
+    this.#windowEnd = now + CALL_WINDOW_MS;
+    this.#calls = 0;
   }
 
   /** Accepts only a server that this agent can reach, and that names itself as the leader. */

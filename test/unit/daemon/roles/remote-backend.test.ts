@@ -126,6 +126,12 @@ describe("RemoteBackend", () => {
       assert.equal(await read(), 2);
     });
 
+    it("calls the leader directly at three calls a second, but not at one", async () => {
+      for (let call = 0; call < 30; call++, nowMs += 1_000) assert.equal(await read(), 2);
+      for (let call = 0; call < 30; call++, nowMs += 333) await read();
+      assert.equal(await read(), 1);
+    });
+
     it("follows a change of leader", async () => {
       await readUntil(1);
       leader = servers[1]?.address ?? "";

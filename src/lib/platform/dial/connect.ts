@@ -1,5 +1,6 @@
 import {
   connect,
+  isIP,
   isIPv6,
   type Socket,
   type SocketConstructorOpts,
@@ -21,7 +22,9 @@ export interface ConnectOptions {
   readonly timeoutMs: number;
   /** Cancels the attempt. Has no effect once connected. */
   readonly signal?: AbortSignal | undefined;
-  readonly socket?: SocketConstructorOpts & Omit<Partial<TcpSocketConnectOpts>, "host" | "port">;
+  readonly socket?:
+    | (SocketConstructorOpts & Omit<Partial<TcpSocketConnectOpts>, "host" | "port">)
+    | undefined;
 }
 
 /** The connection attempt timed out. */
@@ -47,6 +50,7 @@ export async function connectToHost(
   port: number,
   { timeoutMs, signal, socket }: ConnectOptions,
 ): Promise<Socket> {
+  if (isIP(host) !== 0) return connectToAddress(host, port, timeoutMs, { signal, socket });
   const deadline = performance.now() + timeoutMs;
   const end = new AbortController();
   const onAbort = (): void => end.abort(signal?.reason);
@@ -140,13 +144,13 @@ function connectToAddress(
   host: string,
   port: number,
   ms: number,
-  { signal, socket: options }: Attempt,
+  { signal, socket: options }: Omit<ConnectOptions, "timeoutMs">,
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect({ ...options, host, port });
     const settle = (): void => {
       timer[Symbol.dispose]();
-      signal.removeEventListener("abort", stop);
+      signal?.removeEventListener("abort", stop);
       socket.off("connect", connected).off("error", failed);
     };
     const failed = (error: unknown): void => {
@@ -160,10 +164,10 @@ function connectToAddress(
       settle();
       resolve(socket);
     };
-    const stop = (): void => failed(signal.reason ?? new Error("given up"));
+    const stop = (): void => failed(signal?.reason ?? new Error("given up"));
     const timer = new Timer(ms, () => failed(new ConnectTimeoutError(host, port, ms)));
     socket.once("connect", connected).once("error", failed);
-    signal.addEventListener("abort", stop, { once: true });
-    if (signal.aborted) stop();
+    signal?.addEventListener("abort", stop, { once: true });
+    if (signal?.aborted === true) stop();
   });
 }

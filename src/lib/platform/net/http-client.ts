@@ -99,7 +99,6 @@ async function exchange(
           ? url.pathname + url.search
           : url.origin + url.pathname + url.search,
       headers: headers.flat(),
-      signal: limits.signal,
       // Lenient parsing is safe here, because each connection carries only one response.
       insecureHTTPParser: true,
       maxHeaderSize: MAX_HTTP_RESPONSE_HEADER_BYTES,
@@ -107,6 +106,10 @@ async function exchange(
         ? { agent: false, socketPath }
         : { createConnection: () => connection.socket }),
     });
+    // The `signal` option would also attach a dozen listeners to the request.
+    const cancel = (): void => void sent.destroy(limits.signal.reason);
+    limits.signal.addEventListener("abort", cancel);
+    if (limits.signal.aborted) cancel();
     sent.on("error", reject);
     sent.on("response", (response) => {
       const status = response.statusCode ?? 0;
@@ -136,6 +139,8 @@ async function exchange(
         part
           .off("error", reject)
           .on("error", (error) => (request.signal?.aborted === true ? reject(error) : done()));
+      // Node would shut the socket down first, which takes another tick. Only TLS needs that.
+      if (url.protocol === "http:") response.prependListener("end", () => sent.socket?.destroy());
       response.on("end", done);
     });
     sent.end(request.body);

@@ -4,6 +4,7 @@
  * port.
  */
 export function bracketIpv6Host(hostPort: string): string {
+  if (hostPort.indexOf(":") === hostPort.lastIndexOf(":")) return hostPort;
   const [, host = "", port = ""] = /^(.*):(\d+)$/.exec(hostPort) ?? [];
   if (isIPv6(host)) return `[${host}]:${port}`;
   return isIPv6(hostPort) ? `[${hostPort}]` : hostPort;

@@ -6,6 +6,11 @@ const FIRST = 258;
 const MAX_WIDTH = 12;
 const TABLE = 1 << MAX_WIDTH;
 
+// The decoder writes each entry before it reads it, so all messages share these 20 KiB.
+const prefixes = new Uint16Array(TABLE);
+const suffixes = new Uint8Array(TABLE);
+const lengths = new Uint16Array(TABLE).fill(1, 0, 256);
+
 /**
  * Compresses like Go's compress/lzw: 8-bit literals, LSB first (the GIF variant), with a leading
  * clear code.
@@ -46,9 +51,6 @@ export function lzwCompress(input: Uint8Array): Buffer {
  * `maxBytes`.
  */
 export function lzwDecompress(input: Uint8Array, maxBytes: number): Buffer {
-  const prefixes = new Uint16Array(TABLE);
-  const suffixes = new Uint8Array(TABLE);
-  const lengths = new Uint16Array(TABLE).fill(1, 0, 256);
   const out = new GrowingBuffer(Math.min(input.length * 3 + 64, maxBytes), maxBytes);
   const bits = new BitReader(input);
   let next = FIRST;

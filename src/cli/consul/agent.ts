@@ -23,7 +23,7 @@ import {
   createRealPlatform,
   dumpMetricsOnSignal,
   getCurrentProcessInfo,
-  releaseMemoryWhenIdle,
+  releaseMemoryAfterBursts,
   retainTickObject,
   tuneGarbageCollector,
 } from "../../lib/platform/index.ts";
@@ -170,7 +170,7 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   const isClient = !running.agent.config.server;
   tuneGarbageCollector({ isClient });
   if (isClient)
-    scope.spawn("idle memory", (signal) => releaseMemoryWhenIdle(platform.clock, signal));
+    scope.spawn("release memory", (signal) => releaseMemoryAfterBursts(platform.clock, signal));
   const [httpAddress] = running.agent.httpAddresses;
   if (config.devMode && config.ui.enabled && httpAddress?.startsWith("unix:") === false)
     terminal.print(`==> The web UI is at http://${httpAddress}${config.ui.contentPath}`);

@@ -145,7 +145,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
     metrics,
     jobs: new JobSupervisor(realClock),
     memory: readMemoryLimits(),
-    collectGarbage: async () => (await import("./idle-memory.ts")).releaseMemory(),
+    collectGarbage: async () => (await import("./release-memory.ts")).releaseMemory(),
     metricsView: metrics,
     loopLag,
     signals: processSignals,

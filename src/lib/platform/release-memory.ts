@@ -1,15 +1,17 @@
 // Returns memory to the operating system after a burst of work. V8 does so by itself only if the
 // burst has caused a full collection, and otherwise keeps the garbage and the young generation.
+// A collection that shrinks the heap also discards optimized code, so a steady load never gets one.
 import { Session } from "node:inspector/promises";
 import { getHeapStatistics } from "node:v8";
 import type { Clock } from "./interfaces.ts";
 import { loadSystemCalls } from "./system-calls.ts";
 import { sleepUnlessAborted } from "./time/sleep.ts";
 
-export const IDLE_PERIOD_MS = 10_000;
-/** An agent that serves no requests uses less than a third of this in one period. */
-const MAX_IDLE_CPU_MS = 300;
-const MIN_GROWTH_BYTES = 8 * 2 ** 20;
+export const LOAD_PERIOD_MS = 10_000;
+/** A period with this much CPU time can be a burst. An ordinary day uses a third of it at most. */
+const MIN_BURST_CPU_MS = 1_000;
+/** A burst has ended when a period uses less than this share of its busiest period's CPU time. */
+const BURST_END_SHARE = 0.25;
 /** The collection blocks the event loop. A larger heap is left to V8, which works incrementally. */
 const MAX_COLLECTED_BYTES = 128 * 2 ** 20;
 
@@ -29,44 +31,40 @@ const THIS_PROCESS: CollectableProcess = {
     const heap = getHeapStatistics();
     return heap.total_physical_size + heap.external_memory;
   },
-  collect: collectGarbage,
+  collect: releaseMemory,
 };
 
-/** Runs a full collection, and also returns the memory of freed buffers to the system. */
+/** Runs a full collection, which blocks the event loop, and returns free memory to the system. */
 export async function releaseMemory(): Promise<void> {
-  await collectGarbage();
+  if (process.features.inspector) {
+    const session = new Session();
+    try {
+      session.connect();
+      await session.post("HeapProfiler.collectGarbage");
+    } finally {
+      session.disconnect();
+    }
+  }
   (await loadSystemCalls())?.trimMalloc();
 }
 
-/** Runs a full collection, which blocks the event loop, and shrinks V8's heap. */
-async function collectGarbage(): Promise<void> {
-  if (!process.features.inspector) return;
-  const session = new Session();
-  try {
-    session.connect();
-    await session.post("HeapProfiler.collectGarbage");
-  } finally {
-    session.disconnect();
-  }
-}
-
-/** Compacts the heap after each idle period that finds it grown. Runs until `signal` aborts. */
-export async function releaseMemoryWhenIdle(
+/** Releases memory once after each burst of work. Runs until `signal` aborts. */
+export async function releaseMemoryAfterBursts(
   clock: Clock,
   signal: AbortSignal,
   target = THIS_PROCESS,
 ): Promise<void> {
-  let baselineBytes = target.getHeapBytes();
+  let peakCpuMs = 0;
   for (;;) {
     const startCpuMs = target.getCpuTimeMs();
-    await sleepUnlessAborted(clock, IDLE_PERIOD_MS, signal);
+    await sleepUnlessAborted(clock, LOAD_PERIOD_MS, signal);
     if (signal.aborted) return;
-    const bytes = target.getHeapBytes();
-    baselineBytes = Math.min(baselineBytes, bytes);
-    const isIdle = target.getCpuTimeMs() - startCpuMs < MAX_IDLE_CPU_MS;
-    if (isIdle && bytes >= baselineBytes + MIN_GROWTH_BYTES && bytes <= MAX_COLLECTED_BYTES) {
+    const cpuMs = target.getCpuTimeMs() - startCpuMs;
+    peakCpuMs = Math.max(peakCpuMs, cpuMs);
+    const hasBurstEnded = peakCpuMs >= MIN_BURST_CPU_MS && cpuMs < peakCpuMs * BURST_END_SHARE;
+    if (hasBurstEnded && target.getHeapBytes() <= MAX_COLLECTED_BYTES) {
+      peakCpuMs = 0;
       await target.collect();
-      baselineBytes = target.getHeapBytes();
     }
   }
 }

@@ -5,10 +5,11 @@
 //
 // A build is safe for running processes: file names contain a content hash, the entry points are
 // replaced last and atomically, and the files of the previous build are retained.
-import { execFileSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { build } from "esbuild";
 import { buildAgentBundle } from "./agent-bundle.mjs";
 import { directImports } from "./direct-imports.mjs";
@@ -248,11 +249,13 @@ put(DNS_PROXY, dnsProxy.outputFiles[0].contents);
 put(PROXY, proxy.outputFiles[0].contents);
 for (const name of [LOADER, CHUNK_LOADER])
   put(name, readFileSync(join(root, "scripts/build", name)));
-created.push(
+const [uiInputs, ...codeCaches] = await Promise.all([
+  buildUi(root),
   writeCodeCache(agent.name, []),
   writeCodeCache(cliBundle, ["members", "top"]),
   writeCodeCache(quickBundle, ["members"]),
-);
+]);
+created.push(...codeCaches);
 const resetHeapFlags = readFileSync(join(root, "src/lib/platform/internals/reset-heap-flags.cjs"));
 put(
   "main.cjs",
@@ -268,10 +271,7 @@ exports.main = (argv) => {
 );
 put("index.js", files.get("index.js"));
 const bundles = [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers];
-const inputs = [
-  ...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)),
-  ...(await buildUi(root)),
-];
+const inputs = [...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)), ...uiInputs];
 putFile(join(dist, NOTICES), noticesOf(root, inputs, [KUBERNETES_NOTICE]));
 const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 putFile(join(dist, SBOM), formatSbom(manifest, describePackages(root, inputs)));
@@ -286,9 +286,9 @@ for (const name of readdirSync(dist))
     rmSync(join(dist, name), { recursive: true, force: true });
 
 /** Writes a bundle's V8 code cache for the specified commands, and returns its file name. */
-function writeCodeCache(bundle, commands) {
+async function writeCodeCache(bundle, commands) {
   const reproducible = ["--hash-seed=1", "--min-semi-space-size=64", "--max-semi-space-size=64"];
   const script = join(root, "scripts/build/compile.mjs");
-  execFileSync(process.execPath, [...reproducible, script, bundle, ...commands]);
+  await promisify(execFile)(process.execPath, [...reproducible, script, bundle, ...commands]);
   return getCachePath(bundle);
 }

@@ -122,7 +122,7 @@ export class Host implements AsyncDisposable {
     const { directory } = this.#options;
     const directories = [
       "--data-root",
-      join(directory, "d"),
+      this.engineRoot,
       "--exec-root",
       join(directory, "x"),
       "-p",
@@ -181,6 +181,11 @@ export class Host implements AsyncDisposable {
 
   get isBooted(): boolean {
     return this.#init?.running ?? false;
+  }
+
+  /** The engine's data directory. */
+  get engineRoot(): string {
+    return join(this.#options.directory, "d");
   }
 
   /** The path of the socket on which the agent serves the Engine API. */

@@ -1,4 +1,4 @@
-// The production guide's site, with agents that lack root, meets a bad release and a reboot.
+// The production guide's site, with agents that lack root, meets bad releases and a reboot.
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
@@ -13,33 +13,35 @@ import { engineProgram } from "./daemon.ts";
 import {
   CART_PATH,
   missingForGuideSite as MISSING,
+  overrideLabel,
   prepareGuideSite,
   SHOP_IMAGE,
 } from "./guide-site.ts";
 
 const DEADLINE_MS = 180_000;
 const POLL_INTERVAL_MS = 2_000;
-const CHECKED_VISITS = 60;
-/** Requests the cart from each node in turn, and prints each visit's start time and result. */
+const CHECKED_VISITS = 210;
+/**
+ * Visits each node in turn, and prints each visit's start time, node and result. One visit in seven
+ * is for the cart.
+ */
 const VISITOR = `
   const site = "shop.example.com";
   const options = { servername: site, headers: { Host: site }, ca: fs.readFileSync(process.argv[1]) };
-  function visit(count) {
+  let count = 0;
+  setInterval(() => {
     const startedAt = Date.now();
-    const finish = (result) => {
-      console.log(startedAt, String(result));
-      setTimeout(visit, 150, count + 1);
-    };
+    const host = "10.0.0." + (1 + (++count % 3));
+    const finish = (result) => console.log(startedAt, host, String(result));
     https
-      .get({ ...options, host: "10.0.0." + (1 + (count % 3)), path: "${CART_PATH}" })
-      .on("response", (response) => finish(response.resume().statusCode))
+      .get({ ...options, host, path: count % 7 === 0 ? "${CART_PATH}" : "/" })
+      .on("response", (response) => finish(response.on("error", () => {}).resume().statusCode))
       .on("error", finish);
-  }
-  visit(0);`;
+  }, 50);`;
 const WORKER = "date >> /logs/worker.log; date > /cache/thumb; trap exit TERM; sleep 9999 & wait";
 
 /** Puts the database on node-1, beside a worker with a log and a cache directory. */
-function buildStorageFile(directory: string): object {
+function buildStorageFile(directory: string, mountPoint: string): object {
   const deploy = { placement: { constraints: ["node.hostname==node-1"] } };
   const worker = {
     image: SHOP_IMAGE,
@@ -51,14 +53,21 @@ function buildStorageFile(directory: string): object {
     profiles: ["jobs"],
     deploy,
   };
-  return { services: { db: { deploy }, worker } };
+  const db = { deploy: { ...deploy, ...overrideLabel("kvorum.volumes.mounts", mountPoint) } };
+  return { services: { db, worker } };
 }
 
-describe("the production guide's site, with agents that lack root", { timeout: 1_100_000 }, () => {
+function setGreeting(greeting: string): string {
+  return `sed -i 's/GREETING: .*/GREETING: ${greeting}/' compose.yaml`;
+}
+
+describe("the production guide's site, with agents that lack root", { timeout: 1_700_000 }, () => {
   let lab: Lab;
   let first: Machine;
   /** The directory of the database's volume, which only root can enter. */
   let mountPoint: string;
+  let receiver: RunningProgram;
+  let visitor: RunningProgram;
   const eventLogs = new Map<Machine, RunningProgram>();
   /** A backup reads the volume through a helper container. */
   let backupHelpers: readonly string[] = [];
@@ -69,6 +78,34 @@ describe("the production guide's site, with agents that lack root", { timeout: 1
 
   function waitFor<T>(what: string, check: () => T | Promise<T>): Promise<unknown> {
     return until(what, check, DEADLINE_MS, POLL_INTERVAL_MS);
+  }
+
+  function waitForOutput(command: string, pattern: RegExp): Promise<unknown> {
+    return waitFor(`${command} prints ${pattern}`, async () => {
+      assert.match(await first.run(`${command} || true`), pattern);
+      return true;
+    });
+  }
+
+  /** Lists the results of the visits that began at or after a time, optionally to one address. */
+  function listResults(since: number, address = "\\S+"): string[] {
+    return [...visitor.log().matchAll(RegExp(`^(\\d+) ${address} (.*)\\n`, "gm"))]
+      .filter(([, startedAt]) => Number(startedAt) >= since)
+      .map(([, , result = ""]) => result);
+  }
+
+  async function assertVisitsSucceed(since: number): Promise<void> {
+    await waitFor("visitors have come", () => listResults(since).length >= CHECKED_VISITS);
+    assert.deepEqual(new Set(listResults(since)), new Set(["200"]));
+  }
+
+  /** Deploys a greeting that must be rejected, and returns the output. */
+  async function assertRejected(greeting: string): Promise<string> {
+    await first.run(setGreeting(greeting));
+    const output = await first.run('! kvorum compose up --wait && date "+ended at %s%3N"');
+    assert.match(output, /the new revision failed.*; \d+ of \d+ requests failed/);
+    await assertVisitsSucceed(Number(/ended at (\d+)/.exec(output)?.[1]));
+    return output;
   }
 
   /** Appends the name of each container that a machine's engine starts to the machine's log. */
@@ -111,13 +148,12 @@ describe("the production guide's site, with agents that lack root", { timeout: 1
     first = lab.machine("node-1");
     const serviceUser = new ServiceUser(lab.directory);
     for (const machine of lab.machines) machine.serviceUser = serviceUser;
-    await prepareGuideSite(lab);
+    receiver = await prepareGuideSite(lab);
     await Promise.all(lab.machines.map(recordContainers));
-    first.write("storage.yaml", JSON.stringify(buildStorageFile(lab.directory)));
+    mountPoint = `${first.host.engineRoot}/volumes/shop_pg/_data`;
+    first.write("storage.yaml", JSON.stringify(buildStorageFile(lab.directory, mountPoint)));
     await first.run("export COMPOSE_FILE=compose.yaml:compose.override.yaml:storage.yaml");
-    const engineRoot = await first.host.engine("info", "--format={{.DockerRootDir}}");
-    mountPoint = `${engineRoot}/volumes/shop_pg/_data`;
-    await first.run(`mkdir -p disk logs ${lab.directory}/cache ${mountPoint}`);
+    await first.run(`mkdir -p disk other-disk logs ${lab.directory}/cache ${mountPoint}`);
     await mountDisk();
   });
   after(() => lab?.[Symbol.asyncDispose]());
@@ -132,45 +168,66 @@ describe("the production guide's site, with agents that lack root", { timeout: 1
 
   step("rejects a bad release twice, and fails no visit after either verdict", async (t) => {
     const command = [process.execPath, "-e", VISITOR, join(lab.directory, "pebble-root")];
-    const visitor = lab.outside.host.spawn("visitor", command);
-    t.after(() => lab.outside.host.kill());
-    const listResults = (since: number): string[] =>
-      [...visitor.log().matchAll(/^(\d+) (.*)\n/gm)]
-        .filter(([, startedAt]) => Number(startedAt) >= since)
-        .map(([, , result = ""]) => result);
-    const assertVisitsSucceed = async (since: number): Promise<void> => {
-      await waitFor("visitors have come", () => listResults(since).length >= CHECKED_VISITS);
-      assert.deepEqual(new Set(listResults(since)), new Set(["200"]));
-    };
+    visitor = lab.outside.host.spawn("visitor", command);
     await assertVisitsSucceed(0);
-    await first.run("sed -i s/Welcome/Broken/ compose.yaml");
     for (const attempt of [1, 2]) {
-      const output = await first.run('! kvorum compose up --wait && date "+ended at %s%3N"');
-      assert.match(output, /the new revision failed|the revision was rejected before/);
-      await assertVisitsSucceed(Number(/ended at (\d+)/.exec(output)?.[1]));
+      await assertRejected("Broken");
       const failures = listResults(0).filter((result) => result !== "200").length;
       t.diagnostic(`${failures} visits had failed by verdict ${attempt}`);
     }
-    await first.run("sed -i s/Broken/Fixed/ compose.yaml && kvorum compose up --wait");
+  });
+
+  step("rejects releases whose cart gets a 4xx status or hangs, and accepts a fix", async () => {
+    await assertRejected("Refusing");
+    assert.match(await assertRejected("Hanging"), /\([1-9]\d* hung\)/);
+    const output = await first.run(`${setGreeting("Fixed")} && kvorum compose up --wait`);
+    assert.match(output, /shop_web: 0 of \d+ requests failed on the new revision/);
     assert.equal(await first.run("curl -s https://shop.example.com/"), "Fixed\n");
   });
 
-  step("starts after a reboot with new log and cache directories", async () => {
-    const cache = `${lab.directory}/cache`;
-    await first.run(`mv logs logs.1 && mv ${cache} ${cache}.1 && mkdir logs ${cache}`);
-    await first.run("sudo poweroff --force --force");
-    await first.run("systemctl is-active kvorum");
-    await recordContainers(first);
-    await waitFor("the worker has written", () => first.run(`cat logs/worker.log ${cache}/thumb`));
+  step("runs the nightly job, and alerts when it fails or hangs", async () => {
+    const runJob = (flags = ""): Promise<string> =>
+      first.run(`kvorum service update --detach --force ${flags} shop_nightly`);
+    await runJob();
+    await waitForOutput("kvorum service logs shop_nightly", /ANALYZE/);
+    await runJob(
+      "--args 'sleep 9999' --label-add kvorum.schedule.timeout=5s --stop-grace-period 1s",
+    );
+    await waitFor("the alert has arrived", () => /shop_nightly.*longer than/.test(receiver.log()));
+    await runJob("--args \"sh -c 'exit 3'\"");
+    await waitForOutput("kvorum status", /shop_nightly.*\b(exit \(3\)|code 3)/s);
+    await first.run("kvorum service rm shop_nightly");
   });
 
-  step("waits for the database's disk, and has its data once that is mounted", async () => {
-    await waitFor("status names the disk", async () => {
-      assert.match(await first.run("kvorum status || true"), /mount its disk/);
-      return true;
-    });
+  step(
+    "starts after a reboot with new log and cache directories, and serves no error",
+    async () => {
+      const cache = `${lab.directory}/cache`;
+      await first.run(`mv logs logs.1 && mv ${cache} ${cache}.1 && mkdir logs ${cache}`);
+      await first.run("sudo poweroff --force --force");
+      const bootedAt = Date.now();
+      await first.run("systemctl is-active kvorum");
+      await recordContainers(first);
+      await waitFor("the worker has written", () =>
+        first.run(`cat logs/worker.log ${cache}/thumb`),
+      );
+      const listOwnResults = (): string[] => listResults(bootedAt, first.host.address);
+      await waitFor("the node serves visitors", () => listOwnResults().includes("200"));
+      assert.deepEqual(
+        listOwnResults().filter((result) => /^5\d\d$/.test(result)),
+        [],
+      );
+      await lab.outside.host.kill();
+    },
+  );
+
+  step("waits for a missing or replaced disk, and has its data once that is back", async () => {
+    await waitForOutput("kvorum status", /mount its disk/);
     assert.equal(await findContainer("db"), "");
     assert.equal(await first.run(`ls -A ${mountPoint}`), "");
+    await first.run(`mount --bind other-disk ${mountPoint}`);
+    await waitForOutput("kvorum status", /has another file system/);
+    assert.equal(await first.run(`ls -A ${mountPoint}; umount ${mountPoint}`), "");
     await mountDisk();
     await waitFor("the order is back", async () => (await query("select n from orders")) === "42");
   });

@@ -32,6 +32,8 @@ export class Machine {
   readonly host: Host;
   /** If set, the agent runs without root, as the Debian package's does. */
   serviceUser: ServiceUser | undefined;
+  /** The directories that the machine binds to their mount points at each boot. */
+  readonly fstab: { readonly source: string; readonly target: string }[] = [];
   readonly #home: string;
   readonly #hasEngine: boolean;
   #agent: RunningProgram | undefined;
@@ -53,7 +55,7 @@ export class Machine {
 
   /** Powers the machine on, and starts its engine if it has one. */
   async boot(): Promise<void> {
-    await this.host.boot();
+    await this.#powerOn();
     if (this.#hasEngine) await this.host.startEngine();
   }
 
@@ -123,6 +125,14 @@ export class Machine {
     return this.#agent?.log().split("\n").slice(-15).join("\n") ?? "";
   }
 
+  async #powerOn(): Promise<void> {
+    await this.host.boot();
+    for (const { source, target } of this.fstab) {
+      await this.host.command("mkdir", "-p", source, target);
+      await this.host.command("mount", "--bind", source, target);
+    }
+  }
+
   async #simulate(command: string): Promise<string | undefined> {
     if (command.startsWith(`sudo apt install ./kvorum_${version}_amd64.deb`)) return undefined;
     switch (command) {
@@ -153,7 +163,7 @@ export class Machine {
         break;
       // The guides run this command first when a machine is back.
       case "systemctl is-active kvorum":
-        await this.host.boot();
+        await this.#powerOn();
         await this.startAgent();
         if (this.#hasEngine) await this.host.startEngine();
         return "active";

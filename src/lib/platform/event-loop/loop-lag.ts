@@ -23,6 +23,7 @@ const STALL_PARTS = [
   ["markingMs", ".marking", "CPU time of an event-loop stall while V8 was marking the heap"],
   ["offCpuMs", ".off_cpu", "Time of an event-loop stall in which the process was not running"],
 ] as const;
+const SUSPENSION = { workMs: 0, gcMs: 0, markingMs: 0, cause: "unknown", causeMs: 0 } as const;
 
 /** Agents that are embedded in one process share its event loop, and therefore one sampler. */
 const stallListeners = new Set<(stall: EventLoopStall) => void>();
@@ -61,6 +62,9 @@ export class EventLoopLagProbe implements EventLoopLagMonitor, Disposable {
   readonly #subscriptions: (Disposable | undefined)[] = [];
   #timer: NodeJS.Timeout | undefined;
   #dueAt = 0;
+  /** The loop's idle time by which the timer must have fired. */
+  #maxIdleMs = 0;
+  readonly #record: (stall: EventLoopStall) => void;
 
   constructor(metrics: Metrics) {
     this.#lag = metrics.histogram("runtime.loop_lag", "Event-loop lag in milliseconds");
@@ -73,15 +77,16 @@ export class EventLoopLagProbe implements EventLoopLagMonitor, Disposable {
       ),
       recent: new SlidingMaximum(),
     }));
+    this.#record = (stall) => {
+      for (const { field, samples, recent } of parts) {
+        samples.observe(stall[field]);
+        recent.add(stall[field]);
+      }
+      if (stall.totalMs > EVENT_LOOP_STALL_THRESHOLD_MS)
+        for (const listener of this.#listeners) listener(stall);
+    };
     this.#subscriptions.push(
-      subscribeToStalls((stall) => {
-        for (const { field, samples, recent } of parts) {
-          samples.observe(stall[field]);
-          recent.add(stall[field]);
-        }
-        if (stall.totalMs > EVENT_LOOP_STALL_THRESHOLD_MS)
-          for (const listener of this.#listeners) listener(stall);
-      }),
+      subscribeToStalls(this.#record),
       metrics.beforeReading?.(() => {
         for (const { longest, recent } of parts) longest.set(recent.read());
       }),
@@ -103,12 +108,17 @@ export class EventLoopLagProbe implements EventLoopLagMonitor, Disposable {
   #wait(now: number): void {
     const waitMs = getDelayUntilNextPeriodMs(now, EVENT_LOOP_PROBE_INTERVAL_MS);
     this.#dueAt = now + waitMs;
+    this.#maxIdleMs = performance.nodeTiming.idleTime + waitMs;
     this.#timer = setTimeout(() => this.#probe(), waitMs).unref();
   }
 
   #probe(): void {
     const now = performance.now();
     this.#lag.observe(Math.max(0, now - this.#dueAt));
+    // The loop does not sleep past a timer, so the process was not running during the excess.
+    const totalMs = performance.nodeTiming.idleTime - this.#maxIdleMs;
+    if (totalMs > EVENT_LOOP_STALL_THRESHOLD_MS)
+      this.#record({ ...SUSPENSION, totalMs, offCpuMs: totalMs });
     this.#wait(now);
     sampler?.poll();
   }

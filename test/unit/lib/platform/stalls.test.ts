@@ -56,6 +56,18 @@ describe("an event-loop stall", () => {
     assert.ok(stall.offCpuMs > 100, JSON.stringify(stall));
   });
 
+  it("is reported if the process was frozen while it waited for events [slow]", async (t) => {
+    await using scope = new Scope();
+    let idleMs = performance.nodeTiming.idleTime;
+    t.mock.getter(performance.nodeTiming, "idleTime", () => idleMs);
+    const platform = createRealPlatform(scope, { log: { level: "error", write: () => {} } });
+    const stalls: EventLoopStall[] = [];
+    scope.use(platform.loopLag.onStall((stall) => void stalls.push(stall)));
+    idleMs += 5_000;
+    await until("the freeze is reported", () => stalls.some(({ offCpuMs }) => offCpuMs > 3_990));
+    assert.equal(stalls.find(({ offCpuMs }) => offCpuMs > 3_990)?.workMs, 0);
+  });
+
   it("does not count garbage collection as work", async (t) => {
     setFlagsFromString("--expose-gc");
     const collectGarbage = runInNewContext("gc") as () => void;

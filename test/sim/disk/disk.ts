@@ -30,6 +30,7 @@ export class SimDisk {
   isDamaged = false;
   /** Called before each operation takes effect. A test may cut the power here. */
   onOperation: ((kind: OperationKind, path: string) => void) | undefined;
+  powerCuts = 0;
   #hangs = 0;
   readonly #blocked: (() => void)[] = [];
 
@@ -85,6 +86,7 @@ export class SimDisk {
   }
 
   losePower(): void {
+    this.powerCuts++;
     this.tree.losePower(this.random);
   }
 

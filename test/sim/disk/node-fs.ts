@@ -18,6 +18,7 @@ class SimFileHandle {
   readonly #path: string;
   readonly #inode: Inode;
   readonly #appends: boolean;
+  readonly #powerCuts: number;
   #position = 0;
   #isClosed = false;
 
@@ -26,6 +27,7 @@ class SimFileHandle {
     const exists = tree.find(path) !== undefined;
     if (exists && flags.includes("x")) throw createSystemError(path, "EEXIST");
     this.#mount = mount;
+    this.#powerCuts = mount.disk.powerCuts;
     this.#path = path;
     this.#appends = flags.includes("a");
     const startsEmpty = flags.includes("w") || (this.#appends && !exists);
@@ -89,7 +91,12 @@ class SimFileHandle {
 
   #run<T>(kind: OperationKind, operate: () => T): Promise<T> {
     if (this.#isClosed) return Promise.reject(createSystemError(this.#path, "EBADF"));
-    return this.#mount.disk.run(this.#mount.process, kind, this.#path, operate);
+    const { disk, process } = this.#mount;
+    return disk.run(process, kind, this.#path, () => {
+      // An agent's files can be attributed to an operator's command, which outlives a power cut.
+      if (disk.powerCuts !== this.#powerCuts) throw createSystemError(this.#path, "EIO");
+      return operate();
+    });
   }
 }
 

@@ -1,5 +1,6 @@
 import { InterruptibleSleeper, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import { Listeners } from "../../lib/util/listeners.ts";
 import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import { getAdvertisedReconnectTimeoutMs } from "./consul/tags.ts";
@@ -80,6 +81,7 @@ export class GossipPool implements GossipService {
   readonly keys: KeyringOperations;
   readonly #deps: GossipPoolDeps;
   readonly #sorted = new SortedMemberCache(toPoolMember);
+  readonly #joins = new Listeners<void>();
   readonly #engine: GossipDriver;
   readonly #coordinates: NetworkCoordinateCache;
   readonly #queries: QueryManager;
@@ -200,7 +202,9 @@ export class GossipPool implements GossipService {
     const result = await this.#pushPulls.join(addresses, options.ignoreOld ?? true);
     for (const { address, message } of result.errors)
       this.#deps.rateLog.warn("join", "Cannot join", { address, error: message });
-    if (result.joined > 0) this.#engine.serfStep({ kind: "joined" });
+    if (result.joined === 0) return result;
+    this.#engine.serfStep({ kind: "joined" });
+    this.#joins.emit();
     return result;
   }
 
@@ -296,6 +300,10 @@ export class GossipPool implements GossipService {
 
   onEvent(listener: (event: GossipUserEvent) => void | Promise<void>): Disposable {
     return this.#effects.events.listen(listener);
+  }
+
+  onJoined(listener: () => void): Disposable {
+    return this.#joins.add(listener);
   }
 
   onQuery(listener: (query: IncomingGossipQuery) => void | Promise<void>): Disposable {

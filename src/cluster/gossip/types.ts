@@ -294,6 +294,8 @@ export interface GossipService extends AsyncDisposable {
     listener: (suspicion: Omit<SuspectedMemberInfo, "sinceMs">) => void | Promise<void>,
   ): Disposable;
   onEvent(listener: (event: GossipUserEvent) => void | Promise<void>): Disposable;
+  /** Reports each successful `join`, which drops the user events that were still on their way. */
+  onJoined(listener: () => void): Disposable;
   onQuery(listener: (query: IncomingGossipQuery) => void | Promise<void>): Disposable;
   /** Returns statistics with Serf's key names, for `Stats.serf_lan` in `agent/self`. */
   stats(): Readonly<Record<string, string>>;

@@ -98,6 +98,8 @@ export function subscribeToServerAvailable(
       if (name === NEW_LEADER_EVENT) listener();
     }),
   );
+  // A join can drop that event.
+  scope.use(lan.onJoined(listener));
 }
 
 function isServerUpEvent({ change, member }: MemberEvent, datacenter: string): boolean {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { NEW_LEADER_EVENT } from "../../../../../src/cluster/gossip/consul/events.ts";
 import {
   type GossipService,
   type GossipTiming,
@@ -7,7 +8,9 @@ import {
   startGossip,
   WAN_TIMING,
 } from "../../../../../src/cluster/gossip/index.ts";
+import { subscribeToServerAvailable } from "../../../../../src/daemon/roles/local-agent.ts";
 import { JobSupervisor, type Logger } from "../../../../../src/lib/platform/index.ts";
+import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { SimDisk } from "../../../../sim/disk/disk.ts";
 import { loadStorageModules } from "../../../../sim/disk/load-storage.ts";
 import { SimProcess } from "../../../../sim/engine/process.ts";
@@ -113,6 +116,24 @@ async function createConvergedWorld(seed: number, timing = LAN_TIMING): Promise<
 }
 
 describe("gossip pools on a simulated platform", () => {
+  it("tell an agent of a new leader whose announcement a join has dropped", async () => {
+    const world = new World(1, LAN_TIMING);
+    for (const at of [0, 1]) world.start(at);
+    await world.until("both start", 1_000, () => world.pools.size === 2);
+    const [server, lan] = [0, 1].map((at) => world.pools.get(at) ?? assert.fail());
+    void server?.join(["10.0.0.2:8301"]);
+    await world.scheduler.run(5_000);
+    await using scope = new Scope();
+    let calls = 0;
+    subscribeToServerAvailable({ pools: { lan } } as never, scope, () => calls++);
+    // Only the first broadcast after a pause is sent immediately.
+    server?.fireEvent("other", Buffer.alloc(0));
+    await world.scheduler.run(10);
+    server?.fireEvent(NEW_LEADER_EVENT, Buffer.from("n0"));
+    void lan?.join(["10.0.0.1:8301"]);
+    await world.until("the agent syncs", 10_000, () => calls > 0);
+  });
+
   it("warn about a stall only if the pool has other members", async () => {
     const world = new World(1, LAN_TIMING);
     for (const at of [0, 1]) world.start(at);

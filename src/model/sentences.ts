@@ -310,6 +310,8 @@ export const COMPOSED_SENTENCES = {
   "fix-choose-copy": { text: "Choose a copy with: {command}", losesData: true },
   "fix-constrain-copy": "Choose a copy with a placement constraint, or with: {command}",
   "fix-bring-data": { text: "Bring the data back with: {command}", losesData: true },
+  "fix-mount-engine-disk":
+    "If Docker's disk on node {node} is missing or replaced, mount the original one and restart Docker",
   "fix-restore-if-backed-up": {
     text: "If the volume has a backup, run: {command}",
     losesData: true,
@@ -796,7 +798,7 @@ export const RECOGNIZED_SENTENCES = {
   "fix-unmounted": "mount its disk at {text}, or start with what is there now: {command}",
   "fix-mount": "mount its disk or put the files back, or start without them: {command}",
   "fix-mount-replaced":
-    "mount the first one again, or restore any backups to the new one and accept it: {command}",
+    "mount the first one again, or accept the new one and then restore any backups: {command}",
   "fix-mount-unknown":
     "run the agent directly on the engine's Linux host, with access to /proc/1, or remove {label}",
   "fix-missing-data":

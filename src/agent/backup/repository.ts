@@ -237,8 +237,9 @@ function decodeSnapshot(snapshot: JsonValue): StoredBackup | undefined {
   const read = (name: keyof BackupDescription): string => fields.get(name) ?? "";
   const kind = read("kind");
   if (kind !== "cluster" && kind !== "volume") return undefined;
-  const bytes =
-    asJsonObject(summary)["total_bytes_processed"] ?? (read("bytes") && Number(read("bytes")));
+  const tagged = read("bytes") && Number(read("bytes"));
+  // The summary counts the archive, which has headers even for an empty volume.
+  const bytes = tagged === 0 ? 0 : (asJsonObject(summary)["total_bytes_processed"] ?? tagged);
   const copy = read("copy");
   return {
     id: String(id),

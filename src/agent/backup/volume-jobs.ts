@@ -172,13 +172,20 @@ export async function backUpVolume(
  */
 export function restoreVolume(
   context: JobContext,
-  { volume, job, clusterId, recoveryEpoch, notBefore = 0 }: BackupGrant,
+  { volume, job, clusterId, recoveryEpoch, notBefore = 0, requiredMounts }: BackupGrant,
   lease: JobLease,
 ): Promise<BackupResult> {
   const { repository, volumes } = context;
   const { signal } = lease;
   const localName = getVolumeLocalName(volume);
   const checkExists = async (): Promise<boolean> => {
+    // The tasks would wait on another disk, so the hook would run only once the first one returns,
+    // and replace its newer data.
+    const problem = requiredMounts?.length
+      ? await context.findMissingData(volume, signal, requiredMounts)
+      : undefined;
+    if (findPart(problem?.explanation, "mount-missing", "mount-replaced", "mount-unknown"))
+      throw problem;
     const exists = (await volumes.getLabels(localName)) !== undefined;
     const missing = exists ? await context.findMissingData(volume, signal) : undefined;
     // Files in the mount point of a missing disk may be data that an operator has moved there.

@@ -1521,8 +1521,8 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "请挂载其磁盘或放回文件，或在无数据时启动：{command}",
   },
   "fix-mount-replaced": {
-    ru: "снова смонтируйте прежнюю или восстановите резервные копии на новую и примите её: {command}",
-    zh: "请重新挂载原来的文件系统，或将备份恢复到新的文件系统并接受它：{command}",
+    ru: "снова смонтируйте прежнюю или примите новую и затем восстановите резервные копии: {command}",
+    zh: "请重新挂载原来的文件系统，或接受新的文件系统，然后恢复备份：{command}",
   },
   "fix-mount-unknown": {
     ru: "запустите агент прямо на Linux-хосте Docker, с доступом к /proc/1, или удалите {label}",
@@ -1546,6 +1546,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "用放置约束或以下命令选择副本：{command}",
   },
   "fix-bring-data": { ru: "Восстановите данные: {command}", zh: "恢复数据：{command}" },
+  "fix-mount-engine-disk": {
+    ru: "Если диск Docker на узле {node} отсутствует или заменён, смонтируйте прежний и перезапустите Docker",
+    zh: "如果节点 {node} 上的 Docker 磁盘缺失或已更换，请挂载原来的磁盘并重启 Docker",
+  },
   "fix-restore-if-backed-up": {
     ru: "Если у тома есть резервная копия, выполните: {command}",
     zh: "如果该卷有备份，请运行：{command}",

@@ -126,13 +126,15 @@ describe("services whose disk is mounted below their directory", { timeout: 600_
     await waitForContainers();
   });
 
-  it("start with an emptied inbox, whose backup fails", async (t) => {
+  it("start with an emptied inbox, whose backup fails until it is adopted", async (t) => {
     if (missing) return cannotRun(t, missing);
     const backUpInbox = `kvorum volume backup ${site.directory}/inbox`;
     await site.shell(backUpInbox);
     await crashAfter("rm inbox/letter");
     await waitForContainers();
     await assert.rejects(site.shell(backUpInbox), /the volume is empty/);
+    await site.shell(`kvorum volume adopt --node h1 ${site.directory}/inbox`);
+    for (const _ of ["first", "second"]) await site.shell(backUpInbox);
   });
 
   it("wait after a reboot until the disk is mounted", async (t) => {
@@ -148,7 +150,12 @@ describe("services whose disk is mounted below their directory", { timeout: 600_
   it("wait for a replaced disk until it is adopted", async (t) => {
     if (missing) return cannotRun(t, missing);
     await crashAfter("umount app/disk; mount -o loop new.img app/disk");
-    await site.shell(await waitForCause(REPLACED));
+    const adopt = await waitForCause(REPLACED);
+    const restore = `kvorum volume restore --force ${site.directory}/inbox`;
+    await assert.rejects(site.shell(restore), REPLACED);
+    await site.shell(`kvorum compose stop; kvorum service scale --detach stack_web=0
+      ${adopt}; ${restore}
+      kvorum compose up -d; kvorum service scale --detach stack_web=1`);
     await waitForContainers();
     await backUp();
   });

@@ -177,6 +177,7 @@ function checkPlace(place: VolumePlace, node: NodeRow, now: number): DataObstacl
         command: `kvorum volume adopt --from ${localName} ${reference}`,
       }),
     ),
+    explain("fix-mount-engine-disk", { node: hostname }),
     explain("fix-restore-if-backed-up", { command: `kvorum volume restore ${reference}` }),
     explain("fix-import", { command: `kvorum volume import ${reference} FILE` }),
     explain("fix-adopt-data", { command: `kvorum volume adopt --node NODE ${reference}` }),

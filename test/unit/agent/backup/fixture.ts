@@ -7,7 +7,7 @@ import type { JobContext } from "../../../../src/agent/backup/volume-jobs.ts";
 import { TaskError } from "../../../../src/agent/tasks/errors.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { RpcBackend } from "../../../../src/model/index.ts";
+import { explain, type RpcBackend } from "../../../../src/model/index.ts";
 import type {
   ControlMethod,
   Labels,
@@ -97,7 +97,7 @@ export class Fixture implements AsyncDisposable {
       volumes: this.#createVolumes(scope),
       refreshInventory: async () => undefined,
       findMissingData: async (_volume, _signal, points = []) =>
-        points.includes(this.unmounted) ? new TaskError("nothing is mounted") : this.missingData,
+        points.includes(this.unmounted) ? new TaskError(UNMOUNTED) : this.missingData,
       prefetch: () => this.onPrefetch(),
       runHook: async () => {
         this.onHook();
@@ -218,6 +218,8 @@ export class Fixture implements AsyncDisposable {
 async function* toStream(text: string): AsyncGenerator<Uint8Array> {
   yield Buffer.from(text);
 }
+
+const UNMOUNTED = explain("mount-missing", { text: "/srv", node: "h1", label: "the label" });
 
 export const fail = (): Promise<void> =>
   Promise.reject(new KvorumError("unavailable", "no repository"));

@@ -21,6 +21,7 @@ import {
   VolumeSwarm,
   volume,
 } from "../../orchestrator/support/volume-swarm.ts";
+import { explain } from "../../orchestrator/support/workloads.ts";
 import { Fixture, fail, hang } from "./fixture.ts";
 
 const STOP = { "kvorum.backup": "1h", "kvorum.backup.stop": "true" };
@@ -395,8 +396,23 @@ describe("a volume with an empty directory in place of its data", () => {
     const labels = { "kvorum.volumes.mounts": "/srv" };
     await fixture.swarm.deploy("db", { labels, mounts: [volume("data")] });
     fixture.unmounted = "/srv";
-    assert.equal(await fixture.request("backup"), "nothing is mounted");
+    assert.match((await fixture.request("backup")) ?? "", /^nothing is mounted/);
     assert.deepEqual(fixture.backups, []);
+  });
+
+  it("is not restored while a mount that its service declares is missing", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const labels = { "kvorum.volumes.mounts": "/srv" };
+    await fixture.swarm.deploy("db", { labels, mounts: [volume("data")] });
+    assert.equal(await fixture.request("backup"), undefined);
+    await fixture.replaceMachine();
+    fixture.unmounted = "/srv";
+    assert.match((await fixture.request("restore")) ?? "", /^nothing is mounted/);
+    const [service] = listRows(fixture.swarm.view.services);
+    assert.match(
+      explain(fixture.swarm, service?.id ?? ""),
+      /is missing on node.*mount the original one/s,
+    );
   });
 
   it("counts as empty even if its hook would write to it", async () => {

@@ -151,7 +151,9 @@ describe("services whose disk is mounted below their directory", { timeout: 600_
     if (missing) return cannotRun(t, missing);
     await crashAfter("umount app/disk; mount -o loop new.img app/disk");
     const adopt = await waitForCause(REPLACED);
-    const restore = `kvorum volume restore --force ${site.directory}/inbox`;
+    const inbox = `${site.directory}/inbox`;
+    const [backupId] = /^[0-9a-f]{8}\b/m.exec(await site.shell(`kvorum backup ls ${inbox}`)) ?? [];
+    const restore = `kvorum volume restore --force --backup ${backupId} ${inbox}`;
     await assert.rejects(site.shell(restore), REPLACED);
     await site.shell(`kvorum compose stop; kvorum service scale --detach stack_web=0
       ${adopt}; ${restore}

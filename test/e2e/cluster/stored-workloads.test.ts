@@ -91,6 +91,18 @@ async function withArchive(
   }
 }
 
+/** Before 0.8.0, the Engine API omitted these defaults from the specs of other front ends. */
+function omitDockerDefaults(value: unknown): unknown {
+  const defaults = new Map<string, unknown>([
+    ["Isolation", "default"],
+    ["MaxAttempts", 0],
+    ["Propagation", "rprivate"],
+  ]);
+  return JSON.parse(
+    JSON.stringify(value, (key, field) => (defaults.get(key) === field ? undefined : field)),
+  );
+}
+
 async function checkWorkloads(
   server: ServerProcess,
   expected: Expected,
@@ -120,7 +132,8 @@ async function checkWorkloads(
   });
   for (const [path, response] of Object.entries(expected.responses)) {
     const actual = await server.api.json("GET", `/v1/${path}`);
-    assert.deepEqual(normalize(actual), normalize(response), path);
+    const view = (value: unknown) => omitDockerDefaults(normalize(value));
+    assert.deepEqual(view(actual), view(response), path);
   }
   for (const name of expected.receivers ?? [])
     assert.match(JSON.stringify(await server.api.json("GET", "/v1/notify")), RegExp(`"${name}"`));

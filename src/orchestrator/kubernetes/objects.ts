@@ -6,6 +6,7 @@ import {
   type Event,
   formatTime,
   getDefinedKind,
+  type Job,
   KIND_NAMES,
   type Kind,
   type KubeObject,
@@ -121,6 +122,13 @@ export function findCondition(
   type: string,
 ): Condition | undefined {
   return conditions?.find((condition) => condition.type === type);
+}
+
+/** Returns the condition that ended a job, if it has ended. */
+export function findJobOutcome({ status }: Job): Condition | undefined {
+  return (
+    findCondition(status?.conditions, "Complete") ?? findCondition(status?.conditions, "Failed")
+  );
 }
 
 /** Sets the transition time of each condition, keeping it if the status has not changed. */

@@ -9,8 +9,7 @@ import type {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { explainJobFailure } from "../kubernetes/events.ts";
-import { findController } from "../kubernetes/objects.ts";
-import { findJobOutcome } from "../kubernetes/workloads/jobs.ts";
+import { findController, findJobOutcome } from "../kubernetes/objects.ts";
 import { findRunEnd, getJobSchedule, listRecordedRuns } from "../plan/index.ts";
 
 const MAX_LISTED_RUNS = 10;

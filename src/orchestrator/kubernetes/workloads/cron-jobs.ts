@@ -6,13 +6,13 @@ import { admitDeletion, deleteIfAdmitted } from "../admitted-deletions.ts";
 import { clearCreationFailures, recordEvent, reportQuotaRefusal } from "../events.ts";
 import { isNamespaceTerminating } from "../garbage.ts";
 import { MAX_CRON_LOOKBACK_MS } from "../limits.ts";
-import { toControllerReference } from "../objects.ts";
+import { findJobOutcome, toControllerReference } from "../objects.ts";
 import { admitCreation } from "../quotas/resource-quotas.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import { withJobSelector } from "../registry/prepare.ts";
 import type { Steps } from "../steps.ts";
 import { getNextDueTime } from "./cron-schedule.ts";
-import { deleteFinishedJob, findJobOutcome } from "./jobs.ts";
+import { deleteFinishedJob } from "./jobs.ts";
 
 const MINUTE_MS = 60_000;
 const SCHEDULED_TIME_ANNOTATION = "batch.kubernetes.io/cronjob-scheduled-timestamp";

@@ -22,6 +22,7 @@ import { EVENT_TTL_MS } from "../limits.ts";
 import {
   findCondition,
   findController,
+  findJobOutcome,
   isTerminating,
   mergeConditions,
   omitZeroCounters,
@@ -35,13 +36,6 @@ import { getTemplateRevision } from "./template-revision.ts";
 import { syncService } from "./workloads.ts";
 
 const DEFAULT_BACKOFF_LIMIT = 6;
-
-/** Returns the condition that ended a job, if it has ended. */
-export function findJobOutcome({ status }: Job): Condition | undefined {
-  return (
-    findCondition(status?.conditions, "Complete") ?? findCondition(status?.conditions, "Failed")
-  );
-}
 
 /**
  * Runs a Kubernetes Job as a Swarm replicated job, and deletes the finished Job when its TTL

@@ -98,7 +98,7 @@ export function subscribeToServerAvailable(
       if (name === NEW_LEADER_EVENT) listener();
     }),
   );
-  // A join can drop that event.
+  // A join can drop the new-leader event, so it triggers the listener too.
   scope.use(lan.onJoined(listener));
 }
 

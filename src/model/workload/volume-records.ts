@@ -138,7 +138,7 @@ export function isReleasedDirectory({ data, spec }: VolumeRow): boolean {
   return data === "removable" && spec.HostPath !== undefined;
 }
 
-/** Returns the row without its mount point, so that its node accepts any directory. */
+/** Returns the row without its recorded mount point, which resets the node's disk check. */
 export function forgetDirectory(row: VolumeRow): VolumeRow {
   const { directoryId: _directoryId, ...rest } = row;
   return rest;

@@ -56,7 +56,7 @@ export interface PlanContext {
   /** Describes the dependency that a service waits for, if any. */
   findUnmetDependency(service: ServiceRow): Explanation | undefined;
   readonly listRequests?: RequestSource | undefined;
-  /** Returns when the wall clock last jumped by far. See `getPeriodStart`. */
+  /** Returns the time of the last large wall-clock jump. See `getPeriodStart`. */
   readonly findLastClockJump?: (() => number | undefined) | undefined;
   newId(): string;
   newVolumeId(): string;

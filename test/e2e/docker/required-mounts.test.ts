@@ -95,7 +95,7 @@ describe("services whose disk is mounted below their directory", { timeout: 600_
     assert.deepEqual(await listContainers(), containers);
   });
 
-  it("include a pod with the annotation", async (t) => {
+  it("can be Kubernetes pods that declare the mount in an annotation", async (t) => {
     if (missing) return cannotRun(t, missing);
     const annotations = { [LABEL]: `${site.directory}/app/disk` };
     const containers = [

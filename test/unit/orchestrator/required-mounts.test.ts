@@ -55,7 +55,7 @@ describe("the label that declares mount points", () => {
     assert.deepEqual(listRequiredMounts(Labels), []);
   });
 
-  it("causes a warning among a container's labels", async () => {
+  it("causes a warning if it is set on the container instead of the service", async () => {
     await using swarm = await VolumeSwarm.create();
     await swarm.deploy("db", { containerLabels: ON_H2.labels });
     assert.match(JSON.stringify(swarm.applied), /no effect on a container/);
@@ -75,7 +75,7 @@ describe("the label that declares mount points", () => {
     }
   });
 
-  it("makes a wait a problem at once", async () => {
+  it("reports a task that waits for a mount without a grace period", async () => {
     await using swarm = await VolumeSwarm.create();
     await swarm.deploy("db", ON_H2);
     await swarm.run(500);

@@ -207,7 +207,7 @@ describe("the runs of a scheduled job [slow]", () => {
     assert.ok(site.problems().includes(FAILING));
   });
 
-  it("keep the last success beyond the history limit, and no other old run", async () => {
+  it("are dropped beyond the history limit, except for the last success", async () => {
     await using site = await Site.start({});
     await site.nextMinute();
     await site.nextMinute();

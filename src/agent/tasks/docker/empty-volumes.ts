@@ -1,5 +1,5 @@
-// Finds the anonymous volumes that a job has left empty. The engine does the looking, because an
-// agent without root cannot read its volumes.
+// Finds the anonymous volumes that a job has left empty. It reads them through the Docker API,
+// because an agent without root cannot read the engine's volume directories.
 
 import { extract } from "tar-stream";
 import type { DockerClient } from "../../../lib/docker-client/index.ts";

@@ -8,7 +8,7 @@ import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
 /** After this long, or with a full queue, the result of an inspection counts as unknown. */
 const INSPECTION_TIMEOUT_MS = 5_000;
 const MAX_QUEUED_INSPECTIONS = 1_000;
-/** These derive their statfs(2) ID from their UUID. Others use the device number, which varies. */
+/** File systems whose statfs(2) ID comes from their UUID, and so survives a reboot. */
 const TYPE_WITH_STABLE_ID = /^(ext[234]|btrfs)$/;
 
 interface MountEntry {
@@ -28,7 +28,7 @@ export interface HostPath {
   /** The mount that holds the path. */
   readonly mount: MountEntry;
   readonly mounts: readonly MountEntry[];
-  /** Absent if the directory does not respond, or if the agent sees another one than the host. */
+  /** Absent if the inspection timed out, or if the path differs in the agent's mount namespace. */
   readonly directory: DirectoryState | undefined;
 }
 

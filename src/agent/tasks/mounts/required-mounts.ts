@@ -28,7 +28,7 @@ interface RequiredMountOptions {
 export class RequiredMountChecker {
   readonly #options: RequiredMountOptions;
   readonly #recordPending = coalesceConcurrentCalls(() => this.#recordNewMounts());
-  /** The mount points of the tasks that have arrived or changed since the last pass. */
+  /** The mount points declared by new or changed tasks, until `#recordNewMounts` checks them. */
   readonly #arrived = new Set<string>();
   #adoptions: Labels = {};
 

@@ -62,7 +62,7 @@ export class EventLoopLagProbe implements EventLoopLagMonitor, Disposable {
   readonly #subscriptions: (Disposable | undefined)[] = [];
   #timer: NodeJS.Timeout | undefined;
   #dueAt = 0;
-  /** The loop's idle time by which the timer must have fired. */
+  /** The event loop's expected total idle time when the probe's timer fires. */
   #maxIdleMs = 0;
   readonly #record: (stall: EventLoopStall) => void;
 

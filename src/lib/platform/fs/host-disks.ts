@@ -22,7 +22,7 @@ async function inspectDirectory(path: string): Promise<DirectoryState> {
   }
 }
 
-/** Resolves the symbolic links in the part of a path that this process can reach. */
+/** Resolves the symbolic links in the longest accessible prefix of a path. */
 function resolveLinks(path: string): Promise<string> {
   return realpath(path).catch(async () => join(await resolveLinks(dirname(path)), basename(path)));
 }

@@ -43,10 +43,10 @@ interface Comparison {
 
 /** The parameters of a trial. */
 interface TrialRules {
-  /** How long the revisions are compared at least, whatever the traffic. */
+  /** The minimum duration of the comparison, regardless of the number of requests. */
   readonly periodMs: number;
   readonly countsClientErrors: boolean;
-  /** Reports whether a difference holds the rollout. It rejects only if it is significant too. */
+  /** Reports whether the failure rates delay the rollout. A rejection also needs the G-test. */
   looksWorse(comparison: Comparison): boolean;
 }
 

@@ -92,7 +92,7 @@ describe("the guard of a container's data", () => {
       await assert.rejects(step(), /nothing is mounted/);
   });
 
-  it("tells the check if a container's own mounts reach the host", async () => {
+  it("passes a bind mount's rshared propagation to the disk check", async () => {
     const guard = createGuard([{ ...BIND, BindOptions: { Propagation: "rshared" } }], ATTACHED);
     for (const step of [guard.checkVolumes, guard.prepare, guard.admitStart])
       assert.equal((await step())[0], "check directory with its own mounts");

@@ -174,7 +174,7 @@ describe("a declared mount point", () => {
     assert.equal(await machine.check(OTHER_DISK), "");
   });
 
-  it("does without a disk only after adopt --empty, and guards the next one", async () => {
+  it("may be unmounted only after adopt --empty, and records the next disk", async () => {
     const machine = new Machine();
     await machine.check(DISK);
     machine.mount(undefined);

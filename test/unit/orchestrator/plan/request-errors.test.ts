@@ -92,7 +92,7 @@ describe("the errors of the request check [slow]", () => {
     assert.deepEqual(await listErrors(t, () => failIf(({ isNew }) => isNew), "completed"), []);
   });
 
-  it("misses no release whose every second request hangs, unless the site is quiet", async (t) => {
+  it("rejects a release if half of its requests hang, unless the site is quiet", async (t) => {
     const scenario: Scenario = (random) => (visit) =>
       visit.isNew && random.int(2) === 0 ? HANGS : "succeeded";
     const isBusy = (seed: number): boolean => seed % REQUESTS_PER_SECOND.length >= 2;
@@ -120,7 +120,7 @@ describe("the errors of the strict comparison [slow]", () => {
     assert.ok(seeds.length <= total / 200, `seeds ${seeds} of ${total}`);
   });
 
-  it("misses no release that fails a tenth of its requests on a busy site", async (t) => {
+  it("rejects every release that fails a tenth of its requests on a busy site", async (t) => {
     const scenario: Scenario = (random) => failIf(({ isNew }) => isNew && random.int(10) === 0);
     const isBusy = (seed: number): boolean => seed % REQUESTS_PER_SECOND.length >= 3;
     assert.deepEqual((await listErrors(t, scenario, "completed", options)).filter(isBusy), []);

@@ -54,8 +54,29 @@ class Site {
     );
   }
 
-  down(): Promise<void> {
-    return this.run((connection) => new this.#modules.ComposeClient(connection).down("shop"));
+  async down(): Promise<void> {
+    await this.run((connection) => new this.#modules.ComposeClient(connection).down("shop"));
+    await expectWithin(this.#world, WITHIN_MS, () => this.#store.list("tasks").value.length === 0);
+  }
+
+  get #store() {
+    return this.#world.leader()?.server?.state.workloads ?? assert.fail("no leader");
+  }
+
+  #hasState({ container }: Run, state: string): boolean {
+    const tasks = this.#store.list("tasks").value;
+    return tasks.some(
+      ({ status }) => status.containerId === container.id && status.state === state,
+    );
+  }
+
+  /** Waits until the leader sees the node of an agent in this state. */
+  waitForNode({ name }: Run["agent"], state: string): Promise<void> {
+    return expectWithin(this.#world, WITHIN_MS, () =>
+      this.#store
+        .list("nodes")
+        .value.some((node) => node.agentName === name && node.status.state === state),
+    );
   }
 
   get hasNewRun(): boolean {
@@ -65,8 +86,9 @@ class Site {
   /** Waits for the next run, which continues until the caller ends it. */
   async nextRun(): Promise<Run> {
     await expectWithin(this.#world, WITHIN_MS, () => this.hasNewRun);
-    await this.#world.scheduler.sleep(2_000);
-    return this.#runs.shift() ?? assert.fail();
+    const run = this.#runs.shift() ?? assert.fail();
+    await expectWithin(this.#world, WITHIN_MS, () => this.#hasState(run, "running"));
+    return run;
   }
 
   /** Lets the next run append records to its volume and succeed. */
@@ -74,7 +96,13 @@ class Site {
     const run = await this.nextRun();
     getContents(run).push(...records);
     run.container.exit(0);
-    await this.#world.scheduler.sleep(5_000);
+    const isReleased = () =>
+      this.#store
+        .list("services")
+        .value.flatMap(({ volumeBindings = {} }) => Object.values(volumeBindings))
+        .every(({ nodeId }) => nodeId === "");
+    await expectWithin(this.#world, WITHIN_MS, () => this.#hasState(run, "complete"));
+    if (getContents(run).length === 0) await expectWithin(this.#world, WITHIN_MS, isReleased);
     return run;
   }
 }
@@ -136,7 +164,6 @@ describe("a scheduled Compose job [slow]", () => {
       second.agent.start();
       assert.deepEqual(getContents(await site.completeRun()), ["state"]);
       await site.down();
-      await world.scheduler.sleep(10_000);
       await site.up();
       assert.deepEqual(getContents(await site.nextRun()), ["state"]);
     }));
@@ -161,7 +188,7 @@ describe("a scheduled Compose job [slow]", () => {
       const { body: archive } = await api.send("GET", "snapshot");
       const { agent } = await site.completeRun("state");
       agent.crash(true);
-      await world.scheduler.sleep(20_000);
+      await site.waitForNode(agent, "down");
       await api.put("snapshot", archive);
       await world.scheduler.sleep(WITHIN_MS);
       assert.equal(site.hasNewRun, false);
@@ -170,15 +197,14 @@ describe("a scheduled Compose job [slow]", () => {
     }));
 
   it("is not held up by the empty volumes that it has left on several nodes", () =>
-    runSite(async (site, { world, modules }) => {
+    runSite(async (site, { modules }) => {
       await site.up();
       const first = await site.completeRun();
       first.agent.crash(true);
       await site.completeRun();
       first.agent.start();
-      await world.scheduler.sleep(15_000);
+      await site.waitForNode(first.agent, "ready");
       await site.down();
-      await world.scheduler.sleep(10_000);
       await site.up();
       const { agent } = await site.completeRun();
       await site.run((connection) =>

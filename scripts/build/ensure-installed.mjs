@@ -1,6 +1,7 @@
 // Prepares a checkout to run: installs packages that are missing or differ from the lock file, and
 // rebuilds dist if it is stale. Uses only Node built-ins, since nothing may be installed yet.
 // Concurrent runs are serialized by a lock. `--no-build` only installs the packages.
+// `--minimal` accepts a build that has only what the command line needs.
 // `--allow-windows` is for the client package, which is the only part that works there.
 import { spawnSync } from "node:child_process";
 import {
@@ -27,6 +28,7 @@ const lock = join(root, "dist", ".preparing");
 const POLL_INTERVAL_MS = 200;
 
 const needsBuild = !process.argv.includes("--no-build");
+const acceptsMinimal = process.argv.includes("--minimal");
 
 if (!process.argv.includes("--allow-windows")) exitOnWindows();
 checkNode();
@@ -43,11 +45,12 @@ if (!packagesMatch() || (needsBuild && !buildIsFresh())) {
 function prepare() {
   if (!packagesMatch()) {
     say("installing packages (npm ci), once");
-    run(...getNpmCommand(["ci", "--include=dev"]), { KVORUM_INSTALL_ONLY: "1" });
+    run(...getNpmCommand(["ci", "--include=dev", "--no-audit"]), { KVORUM_INSTALL_ONLY: "1" });
   }
   if (needsBuild && !buildIsFresh()) {
     say("building");
-    run(process.execPath, [join("scripts", "build", "main.mjs")]);
+    const options = acceptsMinimal ? ["--minimal"] : [];
+    run(process.execPath, [join("scripts", "build", "main.mjs"), ...options]);
   }
 }
 
@@ -112,6 +115,8 @@ function packagesMatch() {
 /** Reports whether the build is newer than every file that can be one of its inputs. */
 function buildIsFresh() {
   if (!existsSync(join(root, "dist", "main.cjs")) || !existsSync(stamp)) return false;
+  const isComplete = readFileSync(stamp, "utf8").split("\n").includes("index.js");
+  if (!isComplete && !acceptsMinimal) return false;
   const builtAt = statSync(stamp).mtimeMs;
   const manifests = ["package.json", "package-lock.json"].map((name) => join(root, name));
   const sources = ["bin", "scripts", "src"].flatMap((name) => listTree(join(root, name)));

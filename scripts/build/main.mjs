@@ -3,6 +3,9 @@
 // modules. Both inline all packages except the external ones.
 // `npm run types` checks the types.
 //
+// `--minimal` omits what the command line can run without: the library, the code caches and the
+// source maps. A complete dist/ stays complete, because its library would otherwise be outdated.
+//
 // A build is safe for running processes: file names contain a content hash, the entry points are
 // replaced last and atomically, and the files of the previous build are retained.
 import { execFile } from "node:child_process";
@@ -52,6 +55,9 @@ const NOTICES = "licenses.txt";
 const OTHERS = ["types", "kvorum.1", "ui"];
 /** Lists the files in dist/ that npm must not publish. */
 const IGNORE = ".npmignore";
+/** The entry point of the library. */
+const LIBRARY = "index.js";
+const isComplete = !process.argv.includes("--minimal") || existsSync(join(dist, LIBRARY));
 
 /**
  * Commands that scripts run in loops. They get a small bundle of their own, because loading the
@@ -116,7 +122,7 @@ const options = {
   bundle: true,
   platform: "node",
   target: "node20",
-  sourcemap: true,
+  sourcemap: isComplete,
   sourcesContent: false,
   external: EXTERNAL_PACKAGES,
   // Several packages have their own version of this large table. Use the top-level one for all.
@@ -149,6 +155,19 @@ const __url = require("node:url").pathToFileURL(__filename).href;`,
 const esmBanner = {
   js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
 };
+const libraryOptions = {
+  ...options,
+  entryPoints: { index: "src/index.ts" },
+  format: "esm",
+  plugins: [withoutAwsSdk],
+  splitting: true,
+  banner: esmBanner,
+  minifySyntax: true,
+  minifyWhitespace: true,
+  lineLimit: 120,
+};
+// The UI is built at the same time, because the agent's bundle leaves a core idle.
+const uiBuild = buildUi(root);
 const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] = await Promise.all([
   buildAgentBundle({
     ...options,
@@ -165,17 +184,7 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
     entryPoints: { quick: "src/cli/main.ts" },
     plugins: [onlyCommands(QUICK_MODULES.map((name) => `consul/${name}`))],
   }),
-  build({
-    ...options,
-    entryPoints: { index: "src/index.ts" },
-    format: "esm",
-    plugins: [withoutAwsSdk],
-    splitting: true,
-    banner: esmBanner,
-    minifySyntax: true,
-    minifyWhitespace: true,
-    lineLimit: 120,
-  }),
+  isComplete ? build(libraryOptions) : { outputFiles: [], metafile: { inputs: {} } },
   build({
     ...options,
     entryPoints: ["src/lib/aws/sdk.ts"],
@@ -237,7 +246,7 @@ const files = new Map(
     contents,
   ]),
 );
-for (const [name, contents] of files) if (name !== "index.js") put(name, contents);
+for (const [name, contents] of files) if (name !== LIBRARY) put(name, contents);
 const [cliBundle, quickBundle] = created.filter((name) => name.endsWith(".cjs"));
 put(agent.name, agent.contents);
 put(AWS_SDK, awsSdk.outputFiles[0].contents);
@@ -249,13 +258,15 @@ put(DNS_PROXY, dnsProxy.outputFiles[0].contents);
 put(PROXY, proxy.outputFiles[0].contents);
 for (const name of [LOADER, CHUNK_LOADER])
   put(name, readFileSync(join(root, "scripts/build", name)));
-const [uiInputs, ...codeCaches] = await Promise.all([
-  buildUi(root),
-  writeCodeCache(agent.name, []),
-  writeCodeCache(cliBundle, ["members", "top"]),
-  writeCodeCache(quickBundle, ["members"]),
-]);
-created.push(...codeCaches);
+const uiInputs = await uiBuild;
+if (isComplete) {
+  const codeCaches = await Promise.all([
+    writeCodeCache(agent.name, []),
+    writeCodeCache(cliBundle, ["members", "top"]),
+    writeCodeCache(quickBundle, ["members"]),
+  ]);
+  created.push(...codeCaches);
+}
 const resetHeapFlags = readFileSync(join(root, "src/lib/platform/internals/reset-heap-flags.cjs"));
 put(
   "main.cjs",
@@ -269,7 +280,7 @@ exports.main = (argv) => {
 };
 `,
 );
-put("index.js", files.get("index.js"));
+if (isComplete) put(LIBRARY, files.get(LIBRARY));
 const bundles = [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers];
 const inputs = [...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)), ...uiInputs];
 putFile(join(dist, NOTICES), noticesOf(root, inputs, [KUBERNETES_NOTICE]));

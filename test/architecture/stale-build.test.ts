@@ -34,7 +34,7 @@ function createCheckout(t: TestContext): string {
     "node_modules/.package-lock.json": LOCK,
     "scripts/build/main.mjs": 'import fs from "node:fs"; fs.writeFileSync("dist/main.cjs", "new");',
     "dist/main.cjs": "old",
-    "dist/.built": "",
+    "dist/.built": "main.cjs\nindex.js",
   };
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(root, name)), { recursive: true });
@@ -47,9 +47,9 @@ function createCheckout(t: TestContext): string {
   return root;
 }
 
-function prepare(root: string, variables = {}): string {
+function prepare(root: string, variables = {}, args: string[] = []): string {
   const env = { ...process.env, ...variables };
-  execFileSync(process.execPath, [join(root, "scripts/build/ensure-installed.mjs")], {
+  execFileSync(process.execPath, [join(root, "scripts/build/ensure-installed.mjs"), ...args], {
     env,
     stdio: "pipe",
   });
@@ -59,6 +59,13 @@ function prepare(root: string, variables = {}): string {
 describe("preparing a checkout [slow]", () => {
   it("keeps a build that is as new as its inputs", (t) => {
     assert.equal(prepare(createCheckout(t)), "old");
+  });
+
+  it("completes a minimal build unless the command accepts one", (t) => {
+    const root = createCheckout(t);
+    writeFileSync(join(root, "dist/.built"), "main.cjs");
+    assert.equal(prepare(root, {}, ["--minimal"]), "old");
+    assert.equal(prepare(root), "new");
   });
 
   it("completes an interrupted build", (t) => {

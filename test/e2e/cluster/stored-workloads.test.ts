@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { Resolver } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, it } from "node:test";
@@ -17,6 +18,7 @@ const FIXTURES = join(ROOT, "test", "fixtures", "stored");
 const FORMATS = [
   ...["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec"],
   ...["10", "10-job-runs", "10-f55b5a88", "11", "11-3d65b4e1", "11-recovered", "11-197a4014"],
+  "11-rotated",
 ];
 /** The address in the stored certificates and Raft configuration. */
 const ADDRESS = "10.77.0.1";
@@ -194,6 +196,29 @@ async function checkTaskRecords(server: ServerProcess, expected: Expected): Prom
   await until("the lock is free", async () => (await readLock())?.Session === undefined);
 }
 
+/** Checks the timed-out run of the job `nightly`, and the mount that `guarded` first saw. */
+async function checkDeclaredRecords(server: ServerProcess, expected: Expected): Promise<void> {
+  server.api.token = expected.managementToken;
+  shell("mount -t tmpfs another /mnt");
+  await until("the service is scaled", () =>
+    cli(PROGRAM, server, "service", "scale", "--detach", "guarded=1"),
+  );
+  assert.match(await cli(PROGRAM, server, "why", "nightly"), /Recent runs:\s+1 +timed-out/);
+  await until("the task waits for the first file system", async () =>
+    /another file system \(tmpfs another\)/.test(await cli(PROGRAM, server, "why", "guarded")),
+  );
+}
+
+/** Checks the stored token for DNS, without which the agent may read no service. */
+async function checkAgentToken(server: ServerProcess): Promise<void> {
+  const resolver = new Resolver();
+  resolver.setServers([`${ADDRESS}:8600`]);
+  const addresses = await until("DNS finds the node", () =>
+    resolver.resolve4(`${server.name}.node.consul`),
+  );
+  assert.deepEqual(addresses, [ADDRESS]);
+}
+
 inNamespace(
   "opens the workloads stored in data formats 4 to 11",
   { file: import.meta.url, tools: [] },
@@ -221,5 +246,11 @@ inNamespace(
 
     it("keeps a volume's stored directory, and ends a stored session with its task", () =>
       withArchive("11-tasks", "data", checkTaskRecords));
+
+    it("keeps a job's timed-out run, and the file system of a declared mount", () =>
+      withArchive("11-rotated", "data", checkDeclaredRecords, { enable_process_tasks: true }));
+
+    it("keeps a token that was set through the API", () =>
+      withArchive("11-rotated", "data", checkAgentToken));
   },
 );

@@ -72,10 +72,8 @@ export function followAgentAddress(
 ): ManagerAddresses {
   const [listenHost, listenPort] = splitManagerAddress(stored.listen, DEFAULT_MANAGER_PORT);
   const [host, port] = splitManagerAddress(stored.advertise, listenPort);
-  // Releases before 0.8.0 stored no agent address. Every node must be able to reach the agent's, so
-  // it can stand in for a host that this machine lacks, unless a port is forwarded from there.
-  const isGone = port === listenPort && !interfaces.some(({ address }) => address === host);
-  const previous = stored.agentAddress ?? (isGone ? host : own);
+  // Releases before 0.8.0 stored no agent address, so any move before the upgrade is unknown.
+  const previous = stored.agentAddress ?? own;
   if (previous === own)
     return { listen: stored.listen, advertise: stored.advertise, agentAddress: own };
   const follow = (ip: string): string => (ip === previous ? own : ip);

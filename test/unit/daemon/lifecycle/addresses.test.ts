@@ -57,9 +57,8 @@ describe("the stored addresses of a manager that has moved to 10.0.0.55", () => 
     assert.equal(follow("10.0.0.5:1", "203.0.113.1:1", "10.0.0.5"), "10.0.0.55:1 203.0.113.1:1");
   });
 
-  it("lose a host that the machine lacks if an earlier release stored them", () => {
-    assert.equal(follow("10.0.0.5:1", "10.0.0.5:1"), "10.0.0.55:1 10.0.0.55:1");
+  it("stay if an earlier release stored them, because a NAT address looks like an old one", () => {
+    assert.equal(follow("0.0.0.0:1", "203.0.113.1:1"), "0.0.0.0:1 203.0.113.1:1");
     assert.equal(follow("0.0.0.0:1", "192.168.0.5:1"), "0.0.0.0:1 192.168.0.5:1");
-    assert.equal(follow("0.0.0.0:1", "203.0.113.1:2"), "0.0.0.0:1 203.0.113.1:2");
   });
 });

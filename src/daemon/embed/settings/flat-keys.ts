@@ -29,7 +29,7 @@ export function createFlatLayout(folder: string, lists: ListStyle): SettingsLayo
         values,
         ([key, value]) => [key.slice(prefix.length), value] as const,
       );
-      return validateTree(nestKeys(new Map(names), lists), schema);
+      return validateLosslessly(nestKeys(new Map(names), lists), schema);
     },
     locate: (path) => prefix + path,
   };
@@ -42,14 +42,49 @@ export function isSetting(entry: KvPair): boolean {
 }
 
 /**
- * Validates nested keys. A value that prints as its text is offered before the text. A union reports
- * its issues at its own path, so each part that remains invalid starts over with the text first.
+ * Validates nested keys. A schema such as `catch` replaces a reading instead of rejecting it, so a
+ * key's text is used wherever the result keeps only that reading.
+ */
+async function validateLosslessly<T>(
+  tree: NestedValue,
+  schema: SettingsSchema<T>,
+): Promise<Validation<T>> {
+  const result = await validateTree(tree, schema, []);
+  if (!("value" in result) || schema["~standard"] === undefined) return result;
+  const lost = listLostPaths(tree, result.value);
+  if (lost.length === 0) return result;
+  const withText = await validateTree(tree, schema, lost);
+  if (!("value" in withText)) return result;
+  const stillLost = new Set(listLostPaths(tree, withText.value));
+  const recovered = lost.filter((path) => !stillLost.has(path));
+  return recovered.length === 0 ? result : validateTree(tree, schema, recovered);
+}
+
+/** Lists the paths of the numbers and booleans for which `output` has something else. */
+function listLostPaths(tree: NestedValue, output: unknown): string[] {
+  const paths: string[] = [];
+  const compare: ReadingChooser = (path, { first: text, second: value, isExact }) => {
+    const found = path.split("/").reduce((parent, name) => Object(parent)[name], output);
+    // `1` and `0` also stand for booleans.
+    const asNumber = typeof found === "boolean" ? Number(found) : found;
+    if (isExact && found !== text && asNumber !== Number(value)) paths.push(path);
+    return text;
+  };
+  mapLeaves(tree, "", (bytes, path) => readValue(bytes, path, compare));
+  return paths;
+}
+
+/**
+ * Runs a schema on nested keys. A value that prints as its text is offered before the text, except
+ * at `textPaths`. A union reports its issues at its own path, so each part that remains invalid
+ * starts over with the text first.
  */
 async function validateTree<T>(
   tree: NestedValue,
   schema: SettingsSchema<T>,
+  textPaths: readonly string[],
 ): Promise<Validation<T>> {
-  const textFirstPaths = new Set<string>();
+  const textFirstPaths = new Set(textPaths);
   const prefersText = (path: string): boolean =>
     textFirstPaths.has(path) ||
     (path !== "" && prefersText(path.slice(0, Math.max(0, path.lastIndexOf("/")))));

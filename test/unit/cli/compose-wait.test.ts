@@ -30,16 +30,17 @@ it("compose up fails on repeated exits only if the last one happens while it wai
   assert.equal(hasFailedSince(toContents(createTask(2, "running"))), true);
 });
 
-it("compose up neither repeats nor fails on a schedule's failed run, unless it is named or awaited", () => {
+it("compose up neither repeats nor fails on a schedule's earlier failed run, unless it is named or awaited", () => {
   const TaskTemplate = { ForceUpdate: 0 };
   const Labels = { "kvorum.schedule": "@daily" };
   const spec = { Name: "report", Labels, Mode: { ReplicatedJob: {} }, TaskTemplate };
   const job = { id: "j", spec, job: { iteration: 1, failedAt: 1 } };
   const DependsOn = [{ Service: "report", Condition: "completed" }];
   const app = { id: "a", spec: { Name: "app", Labels: {}, Mode: {}, TaskTemplate, DependsOn } };
-  const judge = (services: readonly object[], named: readonly string[] = []) => {
+  const judge = (services: readonly object[], named: readonly string[] = [], old = services) => {
     const current = { services, tasks: [] } as unknown as NamespaceContents;
-    const states = listServiceStates(current, ["report", "app"].slice(0, services.length), current);
+    const before = { services: old, tasks: [] } as unknown as NamespaceContents;
+    const states = listServiceStates(current, ["report", "app"].slice(0, services.length), before);
     const state = states.find(({ row }) => row.id === "j") ?? assert.fail();
     return {
       repeats: getForceUpdate("report", state.row, { current, named }) === 1,
@@ -49,6 +50,8 @@ it("compose up neither repeats nor fails on a schedule's failed run, unless it i
   assert.deepEqual(judge([job]), { repeats: false, fails: false });
   assert.equal(judge([job], ["report"]).repeats, true);
   assert.deepEqual(judge([job, app]), { repeats: true, fails: true });
+  const failedAgain = { ...job, job: { iteration: 2, failedAt: 2 } };
+  assert.equal(judge([failedAgain], ["report"], [job]).fails, true);
 });
 
 it("compose up --wait says once why a service is blocked", () => {

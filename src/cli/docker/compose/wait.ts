@@ -54,6 +54,8 @@ interface WaitOptions {
 
 export interface ServiceState extends ServiceProgress {
   readonly row: ServiceRow;
+  /** Set if the job's current run had already failed before the command. */
+  readonly hasFailedBefore?: boolean;
 }
 
 /** Reads a project whose change the cluster has accepted, and retries during an outage. */
@@ -96,7 +98,9 @@ export function listServiceStates(
       const progress = getServiceProgress(row, tasks);
       const { state, lastExit } = progress;
       const isHistory = state !== "failed" && state !== "completed" && ended.has(lastExit?.id);
-      return { row, ...progress, ...(isHistory && { lastExit: undefined }) };
+      const job = before.services.find(({ id }) => id === row.id)?.job;
+      const hasFailedBefore = job?.failedAt !== undefined && job.iteration === row.job?.iteration;
+      return { row, ...progress, hasFailedBefore, ...(isHistory && { lastExit: undefined }) };
     });
 }
 
@@ -294,8 +298,7 @@ function describeObstacle(row: ServiceRow, tasks: readonly TaskRow[]): string | 
   const progress = getServiceProgress(row, tasks);
   if (progress.state === "blocked") return `cannot start: ${progress.detail}`;
   if (progress.state === "completed" && row.job === undefined) return "has exited";
-  const hasFailed =
-    progress.state === "failed" || hasServiceFailed({ row, ...progress }, [], "ready");
+  const hasFailed = hasServiceFailed({ row, ...progress }, [], "ready");
   return hasFailed ? `has failed: ${progress.detail}` : undefined;
 }
 
@@ -364,7 +367,7 @@ function hasReachedGoal({ row, state }: ServiceState, goal: WaitOptions["goal"])
  * `--wait` is set or another service depends on it.
  */
 export function hasServiceFailed(
-  { row, state, lastExit, isUnhealthy }: ServiceState,
+  { row, state, lastExit, isUnhealthy, hasFailedBefore }: ServiceState,
   all: readonly ServiceState[],
   goal: WaitOptions["goal"],
 ): boolean {
@@ -375,7 +378,7 @@ export function hasServiceFailed(
   );
   // `status` reports the failed run of a schedule, which must not fail every later deployment.
   const isScheduled = getServiceOptions(row.spec.Labels).schedule !== undefined;
-  if (state === "failed" && row.job !== undefined && isScheduled && !isNeeded) return false;
+  if (hasFailedBefore === true && isScheduled && !isNeeded) return false;
   if (lastExit !== undefined && !hasContainerStarted(lastExit))
     return state === "failed" || (lastExit.restarts?.count ?? 0) >= 2;
   const keepsFailing =

@@ -108,13 +108,10 @@ export async function waitForServiceConvergence(
     const monitorMs = Number(service.Spec.UpdateConfig?.Monitor ?? MONITOR_MS * 1e6) / 1e6;
     const isUpdating = ["updating", "rollback_started"].includes(service.UpdateStatus?.State ?? "");
     if (since !== undefined && now - since >= monitorMs && !isUpdating) {
-      const verdict = findPart(
-        recognizeExplanation(service.UpdateStatus?.Message ?? ""),
-        "no-verdict",
-        "request-counts",
-      );
-      const prefix = verdict?.Code === "no-verdict" ? "Warning: " : "";
-      if (verdict !== undefined) terminal.error(`${prefix}${verdict.Text}`);
+      const { Message = "", Requests } = service.UpdateStatus ?? {};
+      const warning = findPart(recognizeExplanation(Message), "no-verdict");
+      if (Requests !== undefined) terminal.error(Requests);
+      if (warning !== undefined) terminal.error(`Warning: ${warning.Text}`);
       report("verify", "Service converged");
       return 0;
     }

@@ -31,6 +31,8 @@ export interface EngineService extends EngineObjectMeta {
     readonly State?: UpdateStatus["state"];
     readonly StartedAt?: string;
     readonly Message?: string;
+    /** A Kvorum extension: the counts of requests with which a completed update has passed. */
+    readonly Requests?: string;
   };
   readonly JobStatus?: {
     readonly JobIteration?: { readonly Index?: number };

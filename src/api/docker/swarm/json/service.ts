@@ -1,4 +1,5 @@
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
+import { joinExplanations, readMessage } from "../../../../model/index.ts";
 import type {
   ContainerSpec,
   EngineService,
@@ -118,16 +119,22 @@ export function serializePorts(Ports: readonly PortConfig[]): readonly PortConfi
   return Ports.length === 0 ? Ports : selectKnownFields(endpointSpecGoSchema, { Ports }).Ports;
 }
 
-function updateStatusJson({
-  state,
-  startedAt,
-  completedAt,
-  message,
-}: UpdateStatus): NonNullable<EngineService["UpdateStatus"]> {
+function updateStatusJson(status: UpdateStatus): NonNullable<EngineService["UpdateStatus"]> {
+  const { state, startedAt, completedAt } = status;
   return {
     State: state,
     StartedAt: formatGoJsonTime(startedAt),
     ...(completedAt === undefined ? {} : { CompletedAt: formatGoJsonTime(completedAt) }),
-    ...omitZeroValues({ Message: message }),
+    ...omitZeroValues(splitUpdateMessage(status)),
   };
+}
+
+/** Separates the counts of requests, so that a successful update has Docker's message. */
+function splitUpdateMessage(status: UpdateStatus): { Message: string; Requests?: string } {
+  const parts = readMessage(status)?.Parts ?? [];
+  const counts = parts.find(({ Code }) => Code === "request-counts");
+  const isCompleted = status.state === "completed" || status.state === "rollback_completed";
+  if (counts === undefined || !isCompleted) return { Message: status.message };
+  const { Text } = joinExplanations(parts.filter((part) => part !== counts));
+  return { Message: Text, Requests: counts.Text };
 }

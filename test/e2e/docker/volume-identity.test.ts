@@ -157,9 +157,11 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     assert.equal(await countRows(), "100");
   });
 
-  it("starts empty after its directory is deleted", async (t) => {
+  it("starts without a deleted directory after adopt --empty", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
     await runWhileStopped("rm -r pgdisk");
+    await waitForProblem(/pgdisk is missing on node h2; mount its disk/);
+    await site.shell(`kvorum volume adopt --empty ${mountPoint}@h2`);
     assert.equal(await countTables(), "0");
   });
 

@@ -98,19 +98,14 @@ describe("the guard of a container's data", () => {
       assert.equal((await step())[0], "check directory with its own mounts");
   });
 
-  it("lets the engine create a backed-up directory only on a node that has had it", async () => {
+  it("lets the engine create a directory only if it has no backup", async () => {
     const mount = { ...BIND, BindOptions: { CreateMountpoint: true } };
-    const mayCreate = async (directoryId: string) => {
-      const row = {
-        ...ROWS[2],
-        data: "required",
-        backup: { savedAt: 1 },
-        directoryId,
-      } as VolumeRow;
+    const mayCreate = async (backup?: object) => {
+      const row = { ...ROWS[2], data: "required", backup, directoryId: "files:n1:/" } as VolumeRow;
       const mounts = await createGuard([mount], {}, [row]).listPreparedMounts();
       return mounts?.[0]?.BindOptions?.CreateMountpoint;
     };
-    assert.deepEqual([await mayCreate("files:n1:/"), await mayCreate("files:n2:/")], [true, false]);
+    assert.deepEqual([await mayCreate(), await mayCreate({ savedAt: 1 })], [true, false]);
   });
 
   it("checks a volume before creating it, and again before the container starts", async () => {

@@ -36,7 +36,7 @@ const EMPTY = "rm srv/data/rows";
 const REPLACE = "mv srv/data old; mkdir srv/data";
 const UNMOUNTED =
   /the data .* is missing on node h1.*mount its disk at .*\/srv, .*adopt --empty data/;
-const NEW_NODE = /is missing on node h1.*put the files back.*adopt --empty data/;
+const NO_DIRECTORY = /is missing on node h1.*put the files back.*adopt --empty data/;
 
 /** Creates a host with real files and a fake /proc. `data` links to a directory on the disk `srv`. */
 function createHost(test: TestContext) {
@@ -96,7 +96,7 @@ describe("ordinary work on directories and disks", () => {
   const cases: readonly (readonly [work: string, warnings: number, change: Change])[] = [
     ["rotating a log directory", 0, { script: REPLACE }],
     ["emptying a backed-up inbox", 0, { script: EMPTY, row: BACKED_UP }],
-    ["deleting a backed-up directory", 0, { script: "rm -r srv/data", row: BACKED_UP }],
+    ["deleting a directory without a backup", 0, { script: "rm -r srv/data" }],
     ["an empty spool with another device number", 0, { script: EMPTY, mounts: { srv: "8:2" } }],
     [
       "a new disk at the same mount point",
@@ -171,9 +171,10 @@ describe("the check of a volume's disk", () => {
       UNMOUNTED,
       { mounts: {}, facts: { propagatesMounts: true } },
     ],
+    ["its backed-up directory is gone", NO_DIRECTORY, { script: "rm -r srv/data", row: BACKED_UP }],
     [
       "its new node lacks the directory",
-      NEW_NODE,
+      NO_DIRECTORY,
       { script: "rm -r srv/data", row: { directoryId: "files:n2:/" } },
     ],
   ];

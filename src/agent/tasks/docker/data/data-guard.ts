@@ -18,7 +18,6 @@ import {
   listUncoveredTargets,
   type Mount,
   normalizeMountPath,
-  parseDiskRecord,
   type VolumeRow,
 } from "../../../../model/workload/index.ts";
 import { TaskError } from "../../errors.ts";
@@ -109,7 +108,7 @@ export class VolumeDataGuard {
         await this.#check(work, row, signal, mount);
       if (mount.Type === "volume" && mount.Source && (await this.#create(work, resolved, signal)))
         hasCreated = true;
-      if (mount.BindOptions?.CreateMountpoint && row !== undefined && awaitsRestore(row))
+      if (mount.BindOptions?.CreateMountpoint && row?.data === "required" && isVolumeBackedUp(row))
         mounts.push({ ...mount, BindOptions: { ...mount.BindOptions, CreateMountpoint: false } });
       else mounts.push(mount);
     }
@@ -227,11 +226,6 @@ function resolveMount(work: TaskAssignment, given: Mount): ResolvedMount {
   const isBackedUp = Object.keys(mount.VolumeOptions?.Labels ?? {}).some(isBackupLabel);
   const isRequired = row ? isRequiredAfterUse(row, task) : task.slot !== 0 || isBackedUp;
   return { mount, localName, row, isPinned: isRequired && (isKept || isAttached || isNamed) };
-}
-
-/** Reports whether a directory has a backup, and has not been seen on its current node. */
-function awaitsRestore(row: VolumeRow): boolean {
-  return row.data === "required" && isVolumeBackedUp(row) && parseDiskRecord(row) === undefined;
 }
 
 function findBindMount({ task }: TaskAssignment, { spec }: VolumeRow): Mount | undefined {

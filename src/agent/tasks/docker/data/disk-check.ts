@@ -11,6 +11,7 @@ import {
   getVolumeDisplayName,
   getVolumeLocalName,
   isEngineManagedVolume,
+  isVolumeBackedUp,
   isVolumeHeld,
   parseDiskRecord,
   type VolumeRow,
@@ -136,9 +137,9 @@ export class VolumeDiskChecker {
 function findReasonToWait(row: VolumeRow, found: HostPath): TaskError | undefined {
   const mountPoint = parseDiskRecord(row);
   const isUnmounted = mountPoint !== undefined && isDiskGone(mountPoint, found);
-  // A node that has never had the directory, such as a replacement machine, must not create it.
-  const isNewHere = mountPoint === undefined && row.data === "required";
-  if (!isUnmounted && !(isNewHere && found.directory?.contents === "absent")) return undefined;
+  // The engine must not create a directory that a restore or another node has to supply.
+  const isSupplied = row.data === "required" && (mountPoint === undefined || isVolumeBackedUp(row));
+  if (!isUnmounted && !(isSupplied && found.directory?.contents === "absent")) return undefined;
   const text = getHostDirectory(row) ?? getVolumeLocalName(row);
   const node = row.binding?.hostname ?? "";
   const command = `kvorum volume adopt --empty ${quoteShellWord(formatVolumeReference(row))}`;

@@ -45,8 +45,11 @@ describe("the overview of a cluster without the orchestrator", () => {
       ],
     );
 
+    // The server dates the loss from this event, which can come later than Raft's status shows it.
+    let hasLeader = true;
+    using _listener = leader.raft.onLeadership((view) => (hasLeader = view.leader !== undefined));
     await cluster.stop(followers[0] ?? assert.fail("no follower"));
-    await until("the leader has stepped down", () => leader.raft.status().leader === undefined);
+    await until("the leader has stepped down", () => !hasLeader);
     const noticedAt = realClock.wall() + 5;
     await until("time has passed", () => realClock.wall() > noticedAt + 5);
     const lost = await readOverview(leader);

@@ -19,6 +19,13 @@ import { RoutingTablePublisher } from "../../../../src/orchestrator/routing/rout
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import { FakeSwarm, type FakeSwarmOptions } from "../support/fake-swarm.ts";
 
+/** Loads what the controllers import on demand, because virtual time does not wait for a file. */
+async function loadLazyModules(): Promise<void> {
+  await import("../../../../src/orchestrator/kubernetes/registry/validation/index.ts");
+  await import("../../../../src/orchestrator/kubernetes/webhooks/expressions.ts");
+  await import("../../../../src/orchestrator/kubernetes/webhooks/policies.ts");
+}
+
 /** An in-memory swarm with the Kubernetes controllers. */
 export class KubeSwarm extends FakeSwarm {
   #term: Scope | undefined;
@@ -31,6 +38,7 @@ export class KubeSwarm extends FakeSwarm {
   readonly ports = new RoutingTablePublisher(this.context);
 
   static async start(options: FakeSwarmOptions = {}): Promise<KubeSwarm> {
+    await loadLazyModules();
     const swarm = new KubeSwarm(options);
     swarm.addCluster();
     swarm.write(createDefaultNetworks(swarm.context.platform.random));

@@ -15,6 +15,7 @@ import { explainEmptyRun, OTHER_SUITE_HINTS } from "./test/empty-run.ts";
 import { findTestFiles, isE2eFile, planCommand, planPass } from "./test/jobs.ts";
 import { REQUIRED_BUILDS, resolvePasses } from "./test/passes.ts";
 import { runPool } from "./test/pool.ts";
+import { formatRerunCommand } from "./test/rerun.ts";
 import { type JobResult, type RunOptions, runJob, type TestResult } from "./test/run-job.ts";
 
 const ROOT = dirname(import.meta.dirname);
@@ -149,6 +150,7 @@ function printSummary(): boolean {
   for (const result of results) {
     for (const { name } of select([result], "failed")) {
       console.log(`FAILED ${result.job.name}: ${name}`);
+      console.log(`  To repeat it: ${formatRerunCommand(result.job, name)}`);
     }
   }
   const hasForbiddenSkips = skipped.length > 0 && process.env["KVORUM_TEST_COMPLETE"] === "1";

@@ -196,7 +196,8 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
     supported: { "dynamic-import": false },
     // The warning is about later versions of the SDK, which a user of this bundle cannot install.
     define: { "process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED": '"true"' },
-    minifyWhitespace: true,
+    // Our own bundles keep their names for stack traces, but this one has none of our code.
+    minify: true,
     lineLimit: 120,
   }),
   build({

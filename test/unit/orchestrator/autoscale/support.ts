@@ -34,6 +34,9 @@ export async function runSeconds(
   seconds: number,
   each: () => void,
 ): Promise<void> {
+  // The autoscaler imports these on demand, and virtual time does not wait for a file.
+  await import("../../../../src/orchestrator/autoscale/controller.ts");
+  await import("../../../../src/orchestrator/autoscale/hpa.ts");
   for (let second = 0; second < seconds; second++) {
     each();
     swarm.clock.advanceTo(swarm.clock.now() + 950);

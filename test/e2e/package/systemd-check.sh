@@ -120,7 +120,8 @@ features() {
   eventually "a crashed agent is restarted and adopts the proxy" 'journal_since $since | grep "running proxy: pid=$proxy" && running web'
   printf 'engine_api = "unix:///run/kvorum/docker.sock"\npublish_path = "kernel"\n' >> /etc/kvorum/check.hcl
   since=$(date +%s)
-  eventually "the DNS proxy runs" 'pgrep -P "$(agent_pid)" -f "^kvorum: dns"'
+  # The process has its title before it listens.
+  eventually "the DNS proxy runs" 'journalctl -q _PID="$(agent_pid)" | grep "Started the DNS proxy" && pgrep -P "$(agent_pid)" -f "^kvorum: dns"'
   container=$(container_of web)
   systemctl stop kvorum
   check "service names resolve without the agent" '[ "$(docker exec $container timeout 30 wget -qO- http://web/password)" = hunter2 ]'

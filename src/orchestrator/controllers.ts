@@ -78,6 +78,7 @@ export class ControllerManager {
         newVolumeId: () => generateSwarmId(platform.random),
         nextRun: getNextRunTime,
         findLastClockJump: () => wallClock.findLastJumpTime(),
+        watchedSince: platform.clock.wall(),
         silentAgents,
         listRequests: this.#listRequests,
       });

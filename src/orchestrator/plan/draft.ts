@@ -58,6 +58,8 @@ export interface PlanContext {
   readonly listRequests?: RequestSource | undefined;
   /** Returns the time of the last large wall-clock jump. See `getPeriodStart`. */
   readonly findLastClockJump?: (() => number | undefined) | undefined;
+  /** The time from which this leader has been planning by its current clock. */
+  readonly watchedSince?: number | undefined;
   newId(): string;
   newVolumeId(): string;
   /**

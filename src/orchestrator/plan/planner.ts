@@ -55,7 +55,13 @@ const POLICY_RECHECK_INTERVAL_MS = 5_000;
 
 type PlannerOptions = Pick<
   PlanContext,
-  "newId" | "newVolumeId" | "nextRun" | "silentAgents" | "listRequests" | "findLastClockJump"
+  | "newId"
+  | "newVolumeId"
+  | "nextRun"
+  | "silentAgents"
+  | "listRequests"
+  | "findLastClockJump"
+  | "watchedSince"
 >;
 
 /**

@@ -182,7 +182,7 @@ export class RaftInvariants implements StorageWatcher {
     if (entry === undefined || index <= (this.#ledgers.get(id)?.snapshotIndex ?? 0)) return;
     if (this.#committed[index]?.term === entry.term) return;
     const isHeld = (ledger: StorageLedger): boolean => ledger.hasEverStored(entry);
-    if (this.#isOnQuorum(mirror, entry, { isOther: false, isHeld })) return;
+    if (this.#isOnQuorum(id, entry, { isOther: false, isHeld })) return;
     this.#scheduler.fail(
       "stored commit index",
       `${id} stores ${index} of term ${entry.term} as committed before a quorum has synced it`,
@@ -285,7 +285,7 @@ export class RaftInvariants implements StorageWatcher {
     const known = this.#committed[index];
     if (known?.term === entry.term) return;
     const isOther = known !== undefined;
-    const synced = this.#isOnQuorum(mirror, entry, {
+    const synced = this.#isOnQuorum(id, entry, {
       isOther,
       isHeld: (ledger) => hasSynced(ledger, entry, !isOther),
     });
@@ -309,18 +309,23 @@ export class RaftInvariants implements StorageWatcher {
    * count as evidence of a quorum.
    */
   #isOnQuorum(
-    mirror: Mirror,
+    id: NodeId,
     entry: RaftLogEntry,
     { isOther, isHeld }: { readonly isOther: boolean; isHeld(ledger: StorageLedger): boolean },
   ): boolean {
     const configurations: RaftConfiguration[] = [];
     const unwritten = [...this.#activeConfigurations.values()];
-    for (const one of mirror.entries) {
-      if (one.kind !== "config") continue;
+    const changes = this.#mirror(id).entries.filter((one) => one.kind === "config");
+    for (const one of changes) {
       if (one.index <= entry.index) configurations.length = 0;
       configurations.push(one.configuration);
     }
     if (configurations.length === 0 && !isOther) return true;
+    // If the log has only later configurations, the snapshot has the one that was active.
+    const snapshot = this.#ledgers.get(id)?.lastSnapshot;
+    const isCompacted = changes.every(({ index }) => index > entry.index);
+    if (isCompacted && snapshot !== undefined && snapshot.index <= entry.index)
+      configurations.push(snapshot.configuration);
     return [...configurations, ...unwritten].some((configuration) => {
       const voters = configuration.servers.filter((server) => server.suffrage === "voter");
       const holders = voters.flatMap(({ id }) => this.#ledgers.get(id) ?? []).filter(isHeld);

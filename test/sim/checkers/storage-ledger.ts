@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { HardState } from "../../../src/cluster/raft/core/types.ts";
+import type { HardState, SnapshotMeta } from "../../../src/cluster/raft/core/types.ts";
 import type {
   LogWriteBatch,
   PersistedRaftState,
@@ -31,7 +31,7 @@ export class StorageLedger {
   /** Contiguous log entries. */
   entries: RaftLogEntry[] = [];
   snapshotIndex = 0;
-  lastSnapshot: Pick<RaftLogEntry, "index" | "term"> | undefined;
+  lastSnapshot: SnapshotMeta | undefined;
   readonly #scheduler: Scheduler;
   readonly #disk: SimDisk;
   #hardState: HardState = { term: asTerm(0), votedFor: undefined };

@@ -131,12 +131,19 @@ export const AREAS: readonly Area[] = [
   },
   {
     name: "tasks",
-    sources: ["agent/tasks/*", "agent/tasks/docker/data/", "agent/tasks/supervisor/"],
+    sources: [
+      "agent/tasks/*",
+      "agent/tasks/docker/data/",
+      "agent/tasks/mounts/",
+      "agent/tasks/supervisor/",
+    ],
     tests: [
       "agent/tasks/controller",
       "agent/tasks/data-",
+      "agent/tasks/disk-check",
       "agent/tasks/probes",
       "agent/tasks/reconcile",
+      "agent/tasks/required-mounts",
       "agent/tasks/restore",
       "agent/tasks/steps",
       "agent/tasks/volume-",

@@ -14,7 +14,7 @@ export type {
 } from "./interfaces.ts";
 export { DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
 export { getStoreRequirements } from "./quota/capacity.ts";
-export { ReadFloor, type ReadFloors } from "./reads/read-floor.ts";
+export { ReadFloor, type ReadFloors, raiseReadFloors } from "./reads/read-floor.ts";
 export { WRITE_OVERDUE_MS } from "./replication-monitor.ts";
 export { createServer, type Server } from "./server.ts";
 export { StateEventPublisher } from "./state-events.ts";

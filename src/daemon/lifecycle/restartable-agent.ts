@@ -1,6 +1,6 @@
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { ReadFloors } from "../../server/index.ts";
+import { type ReadFloors, raiseReadFloors } from "../../server/index.ts";
 import type { ConfigOverride, RuntimeConfig } from "../config/index.ts";
 import {
   type AutoConfigResult,
@@ -193,12 +193,7 @@ export class RestartableAgent implements AsyncDisposable {
     // A server does not track its local reads, so assume that clients saw its last applied index.
     const state = "state" in this.#agent ? this.#agent.state : undefined;
     const applied = { index: state?.lastIndex ?? 0, epoch: state?.epoch || undefined };
-    return new Map(
-      ["kv", "catalog"].map((group) => {
-        const floor = this.#options.readFloors?.get(group) ?? applied;
-        return [group, floor.index > applied.index ? floor : applied];
-      }),
-    );
+    return raiseReadFloors(this.#options.readFloors, applied);
   }
 
   async #startAgent(state: MembershipState): Promise<void> {

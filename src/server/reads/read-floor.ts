@@ -103,3 +103,13 @@ export function addFloor(options: ReadOptions, floor: Floor): ReadOptions {
     acceptsPages: options.acceptsPages,
   } satisfies Record<keyof ReadOptions, unknown> as ReadOptions;
 }
+
+/** Returns the floors of keys and the catalog, each raised to at least `applied`. */
+export function raiseReadFloors(floors: ReadFloors | undefined, applied: Floor): ReadFloors {
+  return new Map(
+    ["kv", "catalog"].map((group) => {
+      const floor = floors?.get(group) ?? applied;
+      return [group, floor.index > applied.index ? floor : applied];
+    }),
+  );
+}

@@ -26,6 +26,7 @@ const CONFIG = {
 interface Peer extends Pick<Member, "status" | "voter" | "failedForMs"> {
   /** Defaults to the ID. */
   readonly name?: string;
+  readonly server?: boolean;
   readonly isInRaft: boolean;
   /** The time since it last answered the leader's Raft messages. */
   readonly silentMs: number;
@@ -57,6 +58,8 @@ class Leader {
   readonly warnings: string[] = [];
   readonly autopilot: Autopilot;
   readonly peers: Record<string, Partial<Peer>>;
+  /** The gossip members that are not servers. */
+  readonly clients: object[] = [];
   readonly swarm = { cluster: {}, nodes: new Map<string, object>() };
   readonly settings = {
     id: "a",
@@ -128,7 +131,7 @@ class Leader {
     const members = {
       pooled,
       servers: list,
-      members: list,
+      members: () => [...list(), ...this.clients],
       hasLeft: () => false,
       forceLeave: async (name: string) => this.#actions.push(`force-leave ${name}`),
       onChange: (listener: () => void) => {
@@ -255,6 +258,13 @@ describe("autopilot's cleanup of dead servers", () => {
       { status: { state: "ready" } },
     ])
       assert.equal(await run(change), "");
+  });
+
+  it("removes a failed server that now runs as a client, but no other failed server", async () => {
+    const failed = { ...DEAD, server: true };
+    const leader = new Leader({ d: failed, e: failed }, { cleanupDeadServers: false });
+    leader.clients.push({ id: "d", name: "d", server: false, status: "alive" });
+    assert.equal(await leader.start(), "remove d");
   });
 
   it("removes deleted nodes, and dismisses failed ones whose certificates are revoked", async () => {

@@ -7,7 +7,11 @@ import { ManualClock } from "../../support/manual-clock.ts";
 import { createWarningLog } from "../../support/warning-log.ts";
 
 /** Polls once beside two new servers. `late` joins while they promise, and `old` has a log. */
-async function startsCluster({ awaitsLookup = false, late = "" }): Promise<boolean> {
+async function startsCluster({
+  awaitsLookup = false,
+  late = "",
+  lastLogIndex = 0,
+}): Promise<boolean> {
   const clock = new ManualClock();
   const ids = ["b", "c"];
   let hasStarted = false;
@@ -25,7 +29,7 @@ async function startsCluster({ awaitsLookup = false, late = "" }): Promise<boole
       onChange: () => ({ [Symbol.dispose]: () => undefined }),
     },
     raft: {
-      status: () => ({ lastLogIndex: 0, snapshotIndex: 0 }),
+      status: () => ({ lastLogIndex, snapshotIndex: 0 }),
       bootstrap: async () => {
         hasStarted = true;
       },
@@ -43,6 +47,10 @@ describe("ClusterBootstrapper", () => {
   it("waits for the server's first lookup", async () => {
     assert.equal(await startsCluster({ awaitsLookup: true }), false);
     assert.equal(await startsCluster({ awaitsLookup: false }), true);
+  });
+
+  it("starts no cluster if the server has a log but no snapshot", async () => {
+    assert.equal(await startsCluster({ lastLogIndex: 1 }), false);
   });
 
   it("starts no cluster if a server with a log joins during the promises", async () => {

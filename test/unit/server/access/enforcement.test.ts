@@ -7,7 +7,7 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { ClusterOverview } from "../../../../src/model/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { until } from "../../../support/until.ts";
-import { createServerConfig, WRITE } from "../cluster.ts";
+import { createServerConfig, READ, WRITE } from "../cluster.ts";
 
 const ROOT = "00000000-0000-4000-8000-0000000000aa";
 
@@ -84,6 +84,23 @@ describe("a server with ACLs [slow]", { timeout: 120_000 }, () => {
       assert.equal((await call("PUT", `catalog/dismiss/${name}`, reader)).status, 403);
     const writer = await createToken("lost-writer", 'service "lost" { policy = "write" }');
     assert.match((await call("PUT", "catalog/dismiss/lost", writer)).text, /^true/);
+  });
+
+  it("shows a node's own agent the instances that its token cannot read", async () => {
+    const Service = { Service: "hidden" };
+    await manage("PUT", "catalog/register", { Node: "owner", Address: "10.0.0.8", Service });
+    const listServices = async (policy: string) => {
+      const token = await createToken(`owner-${policy}`, `node "owner" { policy = "${policy}" }`);
+      const request = { node: "owner", byOwner: true, options: { ...READ, token } };
+      return JSON.stringify(await node.backend.call("Catalog.NodeServices", request));
+    };
+    assert.match(await listServices("write"), /hidden/);
+    assert.doesNotMatch(await listServices("read"), /hidden/);
+  });
+
+  it("denies the read of a config entry, instead of reporting it as absent", async () => {
+    const token = await createToken("other-service", 'service "other" { policy = "read" }');
+    assert.equal((await call("GET", "config/service-defaults/web", token)).status, 403);
   });
 
   it("lists volumes only for operators, and lets only those with write access change them", async () => {

@@ -1,5 +1,5 @@
-// Tells a contributor how to repeat a failed test. A job's name is no filter, because a bundled job
-// has many files.
+// Tells a contributor how to repeat a failed test. A job's name cannot be used as a filter,
+// because a bundled job has many files.
 import { posix } from "node:path";
 import { quoteShellWord } from "../../src/lib/util/shell.ts";
 import { isE2eFile, type Job } from "./jobs.ts";

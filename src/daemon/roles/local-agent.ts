@@ -98,7 +98,7 @@ export function subscribeToServerAvailable(
       if (name === NEW_LEADER_EVENT) listener();
     }),
   );
-  // A join can drop the new-leader event, so it triggers the listener too.
+  // Gossip can drop the new-leader event during a join, so call the listener after each join too.
   scope.use(lan.onJoined(listener));
 }
 

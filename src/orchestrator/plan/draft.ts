@@ -58,7 +58,7 @@ export interface PlanContext {
   readonly listRequests?: RequestSource | undefined;
   /** Returns the time of the last large wall-clock jump. See `getPeriodStart`. */
   readonly findLastClockJump?: (() => number | undefined) | undefined;
-  /** The time from which this leader has been planning by its current clock. */
+  /** Unix milliseconds at which the planner started, after an election or a wall-clock jump. */
   readonly watchedSince?: number | undefined;
   newId(): string;
   newVolumeId(): string;

@@ -59,7 +59,7 @@ export function planJob(draft: ServiceDraft, mayStart: boolean): void {
   } else if (!scheduled || !hasFinished(draft, job.iteration)) planGlobalJob(draft, job.iteration);
 }
 
-/** Reports whether a pending retry has an outdated spec, and would delay the edited one. */
+/** Reports whether a task is waiting to retry with a spec that has since been edited. */
 function isOutdatedRetry(draft: ServiceDraft, task: TaskRow): boolean {
   const isDelayed = getRestartDelayEnd(task, draft.context.now) > draft.context.now;
   return isDelayed && task.jobIteration === draft.service.job?.iteration && !draft.isCurrent(task);

@@ -76,7 +76,7 @@ describe("the verdicts of a rollout", { timeout: 600_000 }, () => {
     await assert.rejects(deploy("hangs"), counts);
   });
 
-  it("prints the counts of a good release, whose message is still Docker's", async () => {
+  it("prints a good release's request counts, and keeps Docker's update message", async () => {
     assert.match((await deploy("good-2")).stderr, /^0 of \d+ requests failed on the new revision/);
     const [service] = JSON.parse((await run(PROGRAM, "service", "inspect", "web")).stdout);
     assert.equal(service.UpdateStatus.Message, "update completed");

@@ -75,7 +75,7 @@ describe("the label that declares mount points", () => {
     }
   });
 
-  it("reports a task that waits for a mount without a grace period", async () => {
+  it("causes a task that waits for a mount to be reported immediately", async () => {
     await using swarm = await VolumeSwarm.create();
     await swarm.deploy("db", ON_H2);
     await swarm.run(500);

@@ -60,7 +60,7 @@ async function validateLosslessly<T>(
   return recovered.length === 0 ? result : validateTree(tree, schema, recovered);
 }
 
-/** Lists the paths of the numbers and booleans for which `output` has something else. */
+/** Lists the paths of stored numbers and booleans that the schema's `output` did not preserve. */
 function listLostPaths(tree: NestedValue, output: unknown): string[] {
   const paths: string[] = [];
   const compare: ReadingChooser = (path, { first: text, second: value, isExact }) => {

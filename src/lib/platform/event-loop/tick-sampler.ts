@@ -18,9 +18,9 @@ const MIN_RECORDED_STALL_MS = 20;
 /** Shorter activities are not candidates for the cause of a stall, which keeps marks cheap. */
 const MIN_ATTRIBUTED_ACTIVITY_MS = 1;
 const SAMPLE_INTERVAL_MS = 10;
-/** Busy time between two samples from which the sampler uses a timer instead of activity marks. */
+/** The sampler starts its timer once the loop has been busy this long since the last sample. */
 const MIN_BUSY_MS = 3;
-/** Without the timer, an interval of more ticks than this is never reported as one stall. */
+/** While the timer is off, a sample that spans more ticks than this is discarded. */
 const MAX_RESTING_TICKS = 64;
 /** Node delivers a collection's entry up to two ticks after the tick in which it happened. */
 const GC_ENTRY_DELAY_TICKS = 3;

@@ -137,7 +137,7 @@ export class VolumeDiskChecker {
 function findReasonToWait(row: VolumeRow, found: HostPath): TaskError | undefined {
   const mountPoint = parseDiskRecord(row);
   const isUnmounted = mountPoint !== undefined && isDiskGone(mountPoint, found);
-  // The engine must not create a directory that a restore or another node has to supply.
+  // Docker would create an absent directory, although a backup or another node may have its data.
   const isSupplied = row.data === "required" && (mountPoint === undefined || isVolumeBackedUp(row));
   if (!isUnmounted && !(isSupplied && found.directory?.contents === "absent")) return undefined;
   const text = getHostDirectory(row) ?? getVolumeLocalName(row);

@@ -135,11 +135,14 @@ export class GossipDriver implements Disposable {
   }
 
   #tick(): void {
-    this.#wakeAtMs = Number.POSITIVE_INFINITY;
     const began = this.#clock.now();
+    // A stall can also begin during the tick, when a probe has just started.
+    this.#wakeAtMs = began;
     this.#perform(this.gossip.step({ kind: "tick" }, began));
     this.serfStep({ kind: "tick" });
     this.#hooks.ticked(this.#clock.now() - began);
+    this.#detectStall(this.#clock.now());
+    this.#wakeAtMs = Number.POSITIVE_INFINITY;
     this.#arm();
   }
 
@@ -152,15 +155,22 @@ export class GossipDriver implements Disposable {
     this.#draining = true;
     this.#wakeAtMs = Number.POSITIVE_INFINITY;
     this.#timer?.[Symbol.dispose]();
-    this.#hooks.stalled(lateMs);
-    this.#perform(this.gossip.step({ kind: "stalled", ms: lateMs }, now));
+    this.#reportStall(lateMs, now);
     this.#drainSockets(0);
+  }
+
+  #reportStall(ms: number, now: number): void {
+    this.#hooks.stalled(ms);
+    this.#perform(this.gossip.step({ kind: "stalled", ms }, now));
   }
 
   #drainSockets(ticks: number): void {
     const before = this.#arrived;
+    const began = this.#clock.now();
     this.#clock.soon(() => {
       if (this.#closed) return;
+      const now = this.#clock.now();
+      if (now - began >= this.#stallMs) this.#reportStall(now - began, now);
       if (this.#arrived !== before && ticks < MAX_UDP_BACKLOG_DRAIN_TICKS)
         return this.#drainSockets(ticks + 1);
       this.#draining = false;

@@ -7,7 +7,7 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { getMemberStatuses, getSerfHealth, holdKey, isHeld } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
-import { waitForCounterIncrease } from "../../support/metrics.ts";
+import { readCounter, waitForCounterIncrease } from "../../support/metrics.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement, Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
@@ -328,6 +328,9 @@ describe("a gossip pool of Kvorum, Consul and Serf agents on separate hosts", {
       const paused = ["k1", "c2"] as const;
       const log = (): string => pool.agent("k1").process.log();
       const from = log().length;
+      // The warning about a stall is rate-limited, so a busy machine can suppress it.
+      const countStalls = () => readCounter(pool.agent("k1"), "memberlist.degraded.stall");
+      const stallsBefore = await countStalls();
       for (const name of paused) pool.agent(name).freeze();
       const accused = await until("a server reports the suspicion and its accusers", async () => {
         const list = (await pool.agent("s1").api.json("GET", "/v1/agent/suspicions")) as readonly {
@@ -345,10 +348,9 @@ describe("a gossip pool of Kvorum, Consul and Serf agents on separate hosts", {
       for (const name of paused) pool.agent(name).thaw();
       await pool.waitForStatus(NAMES, "alive", NAMES);
       await pool.waitForCatalog({ passing: NAMES });
-      const since = log().slice(from);
-      assert.match(since, /Event loop was blocked/);
+      assert.ok((await countStalls()) > stallsBefore, "gossip detects the stall");
       assert.doesNotMatch(
-        since,
+        log().slice(from),
         /Member failed.*name=(?!c2)/,
         "a paused agent does not mark other members failed",
       );

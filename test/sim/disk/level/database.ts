@@ -41,6 +41,8 @@ export class SimLevel {
   /** The rows of the write-ahead log, oldest first. */
   #memtable: Row[] = [];
   #tables: readonly number[] = [];
+  /** Without this cache, reading a long log entry by entry would take quadratic time. */
+  #lastTable: { readonly bytes: Buffer; readonly rows: ReadonlyMap<string, Row> } | undefined;
   #files: { readonly log: OpenFile; readonly manifest: OpenFile } | undefined;
   #sequence = 0;
   #nextNumber = 1;
@@ -103,8 +105,13 @@ export class SimLevel {
 
   async getMany(keys: readonly Buffer[]): Promise<(Buffer | undefined)[]> {
     this.#getLog();
-    const rows = await this.#run("cached", () => this.#merge());
-    return keys.map((key) => rows.get(key.toString("hex"))?.value);
+    return this.#run("cached", () => {
+      const tables = this.#tables.map((number) => this.#readTable(number));
+      return keys.map((key) => {
+        const stored = tables.flatMap((rows) => rows.get(key.toString("hex")) ?? []);
+        return (this.#memtable.findLast((row) => row.key.equals(key)) ?? stored.at(-1))?.value;
+      });
+    });
   }
 
   /** Iterates over the rows as they are at this call. */
@@ -194,10 +201,17 @@ export class SimLevel {
 
   /** Returns the newest row of each key, including deletions, by the key in hexadecimal. */
   #merge(): Map<string, Row> {
-    const stored = this.#tables.flatMap((number) =>
-      this.#decode(getTableName(number), (bytes) => [...decodeTable(bytes)]),
-    );
-    return new Map([...stored, ...this.#memtable].map((row) => [row.key.toString("hex"), row]));
+    const stored = this.#tables.flatMap((number) => [...this.#readTable(number).values()]);
+    return indexByKey([...stored, ...this.#memtable]);
+  }
+
+  /** Returns a table's rows. The file is read each time, because a fault may have damaged it. */
+  #readTable(number: number): ReadonlyMap<string, Row> {
+    return this.#decode(getTableName(number), (bytes) => {
+      if (!this.#lastTable?.bytes.equals(bytes))
+        this.#lastTable = { bytes, rows: indexByKey([...decodeTable(bytes)]) };
+      return this.#lastTable.rows;
+    });
   }
 
   #listRows(): Row[] {
@@ -265,6 +279,10 @@ export function createLevelModule(mounts: Pick<MountTable, "resolve">): object {
     }
   }
   return { Level };
+}
+
+function indexByKey(rows: readonly Row[]): Map<string, Row> {
+  return new Map(rows.map((row) => [row.key.toString("hex"), row]));
 }
 
 function createLevelError(code: string, message: string, cause?: unknown): Error {

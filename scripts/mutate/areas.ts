@@ -94,12 +94,13 @@ export const AREAS: readonly Area[] = [
     tests: ["server/verification", "server/replica-verifier"],
   },
   { name: "acl", sources: ["model/acl/"], tests: ["model/acl/", "server/access/token"] },
-  { name: "client", sources: ["api/client/"], tests: ["api/client/"] },
+  { name: "client", sources: ["api/client/"], tests: ["api/client/", "cli/kv-"] },
   {
     name: "planner",
     sources: ["orchestrator/plan/*", "orchestrator/plan/updates/"],
     tests: [
       "orchestrator/plan/",
+      "orchestrator/job",
       "orchestrator/keep-serving",
       "orchestrator/rollouts",
       "orchestrator/stops",
@@ -143,6 +144,7 @@ export const AREAS: readonly Area[] = [
       "agent/tasks/disk-check",
       "agent/tasks/probes",
       "agent/tasks/reconcile",
+      "agent/tasks/reporter",
       "agent/tasks/required-mounts",
       "agent/tasks/restore",
       "agent/tasks/steps",

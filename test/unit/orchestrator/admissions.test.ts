@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe, it, mock } from "node:test";
 import { FairQueue } from "../../../src/lib/platform/index.ts";
 import type { NodeAdmissionRequest } from "../../../src/model/workload/index.ts";
 import { NodeAdmissionQueue } from "../../../src/orchestrator/admissions.ts";
@@ -74,6 +74,30 @@ describe("concurrent admissions", () => {
       new FairQueue("commits", swarm.clock),
     ).submit(joinRequest("member", { secret: "", agentName: "another" }));
     assert.equal(swarm.view.nodes.get(nodeId)?.agentName, "member");
+  });
+
+  it("refuses an agent without a join token unless it is a live member itself", async () => {
+    await using swarm = new FakeSwarm();
+    swarm.addCluster();
+    swarm.setMemberStatus("member", "alive");
+    swarm.setMemberStatus("failed", "failed");
+    const admissions = new NodeAdmissionQueue(swarm.context, new FairQueue("commits", swarm.clock));
+    for (const agentId of ["stranger", "failed"])
+      await assert.rejects(
+        admissions.submit(joinRequest(agentId, { secret: "" })),
+        /not yet known/,
+      );
+  });
+
+  it("fails the waiting requests once if the write queue refuses them", async () => {
+    await using swarm = new FakeSwarm();
+    swarm.addCluster();
+    const writes = new FairQueue("commits", swarm.clock);
+    const admissions = new NodeAdmissionQueue(swarm.context, writes);
+    mock.method(writes, "run", () => Promise.reject(new Error("The queue is full")), { times: 1 });
+    await assert.rejects(admissions.submit(joinRequest("refused")), /queue is full/);
+    await admissions.submit(joinRequest("admitted"));
+    assert.equal(swarm.view.nodes.size, 1);
   });
 
   it("keeps only one node when the same agent joins twice", async () => {

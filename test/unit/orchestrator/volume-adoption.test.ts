@@ -351,6 +351,21 @@ describe("a restore of an older snapshot [slow]", () => {
       assert.equal(findVolume(swarm.view, claim).spec.LocalName, "new");
     });
 
+  it("prefers a copy of a lost claim's own volume to the data of a later claim", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const claim = "default/data-set-0";
+    swarm.seed("h1", "old");
+    swarm.apply("PersistentVolumeClaim", "data-set-0", { spec: CLAIM_SPEC });
+    await swarm.run(500);
+    await swarm.control("Volume.Adopt", { targets: [claim], from: "old" });
+    swarm.seed("h2", "old");
+    swarm.seed("h2", "new", { name: claim });
+    swarm.disk("h1").delete("old");
+    await swarm.run(500);
+    await swarm.control("Volume.Adopt", { targets: [claim], node: "h2" });
+    assert.equal(findVolume(swarm.view, claim).spec.LocalName, "old");
+  });
+
   for (const target of ["h1", "h2"])
     it(`gives a claim whose volume is empty the data of a later claim on ${target}`, async () => {
       await using swarm = await VolumeSwarm.create();
@@ -469,8 +484,38 @@ it("a new service follows a moved volume, and ignores its stale copy", async () 
   assert.equal(swarm.hosts("successor"), to);
 });
 
+it("a new volume can take the place of one that has moved away", async () => {
+  await using swarm = await VolumeSwarm.create();
+  const from = await deploy(swarm, { mounts: [volume("data")] });
+  assert(await swarm.move(getOnlyVolumeId(swarm), from === "h3" ? "h2" : "h3"));
+  await swarm.run(500);
+  await swarm.control("Volume.Remove", { target: `data@${from}` });
+  swarm.counts.clear();
+  await swarm.run(500);
+  await swarm.deploy("other", {
+    mounts: [volume("data")],
+    constraints: [`node.hostname==${from}`],
+  });
+  await swarm.run(500);
+  assert.equal(swarm.hosts("other"), from, swarm.pending());
+  assert.equal(new Set(listRows(swarm.view.volumes).map(({ spec }) => spec.Name)).size, 2);
+});
+
 describe("the search for a new service's data", () => {
   const DIRECTORY = { project: "shop", mounts: [bind("/srv/data")] };
+
+  it("gives the chosen copy to a waiting replica, and leaves the running one alone", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h1", "data");
+    await swarm.run(100);
+    await deploy(swarm, { mounts: [volume("data")] });
+    for (const host of ["h2", "h3"]) swarm.seed(host, "data");
+    await swarm.run(100);
+    assert.equal(await deploy(swarm, { mounts: [volume("data")], replicas: 2 }), "h1");
+    await swarm.control("Volume.Adopt", { targets: ["data"], node: "h3" });
+    await swarm.run(500);
+    assert.equal(swarm.hosts("db"), "h1,h3");
+  });
 
   for (const [title, labels] of [
     ["no labels", {}],

@@ -41,6 +41,17 @@ describe("the recorded directory of a volume", () => {
     assert.equal(getRow(swarm).directoryId, "2-1");
   });
 
+  it("is kept when a copy on another node is adopted, so that its absence is noticed", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await deploy(swarm, "db", { mounts: [volume("pg")] });
+    await report(swarm);
+    const node = swarm.hosts("db") === "h3" ? "h2" : "h3";
+    swarm.seed(node, "pg");
+    await deploy(swarm, "db", { mounts: [volume("pg")], replicas: 0 });
+    await swarm.control("Volume.Adopt", { targets: ["pg"], node });
+    assert.deepEqual([getRow(swarm).binding?.hostname, getRow(swarm).directoryId], [node, "2-1"]);
+  });
+
   it("is forgotten with the last service, even if a report arrives late", async () => {
     await using swarm = await VolumeSwarm.create();
     await deploy(swarm, "db", { project: "shop", mounts: [volume("pg")] });

@@ -10,10 +10,12 @@ import { MemberReconciler } from "../../../src/server/leader/reconcile-members.t
 import { ManualClock } from "../../support/manual-clock.ts";
 import { UNLIMITED_QUOTA } from "../../support/unlimited-quota.ts";
 import { until } from "../../support/until.ts";
-import { node, StoreHarness } from "./state/harness.ts";
+import { StoreHarness } from "./state/harness.ts";
 
 const OLD = asNodeId("aaaaaaaa-0000-0000-0000-000000000001");
 const NEW = asNodeId("bbbbbbbb-0000-0000-0000-000000000002");
+
+const noop = (): void => {};
 
 function member(id: Member["id"]): Member {
   const rest = {
@@ -24,6 +26,51 @@ function member(id: Member["id"]): Member {
     bootstrap: false,
   } as const;
   return { id, name: "n1", address: "10.0.0.1:8301", server: false, status: "alive", ...rest };
+}
+
+/** Creates a reconciler whose proposals are applied at once, each after `beforeApply`. */
+function createReconciler(bench: StoreHarness, members: readonly Member[], beforeApply = noop) {
+  const clock = new ManualClock();
+  const peers: { id: string }[] = [];
+  const warnings: unknown[] = [];
+  const syncRequests: string[] = [];
+  const syncListeners: ((name: string) => void)[] = [];
+  const context = {
+    quota: UNLIMITED_QUOTA,
+    settings: { datacenter: "dc1", nodeName: "s1" },
+    platform: { clock, jobs: new JobSupervisor(clock) },
+    logger: { info: noop, warn: (...words: unknown[]) => warnings.push(words) },
+    metrics: { reconcile: { observe: noop }, reconcileMember: { observe: noop } },
+    state: bench.store,
+    logVersions: { hasMinimum: true },
+    members: {
+      pooled: true,
+      members: () => members,
+      servers: () => [],
+      requestSync: (names: readonly string[]) => syncRequests.push(...names),
+      onSync(listener: (name: string) => void) {
+        syncListeners.push(listener);
+        return { [Symbol.dispose]: noop };
+      },
+      onChange: () => ({ [Symbol.dispose]: noop }),
+    },
+    raft: {
+      status: () => ({ configuration: { servers: peers } }),
+      async propose(command: Uint8Array): Promise<unknown> {
+        beforeApply();
+        bench.index += 1;
+        const result = bench.store.apply(bench.index, command);
+        bench.store.applied(bench.index);
+        return result;
+      },
+    },
+  };
+  // The context is a stub with only what the reconciler needs.
+  const reconciler = new MemberReconciler(context as unknown as ServerContext);
+  const reportSync = (name: string): void => {
+    for (const listener of syncListeners) listener(name);
+  };
+  return { reconciler, clock, peers, warnings, syncRequests, reportSync };
 }
 
 /**
@@ -37,49 +84,16 @@ async function reconcile(
   others: readonly Member[] = [],
   whileRunning?: (clock: ManualClock, peers: { id: string }[]) => Promise<void>,
 ): Promise<void> {
-  const clock = new ManualClock();
-  const peers: { id: string }[] = [];
-  const noop = (): void => {};
-  const agentNode = { ...node("n1", { id, address: "10.0.0.1", meta: { rack: "r7" } }) };
-  const term = new Scope();
-  const warnings: unknown[] = [];
-  const context = {
-    quota: UNLIMITED_QUOTA,
-    settings: { datacenter: "dc1", nodeName: "s1" },
-    platform: { clock, jobs: new JobSupervisor(clock) },
-    logger: { info: noop, warn: (...words: unknown[]) => warnings.push(words) },
-    metrics: { reconcile: { observe: noop }, reconcileMember: { observe: noop } },
-    state: bench.store,
-    logVersions: { hasMinimum: true },
-    members: {
-      pooled: true,
-      members: () => [...others, member(id)],
-      servers: () => [],
-      onSync: () => ({ [Symbol.dispose]: noop }),
-      onChange: () => ({ [Symbol.dispose]: noop }),
-    },
-    raft: {
-      status: () => ({ configuration: { servers: peers } }),
-      async propose(command: Uint8Array): Promise<unknown> {
-        const isUnregistered =
-          bench.store.health.node("n1").value.length === 0 &&
-          bench.store.catalog.node("n1").value === undefined;
-        if (isUnregistered && hasAgent)
-          bench.run("catalog.register", {
-            node: agentNode,
-            skipNodeUpdate: false,
-            service: undefined,
-            checks: [],
-          });
-        bench.index += 1;
-        const result = bench.store.apply(bench.index, command);
-        bench.store.applied(bench.index);
-        return result;
-      },
-    },
+  const registerAgent = (): void => {
+    const isUnregistered =
+      bench.store.health.node("n1").value.length === 0 &&
+      bench.store.catalog.node("n1").value === undefined;
+    if (isUnregistered && hasAgent)
+      bench.node("n1", { id, address: "10.0.0.1", meta: { rack: "r7" } });
   };
-  // The context is a stub with only what the reconciler needs.
-  const reconciler = new MemberReconciler(context as unknown as ServerContext);
+  const members = [...others, member(id)];
+  const { reconciler, clock, peers, warnings } = createReconciler(bench, members, registerAgent);
+  const term = new Scope();
   if (whileRunning === undefined) reconciler.trigger(term);
   else {
     reconciler.start(term);
@@ -159,5 +173,67 @@ describe("MemberReconciler", () => {
     const { address, taggedAddresses, meta } =
       bench.store.catalog.node("n1").value ?? assert.fail();
     assert.deepEqual([address, taggedAddresses, meta], ["10.0.0.1", undefined, undefined]);
+  });
+});
+
+describe("a failed member that is alive again", () => {
+  function startLeader(term: Scope, hasService = true) {
+    const bench = new StoreHarness();
+    if (hasService) bench.service("web", { node: "n1" });
+    const members: Member[] = [];
+    const { reconciler, clock, ...rest } = createReconciler(bench, members);
+    const failAndReturn = (): void => {
+      bench.check("serfHealth", { node: "n1", status: "critical" });
+      members[0] = member(NEW);
+    };
+    failAndReturn();
+    reconciler.start(term);
+    /** Lets time pass in small steps, and returns the status of the node. */
+    const runUntil = async (ms: number) => {
+      do {
+        clock.advanceTo(Math.min(ms, clock.now() + 100));
+        await setImmediate();
+      } while (clock.now() < ms);
+      return bench.store.health.node("n1").value[0]?.status;
+    };
+    return { runUntil, failAndReturn, reconciler, ...rest };
+  }
+
+  it("stays critical until its agent has synced, which the leader requests once", async () => {
+    await using term = new Scope();
+    const { runUntil, syncRequests, reportSync } = startLeader(term);
+    assert.equal(await runUntil(2_200), "critical");
+    assert.deepEqual(syncRequests, ["n1"]);
+    reportSync("n1");
+    assert.equal(await runUntil(2_300), "passing");
+  });
+
+  it("waits for a new sync after its next failure", async () => {
+    await using term = new Scope();
+    const { runUntil, failAndReturn, reconciler, reportSync } = startLeader(term);
+    await runUntil(100);
+    reportSync("n1");
+    assert.equal(await runUntil(10_000), "passing");
+    failAndReturn();
+    reconciler.trigger(term);
+    assert.equal(await runUntil(12_000), "critical");
+    assert.equal(await runUntil(15_000), "passing");
+  });
+
+  it("passes at once if its agent synced before gossip saw it return", async () => {
+    await using term = new Scope();
+    const { runUntil, reportSync } = startLeader(term);
+    reportSync("n1");
+    assert.equal(await runUntil(100), "passing");
+  });
+
+  it("passes after a few seconds if its agent reports no sync", async () => {
+    await using term = new Scope();
+    assert.equal(await startLeader(term).runUntil(5_000), "passing");
+  });
+
+  it("passes at once if it has no services", async () => {
+    await using term = new Scope();
+    assert.equal(await startLeader(term, false).runUntil(100), "passing");
   });
 });

@@ -61,6 +61,12 @@ describe("planning a bulk write", () => {
     assert.deepEqual(change?.entry, entry("a", "new", { flags: 7n }));
   });
 
+  it("keeps a key's lifetime on request", async () => {
+    const existing = [entry("a", "old", { expiresAfterMs: 5_000 })];
+    const [change] = await plan([entry("a", "new")], existing, { keepsLifetimes: true });
+    assert.equal(change?.entry.expiresAfterMs, 5_000);
+  });
+
   it("skips the keys of locks and semaphores unless told to ignore locks", async () => {
     const held = [entry("a", "v", { session: "s" }), entry("b", "v", { flags: SEMAPHORE_FLAGS })];
     assert.deepEqual(summarize(await plan([], held, PRUNE_ALL)), ["skip a", "skip b"]);
@@ -115,8 +121,8 @@ describe("committing a bulk write", () => {
   async function commitWithFailure(status: number): Promise<string[]> {
     const changes = await plan([entry("a"), entry("b")], [entry("c")], PRUNE_ALL);
     const sent: string[] = [];
-    await commitChanges(changes, ONE_KEY, async (batch) => {
-      sent.push(...summarize(batch));
+    await commitChanges(changes, ONE_KEY, async (batch, isShortOfRoom) => {
+      sent.push(`${summarize(batch)}${isShortOfRoom ? ", short of room" : ""}`);
       if (sent.length === 2) throw new StatusError(status, "refused");
       return [];
     });
@@ -127,8 +133,8 @@ describe("committing a bulk write", () => {
     assert.deepEqual(await commitWithFailure(507), [
       "create a",
       "create b",
-      "delete c",
-      "create b",
+      "delete c, short of room",
+      "create b, short of room",
     ]);
   });
 

@@ -34,8 +34,10 @@ function startDriver(onProbe: (clock: PausableClock) => void) {
   const driver = new GossipDriver({
     clock,
     gossip: {
-      ...entry("s"),
       ...common,
+      incarnation: 1,
+      meta: new Uint8Array(),
+      versions: new Uint8Array(),
       timing: LAN_TIMING,
       known: [entry("a")],
       encode: ({ kind }) => Buffer.from(kind),

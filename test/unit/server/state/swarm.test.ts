@@ -25,6 +25,16 @@ describe("the orchestrator's tables", () => {
     assert.equal(view.idOf("secrets", "db"), "a");
   });
 
+  it("wake a blocking list when a row of its table changes", () => {
+    const { store, write } = bound(new Fixture());
+    const watch = new WatchSet();
+    store.workloads.list("secrets", watch);
+    let woken = 0;
+    watch.wait(() => woken++);
+    write([secret("a", "db")]);
+    assert.equal(woken, 1);
+  });
+
   it("skip conflicting changes and report the reasons", () => {
     const { store, write } = bound(new Fixture());
     write([secret("a", "db")]);

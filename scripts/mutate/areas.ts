@@ -117,6 +117,11 @@ export const AREAS: readonly Area[] = [
     ],
   },
   {
+    name: "transfers",
+    sources: ["orchestrator/transfers/", "orchestrator/control/backups/"],
+    tests: ["agent/backup/", "orchestrator/transfers/", "orchestrator/volume-re"],
+  },
+  {
     name: "controllers",
     sources: ["orchestrator/*", "orchestrator/kubernetes/*"],
     tests: [

@@ -55,6 +55,21 @@ async function adoptEmpty(swarm: VolumeSwarm, name: string, node?: string): Prom
   return change?.node ?? assert.fail();
 }
 
+it("a restore that fails after writing the data leaves the volume on its new node", async () => {
+  await using swarm = await createSwarm();
+  await swarm.deploy("db", { mounts: [volume("a")] });
+  await swarm.run(500);
+  const lost = swarm.hosts("db");
+  swarm.setPower(lost, false);
+  await swarm.run(1_000);
+  const host = await restore(swarm, "a", lost === "h1" ? "h2" : "h1");
+  const { id: volumeId, backup } = findVolume(swarm.view, `a@${host}`);
+  const job = { volumeId, jobId: backup?.job?.id, nodeId: swarm.findNodeId(host) };
+  await swarm.control("Backup.Finish", { ...job, result: { error: "the connection was lost" } });
+  const row = findVolume(swarm.view, volumeId);
+  assert.deepEqual([row.backup?.job, row.binding?.hostname], [undefined, host]);
+});
+
 describe("the volumes of one task [slow]", () => {
   const placers = { restore, import: startImport, "adopt --empty": adoptEmpty };
   for (const [command, place] of Object.entries(placers))

@@ -7,6 +7,7 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import type { Member } from "../../../src/server/interfaces.ts";
 import { MemberReconciler } from "../../../src/server/leader/reconcile-members.ts";
+import { MEMBER_RECONCILE_INTERVAL_MS } from "../../../src/server/limits.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { UNLIMITED_QUOTA } from "../../support/unlimited-quota.ts";
 import { until } from "../../support/until.ts";
@@ -150,6 +151,23 @@ describe("MemberReconciler", () => {
       clock.advanceTo(clock.now() + 2_000);
       await setImmediate();
       assert.equal(countServices(), 1);
+    });
+  });
+
+  it("registers a live member again if its node was deregistered by a client", async () => {
+    const bench = new StoreHarness();
+    await reconcile(bench, NEW, false, [], async (clock) => {
+      const runFullReconciliation = async (): Promise<void> => {
+        const end = clock.now() + MEMBER_RECONCILE_INTERVAL_MS + 2_000;
+        while (clock.now() < end) {
+          clock.advanceTo(clock.now() + 1_000);
+          await setImmediate();
+        }
+      };
+      await runFullReconciliation();
+      bench.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" });
+      await runFullReconciliation();
+      assert.equal(bench.store.catalog.node("n1").value?.id, NEW);
     });
   });
 

@@ -325,6 +325,15 @@ describe("a volume's backup [slow]", () => {
     assert.deepEqual(fixture.backups, []);
   });
 
+  it("is discarded if another operation has taken over its hold", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { swarm } = fixture;
+    const hold = { id: "other", reason: "a move", until: swarm.clock.wall() + 60_000 };
+    fixture.onTransfer = async () => swarm.setHold(fixture.row.id, hold);
+    assert.match((await fixture.request("backup")) ?? "", /now held for a move/);
+    assert.deepEqual([fixture.backups, fixture.row.hold], [[], hold]);
+  });
+
   it("stops no task if its hook fails", async () => {
     await using fixture = await Fixture.create({ ...STOP, "kvorum.backup.hook": "dump" });
     const tasks = fixture.swarm.view.tasks;

@@ -136,7 +136,8 @@ export class GossipDriver implements Disposable {
 
   #tick(): void {
     const began = this.#clock.now();
-    // A stall can also begin during the tick, when a probe has just started.
+    // Measure lateness from the start of the tick. Otherwise a stall during the tick would go
+    // unnoticed, and the probe that the tick has just sent would time out.
     this.#wakeAtMs = began;
     this.#perform(this.gossip.step({ kind: "tick" }, began));
     this.serfStep({ kind: "tick" });
@@ -170,6 +171,7 @@ export class GossipDriver implements Disposable {
     this.#clock.soon(() => {
       if (this.#closed) return;
       const now = this.#clock.now();
+      // No timer is armed during a drain, so only this check can detect a second stall.
       if (now - began >= this.#stallMs) this.#reportStall(now - began, now);
       if (this.#arrived !== before && ticks < MAX_UDP_BACKLOG_DRAIN_TICKS)
         return this.#drainSockets(ticks + 1);

@@ -104,7 +104,7 @@ export function addFloor(options: ReadOptions, floor: Floor): ReadOptions {
   } satisfies Record<keyof ReadOptions, unknown> as ReadOptions;
 }
 
-/** Returns the minimum index for KV and catalog reads, each raised to at least `applied`. */
+/** Raises the minimum indexes of KV reads and of catalog reads to at least `applied`. */
 export function raiseReadFloors(floors: ReadFloors | undefined, applied: Floor): ReadFloors {
   return new Map(
     ["kv", "catalog"].map((group) => {

@@ -307,6 +307,16 @@ describe("a claim whose data a restore has forgotten [slow]", () => {
 });
 
 describe("a restore of an older snapshot [slow]", () => {
+  /** Creates a claim that adopts the volume `old` on h1, and returns its name. */
+  async function createAdoptedClaim(swarm: VolumeSwarm): Promise<string> {
+    const claim = "default/data-set-0";
+    swarm.seed("h1", "old");
+    swarm.apply("PersistentVolumeClaim", "data-set-0", { spec: CLAIM_SPEC });
+    await swarm.run(500);
+    await swarm.control("Volume.Adopt", { targets: [claim], from: "old" });
+    return claim;
+  }
+
   it("names what it stops and forgets, and a claim of the same name adopts its data", async () => {
     await using swarm = await VolumeSwarm.create();
     swarm.apply("StatefulSet", "set", buildStatefulSet(1));
@@ -331,11 +341,7 @@ describe("a restore of an older snapshot [slow]", () => {
   for (const target of ["h1", "h2"])
     it(`lets a claim that was created again on ${target} adopt its newer data`, async () => {
       await using swarm = await VolumeSwarm.create();
-      const claim = "default/data-set-0";
-      swarm.seed("h1", "old");
-      swarm.apply("PersistentVolumeClaim", "data-set-0", { spec: CLAIM_SPEC });
-      await swarm.run(500);
-      await swarm.control("Volume.Adopt", { targets: [claim], from: "old" });
+      const claim = await createAdoptedClaim(swarm);
       swarm.apply("StatefulSet", "set", buildStatefulSet(1));
       await swarm.run(500);
       const data = swarm.disk("h1").get("old") ?? assert.fail();
@@ -351,13 +357,9 @@ describe("a restore of an older snapshot [slow]", () => {
       assert.equal(findVolume(swarm.view, claim).spec.LocalName, "new");
     });
 
-  it("prefers a copy of a lost claim's own volume to the data of a later claim", async () => {
+  it("adopts a copy of a claim's lost volume, not the volume of a newer claim of that name", async () => {
     await using swarm = await VolumeSwarm.create();
-    const claim = "default/data-set-0";
-    swarm.seed("h1", "old");
-    swarm.apply("PersistentVolumeClaim", "data-set-0", { spec: CLAIM_SPEC });
-    await swarm.run(500);
-    await swarm.control("Volume.Adopt", { targets: [claim], from: "old" });
+    const claim = await createAdoptedClaim(swarm);
     swarm.seed("h2", "old");
     swarm.seed("h2", "new", { name: claim });
     swarm.disk("h1").delete("old");
@@ -369,11 +371,7 @@ describe("a restore of an older snapshot [slow]", () => {
   for (const target of ["h1", "h2"])
     it(`gives a claim whose volume is empty the data of a later claim on ${target}`, async () => {
       await using swarm = await VolumeSwarm.create();
-      const claim = "default/data-set-0";
-      swarm.seed("h1", "old");
-      swarm.apply("PersistentVolumeClaim", "data-set-0", { spec: CLAIM_SPEC });
-      await swarm.run(500);
-      await swarm.control("Volume.Adopt", { targets: [claim], from: "old" });
+      const claim = await createAdoptedClaim(swarm);
       swarm.apply("StatefulSet", "set", buildStatefulSet(1));
       await swarm.run(500);
       const snapshot = swarm.save();

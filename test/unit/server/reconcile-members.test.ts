@@ -226,7 +226,7 @@ describe("a failed member that is alive again", () => {
     assert.equal(await runUntil(2_300), "passing");
   });
 
-  it("waits for a new sync after its next failure", async () => {
+  it("stays critical again after a second failure, despite the earlier sync", async () => {
     await using term = new Scope();
     const { runUntil, failAndReturn, reconciler, reportSync } = startLeader(term);
     await runUntil(100);
@@ -238,19 +238,19 @@ describe("a failed member that is alive again", () => {
     assert.equal(await runUntil(15_000), "passing");
   });
 
-  it("passes at once if its agent synced before gossip saw it return", async () => {
+  it("is marked healthy at once if its agent synced before gossip saw it return", async () => {
     await using term = new Scope();
     const { runUntil, reportSync } = startLeader(term);
     reportSync("n1");
     assert.equal(await runUntil(100), "passing");
   });
 
-  it("passes after a few seconds if its agent reports no sync", async () => {
+  it("is marked healthy after a few seconds if its agent reports no sync", async () => {
     await using term = new Scope();
     assert.equal(await startLeader(term).runUntil(5_000), "passing");
   });
 
-  it("passes at once if it has no services", async () => {
+  it("is marked healthy at once if it has no services", async () => {
     await using term = new Scope();
     assert.equal(await startLeader(term, false).runUntil(100), "passing");
   });

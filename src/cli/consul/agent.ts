@@ -25,6 +25,7 @@ import {
   getCurrentProcessInfo,
   releaseMemoryAfterBursts,
   retainTickObject,
+  trimMallocWhenQuiet,
   tuneGarbageCollector,
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
@@ -171,6 +172,8 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   tuneGarbageCollector({ isClient });
   if (isClient)
     scope.spawn("release memory", (signal) => releaseMemoryAfterBursts(platform.clock, signal));
+  // This runs in every role, because a worker can become a manager without a restart.
+  scope.spawn("trim malloc", (signal) => trimMallocWhenQuiet(platform.clock, signal));
   const [httpAddress] = running.agent.httpAddresses;
   if (config.devMode && config.ui.enabled && httpAddress?.startsWith("unix:") === false)
     terminal.print(`==> The web UI is at http://${httpAddress}${config.ui.contentPath}`);

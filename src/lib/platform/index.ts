@@ -131,7 +131,7 @@ export { signalGroup, startProcess } from "./process/processes.ts";
 export { formatCommandOutput, TailBuffer } from "./process/tail-buffer.ts";
 export { SystemRandom } from "./random.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
-export { releaseMemoryAfterBursts } from "./release-memory.ts";
+export { releaseMemoryAfterBursts, trimMallocWhenQuiet } from "./release-memory.ts";
 export { isSameSecret } from "./same-secret.ts";
 export { realClock } from "./time/clock.ts";
 export { onClockJump, WallClockMonitor } from "./time/clock-jumps.ts";

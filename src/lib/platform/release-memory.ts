@@ -1,6 +1,4 @@
-// Returns memory to the operating system after a burst of work. V8 does so by itself only if the
-// burst has caused a full collection, and otherwise keeps the garbage and the young generation.
-// A collection that shrinks the heap also discards optimized code, so a steady load never gets one.
+// Returns unused memory to the operating system.
 import { Session } from "node:inspector/promises";
 import { getHeapStatistics } from "node:v8";
 import type { Clock } from "./interfaces.ts";
@@ -14,6 +12,9 @@ const MIN_BURST_CPU_MS = 1_000;
 const BURST_END_SHARE = 0.25;
 /** The collection blocks the event loop. A larger heap is left to V8, which works incrementally. */
 const MAX_COLLECTED_BYTES = 128 * 2 ** 20;
+export const TRIM_INTERVAL_MS = 60_000;
+/** A busier process would soon need the pages again, and a trim would only delay its requests. */
+const MAX_TRIM_CPU_SHARE = 0.1;
 
 interface CollectableProcess {
   getCpuTimeMs(): number;
@@ -22,7 +23,12 @@ interface CollectableProcess {
   collect(): Promise<void>;
 }
 
-const THIS_PROCESS: CollectableProcess = {
+interface TrimmableProcess {
+  getCpuTimeMs(): number;
+  trim(): Promise<void>;
+}
+
+const THIS_PROCESS: CollectableProcess & TrimmableProcess = {
   getCpuTimeMs() {
     const { user, system } = process.cpuUsage();
     return (user + system) / 1_000;
@@ -32,6 +38,7 @@ const THIS_PROCESS: CollectableProcess = {
     return heap.total_physical_size + heap.external_memory;
   },
   collect: releaseMemory,
+  trim: trimMalloc,
 };
 
 /** Runs a full collection, which blocks the event loop, and returns free memory to the system. */
@@ -45,14 +52,23 @@ export async function releaseMemory(): Promise<void> {
       session.disconnect();
     }
   }
+  await trimMalloc();
+}
+
+async function trimMalloc(): Promise<void> {
   (await loadSystemCalls())?.trimMalloc();
 }
 
-/** Releases memory once after each burst of work. Runs until `signal` aborts. */
+/**
+ * Releases memory once after each burst of work. V8 does so by itself only if the burst has caused
+ * a full collection, and otherwise keeps the garbage and the young generation. A collection that
+ * shrinks the heap also discards optimized code, so a steady load never gets one. Runs until
+ * `signal` aborts.
+ */
 export async function releaseMemoryAfterBursts(
   clock: Clock,
   signal: AbortSignal,
-  target = THIS_PROCESS,
+  target: CollectableProcess = THIS_PROCESS,
 ): Promise<void> {
   let peakCpuMs = 0;
   for (;;) {
@@ -66,5 +82,24 @@ export async function releaseMemoryAfterBursts(
       peakCpuMs = 0;
       await target.collect();
     }
+  }
+}
+
+/**
+ * Returns the pages of freed buffers to the system after each quiet interval, without a collection.
+ * glibc returns only the end of its heap by itself, so a server would otherwise stay at the peak of
+ * its backups and checks of files. Runs until `signal` aborts.
+ */
+export async function trimMallocWhenQuiet(
+  clock: Clock,
+  signal: AbortSignal,
+  target: TrimmableProcess = THIS_PROCESS,
+): Promise<void> {
+  for (;;) {
+    const startCpuMs = target.getCpuTimeMs();
+    await sleepUnlessAborted(clock, TRIM_INTERVAL_MS, signal);
+    if (signal.aborted) return;
+    const cpuShare = (target.getCpuTimeMs() - startCpuMs) / TRIM_INTERVAL_MS;
+    if (cpuShare < MAX_TRIM_CPU_SHARE) await target.trim();
   }
 }

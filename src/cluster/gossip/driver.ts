@@ -51,6 +51,8 @@ export class GossipDriver implements Disposable {
    * run during that time.
    */
   #draining = false;
+  /** True if the last turn of a drain was slow, and no timer has been on time since. */
+  #isSlow = false;
   #arrived = 0;
   #closed = false;
 
@@ -131,7 +133,9 @@ export class GossipDriver implements Disposable {
   #wake(): void {
     if (this.#closed) return;
     this.#detectStall(this.#clock.now());
-    if (!this.#draining) this.#tick();
+    if (this.#draining) return;
+    this.#isSlow = false;
+    this.#tick();
   }
 
   #tick(): void {
@@ -171,8 +175,11 @@ export class GossipDriver implements Disposable {
     this.#clock.soon(() => {
       if (this.#closed) return;
       const now = this.#clock.now();
-      // No timer is armed during a drain, so only this check can detect a second stall.
-      if (now - began >= this.#stallMs) this.#reportStall(now - began, now);
+      // No timer is armed during a drain, so only this check can detect a second stall. A series of
+      // slow turns is overload, and extending the probes for each would keep them from ever ending.
+      const wasSlow = this.#isSlow;
+      this.#isSlow = now - began >= this.#stallMs;
+      if (this.#isSlow && !wasSlow) this.#reportStall(now - began, now);
       if (this.#arrived !== before && ticks < MAX_UDP_BACKLOG_DRAIN_TICKS)
         return this.#drainSockets(ticks + 1);
       this.#draining = false;

@@ -12,8 +12,8 @@ const PAUSE_MS = 5_000;
 class PausableClock extends ManualClock {
   #pausedMs = 0;
 
-  pause(): void {
-    this.#pausedMs += PAUSE_MS;
+  pause(ms = PAUSE_MS): void {
+    this.#pausedMs += ms;
   }
   run(ms: number): void {
     this.advanceTo(super.now() + ms);
@@ -84,5 +84,28 @@ describe("the gossip driver", () => {
     clock.run(100);
     assert.equal(driver.gossip.member("a")?.state, "alive");
     assert.equal(stalls.length, 2);
+  });
+
+  it("extends a probe by a second stall again once its timers are on time", () => {
+    const { clock, driver, stalls } = startDriver(() => {});
+    for (let round = 0; round < 2; round++) {
+      clock.run(1_500);
+      clock.pause();
+      driver.step({ kind: "merge", nodes: [], join: false });
+      clock.pause();
+    }
+    clock.run(100);
+    assert.equal(stalls.length, 4);
+  });
+
+  it("marks a silent member as failed while every turn of the event loop is slow", () => {
+    const { clock, driver } = startDriver(() => {});
+    clock.run(100);
+    for (let turn = 0; turn < 300 && driver.gossip.member("a")?.state !== "dead"; turn++) {
+      clock.pause(1_000);
+      driver.step({ kind: "datagram", from: addressOf("x"), messages: [] });
+      clock.run(1);
+    }
+    assert.equal(driver.gossip.member("a")?.state, "dead");
   });
 });

@@ -2,8 +2,8 @@
 //
 // Writes a self-contained archive including Node, a Debian package (on Debian) and SHA256SUMS to
 // FOLDER (default `release`). --fast lowers the compression level. The output is reproducible for a
-// given commit and Node version. Nothing is downloaded: it uses node_modules and the running Node,
-// or the one in KVORUM_RELEASE_NODE, which must have the reference version.
+// given commit, Node, checkout directory and machine. Nothing is downloaded: it uses node_modules
+// and the running Node, or the one in KVORUM_RELEASE_NODE, which must have the reference version.
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";

@@ -226,11 +226,14 @@ describe("a change stream", () => {
     await waitFor(() => mirror.index === "7");
     await expire(20_000);
     await expire(1_000);
+    // `expire` can fire an unrelated timer, so only a new request proves that a stream has ended.
+    const resumed = await accept(`${STREAM}&index=7`);
     assert.match(String(mirror.error), /no data for 20000 ms/);
-    (await accept(`${STREAM}&index=7`)).end(formatSet(8, "p2") + formatListing("p3"));
+    resumed.end(formatSet(8, "p2") + formatListing("p3"));
     await expire(1_000);
+    const restarted = await accept(STREAM);
     assert.equal(mirror.size, 2);
-    (await accept(STREAM)).write(formatListing("p4") + formatEvent("synced", 3));
+    restarted.write(formatListing("p4") + formatEvent("synced", 3));
     await waitFor(() => mirror.error === undefined);
     assert.deepEqual([mirror.list().map(({ key }) => key), resets], [["p4"], ["restored"]]);
   });

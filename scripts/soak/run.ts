@@ -133,8 +133,21 @@ class Soak {
       await sleep(Math.min(MAX_FAULT_MS, faultIntervalMs / 2));
       endFault(this.#site);
       this.#print(`Fault ${number + 1} has ended`);
+      await this.#passLeadership(number);
     }
     this.#endMs = Math.max(durationMs, this.#elapsedMs);
+  }
+
+  /**
+   * Lets the servers lead in turn, so that each does in every third of the run. A leader needs more
+   * memory, so a server that first led late in the run would appear to grow.
+   */
+  async #passLeadership(turn: number): Promise<void> {
+    const { servers } = this.#site;
+    const server = servers[turn % servers.length];
+    assert(server !== undefined);
+    await this.#site.transferLeadership(server);
+    this.#print(`${server.name} leads`);
   }
 
   async #rotate({ name, run }: Rotation, loads: readonly Load[]): Promise<void> {

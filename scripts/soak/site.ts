@@ -29,6 +29,10 @@ const SERVER_SETTINGS = {
   backup: { directory: "s3://backups/soak", continuous: true, interval: "4m", retain: 3 },
 };
 
+interface AgentSelf {
+  readonly Config: { readonly NodeID: string };
+}
+
 export const runProgram = promisify(execFile);
 
 /** Three servers and two client agents on their own hosts, with TLS, ACLs and backups to S3. */
@@ -104,6 +108,17 @@ export class Site {
       return this.servers.find(({ serverAddress }) => serverAddress === address);
     };
     return until("a leader", find, SETTLE_TIMEOUT_MS, 1_000);
+  }
+
+  /** Makes a server the leader, unless it already is. It may first have to recover from a fault. */
+  async transferLeadership(server: ServerProcess): Promise<void> {
+    const transfer = async (): Promise<boolean> => {
+      if ((await this.findLeader()) === server) return true;
+      const { Config } = (await server.api.json("GET", "/v1/agent/self")) as AgentSelf;
+      await this.run(`operator raft transfer-leader -id=${Config.NodeID}`);
+      return false;
+    };
+    await until(`${server.name} leads`, transfer, SETTLE_TIMEOUT_MS, RETRY_INTERVAL_MS);
   }
 
   getAgentTokenFile({ directory }: ServerProcess): string {

@@ -2,14 +2,14 @@
 import { KvorumError, UPGRADE_REQUIRED_DETAIL } from "../lib/util/errors.ts";
 
 /** The newest log version that this build can read. Agents announce it when they connect. */
-export const LOG_VERSION = 10;
+export const LOG_VERSION = 11;
 
 /**
- * The release with the previous data format, which is the oldest whose servers can share a cluster
+ * The last release with the previous data format, and the only one whose servers can share a cluster
  * with this one. A leader raises the cluster to its log version before any other write, so features
  * up to it need no check.
  */
-export const PREVIOUS_RELEASE = { name: "0.5.0", logVersion: 9 } as const;
+export const PREVIOUS_RELEASE = { name: "0.8.0", logVersion: 10 } as const;
 
 /**
  * While this key exists, the cluster keeps the data format of the previous release. The hold is a
@@ -45,115 +45,8 @@ interface Feature {
   readonly rpcFields?: Readonly<Record<string, Exclude<SkewPolicy, "omit">>>;
 }
 
-export const FEATURES = {
-  // A client agent or another datacenter can still call servers of any release.
-  "fields of current Consul": {
-    since: 3,
-    rpcFields: {
-      "Catalog.Register/registration.service.ports": "reject",
-      "Txn.Apply/ops.service.ports": "reject",
-      "Acl.Bootstrap/secretId": "reject",
-      "Acl.Write/input.token.templatedPolicies": "reject",
-      "Acl.Write/input.role.templatedPolicies": "reject",
-    },
-  },
-  "keys that expire": {
-    since: 7,
-    rpcFields: {
-      "KV.Apply/write.expiresAfterMs": "reject",
-      "Txn.Apply/ops.op.expiresAfterMs": "reject",
-    },
-  },
-  "write IDs": {
-    since: 10,
-    rpcFields: { "*/options.writeId": "reject", "*/options.callerKey": "keep" },
-  },
-  "lost services": {
-    since: 10,
-    storedFields: {
-      "catalog.deregister/cause": "omit",
-      "catalog.lostServices/at": "omit",
-      "catalog.lostServices/cause": "omit",
-      "catalog.lostServices/node": "omit",
-      "catalog.lostServices/service": "omit",
-      "txn/ops.isExpired": "omit",
-      "txn.remove/ops.isExpired": "omit",
-    },
-    rpcFields: {
-      "Catalog.Deregister/isExpired": "keep",
-      "Txn.Apply/ops.isExpired": "keep",
-      "Txn.Read/ops.isExpired": "keep",
-    },
-  },
-  "rollouts that follow availability": {
-    since: 10,
-    storedFields: {
-      "services/health.isRejected": "keep",
-      "services/versions.isRejected": "keep",
-      "tasks/fillsEmptySlot": "keep",
-    },
-    rpcFields: {
-      "Stream.Open/request.action.arriving.task.fillsEmptySlot": "keep",
-      "Swarm.Traffic/signals.requests.revisions": "keep",
-      "Swarm.Traffic/signals.requests.revisions.hasJustFailed": "keep",
-    },
-  },
-  "requests that hang or break off": {
-    since: 10,
-    rpcFields: {
-      "Swarm.Traffic/signals.requests.isBroken": "keep",
-      "Swarm.Traffic/signals.requests.revisions.clientErrors": "keep",
-      "Swarm.Traffic/signals.requests.revisions.hung": "keep",
-      "Swarm.Traffic/signals.requests.revisions.waiting": "keep",
-      "Swarm.Traffic/signals.requests.revisions.waitSeconds": "keep",
-      "Swarm.Traffic/signals.requests.revisions.longestWaitSeconds": "keep",
-      "Swarm.Traffic/signals.requests.revisions.overall": "keep",
-    },
-  },
-  "kv undo": {
-    since: 10,
-    rpcFields: {
-      "History.Restore/changeId": "keep",
-      "History.Restore/operation": "keep",
-      "History.Restore/hasMore": "keep",
-      "History.Restore/atomic": "reject",
-    },
-  },
-  "directories of volumes": {
-    since: 10,
-    storedFields: { "volumes/directoryId": "omit" },
-    rpcFields: { "Swarm.Report/report.volumeDirectory": "keep" },
-  },
-  // Under an older leader, an empty volume keeps pinning its job.
-  "empty volumes of jobs": { since: 10, rpcFields: { "Swarm.Report/report.emptyVolumes": "keep" } },
-  "services in key history": { since: 10 },
-  "instance events": {
-    since: 10,
-    rpcFields: { "Journal.Read/instances": "keep" },
-  },
-  "atomic plans": {
-    since: 10,
-    storedFields: { "tasks/editIndex": "keep", "swarm.report/epoch": "omit" },
-    rpcFields: { "Stream.Open/request.action.arriving.task.editIndex": "keep" },
-  },
-  "sessions of tasks": {
-    since: 10,
-    storedFields: { "session.create/session.taskId": "omit", "catalog.sessions/taskId": "omit" },
-  },
-  "epochs of read floors": { since: 10, rpcFields: { "*/options.floorEpoch": "keep" } },
-  "machine probes": { since: 10, storedFields: { "nodes/status.machineAnswers": "keep" } },
-  "kvorum recover": { since: 10, rpcFields: { "Status.Recovery/step": "reject" } },
-  "probes of servers": { since: 10, rpcFields: { "Status.Leader/needsContact": "keep" } },
-  // An older server authorizes a sync with the token of the registration alone.
-  "syncs with the node's token": {
-    since: 10,
-    rpcFields: {
-      "Catalog.Register/nodeToken": "keep",
-      "Catalog.Deregister/nodeToken": "keep",
-      "Catalog.NodeServices/byOwner": "keep",
-      "Health.Node/byOwner": "keep",
-    },
-  },
+const FEATURES = {
+  "restores that keep ACLs": { since: 11 },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export function hasFeature(logVersion: number, name: keyof typeof FEATURES): boolean {

@@ -5,7 +5,6 @@ import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
 import {
   DATA_WRITE,
   type Explanation,
-  hasFeature,
   type WriteLabels,
   type WriteOrigin,
 } from "../model/index.ts";
@@ -85,11 +84,8 @@ const ATTRIBUTED_COMMANDS: ReadonlySet<CommandType> = new Set([
 ]);
 
 /** Returns the writer that the history of keys records for a token. */
-function describeWriter({ access, state, logVersions }: ServerContext, token: string): string {
-  const accessorId = access.tokens.findAccessorId(token);
-  // A server of the previous release would show the label as a part of the accessor ID.
-  if (!hasFeature(logVersions.common, "services in key history")) return accessorId;
-  return accessorId + buildServiceLabel(state, token);
+function describeWriter({ access, state }: ServerContext, token: string): string {
+  return access.tokens.findAccessorId(token) + buildServiceLabel(state, token);
 }
 
 /**

@@ -1,7 +1,7 @@
 // Lets a server that cannot reach the leader send its calls through a follower that can.
 
 import { crashOnBug } from "../lib/util/assert.ts";
-import { hasFeature, RPC_METHODS, type RpcBackend } from "../model/index.ts";
+import { RPC_METHODS, type RpcBackend } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 import type { ForwardTarget } from "./forward.ts";
 
@@ -16,8 +16,7 @@ export async function findRelay({
   if (leadership.isLeader || raft.fault !== undefined || raft.isInContact()) return undefined;
   const { id: self, leader, configuration } = raft.status();
   const others = configuration.servers.filter(
-    ({ id }) =>
-      id !== self && id !== leader?.id && hasFeature(rpc.getLogVersion(id), "probes of servers"),
+    ({ id }) => id !== self && id !== leader?.id && rpc.connectedTo(id),
   );
   const request = { datacenter: "", needsContact: true };
   const leaders = await Promise.all(

@@ -18,6 +18,7 @@ const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.6.0": 11,
   "0.7.0": 11,
   "0.8.0": 11,
+  "0.9.0": 12,
 };
 
 describe("the version", () => {

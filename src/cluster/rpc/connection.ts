@@ -146,7 +146,7 @@ export class RpcConnection {
     return this.#isCompact;
   }
 
-  /** The peer's log version, or 0 if it is older than the previous release. */
+  /** The peer's log version, or 0 if it announces none. */
   get logVersion(): number {
     return this.#logVersion;
   }

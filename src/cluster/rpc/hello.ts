@@ -1,7 +1,7 @@
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
-import { LOG_VERSION, PREVIOUS_RELEASE } from "../../model/index.ts";
+import { LOG_VERSION } from "../../model/index.ts";
 import { COMPACT_FORMS_VERSION } from "./compact/form.ts";
 
 /** Identifies the protocol in the handshake, so that other protocols are detected immediately. */
@@ -66,7 +66,7 @@ export function decodeHello(bytes: Uint8Array): {
   readonly hello: HelloMessage;
   /** Whether the peer has the same compact forms. */
   readonly isCompact: boolean;
-  /** The peer's log version, or 0 if it is older than the previous release. */
+  /** The peer's log version, or 0 if it announces none. */
   readonly logVersion: number;
 } {
   const value = decodeMsgpack(bytes);
@@ -75,8 +75,7 @@ export function decodeHello(bytes: Uint8Array): {
     magic: peerMagic,
     version,
     forms,
-    // Version 0.5.0 announces no log version, but is the first with compact forms.
-    logVersion = forms === undefined ? 0 : PREVIOUS_RELEASE.logVersion,
+    logVersion = 0,
     purpose,
     id,
     name,

@@ -16,7 +16,6 @@ import {
   acceptsPages,
   gatherPages,
   getMorePages,
-  hasFeature,
   isPagedMethod,
   LOG_VERSION,
   type MethodName,
@@ -103,10 +102,10 @@ export class RpcTransport implements AsyncDisposable {
     const { platform } = options;
     this.#options = options;
     this.#logger = platform.log.logger.named("rpc");
-    this.outdatedServers = new OutdatedServers(platform.clock, this.#logger);
     this.#metrics = createRpcMetrics(platform.metrics);
     this.#protocolErrors = new ProtocolErrorLog(platform.clock, this.#logger);
     this.#deadlines = new DeadlineScheduler(platform.clock);
+    this.outdatedServers = new OutdatedServers(platform.clock, this.#deadlines, this.#logger);
     this.#links = new RpcConnectionTable(options.maxConnectionsPerHost ?? 0, this.#metrics);
     this.#dialer = new Dialer(options, (connection, to) => {
       const link = new RpcConnection(this.#host, connection, to);
@@ -245,10 +244,7 @@ export class RpcTransport implements AsyncDisposable {
   send(to: NodeId, address: string, message: unknown): void {
     if (this.#scope.closed) return;
     const peer = this.#peers.configured(to, address);
-    const { link } = peer;
-    const isProbe = (message as WireMessage).kind === "probe";
-    if (isProbe && link !== undefined && !hasFeature(link.logVersion, "probes of servers")) return;
-    peer.send(this.#encode(message, link?.isCompact === true));
+    peer.send(this.#encode(message, peer.link?.isCompact === true));
   }
 
   /** Encodes a Raft message, caching the last one because Raft sends it to several servers. */
@@ -274,11 +270,6 @@ export class RpcTransport implements AsyncDisposable {
   announceDiskFailure(): void {
     for (const link of this.#links.all())
       if (link.hello !== undefined && link.purpose === "cluster") link.announceDiskFailure();
-  }
-
-  /** Returns a server's log version, or 0 if there is no connection to it. */
-  getLogVersion(id: NodeId): number {
-    return this.#peers.find(id)?.link?.logVersion ?? 0;
   }
 
   /** Reports whether there is an open connection to the server. */
@@ -491,6 +482,7 @@ export class RpcTransport implements AsyncDisposable {
       this.#dialer.opened(link);
       return;
     }
+    this.outdatedServers.verifyRelease(link, hello);
     const moved = this.#peers.attach(link, hello);
     this.#dialer.opened(link);
     link.sendAddressBook(this.#peers.addressBook.listAnnounced());

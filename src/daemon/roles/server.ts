@@ -6,7 +6,7 @@ import { markForRefill, readEpochFile } from "../../cluster/storage/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { PREVIOUS_RELEASE } from "../../model/index.ts";
+import { LOG_VERSION, PREVIOUS_RELEASE } from "../../model/index.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import {
   CommandTimers,
@@ -100,8 +100,8 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       }),
     );
     const raft = scope.use(await startRaftNode(options, { storage, rpc, hub, stopping }));
-    if (storage.logVersion !== undefined && storage.logVersion < PREVIOUS_RELEASE.logVersion)
-      await checkUpgradeIsSupported(rpc, raft.status().configuration.servers);
+    if (storage.logVersion !== undefined && storage.logVersion < LOG_VERSION)
+      await checkUpgradeIsSupported(rpc, raft.status().configuration.servers, storage.logVersion);
     stopping.checkpoint();
     const pools = await startPools(options, { id, rpc, hub, raft, scope });
     stopping.checkpoint();

@@ -14,10 +14,12 @@ const VERSION_QUERY_TIMEOUT_MS = 5_000;
 export async function checkUpgradeIsSupported(
   rpc: RpcTransport,
   servers: readonly RaftConfigurationServer[],
+  ownLogVersion: number,
 ): Promise<void> {
   const peers = servers.filter(({ id }) => id !== rpc.self.id);
   // The handshake records each server that is too old.
   await Promise.all(peers.map(({ address }) => rpc.greet(address).catch(crashOnBug)));
+  await rpc.outdatedServers.waitForReleases();
   const advice = rpc.outdatedServers.findAdvice(peers);
   if (advice === undefined) return;
   // If the others have upgraded the cluster while this server was down, the old one is a leftover.
@@ -26,7 +28,8 @@ export async function checkUpgradeIsSupported(
   const clusterVersions = await Promise.all(
     peers.map((peer) => rpc.call(peer, "Status.LogVersion", request, options).catch(crashOnBug)),
   );
-  if (clusterVersions.some((version) => (version ?? 0) >= PREVIOUS_RELEASE.logVersion)) return;
+  const upgradedVersion = Math.max(ownLogVersion + 1, PREVIOUS_RELEASE.logVersion);
+  if (clusterVersions.some((version) => (version ?? 0) >= upgradedVersion)) return;
   throw new KvorumError(
     "config",
     `${advice}. This server's earlier version can still open its data`,

@@ -156,7 +156,7 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "Status.WriteMark": async ({ context }) => {
     const mark = await readWriteMark(context);
     const aclPrimary = context.access.settings.primary;
-    return mark && aclPrimary ? { ...mark, aclPrimary } : mark;
+    return aclPrimary ? { ...mark, aclPrimary } : mark;
   },
   "Acl.Write": async ({ context, replicator }, request, origin) => {
     const { primary } = replicator;

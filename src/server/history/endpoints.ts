@@ -10,7 +10,6 @@ import {
   getCaller,
   type HistoryPoint,
   type HistoryRows,
-  hasFeature,
   type KeyEvent,
   type KeySelection,
   type KeyVersion,
@@ -83,14 +82,8 @@ export async function describeUndo(
   deps: ReadDeps,
   request: MethodRequest<"History.Undo">,
 ): Promise<MethodResponse<"History.Undo">> {
-  const { raft, state, settings, logVersions } = deps.context;
+  const { raft, state, settings } = deps.context;
   await raft.readBarrier();
-  if (!hasFeature(logVersions.common, "kv undo"))
-    throw new KvorumError(
-      "conflict",
-      "Cannot use kv undo: a server of this cluster runs an older version, or the upgrade is held. " +
-        "Finalizing does not make earlier applies undoable. Find an index with kv history, and use kv restore -at=INDEX",
-    );
   const reader = new UndoReader(state, request.prefix, settings.journalValues !== false);
   return computePages(deps, request, reader.read(request.change, request.limit || Infinity));
 }
@@ -192,11 +185,9 @@ export async function restoreKeys(
 
 /** Returns the label that makes a request a part of a bulk write, or a bulk write of its own. */
 function labelRestore(
-  { state, access, logVersions, platform }: ServerContext,
+  { state, access, platform }: ServerContext,
   request: MethodRequest<"History.Restore">,
 ): string {
-  // A server of the previous release would show the label as a part of the accessor ID.
-  if (!hasFeature(logVersions.common, "kv undo")) return "";
   const id = request.changeId ?? `c${generateUuid(platform.random).slice(-12)}`;
   return buildChangeLabel(state, access.tokens.findAccessorId(request.options.token), id, request);
 }

@@ -3,12 +3,7 @@ import { BufferArena } from "../../lib/util/buffer-arena.ts";
 import { decodeMsgpack, encodeMsgpackBorrowed } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { Schema } from "../../lib/util/schema.ts";
-import {
-  createUpgradeRequiredError,
-  FEATURES,
-  hasFeature,
-  LOG_VERSION,
-} from "../../model/index.ts";
+import { createUpgradeRequiredError, LOG_VERSION } from "../../model/index.ts";
 import { raiseVersionCommandSchema } from "./cluster-version.ts";
 import {
   type Command,
@@ -60,8 +55,7 @@ export function getCommandLogVersion(type: CommandType): number {
 /** Returns the log version that a log entry requires, or 0 if its command is unknown. */
 export function getEntryLogVersion(data: Uint8Array): number {
   const offset = getCommandOffset(data);
-  const prefixVersion =
-    offset > skipStamp(data) ? FEATURES["write IDs"].since : REPLAY_RULES.stamps;
+  const prefixVersion = offset > skipStamp(data) ? REPLAY_RULES.claims : REPLAY_RULES.stamps;
   const stampVersion = offset > 0 ? prefixVersion : 0;
   const type = COMMAND_TYPES_BY_NUMBER.get(data[offset] ?? 0);
   if (type === undefined) return stampVersion;
@@ -82,8 +76,6 @@ export function encodeCommand<T extends CommandType>(
   stamp?: WriteStamp,
 ): Uint8Array {
   const { number, pack, since, unchecked = false }: CommandEncoding = ENCODINGS[command.type];
-  if (stamp?.claim !== undefined && !hasFeature(version, "write IDs"))
-    throw new KvorumError("expired-write", "The cluster does not recognize repeated writes yet");
   if (since > version) throw createUpgradeRequiredError(`"${command.type}"`);
   const fields =
     version < LOG_VERSION

@@ -34,6 +34,10 @@ export const REPLAY_RULES = {
   historyShortage: 9,
   /** The state keeps a running hash of its commands, and the time of the last one. */
   runningHash: 10,
+  /** The stamp of an entry can be followed by the claim of a write ID. */
+  claims: 10,
+  /** The automatic removal of a service's last instance is recorded. */
+  lostServices: 10,
   /** A task records the index of its last write that was not a status report. */
   taskEditIndex: 10,
   /** A restore keeps each replica of an unfinished rollout in its revision. */

@@ -12,14 +12,12 @@ import { findServerLoss } from "../leader/server-losses.ts";
 import { isUpgradeHeld } from "./hold.ts";
 
 const VERSION_QUERY_TIMEOUT_MS = 2_000;
-/** The only release that reads the current format, but does not report its version. */
-const UNREPORTED_RELEASE = "0.6.0";
 
 interface ServerVersion {
   readonly name: string;
   readonly state: "upgraded" | "outdated" | "unreachable";
   /** Set if the server is upgraded. */
-  readonly release?: string;
+  readonly release?: string | undefined;
 }
 
 /**
@@ -67,7 +65,7 @@ async function fetchServerVersions(context: ServerContext): Promise<readonly Ser
     const stats = await waitAtMost(context.platform.clock, VERSION_QUERY_TIMEOUT_MS, call);
     if (stats === undefined) return { name, state: "unreachable" };
     if ((stats.logVersion ?? 0) < LOG_VERSION) return { name, state: "outdated" };
-    return { name, state: "upgraded", release: stats.release ?? UNREPORTED_RELEASE };
+    return { name, state: "upgraded", release: stats.release };
   });
   const removed = findServerLoss(context)
     .servers.filter((lost) => !servers.some(({ name }) => name === lost.name))

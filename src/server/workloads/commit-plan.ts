@@ -1,5 +1,5 @@
 import { isQuotaError } from "../../lib/util/errors.ts";
-import { hasFeature, SAFE_TO_REPEAT } from "../../model/index.ts";
+import { SAFE_TO_REPEAT } from "../../model/index.ts";
 import type { PlanResult, PlanStep } from "../../model/workload/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { StoreQuota } from "../quota/quota.ts";
@@ -11,21 +11,7 @@ export async function commitPlan(
   steps: readonly PlanStep[],
   epoch: string,
 ): Promise<PlanResult> {
-  const { quota, logVersions } = context;
-  if (hasFeature(logVersions.common, "atomic plans"))
-    return commitWithinQuota(quota, steps, (fitting) => proposePlan(context, fitting, epoch));
-  // Servers of the previous release know only atomic batches, so each step needs its own entry.
-  const results = await Promise.all(
-    steps.map((step) =>
-      commitWithinQuota(quota, [step], async ([fitting = []]) => [
-        await proposeBatch(context, fitting, epoch),
-      ]),
-    ),
-  );
-  return {
-    committed: results.flatMap(({ committed }) => committed),
-    refusal: results.find(({ refusal }) => refusal !== undefined)?.refusal,
-  };
+  return commitWithinQuota(context.quota, steps, (fitting) => proposePlan(context, fitting, epoch));
 }
 
 /**
@@ -70,20 +56,4 @@ async function proposePlan(
   const entry = buildPlanEntry(steps, epoch, context.platform.clock.wall());
   const labels = steps.flat(2).map(({ label }) => label);
   return unwrapWriteOutcome(await propose(context, "swarm.plan", entry, SAFE_TO_REPEAT, labels));
-}
-
-/** Writes a step as an atomic batch. A batch has no epoch, so the leader checks the plan's. */
-async function proposeBatch(
-  context: ServerContext,
-  step: PlanStep,
-  epoch: string,
-): Promise<boolean> {
-  if (context.state.epoch !== epoch) return false;
-  const changes = step.flat().map(({ change }) => change);
-  const labels = step.flat().map(({ label }) => label);
-  const batch = { changes, whole: true, at: context.platform.clock.wall() };
-  const outcome = await context.restoreFence.pass(() =>
-    propose(context, "swarm.write", batch, SAFE_TO_REPEAT, labels),
-  );
-  return unwrapWriteOutcome(outcome).conflicts.length === 0;
 }

@@ -4,7 +4,6 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { FAILURES } from "../../lib/util/failures.ts";
 import {
   getCaller,
-  hasFeature,
   type IssuedMark,
   type MethodName,
   type MethodRequest,
@@ -25,16 +24,15 @@ interface WriteAttempt<M extends MethodName> {
   readonly id: WriteId;
 }
 
-/** Returns the current epoch and index, or `undefined` if a server is too old for write IDs. */
+/** Returns the current epoch and index. */
 export async function readWriteMark({
   raft,
   state,
   logVersions,
   getStateAgeMs,
-}: ServerContext): Promise<IssuedMark | undefined> {
+}: ServerContext): Promise<IssuedMark> {
   await logVersions.waitForMinimum();
   if (!raft.holdsLease()) await raft.readBarrier();
-  if (!hasFeature(logVersions.common, "write IDs")) return undefined;
   return { epoch: state.epoch, index: state.lastIndex, minEpochAgeMs: getStateAgeMs() };
 }
 
@@ -45,7 +43,7 @@ export async function runOnce<M extends MethodName>(
   handle: () => MethodResponse<M> | Promise<MethodResponse<M>>,
 ): Promise<MethodResponse<M>> {
   // A restarted leader may not have applied the entry that allows claims.
-  if (!hasFeature(context.logVersions.common, "write IDs")) await readWriteMark(context);
+  if (!context.logVersions.hasMinimum) await readWriteMark(context);
   try {
     rejectKnownWrite(context, id);
     const isKeyed = id.kind === "key" && !id.isRepeat;

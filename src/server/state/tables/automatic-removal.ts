@@ -1,9 +1,5 @@
-import {
-  hasFeature,
-  isMaintenanceCheck,
-  isManagedInstance,
-  type RemovalCause,
-} from "../../../model/index.ts";
+import { isMaintenanceCheck, isManagedInstance, type RemovalCause } from "../../../model/index.ts";
+import { REPLAY_RULES } from "../replay-rules.ts";
 import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import { listInstanceChecks } from "./health-reader.ts";
@@ -34,7 +30,7 @@ export function* removeAutomatically(
     yield* deleteService(tx, node, instance.id, cause);
   }
   if (serviceId === "") yield* deleteNode(tx, node);
-  if (!hasFeature(tx.recordedVersion, "lost services")) return;
+  if (tx.recordedVersion < REPLAY_RULES.lostServices) return;
   for (const service of affected) {
     if (!hasInstances(tables, service))
       recordServiceLoss(tables.lostServices, { service, node, cause, at: tx.stamp.timeMs });

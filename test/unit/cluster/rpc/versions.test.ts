@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { DeadlineScheduler } from "../../../../src/cluster/rpc/deadlines.ts";
 import { decodeHello, encodeHello, type HelloMessage } from "../../../../src/cluster/rpc/hello.ts";
 import { MAX_DIAL_BACKOFF_MS } from "../../../../src/cluster/rpc/limits.ts";
 import { OutdatedServers } from "../../../../src/cluster/rpc/outdated-servers.ts";
@@ -37,7 +38,8 @@ describe("a server from before the previous release", () => {
     const errors: string[] = [];
     const error = (message: string): void => void errors.push(message);
     const logger = { error, debug: () => undefined } as unknown as Logger;
-    const servers = new OutdatedServers({ now: () => time.nowMs } as Clock, logger);
+    const clock = { now: () => time.nowMs } as Clock;
+    const servers = new OutdatedServers(clock, new DeadlineScheduler(clock), logger);
     assert.match(servers.check(PEER, OUTDATED_VERSION) ?? "", ADVICE);
     return { servers, time, errors };
   }

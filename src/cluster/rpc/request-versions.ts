@@ -16,8 +16,13 @@ const REQUIRED_FIELDS = Object.entries(listFieldVersions("rpcFields"))
  * Throws an error with code `unavailable` if a request sets a field that a peer of `logVersion`
  * would drop, and that must not be ignored.
  */
-export function checkRequestFields(method: MethodName, request: unknown, logVersion: number): void {
-  for (const { root, property, segments, since } of REQUIRED_FIELDS) {
+export function checkRequestFields(
+  method: MethodName,
+  request: unknown,
+  logVersion: number,
+  fields = REQUIRED_FIELDS,
+): void {
+  for (const { root, property, segments, since } of fields) {
     if (since <= logVersion || (root !== method && root !== "*")) continue;
     mapField(request, segments, (value) => {
       const isEmpty = value === "" || (Array.isArray(value) && value.length === 0);

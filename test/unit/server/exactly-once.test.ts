@@ -214,15 +214,12 @@ describe("exactly-once writes [slow]", () => {
     assert.match((await send(`PUT kv/full/0?cas=${first.index}`, value)).text, /^true/);
   });
 
-  it("repeats nothing, and says so, while a server runs the previous release", async (t) => {
+  it("recognizes a repeated key while a server runs the previous release", async () => {
     const old = await start({ logVersion: PREVIOUS_RELEASE.logVersion });
-    assert.equal(JSON.parse((await old.send("GET status/idempotency")).text).WindowSeconds, 0);
-    assert.match((await old.send("PUT kv/a", 1, { "Idempotency-Key": "k" })).text, /^true/);
-    let attempts = 0;
-    t.mock.method(old.server.raft, "propose", async (entry: Uint8Array) => {
-      if (Buffer.from(entry).includes("unrepeated")) attempts++;
-      throw new KvorumError("leadership-lost", "lost");
-    });
-    assert.deepEqual([(await old.send("PUT kv/unrepeated")).status, attempts], [500, 1]);
+    const put = () => old.send("PUT kv/a?cas=0", 1, { "Idempotency-Key": "k" });
+    const first = await put();
+    assert.match(first.text, /^true/);
+    assert.deepEqual(await put(), first);
+    assert.equal(old.server.state.clusterVersion, PREVIOUS_RELEASE.logVersion);
   });
 });

@@ -6,12 +6,10 @@ import {
   getProblemId,
   LOG_VERSION,
   type OverviewNode,
-  PREVIOUS_RELEASE,
 } from "../../../src/model/index.ts";
 import { listCheckProblems } from "../../../src/server/overview/check-problems.ts";
-import { encodeCommand } from "../../../src/server/state/index.ts";
 import { MAX_LOST_SERVICES } from "../../../src/server/state/limits.ts";
-import { StoreHarness, service } from "./state/harness.ts";
+import { StoreHarness } from "./state/harness.ts";
 
 const WEB = { node: "n1", serviceId: "web", checkId: "" };
 const EXPIRY = { ...WEB, cause: "expired" } as const;
@@ -111,21 +109,5 @@ describe("the loss of a service", () => {
     for (let count = 0; count <= MAX_LOST_SERVICES; count++) harness.service(`web${count}`);
     harness.run("catalog.deregister", DEPARTURE);
     assert.equal(harness.store.catalog.listLostServices().length, MAX_LOST_SERVICES);
-  });
-
-  it("adds nothing to the log of the previous release", () => {
-    const encode: typeof encodeCommand = (command) =>
-      encodeCommand(command, PREVIOUS_RELEASE.logVersion);
-    const type = "catalog.deregister";
-    assert.deepEqual(encode({ type, body: EXPIRY }), encode({ type, body: WEB }));
-    const op = { kind: "service", verb: "delete", service: service("web"), index: 0 } as const;
-    assert.deepEqual(
-      encode({ type: "txn.remove", body: { ops: [{ ...op, isExpired: true }], at: 1 } }),
-      encode({ type: "txn.remove", body: { ops: [op], at: 1 } }),
-    );
-    assert.throws(
-      () => encode({ type: "catalog.dismiss", body: { service: "web" } }),
-      /older version/,
-    );
   });
 });

@@ -14,6 +14,7 @@ import {
 } from "../../../../src/server/state/index.ts";
 import { Generation } from "../../../../src/server/state/receipts/pool.ts";
 import { leavesReceipt } from "../../../../src/server/state/receipts/table.ts";
+import { REPLAY_RULES } from "../../../../src/server/state/replay-rules.ts";
 import { hashState } from "../../../support/state-hash.ts";
 import { bytes, key, SESSION, StoreHarness } from "./harness.ts";
 import { snapshotChunks } from "./versioned-states.ts";
@@ -51,7 +52,7 @@ class Replica extends StoreHarness {
       writer: "",
       claim: { id, note },
     });
-    assert.equal(getEntryLogVersion(entry), LOG_VERSION);
+    assert.equal(getEntryLogVersion(entry), REPLAY_RULES.claims);
     const result = this.store.apply(++this.index, entry);
     if (!(result instanceof SkippedWrite)) return "applied";
     return typeof result.verdict === "string" ? result.verdict : result.verdict.result;

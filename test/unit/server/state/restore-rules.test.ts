@@ -19,6 +19,7 @@ const RELEASED_RESULTS = new Map([
   [5, "f8d534c49dcc94d6"],
   [8, "70f29eb9a4e1b44d"],
   [9, "0035576f8a39097d"],
+  [10, "ab18e10eebd1f385"],
 ]);
 
 function sortKeys(_key: string, value: unknown): unknown {

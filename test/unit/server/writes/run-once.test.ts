@@ -4,7 +4,6 @@ import { type ErrorCode, KvorumError } from "../../../../src/lib/util/errors.ts"
 import {
   LOG_VERSION,
   type MethodName,
-  PREVIOUS_RELEASE,
   type ReceiptNote,
   type WriteId,
   WriteOrigin,
@@ -35,7 +34,7 @@ class Leader extends StoreHarness {
   nowMs = 1_000;
   readonly logVersions = {
     hasMinimum: true,
-    common: LOG_VERSION as number,
+    common: LOG_VERSION,
     waitForMinimum: async () => {},
   };
   readonly raft = {
@@ -151,12 +150,16 @@ describe("an attempt of a write", () => {
 
   it("waits for a restarted leader to apply its log before the handler runs", async () => {
     const leader = new Leader();
-    leader.logVersions.common = PREVIOUS_RELEASE.logVersion;
+    leader.logVersions.hasMinimum = false;
     leader.raft.readBarrier = async () => {
-      leader.logVersions.common = LOG_VERSION;
+      leader.logVersions.hasMinimum = true;
+    };
+    const handle: typeof leader.put = (id) => {
+      assert.ok(leader.logVersions.hasMinimum);
+      return leader.put(id);
     };
     assert.deepEqual(
-      [await leader.attempt(FIRST), await leader.attempt(REPEAT)],
+      [await leader.attempt(FIRST, handle), await leader.attempt(REPEAT)],
       ["written", true],
     );
   });
@@ -206,12 +209,6 @@ describe("the mark for new writes", () => {
       index: 2,
       minEpochAgeMs: 5,
     });
-  });
-
-  it("is withheld while a server runs the previous release", async () => {
-    const leader = new Leader();
-    leader.logVersions.common = PREVIOUS_RELEASE.logVersion;
-    assert.equal(await readWriteMark(leader.context), undefined);
   });
 });
 

@@ -18,7 +18,7 @@ const FIXTURES = join(ROOT, "test", "fixtures", "stored");
 const FORMATS = [
   ...["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec"],
   ...["10", "10-job-runs", "10-f55b5a88", "11", "11-3d65b4e1", "11-recovered", "11-197a4014"],
-  "11-rotated",
+  ...["11-rotated", "11-5a91ea50"],
 ];
 /** The address in the stored certificates and Raft configuration. */
 const ADDRESS = "10.77.0.1";

@@ -38,7 +38,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
       "test/e2e/cluster/stored-",
       ...listFiles(
         "cluster",
-        "backup/previous-release upgrade-from-previous upgrade-hold upgrade-unsupported legacy-monitoring",
+        "backup/previous-release upgrade-from-previous upgrade-hold upgrade-unsupported",
       ),
     ],
   ],
@@ -89,7 +89,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
 
 /** The earlier releases to build before a pass starts. */
 export const REQUIRED_BUILDS: Partial<Record<Pass, readonly OldBuild[]>> = {
-  upgrade: [UNSUPPORTED_PEER_BUILD, OLDEST_PEER_BUILD, "format-11", PREVIOUS_BUILD],
+  upgrade: [UNSUPPORTED_PEER_BUILD, OLDEST_PEER_BUILD, PREVIOUS_BUILD],
   compatibility: OLD_BUILDS,
 };
 

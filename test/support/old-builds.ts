@@ -25,17 +25,18 @@ const COMMITS = {
   "format-10": "f55b5a88",
   "format-11": "3d65b4e1",
   "0.7.0": "197a4014",
+  "0.8.0": "5a91ea50",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
 /** All earlier builds, oldest first. */
 export const OLD_BUILDS = Object.keys(COMMITS) as readonly OldBuild[];
 /** The last build of the previous release. */
-export const PREVIOUS_BUILD: OldBuild = "0.7.0";
+export const PREVIOUS_BUILD: OldBuild = "0.8.0";
 /** The oldest build whose servers can share a cluster with this one. */
-export const OLDEST_PEER_BUILD: OldBuild = "format-10";
+export const OLDEST_PEER_BUILD: OldBuild = "0.8.0";
 /** The newest build whose servers cannot. */
-export const UNSUPPORTED_PEER_BUILD: OldBuild = "format-9";
+export const UNSUPPORTED_PEER_BUILD: OldBuild = "0.7.0";
 /** The earlier builds that include an orchestrator. */
 export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [
   "format-2",

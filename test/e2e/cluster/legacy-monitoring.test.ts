@@ -1,9 +1,7 @@
-// Puts 0.5.0 and this build into the same states, and compares what a monitoring system reads.
+// Checks what a monitoring system reads, with and without the options for the results of 0.5.0.
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Cluster } from "../../support/cluster.ts";
-import { oldProgram } from "../../support/old-builds.ts";
-import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
 import { kvorum } from "../../unit/cli/support.ts";
@@ -23,28 +21,24 @@ async function observe(server: ServerProcess, flags: readonly string[]): Promise
   return [code, series.reduce((sum, [, value]) => sum + Number(value), 0)];
 }
 
-const LEGACY_RESULTS = { failing: [2, 0], maintenance: [1, 0], lost: [0, 0] };
 const CASES = [
-  { title: "in 0.5.0", isOld: true, results: LEGACY_RESULTS },
   {
     title: "as in 0.5.0 with the options",
     flags: ["-legacy-exit-codes"],
     settings: { telemetry: { store_problems_only: true } },
-    results: LEGACY_RESULTS,
+    results: { failing: [2, 0], maintenance: [1, 0], lost: [0, 0] },
   },
   {
-    title: "as in 0.6.0 by default",
+    title: "by default",
     results: { failing: [1, 1], maintenance: [1, 1], lost: [2, 1] },
   },
 ];
 
 describe("status and the store's problem metric", { timeout: 540_000 }, () => {
-  for (const { title, isOld, flags = [], settings, results } of CASES)
-    it(`judge failing and lost instances ${title}`, async (t) => {
-      const program = isOld ? await oldProgram(t, "format-10") : PROGRAM;
-      if (program === undefined) return;
+  for (const { title, flags = [], settings, results } of CASES)
+    it(`judge failing and lost instances ${title}`, async () => {
       const config = { ...CONFIG, ...settings };
-      await using cluster = await Cluster.form({ servers: 1, program, config });
+      await using cluster = await Cluster.form({ servers: 1, config });
       const server = await cluster.leader();
       const put = async (path: string, body = {}): Promise<void> => {
         const options = { body: JSON.stringify(body) };

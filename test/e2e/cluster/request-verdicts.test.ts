@@ -5,7 +5,7 @@ import { get } from "node:http";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { freeLoopback } from "../../support/addresses.ts";
-import { oldProgram } from "../../support/old-builds.ts";
+import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
@@ -20,7 +20,7 @@ const TASK_SCRIPT = `
   http.createServer(({ url }, response) => {
     if (url !== "/list" || RELEASE.startsWith("good")) response.end("ok");
     else if (RELEASE === "breaks") response.write("half", () => response.destroy());
-    else if (RELEASE.startsWith("refuses")) response.writeHead(400).end();
+    else if (RELEASE === "refuses") response.writeHead(400).end();
   }).listen(PORT_80);
   setInterval(() => fs.existsSync(process.argv[1]) || process.exit(), 200);`;
 
@@ -91,13 +91,12 @@ describe("the verdicts of a rollout", { timeout: 600_000 }, () => {
     await deploy("good-3");
   });
 
-  for (const build of ["format-11", "0.7.0"] as const)
-    it(`rejects a 4xx in the strict comparison, and tells the CLI of ${build}`, async (t) => {
-      const program = await oldProgram(t, build);
-      if (program === undefined) return;
-      const strict = ["--label-add=kvorum.update.compare=20s", "--update-failure-action=pause"];
-      await run(PROGRAM, "service", "update", "--detach", ...strict, "web");
-      const verdict = /paused because the new revision failed \d+%.*; \d+ of \d+ requests failed/;
-      await assert.rejects(deploy(`refuses-${build}`, program), verdict);
-    });
+  it("rejects a 4xx in the strict comparison, and tells the previous release's CLI", async (t) => {
+    const program = await oldProgram(t, PREVIOUS_BUILD);
+    if (program === undefined) return;
+    const strict = ["--label-add=kvorum.update.compare=20s", "--update-failure-action=pause"];
+    await run(PROGRAM, "service", "update", "--detach", ...strict, "web");
+    const verdict = /paused because the new revision failed \d+%.*; \d+ of \d+ requests failed/;
+    await assert.rejects(deploy("refuses", program), verdict);
+  });
 });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
+import { UPGRADE_HOLD_KEY } from "../../../src/model/index.ts";
 import { getVoterIds } from "../../support/cluster.ts";
 import { OLDEST_PEER_BUILD, PREVIOUS_BUILD } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
@@ -124,8 +125,9 @@ it(
     }),
 );
 
-it("a rolling upgrade from the previous release, and the way back, fail no write", OPTIONS, (t) =>
+it("a held upgrade from the previous release, and the way back, fail no write", OPTIONS, (t) =>
   runUpgrade(t, PREVIOUS_BUILD, async (scenario) => {
+    await cli(scenario.old, scenario.server(0), "kv", "put", UPGRADE_HOLD_KEY, "yes");
     scenario.addClient("new-client", PROGRAM);
     await scenario.checkClients();
     await restartEachServer(scenario, PROGRAM);

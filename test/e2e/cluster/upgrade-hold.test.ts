@@ -4,6 +4,7 @@ import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
+import { KVORUM_VERSION, PREVIOUS_RELEASE } from "../../../src/model/index.ts";
 import { Cluster, getVoterIds } from "../../support/cluster.ts";
 import { OLDEST_PEER_BUILD, oldProgram } from "../../support/old-builds.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
@@ -16,6 +17,7 @@ import { Writers } from "./writers.ts";
 /** On a new machine, a test also builds the earlier release. */
 const OPTIONS = { timeout: 540_000 };
 const PREVIOUS_FORMAT = LATEST_DATA_FORMAT_VERSION - 1;
+const [OLD, NEW] = [PREVIOUS_RELEASE.name, KVORUM_VERSION];
 const HOLD = ["kv", "put", "kvorum/upgrade/hold", "yes"];
 const FINALIZE = ["operator", "finalize-upgrade"];
 
@@ -39,8 +41,7 @@ it(
   OPTIONS,
   async (t) => {
     const old = await oldProgram(t, OLDEST_PEER_BUILD);
-    const previous = await oldProgram(t, "format-11");
-    if (old === undefined || previous === undefined) return;
+    if (old === undefined) return;
     // With these settings, each release also reads Raft snapshots of the other.
     const config = { raft_snapshot_threshold: 64, raft_trailing_logs: 16 };
     await using cluster = await Cluster.form({ servers: 3, program: old, config });
@@ -50,15 +51,13 @@ it(
     await using writers = new Writers(cluster, 2, 30);
 
     await restart(cluster, first, PROGRAM);
-    await waitForStatus(first, /Versions: 0.8.0 on s1; 0.5.0 on s2, s3\n/);
+    await waitForStatus(first, RegExp(`Versions: ${NEW} on s1; ${OLD} on s2, s3\n`));
     assert.match((await tryCli(PROGRAM, first, ...FINALIZE)).stderr, /Not every server runs/);
-
-    await restart(cluster, others[0] ?? assert.fail(), previous);
-    await waitForStatus(first, /Versions: 0.8.0 on s1; 0.6.0 on s2; 0.5.0 on s3\n/);
 
     for (const server of others) await restart(cluster, server, PROGRAM);
     await writers.progress(150);
-    await waitForStatus(first, /0.8.0 on s1, s2, s3\nUpgrade: +held; you can go back to 0.5.0/);
+    const held = `${NEW} on s1, s2, s3\nUpgrade: +held; you can go back to ${OLD}`;
+    await waitForStatus(first, RegExp(held));
     assert.deepEqual(cluster.servers.map(readFormat), Array(3).fill(PREVIOUS_FORMAT));
 
     for (const server of cluster.servers) await restart(cluster, server, old);
@@ -95,7 +94,7 @@ it("a sole, encrypted server can go back before and after finalizing", OPTIONS, 
   assert(!existsSync(automaticSnapshot));
 
   await restart(cluster, server, PROGRAM);
-  assert.equal(await cli(PROGRAM, server, ...FINALIZE), "The upgrade to 0.8.0 is final");
+  assert.equal(await cli(PROGRAM, server, ...FINALIZE), `The upgrade to ${NEW} is final`);
   assert.equal(readFormat(server), LATEST_DATA_FORMAT_VERSION);
   assert.doesNotMatch((await tryCli(PROGRAM, server, "status")).stdout, /Upgrade:/);
 
@@ -180,6 +179,6 @@ it("finalize-upgrade refuses while a recovery has left an old server out", OPTIO
   await cli(PROGRAM, survivor, "recover", `-data-dir=${survivor.dataDirectory}`, "-yes");
 
   lost.start([`-retry-join=${survivor.address}`]);
-  await waitForStatus(survivor, /Versions: 0.8.0 on s1; 0.5.0 on s2\n/);
+  await waitForStatus(survivor, RegExp(`Versions: ${NEW} on s1; ${OLD} on s2\n`));
   assert.match((await tryCli(PROGRAM, survivor, ...FINALIZE)).stderr, /Not every server runs/);
 });

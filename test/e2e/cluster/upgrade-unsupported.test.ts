@@ -36,7 +36,7 @@ async function readStoredData(server: ServerProcess): Promise<object> {
 }
 
 /** Runs the Debian package's check, with a `systemctl` that names `agent` as the unit's process. */
-function runPreinst(agent: ServerProcess, installedVersion = "0.4.0") {
+function runPreinst(agent: ServerProcess, installedVersion = "0.7.0") {
   const bin = mkdtempSync(join(agent.directory, "bin-"));
   const pid = agent.running ? agent.process.pid : 0;
   writeFileSync(join(bin, "systemctl"), `#!/bin/sh\necho ${pid}\n`, { mode: 0o755 });

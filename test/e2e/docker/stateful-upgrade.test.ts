@@ -150,12 +150,14 @@ async function transferLeadership(host: Host): Promise<void> {
 }
 
 describe("a web service and a database deployed by format 2", () => {
-  it("survive two upgrades, two updates, a reboot and a partition without losing a write", async (t) => {
+  it("survive three upgrades, two updates, a reboot and a partition without losing a write", async (t) => {
     const missing = missingForEngine();
     if (missing !== undefined) return cannotRun(t, missing);
     const program = await oldProgram(t, "format-2");
+    // This is the last release whose servers run beside those of every earlier one.
+    const bridge = await oldProgram(t, "format-10");
     const previous = await oldProgram(t, OLDEST_PEER_BUILD);
-    if (program === undefined || previous === undefined) return;
+    if (program === undefined || bridge === undefined || previous === undefined) return;
 
     const directory = createTempDirectory("db");
     using network = new Network(3);
@@ -225,21 +227,22 @@ describe("a web service and a database deployed by format 2", () => {
           )) === status,
       );
 
-    // Roll through the previous release as the manual describes. First upgrade a server that does
+    // Roll through the releases between, as the manual describes. First upgrade a server that does
     // not run the database, then transfer leadership to that server.
     const containersBefore = await listContainers(hosts);
     const [first, second] = others.toReversed() as [Host, Host];
-    await upgrade(first, previous);
+    await upgrade(first, bridge);
     await transferLeadership(first);
     await first.docker("swarm", "update", "--dispatcher-heartbeat=20s");
     for (const host of [second, databaseHost]) {
-      await upgrade(host, previous);
+      await upgrade(host, bridge);
       await load.waitForProgress(`after the first upgrade of ${host.name}`);
     }
-    for (const host of [second, databaseHost, first]) {
-      await upgrade(host);
-      await load.waitForProgress(`after the second upgrade of ${host.name}`);
-    }
+    for (const next of [previous, PROGRAM])
+      for (const host of [second, databaseHost, first]) {
+        await upgrade(host, next);
+        await load.waitForProgress(`after the upgrade of ${host.name} to ${next}`);
+      }
     const history = await first.docker("service", "ps", "--no-trunc", "web", "db");
     const logs = hosts.map((_host, at) =>
       readFileSync(join(directory, `${at + 1}`, "agent.log"), "utf8"),
@@ -378,11 +381,7 @@ describe("a project with bound volumes and paused rollouts", () => {
     const before = await Promise.all(hosts.map(inspect));
     const database = await listContainers(hosts, "shop_db");
     for (const host of hosts) await upgrade(host);
-    // Key access needs the current log version.
-    const keys = ["--name=keys", "--replicas=0", "--network=host", "--label=kvorum.keys.read=a/"];
-    await untilSucceeds("the log version is raised", () =>
-      first.docker(...create, ...keys, "busybox:1"),
-    );
+    await untilSucceeds("the upgrade is final", () => kvorum("operator", "finalize-upgrade"));
     // New tasks show that the planner and the nodes have reconciled since then.
     await first.docker(...create, "--name=probe", "busybox:1", "sh", "-c", WEB);
     await until("the probe runs", async () => (await listContainers(hosts, "probe")).length === 3);

@@ -1,7 +1,7 @@
 // PostgreSQL on a disk that is not mounted after a reboot, on one of three hosts.
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { oldProgram } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
@@ -49,10 +49,10 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     await site.shell("kvorum compose start");
   }
 
-  async function restartAgents(program: string): Promise<void> {
-    for (const host of [site.host("h1"), site.host("h2")]) {
+  async function upgradeAgents(): Promise<void> {
+    for (const host of site.hosts) {
       await host.stopAgent();
-      host.program = program;
+      host.program = PROGRAM;
       await host.startAgent();
     }
     await untilSucceeds("the cluster has a leader", () => site.host("h1").docker("node", "ls"));
@@ -65,23 +65,23 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     return readStatus();
   }
 
-  before(async () => {
-    if (missingForSite) return;
+  async function startSite(program: string): Promise<void> {
     site = new Site(3);
     mountPoint = join(site.directory, "pgdisk");
-    await site.start("1h");
+    await site.start("1h", program);
     const archive = await buildPostgresArchive(site.directory);
     await site.host("h2").engine("import", archive, "postgres:test");
     await runOnHost("mkdir disk pgdisk logs; touch logs/1; mount --bind disk pgdisk");
     await site.shell("kvorum backup init");
-  });
+  }
+
   after(() => site?.[Symbol.asyncDispose]());
 
   it("keeps its container in an upgrade from 0.6.0", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
     const previous = await oldProgram(t, "format-11");
     if (previous === undefined) return;
-    await restartAgents(previous);
+    await startSite(previous);
     await deploy(mountPoint);
     await query("create table orders as select generate_series(1, 100)");
     await site.shell(`kvorum volume backup ${mountPoint}`);
@@ -91,7 +91,7 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
         .host("h2")
         .engine("inspect", "-f", "{{.Id}} {{.State.StartedAt}}", await findContainer());
     const start = await readStart();
-    await restartAgents(PROGRAM);
+    await upgradeAgents();
     // The API does not show the records, so look for them in the store.
     await untilSucceeds("both directories have their mounts recorded", () =>
       site.shell(

@@ -45,7 +45,7 @@ export class Site implements AsyncDisposable {
   }
 
   /** Starts empty machines, and forms a cluster. */
-  async start(snapshotInterval: string): Promise<void> {
+  async start(snapshotInterval: string, program = PROGRAM): Promise<void> {
     const { directory, network } = this;
     const backup = `backup { repository = "${directory}/repository"
       password_file = "${directory}/password" interval = "${snapshotInterval}" }`;
@@ -61,6 +61,7 @@ export class Site implements AsyncDisposable {
     );
     for (const { namespace } of network.hosts)
       execFileSync("ip", ["-n", namespace, "route", "flush", "exact", "0/0"]);
+    for (const host of this.hosts) host.program = program;
     await Promise.all(this.hosts.map((host) => host.start()));
     const manager = this.host("h1");
     await manager.docker("swarm", "init", "--listen-addr", manager.address);

@@ -8,7 +8,7 @@ import { checkRequestFields } from "../../../../src/cluster/rpc/request-versions
 import type { Clock, Logger } from "../../../../src/lib/platform/index.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { LOG_VERSION, PREVIOUS_RELEASE } from "../../../../src/model/index.ts";
+import { hasFeature, LOG_VERSION, PREVIOUS_RELEASE } from "../../../../src/model/index.ts";
 import { testNodeId } from "./helpers.ts";
 
 const PEER: HelloMessage = {
@@ -28,6 +28,14 @@ describe("a peer's log version", () => {
     assert.deepEqual(
       [current, older].map((hello) => decodeHello(encodeMsgpack(hello)).logVersion),
       [LOG_VERSION, 0],
+    );
+  });
+
+  it("includes a feature of this release only if it is the current one", () => {
+    const versions = [PREVIOUS_RELEASE.logVersion, LOG_VERSION];
+    assert.deepEqual(
+      versions.map((version) => hasFeature(version, "restores that keep ACLs")),
+      [false, true],
     );
   });
 });

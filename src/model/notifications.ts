@@ -34,7 +34,7 @@ export interface ReceiverSpec {
   readonly severity: Severity;
   /** The address of the web UI, to which messages link. */
   readonly uiUrl: string;
-  /** Whether a message about an exit quotes the task's log, which may contain secrets. */
+  /** Whether messages quote tasks' logs and the output of checks, which may contain secrets. */
   readonly includesLogs?: boolean;
 }
 

@@ -43,7 +43,7 @@ keep it out of the shell's history.
     {
       name: "include-logs",
       kind: "bool",
-      help: "Send the last log lines of a task that has exited. They may contain secrets",
+      help: "Send the output of failing health checks, and the last log lines of a task that has exited. They may contain secrets",
     },
     { name: "secret", kind: "string", help: "Bearer token, or the password of the SMTP user" },
     {

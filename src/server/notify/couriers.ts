@@ -23,13 +23,7 @@ export class CourierPool implements AsyncDisposable {
       const key = `${receiver.id} ${receiver.createIndex}`;
       const courier = this.#couriers.get(key) ?? new Courier(this.#deps);
       couriers.set(key, courier);
-      const sightings =
-        receiver.spec.type === "heartbeat"
-          ? []
-          : scan.sightings.filter(
-              ({ problem }) =>
-                problem.code !== "receiver-failing" || problem.subject !== receiver.id,
-            );
+      const sightings = selectSightings(receiver, scan);
       const running = courier
         .advance(receiver, { ...scan, sightings })
         .catch((error: unknown) => {
@@ -48,4 +42,16 @@ export class CourierPool implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#running);
   }
+}
+
+/** Returns the problems that concern a receiver, in the detail that it has asked for. */
+function selectSightings({ id, spec }: ReceiverRow, { sightings }: Scan): Scan["sightings"] {
+  if (spec.type === "heartbeat") return [];
+  const selected = sightings.filter(
+    ({ problem }) => problem.code !== "receiver-failing" || problem.subject !== id,
+  );
+  if (spec.includesLogs !== true) return selected;
+  return selected.map((sighting) =>
+    sighting.withCheckOutput ? { ...sighting, problem: sighting.withCheckOutput } : sighting,
+  );
 }

@@ -3,6 +3,7 @@ import {
   describeProblem,
   getProblemId,
   type NotifiedProblem,
+  omitCheckOutput,
   type ReportedProblem,
 } from "../../model/index.ts";
 import { MAX_PROBLEM_EFFECTS } from "../limits.ts";
@@ -10,7 +11,10 @@ import { MAX_DETAILS_LENGTH, MAX_HEADLINE_LENGTH, MAX_SETTING_LENGTH } from "./l
 
 /** A problem that one scan has found. */
 export interface Sighting {
+  /** The problem without the output of health checks. */
   readonly problem: NotifiedProblem;
+  /** The problem for receivers that include logs, if it differs. */
+  readonly withCheckOutput?: NotifiedProblem;
   /** If false, the problem is no reason for a message, but it has not ended either. */
   readonly isActive: boolean;
   /** True if the time counts toward the delay although the problem is inactive. */
@@ -31,7 +35,7 @@ export function* listSightings(problems: readonly ReportedProblem[]): Generator<
     if (problem.Recovered !== true) {
       const aliases = listAliases(problem);
       sightings.set(problem.ID, {
-        problem: toNotifiedProblem(problem),
+        ...toNotifiedVersions(problem),
         isActive: true,
         aliases,
         affected: listAffectedServices(problem),
@@ -44,7 +48,7 @@ export function* listSightings(problems: readonly ReportedProblem[]): Generator<
       // A service's check can fail both on a dead node and on a live one.
       if (!sightings.has(reported.ID))
         sightings.set(reported.ID, {
-          problem: toNotifiedProblem(reported),
+          problem: toNotifiedProblem(omitCheckOutput(reported)),
           isActive: false,
           isTimed,
         });
@@ -53,6 +57,16 @@ export function* listSightings(problems: readonly ReportedProblem[]): Generator<
     yield;
   }
   return [...sightings.values()];
+}
+
+function toNotifiedVersions(full: ReportedProblem): Pick<Sighting, "problem" | "withCheckOutput"> {
+  const own = omitCheckOutput(full);
+  const Effects = full.Effects?.map(omitCheckOutput) ?? [];
+  const hasOutput = own !== full || Effects.some((effect, at) => effect !== full.Effects?.[at]);
+  return {
+    problem: toNotifiedProblem({ ...own, Effects }),
+    ...(hasOutput && { withCheckOutput: toNotifiedProblem(full) }),
+  };
 }
 
 function listAffectedServices({ Code, Effects = [] }: ReportedProblem): string[] {

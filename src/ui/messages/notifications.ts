@@ -27,9 +27,9 @@ export const NOTIFICATION_MESSAGES = {
   emailFrom: { en: "From", ru: "От кого", zh: "发件人" },
   emailTo: { en: "To", ru: "Кому", zh: "收件人" },
   includeLogs: {
-    en: "Include log lines, which may contain secrets",
-    ru: "Добавлять строки журнала (могут содержать секреты)",
-    zh: "附带日志行（可能包含机密信息）",
+    en: "Include log lines and check output, which may contain secrets",
+    ru: "Добавлять строки журнала и вывод проверок (могут содержать секреты)",
+    zh: "附带日志行和检查输出（可能包含机密信息）",
   },
   criticalOnly: {
     en: "Only critical problems",

@@ -117,7 +117,7 @@ describe("notifications in a cluster without workloads", { timeout: 400_000 }, (
     const refused = await kvorum("notify test hook");
     assert.equal(refused.code, 1);
     assert.match(refused.output, /^Not delivered: 404 Not Found: no hook at <hidden>/);
-    await succeed(`notify set hook --url ${origin}/hidden-hook --delay 1s`);
+    await succeed(`notify set hook --url ${origin}/hidden-hook --delay 1s --include-logs`);
     assert.equal(await succeed("notify test hook"), "Delivered: 200 OK: thanks\n");
     assert.match((await kvorum("notify test nobody")).output, /No receiver is named "nobody"/);
   });
@@ -160,7 +160,8 @@ describe("notifications in a cluster without workloads", { timeout: 400_000 }, (
     assert.match((await kvorum("notify test mail")).output, /^Not delivered: .*535/);
     await setMail(`smtps://ops%40example:hidden-password@127.0.0.1:${secure}`, "--delay 1h");
     assert.match(await succeed("notify test mail"), /^Delivered: 250/);
-    await setMail(`smtp://ops%40example@127.0.0.1:${plain}`, "--secret hidden-password --delay 1s");
+    const options = "--secret hidden-password --delay 1s --include-logs";
+    await setMail(`smtp://ops%40example@127.0.0.1:${plain}`, options);
     const findMail = (): string | undefined =>
       readdirSync(join(directory, "mail/new"))
         .map((name) => readFile(`mail/new/${name}`))

@@ -33,7 +33,7 @@ function setCheck(api: Api, Status: string): Promise<unknown> {
   return api.put("catalog/register", {
     Node: "db",
     Address: "192.0.2.1",
-    Check: { Name: "disk", Status },
+    Check: { Name: "disk", Status, Output: "password hunter2" },
   });
 }
 
@@ -64,6 +64,16 @@ it("a new leader repeats only the notification in flight, with the same ID [slow
     const starts = web.received.filter(({ event }) => event === `+${CHECK}`);
     assert.deepEqual(starts, [starts[0], starts[0]]);
     assert.equal(web.list(NO_LEADER), "");
+  }));
+
+it("only a receiver that includes logs gets the output of a check [slow]", () =>
+  runWithWebhook(async ({ world, api, web }) => {
+    const receiver = { Type: "webhook", URL: "http://hook/logs", Delay: "1s", IncludeLogs: true };
+    await api.put("notify/receiver/logs", receiver);
+    await setCheck(api, "critical");
+    await expectWithin(world, WITHIN_MS, () => web.list(CHECK) === "++");
+    assert.match(web.bodies.get(receiver.URL) ?? "", /hunter2/);
+    assert.doesNotMatch(web.bodies.get("http://hook/") ?? assert.fail(), /hunter2/);
   }));
 
 it("a restore keeps the receiver, which learns that the problem is gone [slow]", () =>

@@ -8,6 +8,8 @@ export class Webhook implements OutboundHttpClient {
   /** With `mute`, the webhook accepts a message, but its response never arrives. */
   state: "up" | "down" | "mute" = "up";
   heartbeats = 0;
+  /** The latest request body for each URL. */
+  readonly bodies = new Map<string, string>();
 
   list(id: string): string {
     return this.received.map(({ event }) => (event.slice(1) === id ? event[0] : "")).join("");
@@ -19,6 +21,7 @@ export class Webhook implements OutboundHttpClient {
   }: HttpClientRequest): ReturnType<OutboundHttpClient["request"]> {
     if (url === HEARTBEAT_URL) this.heartbeats += 1;
     const text = Buffer.from(body).toString() || "{}";
+    this.bodies.set(url, text);
     const { ID: messageId, Problems = [], Resolved = [] } = JSON.parse(text);
     if (this.state !== "down") {
       for (const { ID } of Problems) this.received.push({ event: `+${ID}`, messageId });

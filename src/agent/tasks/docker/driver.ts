@@ -5,7 +5,12 @@ import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import { type Explanation, explain, quote } from "../../../model/index.ts";
+import {
+  type Explanation,
+  explain,
+  quote,
+  UNHEALTHY_CONTAINER_ERROR,
+} from "../../../model/index.ts";
 import {
   awaitsClient,
   type ContainerSpec,
@@ -310,7 +315,7 @@ export class DockerTaskDriver implements TaskDriver {
       if (isFailing && ((await review?.shouldStop(state.healthFailures, signal)) ?? true)) {
         // The error of a Swarm task must match Docker's.
         const output = isComposeTask(work.task) ? `: ${state.healthOutput}` : "";
-        error = quote(`dockerexec: unhealthy container${output}`);
+        error = quote(UNHEALTHY_CONTAINER_ERROR + output);
         isUnhealthy = true;
         await this.#stopTask(work);
       } else if (await this.#sidecars.hasLostNetwork(work.task, state)) {

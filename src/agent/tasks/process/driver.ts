@@ -8,7 +8,7 @@ import {
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { createChildAbortController } from "../../../lib/util/async/abort.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { explain, quote } from "../../../model/index.ts";
+import { explain, quote, UNHEALTHY_PROCESS_ERROR } from "../../../model/index.ts";
 import {
   type ContainerSpec,
   getContainerView,
@@ -125,7 +125,7 @@ export class ProcessDriver implements TaskDriver {
       health?.waitUntilHealthy(over, info && ((output) => onAwaitingHealth?.(info, output))),
     );
     if (failure !== undefined)
-      await this.#terminate(work, { ...record, fault: `unhealthy: ${failure}` });
+      await this.#terminate(work, { ...record, fault: `${UNHEALTHY_PROCESS_ERROR}: ${failure}` });
     return (await this.#options.detached.isAlive(record))
       ? this.#getRuntimeInfo(work, record)
       : undefined;
@@ -140,7 +140,7 @@ export class ProcessDriver implements TaskDriver {
       return unhealthy ?? this.#options.detached.ended(record, over).then(() => undefined);
     });
     if (failure !== undefined)
-      await this.#terminate(work, { ...record, fault: `unhealthy: ${failure}` });
+      await this.#terminate(work, { ...record, fault: `${UNHEALTHY_PROCESS_ERROR}: ${failure}` });
     const ranOutOfMemory = await this.#options.limitedGroups.ranOutOfMemory(id);
     await this.#cleanUp(id, record);
     const info = await this.#getRuntimeInfo(work, record);

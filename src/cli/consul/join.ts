@@ -18,8 +18,9 @@ export const joinCommand: Command = {
     return withApiClient({ flags, terminal, errorPrefix: "Error joining" }, async (client) => {
       let joined = 0;
       for (const address of flags.rest) {
+        const segment = encodeURIComponent(address).replaceAll("%3A", ":");
         try {
-          await client.ask("PUT", `/v1/agent/join/${address}`, {
+          await client.ask("PUT", `/v1/agent/join/${segment}`, {
             query: flags.bool("wan") ? { wan: 1 } : {},
           });
           joined++;

@@ -60,7 +60,7 @@ export class LocalDockerClient implements Disposable {
     const engine = await this.#connect();
     const description: ImageDistribution = await engine.object({
       method: "GET",
-      path: `/distribution/${image}/json`,
+      path: `/distribution/${encodeURI(image)}/json`,
       headers: registryAuth === undefined ? {} : { "X-Registry-Auth": registryAuth },
       timeoutMs: REGISTRY_TIMEOUT_MS,
     });
@@ -75,7 +75,10 @@ export class LocalDockerClient implements Disposable {
 
   async findImage(image: string): Promise<LocalImage | undefined> {
     const engine = await this.#connect();
-    const { status, body } = await engine.call({ method: "GET", path: `/images/${image}/json` });
+    const { status, body } = await engine.call({
+      method: "GET",
+      path: `/images/${encodeURI(image)}/json`,
+    });
     if (status === 404) return undefined;
     if (status !== 200)
       throw new KvorumError(

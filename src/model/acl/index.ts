@@ -6,6 +6,7 @@ export {
   buildNodeIdentityRules,
   buildServiceIdentityRules,
 } from "./grants.ts";
+export { findRuleMistakes, formatRuleMistakes } from "./rule-check.ts";
 export {
   MAX_INLINE_RULE_CHARS,
   type NamedRule,

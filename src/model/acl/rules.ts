@@ -37,7 +37,7 @@ export type NamedResource = (typeof NAMED_RESOURCES)[number];
 const GLOBAL_RESOURCES = ["acl", "host", "keyring", "mesh", "operator"] as const;
 export type GlobalResource = (typeof GLOBAL_RESOURCES)[number];
 
-const KEYWORDS: ReadonlySet<string> = new Set([
+export const KEYWORDS: ReadonlySet<string> = new Set([
   ...GLOBAL_RESOURCES,
   ...NAMED_RESOURCES.flatMap((resource) => [resource, `${resource}_prefix`]),
 ]);
@@ -172,7 +172,7 @@ function getIgnoringCase(object: JsonObject, name: string): JsonValue | undefine
   return object[name] ?? Object.entries(object).find(([key]) => key.toLowerCase() === name)?.[1];
 }
 
-function toBlocks(value: JsonValue | undefined): readonly JsonObject[] {
+export function toBlocks(value: JsonValue | undefined): readonly JsonObject[] {
   return (Array.isArray(value) ? value : [value]).filter(
     (item): item is JsonObject => item !== undefined && isJsonObject(item),
   );

@@ -1,3 +1,6 @@
+import { TimeSlicer } from "../../../../lib/platform/index.ts";
+import { BadRequestError } from "../../../../lib/util/errors.ts";
+import { findRuleMistakes, formatRuleMistakes } from "../../../../model/acl/index.ts";
 import {
   type AclPolicyRow,
   type AclRoleInput,
@@ -8,8 +11,9 @@ import {
   writeRole,
 } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../errors.ts";
-import { READ_PARAMETERS } from "../../reads.ts";
-import { pathParam, queryParam, type Route } from "../../route.ts";
+import { parseReadOptions, READ_PARAMETERS, readFromBackend } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 import {
   type AclTableCodec,
   createAclDeleteRoute,
@@ -21,12 +25,18 @@ import {
 
 const ID = pathParam("id", "The ID of the policy or role");
 const NAME = pathParam("name", "The name of the policy or role");
+const CHECK = queryParam(
+  "check",
+  "text",
+  "Refuse rules that cannot match: `all`, or `keywords` to accept every name. A Kvorum extension",
+);
 const policies: AclTableCodec<"aclPolicies", RowInput<AclPolicyRow>> = {
   table: "aclPolicies",
   decode: decodePolicy,
   errorPrefix: "Policy decoding failed: ",
   write: writePolicy,
   fields: "Name, Description, Rules, Datacenters",
+  validate: checkRules,
 };
 const roles: AclTableCodec<"aclRoles", AclRoleInput> = {
   table: "aclRoles",
@@ -44,7 +54,7 @@ export const policyRoutes: readonly Route[] = [
     (policy, encodeContext) => writePolicy(policy, encodeContext, true),
   ),
   createAclWriteRoute(
-    { path: "/v1/acl/policy", description: "Create a policy" },
+    { path: "/v1/acl/policy", description: "Create a policy", parameters: [CHECK] },
     policies,
     (policy) => {
       if (policy.id !== "")
@@ -58,7 +68,7 @@ export const policyRoutes: readonly Route[] = [
     missing: "policy ID",
   }),
   createAclWriteRoute(
-    { path: "/v1/acl/policy/*id", description: "Update a policy", parameters: [ID] },
+    { path: "/v1/acl/policy/*id", description: "Update a policy", parameters: [ID, CHECK] },
     policies,
     (policy, call) => {
       if (policy.id !== "" && policy.id !== call.name)
@@ -114,6 +124,25 @@ export const roleRoutes: readonly Route[] = [
     "role ID",
   ),
 ];
+
+/** Rejects with `BadRequestError` if the request asks for a check that its rules fail. */
+async function checkRules(
+  { name, rules }: RowInput<AclPolicyRow>,
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<void> {
+  if (!call.query.has("check")) return;
+  const scope = call.query.get("check");
+  if (scope !== "all" && scope !== "keywords")
+    throw new BadRequestError("check must be all or keywords");
+  // Long rules are expensive to parse, so a read first proves that the caller has access to ACLs.
+  const query = { table: "aclPolicies", by: "name", of: name } as const;
+  const options = parseReadOptions(call, context);
+  await readFromBackend(call, context, "Acl.Read", { ...query, options });
+  const found = await new TimeSlicer(context.platform.clock).drive(findRuleMistakes(rules));
+  const mistakes = found.filter(({ kind }) => scope === "all" || kind === "keyword");
+  if (mistakes.length > 0) throw new BadRequestError(formatRuleMistakes(mistakes));
+}
 
 function createReadRoute<T extends "aclPolicies" | "aclRoles">(
   path: Route["path"],

@@ -181,6 +181,8 @@ export interface AclTableCodec<T extends AclTable, Input> {
   readonly errorPrefix: string;
   readonly write: AclRowSerializer<T>;
   readonly fields: string;
+  /** Runs before the write, and rejects to refuse it. */
+  readonly validate?: (input: Input, call: HttpApiRequest, context: RouteContext) => Promise<void>;
 }
 
 /** Creates a route that decodes the body, writes the row and responds with the stored result. */
@@ -200,7 +202,9 @@ export function createAclWriteRoute<T extends AclTable, Input>(
       500: "A field is invalid",
     },
     async handle(call, context) {
-      const input = toAclWrite(decodeAclBody(call, codec.decode, codec.errorPrefix), call);
+      const decoded = decodeAclBody(call, codec.decode, codec.errorPrefix);
+      const input = toAclWrite(decoded, call);
+      await codec.validate?.(decoded, call, context);
       const found = await callBackend(call, context, "Acl.Write", { input });
       return respondWithFirstAclRow(found, codec.table, codec.write);
     },

@@ -1,0 +1,118 @@
+// Finds rules that are valid for Consul, but do not match what they appear to match.
+import { parseHclInSteps } from "../../lib/hcl/index.ts";
+import { findClosestWord } from "../../lib/util/closest-word.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { asJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { forEachInSteps } from "../../lib/util/steps.ts";
+import {
+  KEYWORDS,
+  NAMED_RESOURCES,
+  type NamedRule,
+  parseAclRulesInSteps,
+  toBlocks,
+} from "./rules.ts";
+
+export interface RuleMistake {
+  /**
+   * `keyword`: the parser ignores this part of the text. `name`: the rule applies, but only to a
+   * name that is spelled exactly so, which a policy's author rarely means.
+   */
+  readonly kind: "keyword" | "name";
+  /** Names the rule and the fix. */
+  readonly message: string;
+}
+
+/** Rules of current Consul for features that Kvorum lacks. Ignoring them exposes nothing. */
+const UNUSED_KEYWORDS: readonly string[] = ["identity", "identity_prefix", "peering"];
+const MAX_LISTED_MISTAKES = 20;
+
+/** Returns the mistakes in a policy's rules, or none if the server will reject them anyway. */
+export function* findRuleMistakes(text: string): Generator<void, readonly RuleMistake[]> {
+  if (text.trim() === "") return [];
+  let tree: JsonObject;
+  let named: readonly NamedRule[];
+  try {
+    ({ named } = yield* parseAclRulesInSteps(text));
+    tree = asJsonObject(yield* parseHclInSteps(text));
+  } catch (error) {
+    if (error instanceof KvorumError) return [];
+    throw error;
+  }
+  const mistakes: RuleMistake[] = [];
+  yield* forEachInSteps(listIgnoredParts(tree), (message) => {
+    if (message !== undefined) mistakes.push({ kind: "keyword", message });
+  });
+  const keyPrefixes = new Set(
+    named.flatMap(({ resource, name, isPrefix }) => (resource === "key" && isPrefix ? name : [])),
+  );
+  yield* forEachInSteps(named, (rule) => {
+    const message = describeNameMistake(rule, keyPrefixes);
+    if (message !== undefined) mistakes.push({ kind: "name", message });
+  });
+  return mistakes;
+}
+
+/** Formats mistakes as an error message, with one line for each of the first ones. */
+export function formatRuleMistakes(mistakes: readonly RuleMistake[]): string {
+  const lines = mistakes.slice(0, MAX_LISTED_MISTAKES).map(({ message }) => `  ${message}`);
+  if (mistakes.length > lines.length)
+    lines.push(`  ... and ${mistakes.length - lines.length} more`);
+  return ["These rules would not match what they appear to:", ...lines].join("\n");
+}
+
+/** Yields a message for each part that the parser ignores, and `undefined` for the other rules. */
+function* listIgnoredParts(tree: JsonObject): Generator<string | undefined> {
+  for (const [spelling, value] of Object.entries(tree)) {
+    const keyword = spelling.toLowerCase();
+    const resource = NAMED_RESOURCES.find((each) => [each, `${each}_prefix`].includes(keyword));
+    if (!KEYWORDS.has(keyword) && !UNUSED_KEYWORDS.includes(keyword)) {
+      const fix = findClosestWord(keyword, [...KEYWORDS]) ?? `one of ${[...KEYWORDS].join(", ")}`;
+      yield `${JSON.stringify(spelling)} is not a kind of rule. Use ${fix}`;
+    }
+    if (resource === undefined) continue;
+    const malformed = `${keyword} needs a name and a block. Use ${keyword} "NAME" { policy = "…" }`;
+    const settings = resource === "service" ? ["policy", "intentions"] : ["policy"];
+    if (!isBlock(value)) yield malformed;
+    for (const [name, bodies] of toBlocks(value).flatMap((block) => Object.entries(block))) {
+      const fields = toBlocks(bodies).flatMap((body) => Object.keys(body));
+      const unknown = fields.find((field) => !settings.includes(field.toLowerCase()));
+      if (!isBlock(bodies)) yield malformed;
+      else if (unknown === undefined) yield undefined;
+      else
+        yield `${keyword} ${JSON.stringify(name)} has the unknown setting ${JSON.stringify(unknown)}. Use only ${settings.join(" and ")}`;
+    }
+  }
+}
+
+function isBlock(value: JsonValue | undefined): boolean {
+  return toBlocks(value).length === (Array.isArray(value) ? value.length : 1);
+}
+
+function describeNameMistake(
+  rule: NamedRule,
+  keyPrefixes: ReadonlySet<string>,
+): string | undefined {
+  const { resource, name, isPrefix } = rule;
+  const format = (ruleName: string, asPrefix: boolean): string =>
+    `${resource}${asPrefix ? "_prefix" : ""} ${JSON.stringify(ruleName)}`;
+  const head = format(name, isPrefix);
+  const relative = resource === "key" ? name.replace(/^\/+/, "") : name;
+  const star = relative.indexOf("*");
+  if (star !== -1) {
+    const isAtEnd = !/[^*]/.test(relative.slice(star));
+    const fix = isAtEnd
+      ? `Use ${format(relative.slice(0, star), true)}`
+      : "Write one rule for each name that it stands for";
+    return `${head}: * is not a wildcard. ${fix}`;
+  }
+  const isFolder = relative === "" || (resource === "key" && relative.endsWith("/"));
+  if (relative !== name)
+    return `${head}: keys do not begin with a slash. Use ${format(relative, isPrefix || isFolder)}`;
+  if (isPrefix || !isFolder) return undefined;
+  // A listing is authorized by its folder's own name, and a query template can have an empty name.
+  // Beside a prefix rule for the same folder, an exact rule is a deliberate exception.
+  const isDeliberate =
+    resource === "query" || rule.access === "list" || (resource === "key" && keyPrefixes.has(name));
+  if (isDeliberate) return undefined;
+  return `${head} matches only that exact name, and nothing under it. Use ${format(name, true)}`;
+}

@@ -1,14 +1,15 @@
 import { quoteJson, writeJson } from "../../lib/util/json.ts";
-import type {
-  AclAuthMethodRow,
-  AclBindingRuleRow,
-  AclLink,
-  AclPermissions,
-  AclPolicyRow,
-  AclRoleRow,
-  AclTokenRow,
-  ImportedAclRow,
-  TemplatedPolicy,
+import {
+  type AclAuthMethodRow,
+  type AclBindingRuleRow,
+  type AclLink,
+  type AclPermissions,
+  type AclPolicyRow,
+  type AclRoleRow,
+  type AclTokenRow,
+  type ImportedAclRow,
+  MANAGEMENT_POLICY_ID,
+  type TemplatedPolicy,
 } from "../acl.ts";
 import type { ObjectRow } from "../changes.ts";
 import { writeJsonList, writeStringList } from "./write.ts";
@@ -33,8 +34,8 @@ export function writeToken(
   context: AclEncodeContext,
   isListed = false,
 ): string {
-  const { names, time } = context;
-  const content = `"Description":${quoteJson(token.description)}${writeGrants(token, names, token.roles)}`;
+  const { time } = context;
+  const content = `"Description":${quoteJson(token.description)}${writeTokenGrants(token, context.names)}`;
   const legacy =
     token.legacyRules === "" || isListed ? "" : `,"Rules":${quoteJson(token.legacyRules)}`;
   const method = token.authMethod === "" ? "" : `,"AuthMethod":${quoteJson(token.authMethod)}`;
@@ -124,6 +125,18 @@ function writeHashAndIndexes(
   { hash }: AclEncodeContext,
 ): string {
   return `"Hash":${quoteJson(getImported(row)?.hash ?? hash(content))},${writeIndexes(row)}`;
+}
+
+/**
+ * Encodes a token's grants. A legacy management token shows the policy that its type stands for,
+ * so that a client which writes the token back does not revoke its permissions.
+ */
+function writeTokenGrants(token: AclTokenRow, names: Names): string {
+  const id = MANAGEMENT_POLICY_ID;
+  if (token.legacyType !== "management" || token.policies.some((link) => link.id === id))
+    return writeGrants(token, names, token.roles);
+  const policies = [...token.policies, { id }];
+  return writeGrants({ ...token, policies }, { [id]: "global-management", ...names }, token.roles);
 }
 
 function writeGrants(

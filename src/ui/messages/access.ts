@@ -12,6 +12,16 @@ export const ACL_MESSAGES = {
   createNew: { en: "Create", ru: "Создание", zh: "新建" },
   description: { en: "Description", ru: "Описание", zh: "描述" },
   rules: { en: "Rules", ru: "Правила", zh: "规则" },
+  literalNames: {
+    en: "Names are literal: accept *, a leading / and an exact rule for a folder",
+    ru: "Имена буквальные: разрешить *, начальный / и точное правило для папки",
+    zh: "名称按字面匹配：允许 *、开头的 / 以及针对文件夹的精确规则",
+  },
+  legacyTokenNotSaved: {
+    en: "Saving would delete this legacy token's own rules. To replace them with policies, run kvorum acl token update -upgrade-legacy.",
+    ru: "Сохранение удалило бы собственные правила этого устаревшего токена. Чтобы заменить их политиками, выполните kvorum acl token update -upgrade-legacy.",
+    zh: "保存会删除此旧版令牌自带的规则。要用策略替换它们，请运行 kvorum acl token update -upgrade-legacy。",
+  },
   show: { en: "Show", ru: "Показать", zh: "显示" },
   hide: { en: "Hide", ru: "Скрыть", zh: "隐藏" },
   useHere: { en: "Use in this tab", ru: "Использовать в этой вкладке", zh: "在此标签页使用" },

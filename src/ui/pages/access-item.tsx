@@ -70,23 +70,39 @@ interface FormProps {
   readonly roles: readonly AclLink[];
 }
 
+/** Returns the fields to write. It omits a text that the user has not edited. */
+function readChanges(form: FormData, area: AclSection, item: AclResource) {
+  const readLinks = (name: string): readonly Pick<AclLink, "ID">[] =>
+    form.getAll(name).map((ID) => ({ ID: String(ID) }));
+  const description = String(form.get("description"));
+  const rules = String(form.get("rules"));
+  // A browser removes the line breaks in an input, and normalizes those in a text area.
+  const hasNewDescription = description !== item.Description.replace(/[\r\n]/g, "");
+  const hasNewRules = area === "policies" && rules !== item.Rules?.replace(/\r\n?/g, "\n");
+  return {
+    ...(area !== "tokens" && { Name: String(form.get("name")) }),
+    ...(hasNewDescription && { Description: description }),
+    ...(hasNewRules && { Rules: rules }),
+    ...(area !== "policies" && { Policies: readLinks("policy") }),
+    ...(area === "tokens" && { Roles: readLinks("role") }),
+  };
+}
+
 function Form({ area, isNew, item, policies, roles }: FormProps) {
   const [run, error] = useMutation();
   const isBuiltIn = BUILT_IN_IDS.includes(getAclResourceId(item)) && area !== "roles";
   const path = isNew ? PATHS[area] : `${PATHS[area]}/${getAclResourceId(item)}`;
   const save = (form: FormData): void =>
     run(async () => {
-      const links = (name: string): readonly Pick<AclLink, "ID">[] =>
-        form.getAll(name).map((ID) => ({ ID: String(ID) }));
-      const named = area === "tokens" ? {} : { Name: String(form.get("name")) };
-      const granted =
-        area === "policies" ? { Rules: String(form.get("rules")) } : { Policies: links("policy") };
-      const saved = await sendJson<AclResource>("PUT", path, {
+      // The API's update of a legacy token drops its rules.
+      if (area === "tokens" && item.Rules) return t("legacyTokenNotSaved");
+      const changes = readChanges(form, area, item);
+      // The agent checks the rules only if they have changed, so older ones block no other edit.
+      const check = form.has("literal") ? "keywords" : "all";
+      const query = changes.Rules === undefined ? "" : `?check=${check}`;
+      const saved = await sendJson<AclResource>("PUT", path + query, {
         ...(isNew ? {} : item),
-        ...named,
-        Description: String(form.get("description")),
-        ...granted,
-        ...(area === "tokens" ? { Roles: links("role") } : {}),
+        ...changes,
       });
       navigate(isNew ? buildHref("acls", area, getAclResourceId(saved)) : buildHref("acls", area));
       return undefined;
@@ -133,6 +149,12 @@ function Form({ area, isNew, item, policies, roles }: FormProps) {
       ) : (
         <Choice name="policy" title={t("policies")} of={policies} chosen={item.Policies ?? []} />
       )}
+      {area === "policies" ? (
+        <label class="checkbox">
+          <input type="checkbox" name="literal" />
+          {t("literalNames")}
+        </label>
+      ) : null}
       {area === "tokens" ? (
         <Choice name="role" title={t("roles")} of={roles} chosen={item.Roles ?? []} />
       ) : null}

@@ -8,8 +8,8 @@ import {
   type ParsedFlags,
   parseFlags,
 } from "./flags.ts";
-import { dropUnknownFormat, LENIENT_FORMAT_FLAG } from "./json-format.ts";
-import { toleratesStrayArguments } from "./lenient-commands.ts";
+import { dropUnknownFormat, hasUnknownFormat, LENIENT_FORMAT_FLAG } from "./json-format.ts";
+import { isStrictCommand, toleratesStrayArguments } from "./lenient-commands.ts";
 import { compareFlagsByName, formatFlagList, formatHelpText } from "./usage.ts";
 
 /** Signals that stop a long-running command. */
@@ -18,6 +18,8 @@ export type InterruptSignal = "SIGINT" | "SIGTERM" | "SIGQUIT" | "SIGHUP";
 /** A command's input and output: the process's standard streams in production, buffers in tests. */
 export interface Terminal {
   readonly env: Environment;
+  /** Whether standard output is a terminal, as opposed to a pipe or a file. */
+  readonly isOutputTty?: boolean;
   /** Writes to standard output without adding a newline. */
   write(text: string | Uint8Array): void;
   /** Prints a line to standard output. */
@@ -43,8 +45,8 @@ interface ArgumentMessages {
   readonly formatTooMany?: (args: readonly string[]) => string;
   /** Whether the command's help follows the error. */
   readonly showsHelp?: boolean;
-  /** With any of these flags, errors do not quote a stray argument, because it may be a secret. */
-  readonly secrecyFlags?: readonly string[];
+  /** Reports whether errors must not quote a stray argument, because it may be a secret. */
+  readonly hidesStray?: (flags: FlagSet, terminal: Terminal) => boolean;
   /** A sentence that follows the error about a stray argument, and shows the correct usage. */
   readonly advice?: string;
 }
@@ -59,6 +61,8 @@ export interface Command {
   /** HTTP API connection flags, listed in a separate section of the help. */
   readonly api?: readonly FlagSpec[];
   readonly flags?: readonly FlagSpec[];
+  /** The shared connection flags that the command refuses, because they would have no effect. */
+  readonly refusedFlags?: readonly string[];
   /**
    * Formats an extra line for a flag error. The line is printed after the error message and the
    * list of valid flags.
@@ -97,9 +101,27 @@ export async function runCommand(
     return command.flagErrorExitCode ?? 1;
   }
   if (!checkArguments(command, parsed, terminal)) return command.flagErrorExitCode ?? 1;
+  const dropped = describeDroppedOption(command, parsed);
+  if (dropped !== undefined) {
+    terminal.error(dropped);
+    return command.flagErrorExitCode ?? 1;
+  }
   let flags = new FlagSet(parsed);
   if (own.includes(LENIENT_FORMAT_FLAG)) flags = dropUnknownFormat(flags, terminal.error);
   return command.run(flags, terminal);
+}
+
+/** Returns an error message if the command refuses an option that it would have to ignore. */
+function describeDroppedOption(command: Command, parsed: ParsedFlags): string | undefined {
+  const { name } = parseUsage(command.usage);
+  const flags = new FlagSet(parsed);
+  const refused = command.refusedFlags?.find((flag) => flags.bool(flag) || flags.string(flag));
+  if (refused !== undefined) return `The option -${refused} does not apply to ${name}. Omit it`;
+  if (!isStrictCommand(name)) return undefined;
+  const [repeated] = parsed.overriding ?? [];
+  if (repeated !== undefined)
+    return `The option -${repeated} takes one value. Specify it only once`;
+  return hasUnknownFormat(flags) ? "The option -format must be pretty or json" : undefined;
 }
 
 /** Reports missing or stray arguments and late options. Returns whether the command may run. */
@@ -120,11 +142,12 @@ function checkArguments(command: Command, parsed: ParsedFlags, terminal: Termina
     return false;
   }
 
-  const hidesStray = messages.secrecyFlags?.some((name) => parsed.values.has(name));
+  const hidesStray = messages.hidesStray?.(new FlagSet(parsed), terminal);
   const misplaced = describeMisplacedArguments(syntax, [...api, ...flags], parsed, hidesStray);
   if (parsed.rest.length <= syntax.maxCount) {
-    for (const sentence of misplaced) terminal.error(`Warning: ${sentence}`);
-    return true;
+    const isRefused = misplaced.length > 0 && isStrictCommand(syntax.name);
+    for (const sentence of misplaced) terminal.error(isRefused ? sentence : `Warning: ${sentence}`);
+    return !isRefused;
   }
 
   const advice = messages.advice === undefined ? [] : [messages.advice];

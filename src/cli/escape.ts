@@ -23,6 +23,7 @@ export function escapeControlCharacters(text: string): string {
 export function withEscapedOutput(terminal: Terminal): Terminal {
   return {
     env: terminal.env,
+    isOutputTty: terminal.isOutputTty === true,
     input: () => terminal.input(),
     onInterrupt: (run) => terminal.onInterrupt(run),
     write: (output) =>

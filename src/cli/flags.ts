@@ -37,6 +37,8 @@ export interface ParsedFlags {
   readonly rest: readonly string[];
   /** Whether `--` ended the flags, so that an argument may look like a flag on purpose. */
   readonly hasSeparator?: boolean;
+  /** The flags whose value has replaced a different, earlier one. */
+  readonly overriding?: readonly string[];
 }
 
 /** Thrown for invalid flags. The message matches Go's `flag` package. */
@@ -60,13 +62,14 @@ const UINT64_MAX = (1n << 64n) - 1n;
 export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]): ParsedFlags {
   const byName = new Map(specs.map((spec) => [spec.name, spec]));
   const values = new Map<string, FlagValue>();
+  const overriding: string[] = [];
   let at = 0;
   while (at < args.length) {
     const word = args[at] ?? "";
     const match = /^--?([^=]*)(?:=(.*))?$/s.exec(word);
     if (word === "-" || match === null) break;
     at += 1;
-    if (word === "--") return { values, rest: args.slice(at), hasSeparator: true };
+    if (word === "--") return { values, rest: args.slice(at), hasSeparator: true, overriding };
     const name = match[1] ?? "";
     if (name === "" || name.startsWith("-")) throw new FlagError(`bad flag syntax: ${word}`);
     const spec = byName.get(name);
@@ -81,9 +84,12 @@ export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]):
       at += 1;
       if (text === undefined) throw new FlagError(`flag needs an argument: -${name}`);
     }
+    const key = spec.into ?? name;
+    const earlier = spec.kind === "strings" ? undefined : values.get(key);
     store(values, spec, text);
+    if (earlier !== undefined && earlier !== values.get(key)) overriding.push(name);
   }
-  return { values, rest: args.slice(at) };
+  return { values, rest: args.slice(at), overriding };
 }
 
 function store(values: Map<string, FlagValue>, spec: FlagSpec, text: string): void {

@@ -8,7 +8,7 @@ export const JSON_FORMAT_FLAG: FlagSpec = {
   help: "Output format: table (default) or json.",
 };
 
-/** The same flag for the commands that warn of an unknown format instead of failing. */
+/** The same flag for the commands that warn of an unknown format, unless they are strict. */
 export const LENIENT_FORMAT_FLAG: FlagSpec = {
   ...JSON_FORMAT_FLAG,
   help: "Output format: pretty (default) or json.",
@@ -24,8 +24,12 @@ export function wantsJson(flags: FlagSet): boolean {
   return format === "json";
 }
 
+export function hasUnknownFormat(flags: FlagSet): boolean {
+  return !FORMATS.includes(flags.string("format") || "table");
+}
+
 export function dropUnknownFormat(flags: FlagSet, warn: (line: string) => void): FlagSet {
-  if (FORMATS.includes(flags.string("format") || "table")) return flags;
+  if (!hasUnknownFormat(flags)) return flags;
   warn("Warning: ignoring --format, which must be pretty or json");
   return flags.without("format");
 }

@@ -3,7 +3,6 @@
  * released version of Kvorum may pass one. New commands do not belong here.
  */
 const LENIENT_COMMANDS: readonly string[] = [
-  "acl",
   "config delete",
   "config list",
   "config read",
@@ -11,8 +10,6 @@ const LENIENT_COMMANDS: readonly string[] = [
   "keygen",
   "keyring",
   "kubeconfig",
-  "login",
-  "logout",
   "maint",
   "members",
   "monitor",
@@ -27,7 +24,19 @@ const LENIENT_COMMANDS: readonly string[] = [
   "version",
 ];
 
+/** The commands and groups in which an ignored word could leave the wrong permissions in place. */
+const STRICT_COMMANDS: readonly string[] = ["acl", "login", "logout"];
+
 /** Reports whether a command warns of a stray argument instead of failing. */
 export function toleratesStrayArguments(name: string): boolean {
-  return LENIENT_COMMANDS.some((lenient) => `${name} `.startsWith(`${lenient} `));
+  return isListed(name, LENIENT_COMMANDS);
+}
+
+/** Reports whether a command refuses late and repeated options, and unknown output formats. */
+export function isStrictCommand(name: string): boolean {
+  return isListed(name, STRICT_COMMANDS);
+}
+
+function isListed(name: string, commands: readonly string[]): boolean {
+  return commands.some((listed) => `${name} `.startsWith(`${listed} `));
 }

@@ -27,6 +27,7 @@ export function createProcessTerminal({
   });
   return {
     env: process.env,
+    isOutputTty: !isFile(1) && process.stdout.isTTY === true,
     write: output,
     print: (line) => output(`${line}\n`),
     error: (line) => errors(`${line}\n`),

@@ -289,6 +289,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "lib/platform",
     "lib/platform/dial",
     "model",
+    "model/acl",
     "lib/docker-client",
     "api/client",
     "agent/watch",

@@ -9,7 +9,7 @@ import { failCommand, reportCommandError, withApiClient } from "../command-helpe
 import { escapeToSingleLine } from "../escape.ts";
 import { fileExists, readTextArgument } from "../input.ts";
 import { type ImportedKey, KeyImport } from "../keys/import.ts";
-import { PLAN_FLAGS } from "../keys/run-plan.ts";
+import { PLAN_FLAGS, shouldHideValues } from "../keys/run-plan.ts";
 
 interface Entry extends Omit<ImportedKey, "value"> {
   readonly value: string;
@@ -23,7 +23,7 @@ const EXPECTED_FORM =
 
 export const kvImportCommand: Command = {
   usage: "kv import [options] DATA",
-  argumentMessages: { prefix: "Error! ", secrecyFlags: ["hide-values"] },
+  argumentMessages: { prefix: "Error! ", hidesStray: shouldHideValues },
   help: "Imports keys from the output of kv export. DATA is a JSON string, @FILE, or - for standard input:\n\n    $ kvorum kv import @config.json\n\nThe whole input is validated first, and then written in order, in transactions of up to 64 keys. After a failure, the command reports which keys were written. Keys that are locked, or that change during the import, stay as they are, and the exit code is then 2.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [

@@ -17,7 +17,7 @@ import { type KeyTree, parseListStyle, toFolderPrefix, validateTreeKey } from ".
 
 export const kvApplyCommand: Command = {
   usage: "kv apply [options] PREFIX SOURCE",
-  argumentMessages: { secrecyFlags: ["check", "hide-values"] },
+  argumentMessages: { hidesStray: shouldHideValues },
   help: "Writes the keys under a prefix from SOURCE, which is a YAML or JSON file, a folder with one file for each key, or - for standard input. Shows the difference and asks first. Existing keys keep their flags, and become permanent. Keys that are locked, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv apply config/ config.yaml\n    $ kvorum kv apply -check -prune config/ config.yaml\n\nWith -document, PREFIX is one key, which gets the whole file as JSON:\n\n    $ kvorum kv apply -document shop/settings shop.yaml",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
@@ -128,15 +128,15 @@ function validateDocumentFlags(key: string, flags: FlagSet): void {
 
 function createSourceOptions({ flags, terminal }: CommandContext): SourceOptions {
   return {
-    hidesValues: shouldHideValues(flags),
+    hidesValues: shouldHideValues(flags, terminal),
     onWarning: (message) => terminal.error(`Warning: ${escapeToSingleLine(message)}`),
   };
 }
 
-function resolveSourcePath(source: string, flags: FlagSet): string {
+function resolveSourcePath(source: string, { flags, terminal }: CommandContext): string {
   const path = source.replace(/^@/, "");
   // The user may have passed a file's content in place of its name, so the error must not quote it.
-  if ((shouldHideValues(flags) || path.includes("\n")) && !fileExists(path))
+  if ((shouldHideValues(flags, terminal) || path.includes("\n")) && !fileExists(path))
     throw new BadRequestError(
       "Cannot find or open SOURCE. Pass the name of a file or folder, or - for standard input",
     );
@@ -148,7 +148,7 @@ async function readDocument(source: string, { flags, terminal }: CommandContext)
   const options = createSourceOptions({ flags, terminal });
   if (source === "-")
     return parseSettingsDocument(await readStdinText(terminal), "standard input", options);
-  const path = resolveSourcePath(source, flags);
+  const path = resolveSourcePath(source, { flags, terminal });
   if (await isDirectory(path))
     throw new BadRequestError(`${path} is a folder, but -document needs a YAML or JSON file`);
   return parseSettingsDocument(await readTextFile(path), path, options);
@@ -165,7 +165,7 @@ async function readTree(source: string, { flags, terminal }: CommandContext): Pr
     onOmitted,
   };
   if (source === "-") return parseKeyTree(await readStdinText(terminal), "standard input", options);
-  const path = resolveSourcePath(source, flags);
+  const path = resolveSourcePath(source, { flags, terminal });
   if (!(await isDirectory(path))) return parseKeyTree(await readTextFile(path), path, options);
   if (flags.has("lists") || flags.has("empty-mapping"))
     throw new BadRequestError(

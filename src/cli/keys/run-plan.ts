@@ -34,7 +34,11 @@ const WORDING = {
 export const PLAN_FLAGS: NonNullable<Command["flags"]> = [
   { name: "atomic", kind: "bool", help: "Writes all changes in one transaction, or none of them." },
   { name: "dry-run", kind: "bool", help: "Prints the whole difference and changes nothing." },
-  { name: "hide-values", kind: "bool", help: "Shows only the names of the keys that differ." },
+  {
+    name: "hide-values",
+    kind: "bool",
+    help: "Shows only the names of the keys that differ. This is the default unless the output is a terminal. Use -hide-values=false to show values anyway.",
+  },
   { name: "oneline", kind: "bool", help: "Shows one line for each key, instead of a line diff." },
 ];
 
@@ -49,8 +53,11 @@ export function isReadOnlyRun(flags: FlagSet): boolean {
   return flags.bool("check") || flags.bool("dry-run");
 }
 
-export function shouldHideValues(flags: FlagSet): boolean {
-  return flags.bool("hide-values", flags.bool("check"));
+/** Reports whether to hide values. Output that is not a terminal often ends up in a log. */
+export function shouldHideValues(flags: FlagSet, { isOutputTty }: Terminal): boolean {
+  // The purpose of -print is to write the values to a pipe.
+  const showsByDefault = flags.bool("print") || (isOutputTty === true && !flags.bool("check"));
+  return flags.bool("hide-values", !showsByDefault);
 }
 
 function isBlockedUndo(plan: RestorePlan, flags: FlagSet): boolean {
@@ -99,7 +106,7 @@ async function printUndoCommand(
   { prefix, changes, changeId }: RestorePlan,
   { conflicts }: RestoreResult,
   startIndex: number | undefined,
-  { history, terminal }: PlanContext,
+  { history, flags, terminal }: PlanContext,
 ): Promise<void> {
   const skipped = new Set(conflicts);
   const writtenKey = changes.findLast(({ key }) => !skipped.has(key))?.key ?? "";
@@ -108,17 +115,20 @@ async function printUndoCommand(
   const lacksId = versions?.every((version) => version.changeId !== changeId);
   const command =
     lacksId && startIndex !== undefined ? `restore -at=${startIndex}` : `undo -change=${changeId}`;
-  terminal.error(`To undo: kvorum kv ${command} ${quotePrefix(prefix)}`);
+  const choice = flags.bool("hide-values") ? " -hide-values" : " -hide-values=false";
+  const options = flags.has("hide-values") ? choice : "";
+  terminal.error(`To undo: kvorum kv ${command}${options} ${quotePrefix(prefix)}`);
 }
 
 /** Prints the difference, and warns if the plan omits purged keys or needs several transactions. */
 function showPlan(plan: RestorePlan, { flags, terminal, command }: PlanContext): void {
   // A reverted value may not be a document. Its member names then count as content.
   const isReversal = command === "undo" || command === "restore";
+  const hidesValues = shouldHideValues(flags, terminal);
   const options = {
     showsAll: isReadOnlyRun(flags),
-    hidesValues: shouldHideValues(flags),
-    showsPaths: flags.bool("document") || (isReversal && !shouldHideValues(flags)),
+    hidesValues,
+    showsPaths: flags.bool("document") || (isReversal && !hidesValues),
     isOneLine: flags.bool("oneline"),
     conflictReason: flags.bool("add-only") ? "already exists" : "written again since",
   };

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { quoteShellWord } from "../../../src/lib/util/shell.ts";
 import { readProjectFile } from "../../architecture/files.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
@@ -8,6 +9,8 @@ import { verifyHosts } from "../docker/host.ts";
 import { Machine } from "./machine.ts";
 import { type CommandStep, matchesOutput, parseSections, type Step } from "./page.ts";
 
+/** These commands show values only on a terminal, which is where a reader types them. */
+const PRINTS_PLAN = /kvorum kv (apply|import|restore|undo) /;
 const RETRY_TIMEOUT_MS = 90_000;
 const RETRY_INTERVAL_MS = 500;
 const SERVER_COUNT = 3;
@@ -116,7 +119,8 @@ export class Lab implements AsyncDisposable {
       .replace("KVORUM_HTTP_TOKEN=…", `KVORUM_HTTP_TOKEN=${this.#printedToken}`);
     this.#token = /^export KVORUM_HTTP_TOKEN=(\S+)/.exec(command)?.[1] ?? this.#token;
     const attempt = async (): Promise<true> => {
-      const output = await machine.run(step.flags.includes("fails") ? `! ${command}` : command);
+      const line = PRINTS_PLAN.test(command) ? runOnTerminal(command) : command;
+      const output = await machine.run(step.flags.includes("fails") ? `! ${line}` : line);
       if (command.includes("kvorum init")) this.#joinTokens = output.match(/SWMTKN-1-\S+/g) ?? [];
       if (/kvorum (init|acl token clone)/.test(command))
         this.#printedToken = /(?:KVORUM_HTTP_TOKEN=|SecretID: +)(\S+)/.exec(output)?.[1] ?? "";
@@ -144,4 +148,8 @@ export class Lab implements AsyncDisposable {
       removeDirectory(this.directory);
     }
   }
+}
+
+function runOnTerminal(command: string): string {
+  return `SHELL=/bin/bash script -qec ${quoteShellWord(`set -o pipefail; ${command}`)} /dev/null`;
 }

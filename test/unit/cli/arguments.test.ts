@@ -2,17 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseUsage } from "../../../src/cli/arguments.ts";
 import { runCommand, type Terminal } from "../../../src/cli/command.ts";
-import { COMMANDS, type LeafCommand } from "../../../src/cli/commands.ts";
 import { runDockerCommand } from "../../../src/cli/docker/command.ts";
 import { toleratesStrayArguments } from "../../../src/cli/lenient-commands.ts";
-import { kvorum, ScriptedAgent } from "./support.ts";
-
-function* listCommands(commands = COMMANDS, group = ""): Generator<[string, LeafCommand]> {
-  for (const [name, command] of Object.entries(commands)) {
-    if (command.kind === "group") yield* listCommands(command.commands, `${group}${name} `);
-    else if (command.kind === "command" && !command.alias) yield [`${group}${name}`, command];
-  }
-}
+import { kvorum, listCommands, ScriptedAgent } from "./support.ts";
 
 const ALL_COMMANDS = new Map(listCommands());
 
@@ -31,6 +23,7 @@ async function parse(
   };
   const terminal: Terminal = {
     env: {},
+    isOutputTty: true,
     write: () => assert.fail(`${name} wrote to standard output`),
     print: () => assert.fail(`${name} wrote to standard output`),
     error: (line) => void errors.push(line),

@@ -31,6 +31,7 @@ describe("history and undo [slow]", () => {
   const run = (line: string, token = ROOT): Promise<Outcome> =>
     kvorum(line.split(" "), {
       env: { CONSUL_HTTP_ADDR: agent.httpAddress, CONSUL_HTTP_TOKEN: token },
+      isTerminal: true,
     });
 
   async function print(line: string, token = ROOT): Promise<string> {

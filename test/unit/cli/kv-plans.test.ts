@@ -42,6 +42,7 @@ describe("kv apply, import, restore and undo [slow]", () => {
     kvorum(["kv", ...line.split(" ")], {
       env: { CONSUL_HTTP_ADDR: agent.httpAddress, XDG_STATE_HOME: home },
       input,
+      isTerminal: true,
     });
 
   async function print(line: string, input = ""): Promise<string> {

@@ -391,7 +391,10 @@ describe("kv export and import", () => {
 
   const refused: readonly (readonly [argv: readonly string[], err: string])[] = [
     [[], "Error! Missing DATA argument\n"],
-    [["a", "b"], 'Error! Too many arguments (expected 1, got 2)\nUnexpected argument "b".\n'],
+    [
+      ["a", "b"],
+      "Error! Too many arguments (expected 1, got 2)\nUnexpected argument at position 2.\n",
+    ],
     [["{"], "Cannot unmarshal data: unexpected end of JSON input\n"],
     [
       ['{"a":1}'],

@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Terminal } from "../../../src/cli/command.ts";
+import { COMMANDS, type LeafCommand } from "../../../src/cli/commands.ts";
 import { runCli } from "../../../src/cli/main.ts";
 
 export interface Outcome {
@@ -12,6 +13,8 @@ export interface Outcome {
 export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly input?: string | Buffer;
+  /** Whether standard output is a terminal. By default it is a pipe. */
+  readonly isTerminal?: boolean;
   /** Interrupts the command once it prints a line that matches. */
   readonly interruptAt?: RegExp;
 }
@@ -19,13 +22,14 @@ export interface RunOptions {
 /** Runs a command line in this process and returns its exit code and output. */
 export async function kvorum(
   argv: readonly string[],
-  { env = {}, input = "", interruptAt }: RunOptions = {},
+  { env = {}, input = "", isTerminal = false, interruptAt }: RunOptions = {},
 ): Promise<Outcome> {
   const out: Buffer[] = [];
   const err: string[] = [];
   let interrupt: (() => void) | undefined;
   const terminal: Terminal = {
     env,
+    isOutputTty: isTerminal,
     write: (text) => void out.push(Buffer.from(text as string)),
     print(line) {
       out.push(Buffer.from(`${line}\n`));
@@ -40,6 +44,14 @@ export async function kvorum(
   };
   const code = await runCli(argv, terminal);
   return { code, out: Buffer.concat(out).toString("utf8"), err: err.join("") };
+}
+
+/** Lists every command with its full name, such as `kv put`. */
+export function* listCommands(commands = COMMANDS, group = ""): Generator<[string, LeafCommand]> {
+  for (const [name, command] of Object.entries(commands)) {
+    if (command.kind === "group") yield* listCommands(command.commands, `${group}${name} `);
+    else if (command.kind === "command" && !command.alias) yield [`${group}${name}`, command];
+  }
 }
 
 /** An expected request and its response. */

@@ -1,5 +1,4 @@
-import { KvorumError } from "../../../lib/util/errors.ts";
-import type { JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObjects, type JsonObject } from "../../../lib/util/json.ts";
 import type { FlagSet, FlagSpec } from "../../flags.ts";
 
 const repeatableFlag = (name: string, help: string): FlagSpec => ({
@@ -36,64 +35,109 @@ export const ROLE_FLAGS: readonly FlagSpec[] = [
   repeatableFlag("role-name", "Name of a role to grant."),
 ];
 
-/**
- * Builds the policy, role and identity fields of a request body from the flags whose names start
- * with `prefix`.
- */
-export function buildAclGrants(flags: FlagSet, prefix = ""): JsonObject {
-  const template = `${prefix}templated-policy`;
-  // If -var is used without a templated policy flag, send a policy with no template name so that
-  // the agent rejects the request.
-  const hasStrayVariable =
-    prefix === "" && flags.has("var") && !flags.has("append-templated-policy");
-  const links = (kind: string): JsonObject[] => [
+/** Maps the name that each list of grants has in flags to its field. */
+const GRANT_LISTS = {
+  policies: "Policies",
+  roles: "Roles",
+  "service-identities": "ServiceIdentities",
+  "node-identities": "NodeIdentities",
+  "templated-policies": "TemplatedPolicies",
+} as const;
+export type GrantList = keyof typeof GRANT_LISTS;
+
+export const TOKEN_LISTS: readonly GrantList[] = Object.keys(GRANT_LISTS) as GrantList[];
+export const ROLE_LISTS: readonly GrantList[] = TOKEN_LISTS.filter((list) => list !== "roles");
+
+export const APPEND_PREFIX = "append-";
+
+export function createClearFlag(lists: readonly GrantList[]): FlagSpec {
+  return { ...repeatableFlag("clear", `Empties a list: ${lists.join(", ")}.`), value: "list" };
+}
+
+/** Returns a message if a flag for grants is malformed, so that a part of it would be dropped. */
+export function validateGrantFlags(
+  flags: FlagSet,
+  lists: readonly GrantList[],
+): string | undefined {
+  for (const [name, pattern, form] of [
+    ["service-identity", /^[^:]*(:[^:]+)?$/, "NAME or NAME:DATACENTER1,DATACENTER2"],
+    ["node-identity", /^[^:]*(:[^:,]*)?$/, "NAME:DATACENTER"],
+  ] as const) {
+    const values = [...flags.strings(name), ...flags.strings(APPEND_PREFIX + name)];
+    const invalid = values.find((value) => !pattern.test(value));
+    if (invalid !== undefined) return `Invalid -${name} ${JSON.stringify(invalid)}: use ${form}`;
+  }
+  if (flags.strings("clear").some((name) => !lists.some((list) => list === name)))
+    return `The option -clear must be one of ${lists.join(", ")}`;
+  const hasTemplate = flags.has("templated-policy") || flags.has("append-templated-policy");
+  if (flags.has("var") && !hasTemplate) return "The option -var needs -templated-policy";
+  return validateTemplateVariable(flags);
+}
+
+/** Returns the entries that the flags whose names start with `prefix` specify for one list. */
+export function readGrants(flags: FlagSet, list: GrantList, prefix = ""): readonly JsonObject[] {
+  const readLinks = (kind: string): JsonObject[] => [
     ...flags.strings(`${prefix}${kind}-id`).map((id) => ({ ID: id })),
     ...flags.strings(`${prefix}${kind}-name`).map((name) => ({ Name: name })),
   ];
-  return {
-    Policies: links("policy"),
-    Roles: links("role"),
-    ServiceIdentities: flags.strings(`${prefix}service-identity`).map((text) => {
-      const [name = "", datacenters = ""] = text.split(":");
-      return { ServiceName: name, Datacenters: datacenters === "" ? [] : datacenters.split(",") };
-    }),
-    NodeIdentities: flags.strings(`${prefix}node-identity`).map((text) => {
-      const [name = "", datacenters = ""] = text.split(":");
-      return { NodeName: name, Datacenter: datacenters };
-    }),
-    // Send `TemplatedPolicies` only if a flag sets it, because older agents reject the field even
-    // if it is empty.
-    ...(flags.has(template) || hasStrayVariable
-      ? {
-          TemplatedPolicies: [
-            {
-              TemplateName: flags.string(template),
-              TemplateVariables: parseTemplateVariables(flags),
-            },
-          ],
-        }
-      : {}),
-  };
+  switch (list) {
+    case "policies":
+      return readLinks("policy");
+    case "roles":
+      return readLinks("role");
+    case "service-identities":
+      return flags.strings(`${prefix}service-identity`).map((text) => {
+        const [name = "", datacenters] = text.split(":");
+        return { ServiceName: name, Datacenters: datacenters?.split(",") ?? [] };
+      });
+    case "node-identities":
+      return flags.strings(`${prefix}node-identity`).map((text) => {
+        const [name = "", datacenter = ""] = text.split(":");
+        return { NodeName: name, Datacenter: datacenter };
+      });
+    case "templated-policies": {
+      const flag = `${prefix}templated-policy`;
+      if (!flags.has(flag)) return [];
+      return [
+        { TemplateName: flags.string(flag), TemplateVariables: readTemplateVariables(flags) },
+      ];
+    }
+  }
 }
 
-/** Parses `-var`. Throws an error with code `bad-request`. */
-export function parseTemplateVariables(flags: FlagSet): JsonObject {
-  const variable = flags.string("var");
-  if (variable !== "" && !/^name:/i.test(variable))
-    throw new KvorumError(
-      "bad-request",
-      `Invalid -var ${JSON.stringify(variable)}: use name:VALUE`,
-    );
-  return { Name: variable.slice("name:".length) };
+export function hasGrantFlags(flags: FlagSet): boolean {
+  return TOKEN_LISTS.some((list) => readGrants(flags, list).length > 0);
 }
 
 /**
- * Returns the templated policies of a token or role, as fields of an update that preserves them.
+ * Builds the grants of a request body. Each list keeps its `stored` entries unless `-clear` or
+ * `isReplaced` selects it, and gains those that the flags specify. Empty lists are omitted.
  */
-export function getTemplatedPolicies({ TemplatedPolicies }: JsonObject): JsonObject {
-  return TemplatedPolicies === undefined ? {} : { TemplatedPolicies };
+export function buildAclGrants(
+  flags: FlagSet,
+  stored: JsonObject = {},
+  isReplaced: (list: GrantList) => boolean = () => false,
+): JsonObject {
+  const fields = TOKEN_LISTS.flatMap((list) => {
+    const field = GRANT_LISTS[list];
+    const isKept = !flags.strings("clear").includes(list) && !isReplaced(list);
+    const entries = [
+      ...(isKept ? asJsonObjects(stored[field]) : []),
+      ...readGrants(flags, list),
+      ...readGrants(flags, list, APPEND_PREFIX),
+    ];
+    return entries.length === 0 ? [] : [[field, entries]];
+  });
+  return Object.fromEntries(fields);
 }
 
-export function areGrantsEmpty(grants: JsonObject): boolean {
-  return Object.values(grants).every((list) => Array.isArray(list) && list.length === 0);
+export function validateTemplateVariable(flags: FlagSet): string | undefined {
+  const variable = flags.string("var");
+  if (variable === "" || /^name:/i.test(variable)) return undefined;
+  return `Invalid -var ${JSON.stringify(variable)}: use name:VALUE`;
+}
+
+/** Returns the variables of a `-var` that `validateTemplateVariable` has accepted. */
+export function readTemplateVariables(flags: FlagSet): JsonObject {
+  return { Name: flags.string("var").slice("name:".length) };
 }

@@ -166,7 +166,7 @@ export const bindingRuleCreateCommand = createAclCreateCommand(RULE, {
   usage: "acl binding-rule create -method NAME [options]",
   help: "Creates a binding rule, which defines the permissions granted by logging in with an auth method.\n\n    $ kvorum acl binding-rule create -method staff -bind-type role -bind-name deployers -selector 'value.team==web'",
   flags: [...RULE_FLAGS, { name: "method", kind: "string", help: "Name of the auth method." }],
-  validate: (flags) => findMissingFlag(flags, "method"),
+  validate: (flags) => findMissingFlag(flags, "method") ?? validateBindVariable(flags),
   buildBody: (flags) => ({ AuthMethod: flags.string("method"), ...buildRuleBody(flags, {}) }),
 });
 
@@ -177,9 +177,16 @@ export const bindingRuleUpdateCommand = createAclUpdateCommand(RULE, {
     ...RULE_FLAGS,
     { name: "no-merge", kind: "bool", help: "Replaces everything but the ID and the auth method." },
   ],
-  validate: requireFlag("id", "update a binding rule"),
+  validate: (flags) =>
+    requireFlag("id", "update a binding rule")(flags) ?? validateBindVariable(flags),
   buildBody: buildRuleBody,
 });
+
+function validateBindVariable(flags: FlagSet): string | undefined {
+  const variable = flags.string("bind-vars");
+  if (variable === "" || /^name=/i.test(variable)) return undefined;
+  return `Invalid -bind-vars ${JSON.stringify(variable)}: use name=VALUE`;
+}
 
 function buildRuleBody(flags: FlagSet, before: JsonObject): JsonObject {
   const [name = "", ...value] = flags.string("bind-vars").split("=");

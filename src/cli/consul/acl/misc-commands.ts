@@ -4,13 +4,19 @@ import type { Command } from "../../command.ts";
 import { failCommand, runWithClient, withApiClient } from "../../command-helpers.ts";
 import { readSecretArgument, readTextArgument } from "../../input.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
-import { ACL_API_FLAGS, findMissingFlag } from "./resources.ts";
+import {
+  ACL_API_FLAGS,
+  findConflictingFlags,
+  findMissingFlag,
+  READ_ONLY_FLAGS,
+} from "./resources.ts";
 import { TOKEN_RESOURCE_KIND } from "./token.ts";
 
 export const aclBootstrapCommand: Command = {
   usage: "acl bootstrap [options] [FILE]",
   help: "Creates the initial management token, which has unrestricted access. It can be run only once.\nFILE, or - for standard input, contains the UUID to use as the token's secret.\n\n    $ kvorum acl bootstrap",
   api: ACL_API_FLAGS,
+  refusedFlags: READ_ONLY_FLAGS,
   flags: OUTPUT_FLAGS,
   run: runWithClient("Failed ACL bootstrapping", async (client, flags, terminal) => {
     const [file] = flags.rest;
@@ -41,6 +47,7 @@ export const setAgentTokenCommand: Command = {
   argumentMessages: { prefix: "Error! " },
   help: "Sets one of an agent's ACL tokens. It survives a restart in a cluster from `kvorum init`, or with\nacl.enable_token_persistence. TYPE is default (requests without a token), agent (the agent's internal operations),\nrecovery (access to the agent while no server is available), replication, dns, external_checks or\nconfig_file_service_registration. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
   api: ACL_API_FLAGS,
+  refusedFlags: [...READ_ONLY_FLAGS, "datacenter"],
   async run(flags, terminal) {
     const [kind = "", token = ""] = flags.rest;
     if (!AGENT_TOKEN_TYPES.has(kind)) return failCommand(terminal, "Unknown token type");
@@ -82,6 +89,8 @@ export const translateRulesCommand: Command = {
   ],
   async run(flags, terminal) {
     const [input = ""] = flags.rest;
+    const error = findConflictingFlags(flags, ["token-accessor", "token-secret"]);
+    if (error !== undefined) return failCommand(terminal, error);
     return withApiClient(
       { flags, terminal, errorPrefix: "Failed to translate rules" },
       async (client) => {
@@ -89,7 +98,7 @@ export const translateRulesCommand: Command = {
         const response = byToken
           ? await client.ask(
               "GET",
-              `/v1/acl/rules/translate/${flags.bool("token-secret") ? await lookUpAccessorId(input) : input}`,
+              `/v1/acl/rules/translate/${encodeURIComponent(flags.bool("token-secret") ? await lookUpAccessorId(input) : input)}`,
             )
           : await client.ask("POST", "/v1/acl/rules/translate", {
               body: await readTextArgument(input, terminal),
@@ -112,6 +121,7 @@ export const loginCommand: Command = {
   usage: "login -method NAME -bearer-token-file FILE -token-sink-file FILE [options]",
   help: "Exchanges a bearer token for an ACL token using an auth method, and writes the ACL token to a file.\n\n    $ kvorum login -method staff -bearer-token-file staff.jwt -token-sink-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  refusedFlags: READ_ONLY_FLAGS,
   flags: [
     {
       name: "bearer-token-file",
@@ -121,6 +131,7 @@ export const loginCommand: Command = {
     {
       name: "meta",
       kind: "strings",
+      isPair: true,
       value: "value",
       help: "Metadata to set on the token, as key=value. May be specified multiple times.",
     },
@@ -138,11 +149,7 @@ export const loginCommand: Command = {
       const bearer = (
         await readTextArgument(`@${flags.string("bearer-token-file")}`, terminal)
       ).trim();
-      const meta = Object.fromEntries(
-        flags
-          .strings("meta")
-          .map((pair) => [pair.split("=")[0] ?? "", pair.slice(pair.indexOf("=") + 1)]),
-      );
+      const meta = Object.fromEntries(flags.pairs("meta"));
       const token = await client.json("POST", "/v1/acl/login", {
         body: writeJson({ AuthMethod: flags.string("method"), BearerToken: bearer, Meta: meta }),
       });
@@ -160,6 +167,7 @@ export const logoutCommand: Command = {
   usage: "logout [options]",
   help: "Deletes the token used for the request. The token must have been created by login.\n\n    $ kvorum logout -token-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  refusedFlags: READ_ONLY_FLAGS,
   run: runWithClient("Error destroying token", async (client) => {
     await client.ask("POST", "/v1/acl/logout");
     return 0;

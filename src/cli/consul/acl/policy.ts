@@ -1,4 +1,7 @@
+import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
+import { runAllSteps } from "../../../lib/util/steps.ts";
+import { findRuleMistakes, formatRuleMistakes } from "../../../model/acl/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { FlagSet, FlagSpec } from "../../flags.ts";
 import { readTextArgument } from "../../input.ts";
@@ -37,6 +40,11 @@ const POLICY: AclResourceKind = {
 const POLICY_FLAGS: readonly FlagSpec[] = [
   { name: "description", kind: "string", help: "Description of the policy." },
   {
+    name: "literal-names",
+    kind: "bool",
+    help: "Accepts rules for names that really contain *, or that begin or end with a slash.",
+  },
+  {
     name: "rules",
     kind: "string",
     help: "Policy rules. Use @FILE to read a file, or - for standard input.",
@@ -60,7 +68,8 @@ export const policyCreateCommand = createAclCreateCommand(POLICY, {
     $ kvorum acl policy create -name web -rules 'service "web" { policy = "write" }'
     $ kvorum acl policy create -name readers -rules @readers.hcl`,
   flags: [...POLICY_FLAGS, createNameFlag(POLICY)],
-  validate: (flags) => (flags.string("name") ? undefined : "Missing require '-name' flag"),
+  validate: (flags) =>
+    flags.string("name") ? validateRuleFlags(flags) : "Missing require '-name' flag",
   buildBody,
 });
 
@@ -71,7 +80,7 @@ export const policyUpdateCommand = createAclUpdateCommand(POLICY, {
     ...POLICY_FLAGS,
     { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." },
   ],
-  validate: (flags) => validateSelector(POLICY, flags),
+  validate: (flags) => validateSelector(POLICY, flags) ?? validateRuleFlags(flags),
   buildBody,
 });
 
@@ -85,8 +94,24 @@ async function buildBody(
     Name: flags.string("name") || toDisplayText(kept["Name"]),
     Description: flags.string("description", toDisplayText(kept["Description"])),
     Datacenters: datacenters.length > 0 ? datacenters : (kept["Datacenters"] ?? []),
-    Rules: flags.has("rules")
-      ? await readTextArgument(flags.string("rules"), terminal)
-      : toDisplayText(kept["Rules"]),
+    Rules: flags.has("rules") ? await readRules(flags, terminal) : toDisplayText(kept["Rules"]),
   };
+}
+
+function validateRuleFlags(flags: FlagSet): string | undefined {
+  const isUnused = flags.bool("literal-names") && !flags.has("rules");
+  return isUnused ? "The option -literal-names needs -rules" : undefined;
+}
+
+/** Reads `-rules`. Rejects with `BadRequestError` if a rule cannot match what it appears to. */
+async function readRules(flags: FlagSet, terminal: Terminal): Promise<string> {
+  const rules = await readTextArgument(flags.string("rules"), terminal);
+  const mistakes = runAllSteps(findRuleMistakes(rules)).filter(
+    ({ kind }) => kind === "keyword" || !flags.bool("literal-names"),
+  );
+  if (mistakes.length === 0) return rules;
+  const advice = mistakes.some(({ kind }) => kind === "name")
+    ? "\nIf the names are meant exactly as written, add -literal-names"
+    : "";
+  throw new BadRequestError(formatRuleMistakes(mistakes) + advice);
 }

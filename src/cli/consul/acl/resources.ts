@@ -31,6 +31,9 @@ import {
 
 export const ACL_API_FLAGS: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 
+/** A write goes to the leader, and an update must not write back what a stale read returned. */
+export const READ_ONLY_FLAGS: readonly string[] = ["stale"];
+
 /** Describes a type of ACL resource for the generic list, read and delete commands. */
 export interface AclResourceKind {
   /** Subcommand name, such as `policy` in `acl policy`. */
@@ -61,6 +64,8 @@ function createSelectorFlags(kind: AclResourceKind): readonly FlagSpec[] {
     return [id, { name: "accessor-id", into: "id", kind: "string", help: "Same as -id." }];
   return kind.listedBy === "Name" ? [id, createNameFlag(kind)] : [id];
 }
+
+const SELECTORS = ["id", "name", "self"];
 
 /** Aliases that Consul's commands accept for built-in IDs. */
 const BUILT_IN: Readonly<Record<string, string>> = {
@@ -125,7 +130,7 @@ export function createAclReadCommand(
     api: ACL_API_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...createSelectorFlags(kind), ...extraFlags],
     run: runWithClient(`Error reading ${kind.name}`, async (client, flags, terminal) => {
-      const error = validateSelector(kind, flags);
+      const error = validateSelector(kind, flags) ?? findConflictingFlags(flags, SELECTORS);
       if (error !== undefined) return failCommand(terminal, error);
       const path = getPath?.(flags) ?? (await findResource(client, kind, flags)).path;
       return readAclResource(client, kind, path, { flags, terminal });
@@ -166,9 +171,10 @@ export function createAclDeleteCommand(kind: AclResourceKind): Command {
     usage: `acl ${kind.subcommand} delete [options]`,
     help: `Removes one ${kind.name}.`,
     api: ACL_API_FLAGS,
+    refusedFlags: READ_ONLY_FLAGS,
     flags: [NAMESPACE_FLAG, ...createSelectorFlags(kind)],
     run: runWithClient(`Error reading ${kind.name}`, async (client, flags, terminal) => {
-      const error = validateSelector(kind, flags);
+      const error = validateSelector(kind, flags) ?? findConflictingFlags(flags, SELECTORS);
       if (error !== undefined) return failCommand(terminal, error);
       const { key, path } = await findResource(client, kind, flags);
       await client.ask("DELETE", path);
@@ -179,7 +185,7 @@ export function createAclDeleteCommand(kind: AclResourceKind): Command {
 }
 
 interface AclWriteCommand extends Required<Pick<Command, "usage" | "help" | "flags">> {
-  /** Returns Consul's message if a required flag is missing. */
+  /** Returns a message if a required flag is missing, or if a flag would have no effect. */
   validate(flags: FlagSet): string | undefined;
   /** Builds the request. `kept` has the stored fields that apply unless a flag replaces them. */
   buildBody(flags: FlagSet, kept: JsonObject, terminal: Terminal): JsonObject | Promise<JsonObject>;
@@ -189,6 +195,7 @@ export function createAclCreateCommand(kind: AclResourceKind, spec: AclWriteComm
   return {
     ...spec,
     api: ACL_API_FLAGS,
+    refusedFlags: READ_ONLY_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...spec.flags],
     async run(flags, terminal) {
       const error = spec.validate(flags);
@@ -211,6 +218,7 @@ export function createAclUpdateCommand(
   return {
     ...spec,
     api: ACL_API_FLAGS,
+    refusedFlags: READ_ONLY_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...createSelectorFlags(kind), ...spec.flags],
     run: runWithClient(`Error reading ${kind.name}`, async (client, flags, terminal) => {
       const error = spec.validate(flags);
@@ -218,8 +226,12 @@ export function createAclUpdateCommand(
       const { path } = await findResource(client, kind, flags);
       const stored = action === "" ? asJsonObject(await client.json("GET", path)) : {};
       const kept = flags.bool("no-merge") ? { Name: stored["Name"], Type: stored["Type"] } : stored;
-      const body = writeJson(await spec.buildBody(flags, kept, terminal));
-      const row = await client.json("PUT", path + action, { body });
+      const write = async () => {
+        const body = writeJson(await spec.buildBody(flags, kept, terminal));
+        return client.json("PUT", path + action, { body });
+      };
+      const verb = action === "" ? "update" : action.slice(1);
+      const row = await write().catch(failAs(`Failed to ${verb} ${kind.name}`));
       return printAclResource(row, kind.layout, { flags, terminal });
     }),
   };
@@ -235,6 +247,12 @@ export function requireFlag(name: string, task: string): AclWriteCommand["valida
 export function findMissingFlag(flags: FlagSet, ...names: readonly string[]): string | undefined {
   const missing = names.find((name) => flags.string(name) === "");
   return missing && `Missing required '-${missing}' flag`;
+}
+
+/** Returns a message if more than one of some mutually exclusive flags is set. */
+export function findConflictingFlags(flags: FlagSet, names: readonly string[]): string | undefined {
+  const [first, second] = names.filter((name) => flags.bool(name) || flags.string(name));
+  return second && `Specify only one of -${first} and -${second}`;
 }
 
 async function findResource(

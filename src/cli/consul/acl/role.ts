@@ -1,8 +1,14 @@
-import { asJsonObjects, type JsonObject } from "../../../lib/util/json.ts";
-import { mapValues } from "../../../lib/util/objects.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
 import type { FlagSet, FlagSpec } from "../../flags.ts";
 import { formatAclGrantLines, formatAclMetadataLines, toDisplayText } from "./format.ts";
-import { ACL_GRANT_FLAGS, areGrantsEmpty, buildAclGrants, getTemplatedPolicies } from "./grants.ts";
+import {
+  ACL_GRANT_FLAGS,
+  buildAclGrants,
+  createClearFlag,
+  hasGrantFlags,
+  ROLE_LISTS,
+  validateGrantFlags,
+} from "./grants.ts";
 import {
   type AclResourceKind,
   createAclCreateCommand,
@@ -52,30 +58,30 @@ export const roleCreateCommand = createAclCreateCommand(ROLE, {
   flags: [...COMMON_FLAGS, createNameFlag(ROLE)],
   validate(flags) {
     if (flags.string("name") === "") return "Missing require '-name' flag";
-    return areGrantsEmpty(buildAclGrants(flags))
-      ? "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once"
-      : undefined;
+    return hasGrantFlags(flags)
+      ? validateGrantFlags(flags, ROLE_LISTS)
+      : "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once";
   },
   buildBody,
 });
 
 export const roleUpdateCommand = createAclUpdateCommand(ROLE, {
   usage: "acl role update -id ID [options]",
-  help: "Updates a role. The specified policies and identities are added to the existing ones unless -no-merge is set.\n\n    $ kvorum acl role update -id 160d274d -policy-name readers",
+  help: "Updates a role. The specified policies and identities are added to the existing ones. -clear first empties one list, and -no-merge all fields.\n\n    $ kvorum acl role update -id 160d274d -policy-name readers",
   flags: [
     ...COMMON_FLAGS,
+    createClearFlag(ROLE_LISTS),
     { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." },
   ],
-  validate: requireFlag("id", "update a role"),
+  validate: (flags) =>
+    requireFlag("id", "update a role")(flags) ?? validateGrantFlags(flags, ROLE_LISTS),
   buildBody,
 });
 
 function buildBody(flags: FlagSet, kept: JsonObject): JsonObject {
-  const { Roles: _none, ...grants } = buildAclGrants(flags);
   return {
     Name: flags.string("name") || toDisplayText(kept["Name"]),
     Description: flags.string("description", toDisplayText(kept["Description"])),
-    ...getTemplatedPolicies(kept),
-    ...mapValues(grants, (added, name) => [...asJsonObjects(kept[name]), ...asJsonObjects(added)]),
+    ...buildAclGrants(flags, kept),
   };
 }

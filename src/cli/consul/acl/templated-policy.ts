@@ -4,7 +4,11 @@ import { failCommand, printResult, runWithClient, withApiClient } from "../../co
 import type { FlagSpec } from "../../flags.ts";
 import { LENIENT_FORMAT_FLAG } from "../../json-format.ts";
 import { type AclResourceLayout, OUTPUT_FLAGS, printAclResource, toDisplayText } from "./format.ts";
-import { parseTemplateVariables, TEMPLATE_VARIABLE_FLAG } from "./grants.ts";
+import {
+  readTemplateVariables,
+  TEMPLATE_VARIABLE_FLAG,
+  validateTemplateVariable,
+} from "./grants.ts";
 import { ACL_API_FLAGS } from "./resources.ts";
 
 const NAME_FLAG: FlagSpec = {
@@ -68,11 +72,13 @@ export const templatedPolicyPreviewCommand: Command = {
   flags: [NAME_FLAG, TEMPLATE_VARIABLE_FLAG, LENIENT_FORMAT_FLAG],
   async run(flags, terminal) {
     if (flags.string("name") === "") return failCommand(terminal, MISSING_NAME);
+    const error = validateTemplateVariable(flags);
+    if (error !== undefined) return failCommand(terminal, error);
     return withApiClient(
       { flags, terminal, errorPrefix: "Failed to generate the templated policy preview" },
       async (client) => {
         const path = `/v1/acl/templated-policy/preview/${encodeURIComponent(flags.string("name"))}`;
-        const body = writeJson(parseTemplateVariables(flags));
+        const body = writeJson(readTemplateVariables(flags));
         const row = await client.json("POST", path, { body });
         return printAclResource(row, PREVIEW_LAYOUT, { flags, terminal });
       },

@@ -1,4 +1,5 @@
 import { parseJsonTime } from "../../../lib/platform/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
 import { asJsonObjects, type JsonObject } from "../../../lib/util/json.ts";
 import type { FlagSet, FlagSpec } from "../../flags.ts";
 import { readSecretArgument } from "../../input.ts";
@@ -10,11 +11,16 @@ import {
 } from "./format.ts";
 import {
   ACL_GRANT_FLAGS,
-  areGrantsEmpty,
+  APPEND_PREFIX,
   buildAclGrants,
-  getTemplatedPolicies,
+  createClearFlag,
+  type GrantList,
+  hasGrantFlags,
   ROLE_FLAGS,
+  readGrants,
   TEMPLATE_VARIABLE_FLAG,
+  TOKEN_LISTS,
+  validateGrantFlags,
 } from "./grants.ts";
 import {
   type AclResourceKind,
@@ -116,31 +122,29 @@ export const tokenCreateCommand = createAclCreateCommand(TOKEN_RESOURCE_KIND, {
     },
   ],
   validate: (flags) =>
-    areGrantsEmpty(buildAclGrants(flags))
-      ? "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once"
-      : undefined,
-  buildBody: async (flags, _kept, terminal) => ({
-    ...(flags.has("accessor") ? { AccessorID: flags.string("accessor") } : {}),
-    ...(flags.has("secret")
-      ? { SecretID: await readSecretArgument(flags.string("secret"), terminal) }
-      : {}),
-    ...(flags.has("expires-ttl") ? { ExpirationTTL: flags.string("expires-ttl") } : {}),
-    Description: flags.string("description"),
-    Local: flags.bool("local"),
-    ...buildAclGrants(flags),
-  }),
+    hasGrantFlags(flags)
+      ? validateGrantFlags(flags, TOKEN_LISTS)
+      : "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once",
+  async buildBody(flags, _kept, terminal) {
+    const ids = {
+      accessor: flags.string("accessor"),
+      secret: await readSecretArgument(flags.string("secret"), terminal),
+    };
+    // The server would generate an empty ID, although the caller means to choose it.
+    for (const [name, id] of Object.entries(ids))
+      if (flags.has(name) && id === "")
+        throw new BadRequestError(`-${name} is empty. To get a random ID, omit it`);
+    return {
+      ...(flags.has("accessor") ? { AccessorID: ids.accessor } : {}),
+      ...(flags.has("secret") ? { SecretID: ids.secret } : {}),
+      ...(flags.has("expires-ttl") ? { ExpirationTTL: flags.string("expires-ttl") } : {}),
+      Description: flags.string("description"),
+      Local: flags.bool("local"),
+      ...buildAclGrants(flags),
+    };
+  },
 });
 
-/** Maps each list field to the flag that merges it with the token's existing values. */
-const MERGE_FLAGS = {
-  Policies: "merge-policies",
-  Roles: "merge-roles",
-  ServiceIdentities: "merge-service-identities",
-  NodeIdentities: "merge-node-identities",
-  TemplatedPolicies: "merge-templated-policies",
-} as const;
-
-const APPEND_PREFIX = "append-";
 const APPEND_FLAGS = [...ACL_GRANT_FLAGS, ...ROLE_FLAGS]
   .filter((flag) => flag !== TEMPLATE_VARIABLE_FLAG)
   .map((flag) => ({
@@ -149,46 +153,52 @@ const APPEND_FLAGS = [...ACL_GRANT_FLAGS, ...ROLE_FLAGS]
     help: `Like -${flag.name}, but adds to the token's existing grants.`,
   }));
 
-/**
- * Returns the token's updated policies, roles and identities. If any -append flag is used, each
- * list keeps its existing entries unless another flag replaces that list.
- */
-function buildUpdatedGrants(before: JsonObject, flags: FlagSet): JsonObject {
-  const specified = buildAclGrants(flags);
-  const appended = buildAclGrants(flags, APPEND_PREFIX);
-  const isAppending = !areGrantsEmpty(appended);
-  const lists = Object.entries(MERGE_FLAGS)
-    .filter(([field]) => field in specified || field in appended)
-    .map(([field, mergeFlag]) => {
-      const replacements = asJsonObjects(specified[field]);
-      const keepsExisting = flags.bool(mergeFlag) || (isAppending && replacements.length === 0);
-      const existing = keepsExisting ? asJsonObjects(before[field]) : [];
-      return [field, [...existing, ...replacements, ...asJsonObjects(appended[field])]];
-    });
-  return Object.fromEntries(lists);
+/** Reports whether an update discards the entries that a token has in a list. */
+function isListReplaced(flags: FlagSet, list: GrantList): boolean {
+  const isSet = readGrants(flags, list).length > 0 && !flags.bool(`merge-${list}`);
+  return isSet || flags.strings("clear").includes(list);
+}
+
+function validateUpdate(flags: FlagSet): string | undefined {
+  const isExtended = (list: GrantList): boolean =>
+    flags.bool(`merge-${list}`) || readGrants(flags, list, APPEND_PREFIX).length > 0;
+  const conflict = TOKEN_LISTS.find((list) => isListReplaced(flags, list) && isExtended(list));
+  if (conflict === undefined) return validateGrantFlags(flags, TOKEN_LISTS);
+  return `Cannot both replace the token's ${conflict.replace("-", " ")} and add to them. To keep the existing ones, use only the -append options`;
 }
 
 export const tokenUpdateCommand = createAclUpdateCommand(TOKEN_RESOURCE_KIND, {
   usage: "acl token update -id ID [options]",
-  help: "Updates a token. Its policies, roles and identities are replaced with the specified ones unless a -merge or -append flag is set.\n\n    $ kvorum acl token update -id 2ca6a8ee -merge-policies -policy-name readers",
+  help: "Updates a token. Unspecified fields keep their values. An option such as -policy-name replaces that one list, its -append form adds to it, and -clear empties it.\n\n    $ kvorum acl token update -id 2ca6a8ee -append-policy-name readers\n    $ kvorum acl token update -id 2ca6a8ee -clear roles",
   flags: [
     ...TOKEN_FLAGS,
     ...APPEND_FLAGS,
-    ...Object.values(MERGE_FLAGS).map(
-      (name): FlagSpec => ({
-        name,
+    ...TOKEN_LISTS.map(
+      (list): FlagSpec => ({
+        name: `merge-${list}`,
         kind: "bool",
-        help: `Adds to the token's ${name.slice(6).replaceAll("-", " ")} instead of replacing them.`,
+        help: `Adds to the token's ${list.replace("-", " ")} instead of replacing them.`,
       }),
     ),
+    createClearFlag(TOKEN_LISTS),
+    {
+      name: "upgrade-legacy",
+      kind: "bool",
+      help: "Deletes the rules of a legacy token, which then has only its policies, roles and identities.",
+    },
   ],
-  validate: requireFlag("id", "update a token"),
-  buildBody: (flags, kept) => ({
-    Description: flags.string("description", toDisplayText(kept["Description"])),
-    Local: kept["Local"] ?? false,
-    ...getTemplatedPolicies(kept),
-    ...buildUpdatedGrants(kept, flags),
-  }),
+  validate: (flags) => requireFlag("id", "update a token")(flags) ?? validateUpdate(flags),
+  buildBody(flags, kept) {
+    if (toDisplayText(kept["Rules"]) !== "" && !flags.bool("upgrade-legacy"))
+      throw new BadRequestError(
+        "an update would delete this legacy token's own rules. To replace them with policies, add -upgrade-legacy",
+      );
+    return {
+      Description: flags.string("description", toDisplayText(kept["Description"])),
+      Local: kept["Local"] ?? false,
+      ...buildAclGrants(flags, kept, (list) => isListReplaced(flags, list)),
+    };
+  },
 });
 
 export const tokenCloneCommand = createAclUpdateCommand(TOKEN_RESOURCE_KIND, {

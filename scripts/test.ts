@@ -9,7 +9,6 @@ import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { buildOldRelease } from "../test/support/old-builds.ts";
 import { writeBundles } from "./test/bundle.ts";
-import { applyExpectedFailures, prepareContractJobs } from "./test/contract/pass.ts";
 import { formatDuration, readDurations } from "./test/durations.ts";
 import { explainEmptyRun, OTHER_SUITE_HINTS } from "./test/empty-run.ts";
 import { findTestFiles, isE2eFile, planCommand, planPass } from "./test/jobs.ts";
@@ -46,10 +45,6 @@ const plannedJobs =
   passes.length === 0
     ? planCommand(files, suite, isFiltered)
     : passes.flatMap((pass) => planPass(files, pass));
-if (passes.includes("contract")) {
-  ensureBuilt();
-  plannedJobs.push(...(await prepareContractJobs(ROOT, words)));
-}
 if (plannedJobs.length === 0) failEmptyRun();
 if (!(minJobs >= 1)) {
   console.error("--jobs must be a positive number");
@@ -72,7 +67,7 @@ if (bundledJobs.length < plannedJobs.length || sources.has(PROGRAMS_MODULE)) ens
 const runOptions: RunOptions = { root: ROOT, bundleDirectory, namePattern: options.name };
 const results: JobResult[] = [];
 await runPool(plannedJobs, { cores, minJobs, maxJobs, durations: readDurations() }, async (job) => {
-  const result = applyExpectedFailures(await runJob(job, runOptions), options.name !== undefined);
+  const result = await runJob(job, runOptions);
   results.push(result);
   printJob(result, `[${results.length}/${plannedJobs.length}]`);
 });

@@ -73,7 +73,7 @@ function createPlugin(root: string, jobs: readonly Job[], sources: Set<string>):
       onResolve({ filter: /^job:/ }, ({ path }) => ({ path, namespace: "job" }));
       onLoad({ filter: /^job:/, namespace: "job" }, ({ path }) => {
         const job = jobs.find(({ name }) => path === `job:${name}`);
-        const files = job?.files.map((file) => resolve(job.root ?? root, file)) ?? [];
+        const files = job?.files.map((file) => resolve(root, file)) ?? [];
         const imports = files.map((file) => `import ${JSON.stringify(file)};`);
         return { contents: imports.join("\n"), resolveDir: root };
       });

@@ -8,14 +8,12 @@ export type Suite = "unit" | "e2e";
 export interface Job {
   /** Identifies the job in the output and in the record of durations. */
   readonly name: string;
-  /** A filtered run (`all`) and the contract run both the quick and the slow tests of a file. */
-  readonly suite: Suite | "all" | "contract";
+  /** A filtered run (`all`) runs both the quick and the slow tests of a file. */
+  readonly suite: Suite | "all";
   /** Whether the job consists of unit test files, which run from a bundle. */
   readonly isBundled: boolean;
   /** Paths relative to the repository. */
   readonly files: readonly string[];
-  /** The copy of an earlier release that contains the files, instead of the repository. */
-  readonly root?: string;
   /** The major version of Node to use instead of the runner's, together with the old engine. */
   readonly nodeVersion?: number;
 }

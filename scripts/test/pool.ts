@@ -65,6 +65,5 @@ export function hasRoomFor(
 }
 
 function getDuration({ name }: NamedJob, { durations }: PoolOptions): Duration {
-  // A file of the previous release takes about as long as its current version.
-  return durations.get(name.replace(/@contract$/, "")) ?? UNKNOWN_DURATION;
+  return durations.get(name) ?? UNKNOWN_DURATION;
 }

@@ -8,7 +8,6 @@ import { PASSES, type Pass, resolvePasses } from "./passes.ts";
 /** The contents of the passes that run no test file of this checkout. */
 const DESCRIPTIONS: Partial<Record<Pass, string>> = {
   lint: "Biome, knip, tsc",
-  contract: "the previous release's tests",
 };
 
 try {

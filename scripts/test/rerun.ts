@@ -7,7 +7,6 @@ import { isE2eFile, type Job } from "./jobs.ts";
 /** Returns the command that repeats a failure. An unbundled file runs whole, in its own order. */
 export function formatRerunCommand(job: Job, title: string): string {
   const [file = ""] = job.files;
-  if (job.suite === "contract") return `npm run test:e2e -- --pass contract ${file}`;
   if (!job.isBundled) return `${isE2eFile(file) ? "npm run test:e2e" : "npm test"} -- ${file}`;
   let path = file;
   while (path !== "." && !job.files.every((other) => other.startsWith(path)))

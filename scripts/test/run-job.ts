@@ -79,7 +79,7 @@ export async function runJob(job: Job, options: RunOptions): Promise<JobResult> 
   ];
   const outputFd = openSync(outputFile, "a");
   const child = spawn(node, args, {
-    cwd: job.root ?? root,
+    cwd: root,
     stdio: ["ignore", outputFd, outputFd],
     env: createEnvironment(job, node),
     timeout: JOB_TIMEOUT_MS,

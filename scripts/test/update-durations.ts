@@ -23,7 +23,7 @@ for (const log of process.argv.slice(2)) {
 const jobNames = new Set(PASSES.flatMap((pass) => planPass(files, pass)).map(({ name }) => name));
 writeDurations(new Map([...durations].filter(([name]) => jobNames.has(name))));
 
-for (const pass of PASSES.filter((each) => each !== "lint" && each !== "contract")) {
+for (const pass of PASSES.filter((each) => each !== "lint")) {
   const jobs = planPass(files, pass);
   const recorded = jobs.flatMap(({ name }) => durations.get(name) ?? []);
   const total = formatDuration({

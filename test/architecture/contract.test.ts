@@ -1,71 +1,61 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { applyExpectedFailures } from "../../scripts/test/contract/pass.ts";
-import { findProofError } from "../../scripts/test/contract/proof.ts";
-import type { Job } from "../../scripts/test/jobs.ts";
-import type { TestResult } from "../../scripts/test/run-job.ts";
-import { ROOT } from "./files.ts";
+import { applyExpectedFailure, hasUpgradeStep } from "../e2e/contract/released-pages.ts";
+import { checkStep, parseSections } from "../e2e/guides/page.ts";
 
-const JOB: Job = { name: "a", suite: "contract", isBundled: false, files: ["a.test.ts"] };
-const EXPECTED = [
-  {
-    file: "a.test.ts",
-    title: "listed",
-    wrongResult: "A write was lost",
-    proof: { kind: "lost", data: "A key" },
-  } as const,
-];
+const fence = (...commands: readonly string[]): string =>
+  ["```console", ...commands.map((command) => `$ ${command}`), "```", ""].join("\n");
+const PAGE = `# Guide\n## First\n${fence("put a", "put b", "get")}## Second\n${fence("put a")}`;
+const ENTRY = { page: "guide.md", section: "First", command: "put a", upgradeStep: "" };
+const CHANGELOG = `# Changelog
+## 2.0.0
+### Upgrade steps
+- Add the
+  flag.
+### Features
+- A new command.
+## 1.0.0
+### Upgrade steps
+- An earlier step.
+`;
 
-function listFailures(
-  statuses: Readonly<Record<string, TestResult["status"]>>,
-  { job = JOB, isPartial = false } = {},
-): string[] {
-  const tests = Object.entries(statuses).map(([name, status]) => ({
-    name,
-    status,
-    detail: "",
-    durationMs: 0,
-  }));
-  const result = { job, tests, output: "", wallSeconds: 0, cpuSeconds: 0 };
-  const judged = applyExpectedFailures(result, isPartial, EXPECTED).tests;
-  return judged.filter(({ status }) => status === "failed").map(({ name }) => name);
+/** Follows the page, in which these commands fail. Returns the commands that ran. */
+async function follow(changes: object, failing: readonly string[]): Promise<string[]> {
+  const commands: string[] = [];
+  const sections = applyExpectedFailure(parseSections(PAGE), { ...ENTRY, ...changes });
+  for (const step of sections.flatMap(({ steps }) => steps))
+    await checkStep(step, async () => {
+      assert(step.kind === "command");
+      commands.push(step.command);
+      if (failing.includes(step.command)) throw new Error(`${step.command} failed`);
+    });
+  return commands;
 }
 
 describe("an expected failure of the contract", () => {
-  it("excuses only the test with its title", () => {
-    assert.deepEqual(listFailures({ listed: "failed", other: "failed" }), ["other"]);
+  it("lets the page continue after its remedy", async () => {
+    const commands = await follow({ command: "put b", remedy: fence("put -new b") }, ["put b"]);
+    assert.deepEqual(commands, ["put a", "put b", "put -new b", "get", "put a"]);
   });
 
-  it("excuses no test of another file, or of this version", () => {
-    const jobs: Job[] = [
-      { ...JOB, files: ["b.test.ts"] },
-      { ...JOB, suite: "e2e" },
-    ];
-    for (const job of jobs)
-      assert.deepEqual(listFailures({ listed: "failed" }, { job }), ["listed"]);
+  it("excuses no other command, no other section, and not its remedy", async () => {
+    await assert.rejects(follow({}, ["put a", "put b"]), /put b failed/);
+    await assert.rejects(follow({}, ["put a"]), /put a failed/);
+    await assert.rejects(follow({ remedy: fence("fix") }, ["put a", "fix"]), /fix failed/);
   });
 
-  it("needs a quote that the release has, or the name of the data", () => {
-    const path = "docs/architecture.md";
-    const check = (quote: string, at = path) =>
-      findProofError({ kind: "manual", path: at, quote }, ROOT);
-    assert.equal(check("# Architecture This page"), undefined);
-    for (const quote of ["An invented sentence", " "]) assert.match(`${check(quote)}`, /the quote/);
-    for (const at of ["docs/none.md", "package.json"])
-      assert.match(`${check("a", at)}`, /no manual/);
-    assert.match(
-      `${findProofError({ kind: "recording", path, quote: "a" }, ROOT)}`,
-      /no recording/,
+  it("is an error once its command works", () => assert.rejects(follow({}, []), /works as shown/));
+
+  it("is an error unless it selects exactly one command", async () => {
+    for (const changes of [{ command: "put" }, { command: "delete" }, { section: "Third" }])
+      await assert.rejects(follow(changes, []), /must select one command/);
+  });
+
+  it("needs a quote from the upgrade steps of its own version", () => {
+    const quotes = ["Add the flag", "A new command", "An earlier step", "Upgrade steps", " "];
+    assert.deepEqual(
+      quotes.filter((quote) => hasUpgradeStep(CHANGELOG, "2.0.0", quote)),
+      ["Add the flag"],
     );
-    assert.match(`${findProofError({ kind: "exposed", data: "" }, ROOT)}`, /exposed data/);
-  });
-
-  it("is an error once its test passes", () => {
-    assert.deepEqual(listFailures({ listed: "passed" }, { isPartial: true }), ["listed"]);
-  });
-
-  it("is an error if its test does not run, unless titles are filtered", () => {
-    assert.deepEqual(listFailures({ other: "passed" }), ["listed"]);
-    assert.deepEqual(listFailures({ other: "passed" }, { isPartial: true }), []);
   });
 });

@@ -1,4 +1,4 @@
-import { execFile } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
 import { homedir } from "node:os";
@@ -79,7 +79,7 @@ export async function buildOldRelease(build: OldBuild): Promise<string | undefin
   try {
     const cwd = join(staging, "build");
     await mkdir(cwd);
-    await extractOldRelease(build, cwd);
+    await extractCommit(commit, cwd);
     const env = { NODE_EXTRA_CA_CERTS: process.env["KVORUM_TEST_NPM_CA_CERTS"], ...process.env };
     await run("npm", ["ci", "--ignore-scripts", "--include=dev", "--prefer-offline"], { cwd, env });
     await run("npm", ["run", "--silent", "build"], { cwd });
@@ -92,11 +92,21 @@ export async function buildOldRelease(build: OldBuild): Promise<string | undefin
   }
 }
 
-/** Writes a release's files into an existing directory. Rejects if the clone lacks the commit. */
-export async function extractOldRelease(build: OldBuild, directory: string): Promise<void> {
-  const commit = COMMITS[build];
-  if (!(await hasCommit(commit)))
-    throw new Error(`The git history lacks commit ${commit}. Run: git fetch --unshallow`);
+/** Returns the paths of a release's files in a directory. Throws if the clone lacks the commit. */
+export function listOldFiles(build: OldBuild, directory: string): readonly string[] {
+  return runGit("ls-tree", "--name-only", COMMITS[build], `${directory}/`).trim().split("\n");
+}
+
+/** Returns the text of a release's file. Throws if the clone lacks the commit. */
+export function readOldFile(build: OldBuild, path: string): string {
+  return runGit("show", `${COMMITS[build]}:${path}`);
+}
+
+function runGit(...args: readonly string[]): string {
+  return execFileSync("git", args, { cwd: ROOT, encoding: "utf8" });
+}
+
+async function extractCommit(commit: string, directory: string): Promise<void> {
   const archive = join(directory, "source.tar");
   await run("git", ["archive", "--output", archive, commit], { cwd: ROOT });
   await run("tar", ["-xf", archive], { cwd: directory });

@@ -1,14 +1,12 @@
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { until } from "../../support/until.ts";
-import { buildBusyboxArchive, missingForDocker, oldEngineProgram } from "../docker/daemon.ts";
+import { missingForDocker } from "../docker/daemon.ts";
+import { CLUSTER_STORE_ENGINE, followClusterStoreGuide } from "./cluster-store.ts";
 import { Lab } from "./lab.ts";
 
 const MISSING = missingForDocker();
-// Without the variable, this build sometimes connects to the store from a container's namespace.
-const ENGINE = ["env", "_OVERLAY_HOST_MODE=1", oldEngineProgram(), "--userland-proxy=false"];
 
 describe("Docker with Kvorum as its cluster store", { timeout: 400_000 }, () => {
   let lab: Lab;
@@ -16,11 +14,8 @@ describe("Docker with Kvorum as its cluster store", { timeout: 400_000 }, () => 
 
   it("works as written in the guide", async (t) => {
     if (MISSING) return cannotRun(t, MISSING);
-    lab = new Lab(3, ENGINE);
-    const image = join(lab.directory, "busybox.tar");
-    await Promise.all([lab.boot(), buildBusyboxArchive(image)]);
-    for (const { host } of lab.machines) await host.engine("import", image, "busybox");
-    await lab.follow("docs/guides/docker-cluster-store.md");
+    lab = new Lab(3, CLUSTER_STORE_ENGINE);
+    await followClusterStoreGuide(lab);
   });
 
   it("assigns unique addresses to concurrent containers, also after the store is killed", async (t) => {

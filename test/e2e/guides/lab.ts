@@ -1,13 +1,19 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { quoteShellWord } from "../../../src/lib/util/shell.ts";
-import { readProjectFile } from "../../architecture/files.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { verifyHosts } from "../docker/host.ts";
 import { Machine } from "./machine.ts";
-import { type CommandStep, matchesOutput, parseSections, type Step } from "./page.ts";
+import {
+  type CommandStep,
+  checkStep,
+  matchesOutput,
+  type PageReader,
+  readCurrentPage,
+  type Step,
+} from "./page.ts";
 
 /** These commands show values only on a terminal, which is where a reader types them. */
 const PRINTS_PLAN = /kvorum kv (apply|import|restore|undo) /;
@@ -22,6 +28,7 @@ export class Lab implements AsyncDisposable {
   /** A machine for servers outside the cluster. `boot` does not start it. */
   readonly outside: Machine;
   readonly #network: Network;
+  readonly #readPage: PageReader;
   /** The tokens that `kvorum init` has printed: for managers, and then for workers. */
   #joinTokens: readonly string[] = [];
   /** The token that `kvorum init` or `kvorum acl token clone` has last printed. */
@@ -31,7 +38,8 @@ export class Lab implements AsyncDisposable {
   #token = "";
 
   /** `engine` is the command that starts Docker Engine on each machine. */
-  constructor(size: number, engine?: readonly string[]) {
+  constructor(size: number, engine?: readonly string[], readPage = readCurrentPage) {
+    this.#readPage = readPage;
     this.#network = new Network(size + 1, { isolated: true });
     const machines = this.#network.hosts.map(
       ({ namespace }, at) =>
@@ -84,7 +92,7 @@ export class Lab implements AsyncDisposable {
     afterSection: Readonly<Record<string, () => Promise<void>>> = {},
     endTitle?: string,
   ): Promise<void> {
-    const all = parseSections(readProjectFile(path));
+    const all = this.#readPage(path);
     const end = all.findIndex(({ title }) => title === endTitle);
     const sections = (end === -1 ? all : all.slice(0, end)).filter(({ steps }) => steps.length > 0);
     assert.notEqual(sections.length, 0, `${path} has no commands`);
@@ -93,7 +101,7 @@ export class Lab implements AsyncDisposable {
       assert.ok(titles.includes(title), `${path} has no commands under "${title}"`);
     try {
       for (const { title, steps } of sections) {
-        for (const step of steps) await this.#followStep(step);
+        for (const step of steps) await checkStep(step, () => this.#followStep(step));
         await afterSection[title]?.();
       }
     } catch (error) {

@@ -1,5 +1,6 @@
 // Extracts the files and commands from a page of the manual. README.md describes the notation.
 import assert from "node:assert/strict";
+import { readProjectFile } from "../../architecture/files.ts";
 
 interface FileStep {
   readonly kind: "file";
@@ -16,14 +17,21 @@ export interface CommandStep {
   readonly command: string;
   readonly output: string;
   readonly flags: readonly string[];
+  /** Set if the command is from an earlier release's page, and must no longer work as shown. */
+  readonly isBroken?: true;
 }
 
 export type Step = FileStep | CommandStep;
 
-interface Section {
+export interface Section {
   readonly title: string;
   readonly steps: readonly Step[];
 }
+
+/** Returns the sections of a page, in one version of the manual. */
+export type PageReader = (path: string) => readonly Section[];
+
+export const readCurrentPage: PageReader = (path) => parseSections(readProjectFile(path));
 
 /** Splits a page at the headings below its title. */
 export function parseSections(page: string): readonly Section[] {
@@ -32,7 +40,7 @@ export function parseSections(page: string): readonly Section[] {
     .map((text) => ({ title: text.slice(0, text.indexOf("\n")), steps: parseSteps(text) }));
 }
 
-function parseSteps(page: string): readonly Step[] {
+export function parseSteps(page: string): readonly Step[] {
   const blocks = [...page.matchAll(/^```(\w[^\n]*)\n(.*?)^```$/gms)];
   return blocks.flatMap(([, fence = "", text = ""]): readonly Step[] => {
     const path = / file=(\S+)/.exec(fence)?.[1];
@@ -48,6 +56,12 @@ function parseCommand(text: string, flags: readonly string[]): CommandStep {
   const [, prompt, command = "", output = ""] =
     /^([\w-]*)\$ (.*?)(?<!\\)\n(.*)$/s.exec(text) ?? assert.fail(`No prompt in: ${text}`);
   return { kind: "command", target: prompt || "node-1", command, output, flags };
+}
+
+/** Runs a step with `run`. If the step is broken, rejects unless `run` does. */
+export async function checkStep(step: Step, run: () => Promise<void>): Promise<void> {
+  if (step.kind === "file" || !step.isBroken) return run();
+  await assert.rejects(run, `"${step.command}" works as shown. Remove its expected failure`);
 }
 
 /** Reports whether a command has printed what the page shows. */

@@ -1,6 +1,7 @@
 // Divides the checks into named passes. See test/README.md.
 import {
   OLD_BUILDS,
+  OLDER_FORMAT_BUILD,
   OLDEST_PEER_BUILD,
   type OldBuild,
   PREVIOUS_BUILD,
@@ -89,7 +90,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
 
 /** The earlier releases to build before a pass starts. */
 export const REQUIRED_BUILDS: Partial<Record<Pass, readonly OldBuild[]>> = {
-  upgrade: [UNSUPPORTED_PEER_BUILD, OLDEST_PEER_BUILD, PREVIOUS_BUILD],
+  upgrade: [OLDER_FORMAT_BUILD, UNSUPPORTED_PEER_BUILD, OLDEST_PEER_BUILD, PREVIOUS_BUILD],
   compatibility: OLD_BUILDS,
 };
 

@@ -16,6 +16,7 @@ import {
   getCaller,
   getMethodFlow,
   getWriteId,
+  LOG_VERSION,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
@@ -379,8 +380,8 @@ function findVersionError(
   { leadership, logVersions, raft, rpc }: ServerContext,
   method: MethodName,
 ): KvorumError | undefined {
-  if (logVersions.hasMinimum || leadership.view.leader !== undefined || isLocalMethod(method))
-    return undefined;
+  const isUpgraded = logVersions.common >= LOG_VERSION;
+  if (isUpgraded || leadership.view.leader !== undefined || isLocalMethod(method)) return undefined;
   const advice = rpc.outdatedServers.findAdvice(raft.status().configuration.servers);
   if (advice === undefined) return undefined;
   return new KvorumError("unavailable", advice, { detail: UPGRADE_REQUIRED_DETAIL });

@@ -37,6 +37,8 @@ export const PREVIOUS_BUILD: OldBuild = "0.8.0";
 export const OLDEST_PEER_BUILD: OldBuild = "0.8.0";
 /** The newest build whose servers cannot. */
 export const UNSUPPORTED_PEER_BUILD: OldBuild = "0.7.0";
+/** The newest build that also has an older data format than `OLDEST_PEER_BUILD`. */
+export const OLDER_FORMAT_BUILD: OldBuild = "format-10";
 /** The earlier builds that include an orchestrator. */
 export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [
   "format-2",

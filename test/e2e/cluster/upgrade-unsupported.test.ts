@@ -8,10 +8,14 @@ import { PREVIOUS_RELEASE } from "../../../src/model/index.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { readTree } from "../../support/machine.ts";
-import { oldProgram, UNSUPPORTED_PEER_BUILD } from "../../support/old-builds.ts";
+import {
+  OLDER_FORMAT_BUILD,
+  oldProgram,
+  UNSUPPORTED_PEER_BUILD,
+} from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import { runUpgrade, type Scenario } from "./mixed-versions.ts";
 import { countInLog, readFormat, waitUntilHealthy } from "./upgrade-support.ts";
 
@@ -22,8 +26,13 @@ const ADVICE = RegExp(
 );
 const READY = "Kvorum agent running";
 
-/** Reads the format, term, vote, log and snapshots of a stopped server. */
-async function readStoredData(server: ServerProcess): Promise<object> {
+/**
+ * Reads what a refused upgrade must not change on a stopped server: its format, term, vote, log and
+ * snapshots. A release with the previous format takes part in Raft until it has reported its
+ * version, so only the format is certain to stay.
+ */
+async function readStoredData({ build }: Scenario, server: ServerProcess): Promise<object> {
+  if (build !== OLDER_FORMAT_BUILD) return { format: readFormat(server) };
   const raft = join(server.dataDirectory, "raft");
   // Read the records of a copy, because LevelDB rewrites its files whenever it opens them.
   const copy = mkdtempSync(join(server.directory, "log-"));
@@ -55,14 +64,14 @@ async function upgradeByMistake(scenario: Scenario, count: number): Promise<void
   const upgraded = (await cluster.followers()).slice(0, count);
   await Promise.all(upgraded.map((server) => server.stop()));
   const expectExit = async (server: ServerProcess): Promise<void> => {
-    const [data, starts] = [await readStoredData(server), countInLog(server, READY)];
+    const [data, starts] = [await readStoredData(scenario, server), countInLog(server, READY)];
     assert(starts > 0);
     scenario.start(server, PROGRAM);
     await until(`${server.name} exits`, () => !server.running, 90_000);
     assert.equal((await server.process.exited).code, 1);
     assert.match(server.logTail(3), ADVICE);
     assert.equal(countInLog(server, READY), starts);
-    assert.deepEqual(await readStoredData(server), data);
+    assert.deepEqual(await readStoredData(scenario, server), data);
   };
   await Promise.all(upgraded.map(expectExit));
   for (const server of upgraded) scenario.start(server, old);
@@ -76,7 +85,7 @@ async function upgradeAfterOldServerReturns(scenario: Scenario): Promise<void> {
   const [first, late] = [scenario.server(0), scenario.server(1)];
   await Promise.all(cluster.servers.map((server) => server.stop()));
   assert.equal(runPreinst(first).status, 0);
-  const data = await readStoredData(first);
+  const data = await readStoredData(scenario, first);
   scenario.start(first, PROGRAM);
   await first.waitForHttp();
   scenario.start(late, old);
@@ -89,29 +98,33 @@ async function upgradeAfterOldServerReturns(scenario: Scenario): Promise<void> {
     },
     90_000,
   );
-  const overview = await first.api.request("GET", "/v1/internal/ui/overview", options);
-  assert.match(overview.body.toString(), ADVICE);
-  assert.doesNotMatch(overview.body.toString(), /raft recover/);
+  const overview = await untilSucceeds("the overview has the advice", async () => {
+    const { body } = await first.api.request("GET", "/v1/internal/ui/overview", options);
+    assert.match(body.toString(), ADVICE);
+    return body.toString();
+  });
+  assert.doesNotMatch(overview, /raft recover/);
   await Promise.all([first.stop(), late.stop()]);
-  assert.deepEqual(await readStoredData(first), data);
+  assert.deepEqual(await readStoredData(scenario, first), data);
   for (const server of cluster.servers) scenario.start(server, PROGRAM);
   await waitUntilHealthy(cluster);
 }
 
 describe("an upgrade from a release that is too old for a rolling upgrade", () => {
-  it("stops at the first server without changing its data, unless all are stopped", OPTIONS, (t) =>
-    runUpgrade(t, UNSUPPORTED_PEER_BUILD, async (scenario) => {
-      await scenario.checkClients();
-      const refusal = runPreinst(scenario.server(0));
-      assert.equal(refusal.status, 1);
-      assert.match(refusal.stderr, ADVICE);
-      assert.equal(runPreinst(scenario.server(0), PREVIOUS_RELEASE.name).status, 0);
-      assert.equal(runPreinst(scenario.clients[0] ?? assert.fail()).status, 0);
-      await upgradeByMistake(scenario, 1);
-      await upgradeByMistake(scenario, 2);
-      await upgradeAfterOldServerReturns(scenario);
-    }),
-  );
+  for (const build of [UNSUPPORTED_PEER_BUILD, OLDER_FORMAT_BUILD])
+    it(`stops at the first server of ${build}, unless all are stopped`, OPTIONS, (t) =>
+      runUpgrade(t, build, async (scenario) => {
+        await scenario.checkClients();
+        const refusal = runPreinst(scenario.server(0));
+        assert.equal(refusal.status, 1);
+        assert.match(refusal.stderr, ADVICE);
+        assert.equal(runPreinst(scenario.server(0), PREVIOUS_RELEASE.name).status, 0);
+        assert.equal(runPreinst(scenario.clients[0] ?? assert.fail()).status, 0);
+        await upgradeByMistake(scenario, 1);
+        await upgradeByMistake(scenario, 2);
+        await upgradeAfterOldServerReturns(scenario);
+      }),
+    );
 
   it("is accepted by the package on a cluster's only server", OPTIONS, async (t) => {
     const old = await oldProgram(t, UNSUPPORTED_PEER_BUILD);
@@ -124,8 +137,8 @@ describe("an upgrade from a release that is too old for a rolling upgrade", () =
     assert.equal(runPreinst(await cluster.leader()).status, 0);
   });
 
-  it("lets servers start beside an old one, once a majority has upgraded", OPTIONS, async (t) => {
-    const old = await oldProgram(t, UNSUPPORTED_PEER_BUILD);
+  it("lets servers start beside an old one, once the data format has risen", OPTIONS, async (t) => {
+    const old = await oldProgram(t, OLDER_FORMAT_BUILD);
     if (old === undefined) return;
     const autopilot = { server_stabilization_time: "100ms", cleanup_dead_servers: false };
     const config = { engine: "none", autopilot };

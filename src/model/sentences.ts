@@ -655,8 +655,6 @@ export const RECOGNIZED_SENTENCES = {
   "use-bcrypt": "create it with htpasswd -B, at a cost of at most {n}",
 
   // Kubernetes objects and receivers.
-  "policy-inactive":
-    "NetworkPolicy {name} was stored before all servers were upgraded, so traffic is not restricted. To enforce it, write it again or run: {command}",
   "job-backoff-limit": "Pods have failed more often than backoffLimit allows",
   "job-deadline": "The job ran longer than activeDeadlineSeconds",
   "rollout-stalled": "ReplicaSet {name} has not progressed in time.",

@@ -1,14 +1,11 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { explain } from "../../model/index.ts";
 import {
   type AnyKubeObject,
   type BuiltInKind,
-  describeInactivePolicy,
   EXTERNAL_CLASS_ANNOTATION,
   findSupportedMetric,
   getApiVersion,
   type HorizontalPodAutoscaler,
-  isPolicyEnforced,
   isScalableKind,
   RESOURCE_KINDS,
   readServiceAccess,
@@ -60,10 +57,6 @@ function listKindWarnings(object: AnyKubeObject): readonly string[] {
       return listAutoscalerWarnings(object);
     case "Ingress":
       return listIngressWarnings(object);
-    case "NetworkPolicy":
-      return isPolicyEnforced(object)
-        ? []
-        : [explain("policy-inactive", describeInactivePolicy(object)).Text];
     case "PersistentVolumeClaim":
       return listBackupWarnings("claim", object.metadata.annotations);
     case "Service":

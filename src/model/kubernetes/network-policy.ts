@@ -1,12 +1,6 @@
 import type { IntOrString, KubeObject, LabelSelector } from "./meta.ts";
 import type { Protocol } from "./pod.ts";
 
-/**
- * The annotation that the leader adds when a NetworkPolicy, ResourceQuota or LimitRange is written.
- * Earlier versions stored these without effect, and an upgrade must not restrict running workloads.
- */
-export const POLICY_ENFORCED_ANNOTATION = "kvorum.io/enforced";
-
 export interface NetworkPolicyPeer {
   readonly podSelector?: LabelSelector;
   readonly namespaceSelector?: LabelSelector;
@@ -32,15 +26,4 @@ export interface NetworkPolicy extends KubeObject<"NetworkPolicy"> {
       readonly ports?: readonly NetworkPolicyPort[];
     }[];
   };
-}
-
-export function isPolicyEnforced({ metadata }: KubeObject): boolean {
-  return metadata.annotations?.[POLICY_ENFORCED_ANNOTATION] === "true";
-}
-
-/** Returns the parameters of the sentence `policy-inactive`. */
-export function describeInactivePolicy(object: KubeObject): Record<"name" | "command", string> {
-  const { name, namespace } = object.metadata;
-  const command = `kubectl annotate -n ${namespace} ${object.kind.toLowerCase()} ${name} ${POLICY_ENFORCED_ANNOTATION}=true`;
-  return { name: `${namespace}/${name}`, command };
 }

@@ -15,11 +15,12 @@ export function toLabelRequirements(selector: LabelSelector): readonly LabelRequ
   const equalities = Object.entries(selector.matchLabels ?? {}).map(
     ([key, value]): SelectorRequirement => ({ key, operator: "In", values: [value] }),
   );
-  return [...equalities, ...(selector.matchExpressions ?? [])].map(({ key, operator, values }) => ({
-    Key: key,
-    Operator: OPERATORS[operator],
-    ...(values && { Values: values }),
-  }));
+  return [...equalities, ...(selector.matchExpressions ?? [])].map(({ key, operator, values }) =>
+    // Some stored selectors were never validated. An unknown operator matches nothing.
+    Object.hasOwn(OPERATORS, operator)
+      ? { Key: key, Operator: OPERATORS[operator], ...(values && { Values: values }) }
+      : { Key: key, Operator: "in", Values: [] },
+  );
 }
 
 /**

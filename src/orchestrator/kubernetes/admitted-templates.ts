@@ -3,7 +3,7 @@ import type { KubeObject, PodTemplateSpec } from "../../model/kubernetes/index.t
 import type { TaskRow, TaskSpec } from "../../model/workload/index.ts";
 import { recordCreationFailure } from "./events.ts";
 import { hashValue } from "./objects.ts";
-import { findEnforcedPolicy, formatPolicy } from "./pod-security/policy.ts";
+import { formatPolicy, readPolicy } from "./pod-security/policy.ts";
 import { listLimits } from "./quotas/limit-ranges.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES, TOPICS } from "./topics.ts";
@@ -70,7 +70,7 @@ function buildRequest(
   workload: KubeObject,
   { template, revision, instance }: PodSource,
 ): TemplateRequest {
-  const policy = findEnforcedPolicy(pass.peek("Namespace", pass.namespace));
+  const policy = readPolicy(pass.peek("Namespace", pass.namespace), "enforce");
   const generateName = `${instance.Prefix}-`;
   const rows = CONFIGURATION_KINDS.flatMap((kind) => listResources(pass.view.resources, kind));
   const limits = listLimits(pass.view, pass.namespace);

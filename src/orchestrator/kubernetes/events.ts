@@ -1,11 +1,5 @@
 import { type Explanation, encodeReason, explain, quote, readReason } from "../../model/index.ts";
-import {
-  describeInactivePolicy,
-  type Event,
-  formatTime,
-  isPolicyEnforced,
-  type KubeObject,
-} from "../../model/kubernetes/index.ts";
+import { type Event, formatTime, type KubeObject } from "../../model/kubernetes/index.ts";
 import { MAX_EVENTS_PER_NAMESPACE } from "./limits.ts";
 import type { ObjectEditor } from "./object-editor.ts";
 import { getEventExpiry, hashValue, isTerminating } from "./objects.ts";
@@ -23,7 +17,6 @@ type LastingReason =
   | "FailedGetScale" // autoscaler-failing
   | "HostInUse" // route-conflict
   | "HostShared" // None, because both Ingresses are served.
-  | "NotEnforced" // policy-unenforced, for a NetworkPolicy
   | "PortClosed" // port-closed, unless only nodes of an older release are affected
   | "PortInUse" // port-closed
   | "PortUnavailable" // port-closed, of the node
@@ -119,15 +112,6 @@ export function recordWarning(
   const report = { type: "Warning", reason, message, explanation } as const;
   if (pass.get("Event", getEventName(involvedObject, report)) !== undefined) return;
   if (pass.countEvents() < MAX_EVENTS_PER_NAMESPACE) recordEvent(pass, involvedObject, report);
-}
-
-/** Warns about a policy, quota or limit that an earlier release stored without effect. */
-export function reportUnenforced(pass: ReconcileContext): void {
-  const object = pass.batch.get(pass.id);
-  if (object === undefined || isPolicyEnforced(object)) return;
-  const { name, command } = describeInactivePolicy(object);
-  const message = `${object.kind} ${name} was stored before the upgrade, and has no effect until its next write. To enforce it, run: ${command}`;
-  recordWarning(pass, object, "NotEnforced", message);
 }
 
 /** Reports that the pods of a workload were refused, in an event and for its status. */

@@ -3,7 +3,7 @@ import { reconcileDisruptionBudget } from "./budgets.ts";
 import { CLUSTER_ID, reconcileCluster } from "./cluster.ts";
 import { reconcileConfigMap, reconcileSecret } from "./data.ts";
 import { reconcileDefinition } from "./definitions.ts";
-import { expireEvents, reportUnenforced } from "./events.ts";
+import { expireEvents } from "./events.ts";
 import { collectGarbage } from "./garbage.ts";
 import { reconcileNamespace } from "./namespaces.ts";
 import { reconcileIngress } from "./network/ingresses.ts";
@@ -51,9 +51,8 @@ export function* reconcileObject(pass: ReconcileContext): Steps {
       return reconcileNamespace(pass);
     case "LimitRange":
     case "NetworkPolicy":
-      return reportUnenforced(pass);
+      return;
     case "ResourceQuota":
-      reportUnenforced(pass);
       return yield* reconcileQuota(pass);
     case "Node":
       return reconcileNode(pass);

@@ -3,7 +3,6 @@ import { isIPv4 } from "node:net";
 import { stripPrefixLength } from "../../lib/util/net/subnet.ts";
 import type { ResourceRow } from "../../model/index.ts";
 import {
-  isPolicyEnforced,
   type NetworkPolicy,
   type NetworkPolicyPeer,
   type NetworkPolicyPort,
@@ -29,12 +28,11 @@ const PROTOCOLS = { TCP: "tcp", UDP: "udp", SCTP: "sctp" } as const;
 const ALL_PORTS = { first: 0, last: 65_535 };
 const SYSTEM_MEMBER = { kind: "member", nodeId: "", namespace: "kube-system" } as const;
 
-/** Translates a Namespace or an enforced NetworkPolicy. Returns `undefined` for anything else. */
+/** Translates a Namespace or a NetworkPolicy. Returns `undefined` for anything else. */
 export function toResourceEntry({ id, object }: ResourceRow): PolicyEntry | undefined {
   const { name, labels = {} } = object.metadata;
   if (object.kind === "Namespace") return { kind: "namespace", id, name, labels };
-  const isEnforced = object.kind === "NetworkPolicy" && isPolicyEnforced(object);
-  return isEnforced ? toTrafficPolicy(id, object) : undefined;
+  return object.kind === "NetworkPolicy" ? toTrafficPolicy(id, object) : undefined;
 }
 
 /** Returns the member for a pod that has a node and an address on the network. */
@@ -83,23 +81,29 @@ export function listSystemMembers({ ipam, containers = [] }: NetworkRow): readon
 function toTrafficPolicy(id: string, { metadata, spec }: NetworkPolicy): TrafficPolicy {
   const { namespace = "" } = metadata;
   const { podSelector = {}, policyTypes = ["Ingress"], ingress = [], egress = [] } = spec ?? {};
-  const toRule = (
+  const toRules = (
     peers: readonly NetworkPolicyPeer[] = [],
     ports: readonly NetworkPolicyPort[] = [],
-  ): PolicyRule => ({
-    ...(peers.length > 0 && { peers: peers.map((peer) => toPeer(peer, namespace)) }),
-    ...(ports.length > 0 && { ports: ports.map(toPort) }),
-  });
+  ): readonly PolicyRule[] => {
+    const validPorts = ports.filter(isValidPort);
+    // A rule without ports would admit all of them.
+    if (ports.length > 0 && validPorts.length === 0) return [];
+    const rule = {
+      ...(peers.length > 0 && { peers: peers.map((peer) => toPeer(peer, namespace)) }),
+      ...(ports.length > 0 && { ports: validPorts.map(toPort) }),
+    };
+    return [rule];
+  };
   return {
     kind: "policy",
     id,
     namespace,
     selector: toLabelRequirements(podSelector),
     ...(policyTypes.includes("Ingress") && {
-      ingress: ingress.map(({ from, ports }) => toRule(from, ports)),
+      ingress: ingress.flatMap(({ from, ports }) => toRules(from, ports)),
     }),
     ...(policyTypes.includes("Egress") && {
-      egress: egress.map(({ to, ports }) => toRule(to, ports)),
+      egress: egress.flatMap(({ to, ports }) => toRules(to, ports)),
     }),
   };
 }
@@ -116,6 +120,14 @@ function toPeer(
     namespaces: toLabelRequirements(namespaceSelector ?? ownNamespace),
     labels: toLabelRequirements(podSelector),
   };
+}
+
+/** Checks a port of a policy that may never have been validated, and could break a node's rules. */
+function isValidPort({ protocol, port, endPort }: NetworkPolicyPort): boolean {
+  if (!Object.hasOwn(PROTOCOLS, protocol)) return false;
+  if (typeof port !== "number") return true;
+  const last = endPort ?? port;
+  return port > 0 && port <= last && last <= ALL_PORTS.last;
 }
 
 function toPort({ protocol: name, port, endPort }: NetworkPolicyPort): PolicyPort {

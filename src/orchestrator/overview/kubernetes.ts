@@ -8,9 +8,7 @@ import {
 } from "../../model/index.ts";
 import {
   type AnyKubeObject,
-  describeInactivePolicy,
   type Ingress,
-  isPolicyEnforced,
   isResourceKind,
   type KubeObject,
   parseTime,
@@ -78,19 +76,12 @@ function* listIngressProblems(
   }
 }
 
-/** Finds the policies of earlier versions, and the nodes whose pods' policies have no effect. */
+/** Finds the nodes whose pods' policies have no effect. */
 function* listUnenforcedPolicies(view: WorkloadStateView): Generator<void, ClusterProblem[]> {
   const problems: ClusterProblem[] = [];
-  const common = { Code: "policy-unenforced", Severity: "warning" } as const;
-  let hasEnforced = false;
-  for (const { object, updatedAt: At } of iterateResources(view.resources, "NetworkPolicy")) {
-    yield;
-    hasEnforced ||= isPolicyEnforced(object);
-    if (isPolicyEnforced(object)) continue;
-    const text = toProblemText(explain("policy-inactive", describeInactivePolicy(object)));
-    problems.push({ ...describeObject(object, undefined), ...common, ...text, At });
-  }
-  for (const [id, node] of hasEnforced ? view.nodes.entries() : []) {
+  const [policy] = iterateResources(view.resources, "NetworkPolicy");
+  if (policy === undefined) return problems;
+  for (const [id, node] of view.nodes.entries()) {
     yield;
     const missing = findMissingCapability(node, POLICY_REQUIREMENTS);
     if (missing === undefined) continue;
@@ -100,7 +91,8 @@ function* listUnenforcedPolicies(view: WorkloadStateView): Generator<void, Clust
     if (Count === 0) continue;
     const reason = explain("policy-unenforced", { text: missing.reason });
     problems.push({
-      ...common,
+      Code: "policy-unenforced",
+      Severity: "warning",
       Service: "",
       Node: node.agentName,
       Count,

@@ -1088,10 +1088,6 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "создайте его командой htpasswd -B со стоимостью не выше {n}",
     zh: "请用 htpasswd -B 生成，成本不超过 {n}",
   },
-  "policy-inactive": {
-    ru: "NetworkPolicy {name} сохранена до обновления всех серверов, поэтому трафик не ограничен. Чтобы применить её, запишите её снова или выполните: {command}",
-    zh: "NetworkPolicy {name} 保存于所有服务器升级之前，因此流量不受限制。要使其生效，请重新写入或运行：{command}",
-  },
   "job-backoff-limit": {
     ru: "Поды завершались с ошибкой чаще, чем допускает backoffLimit",
     zh: "Pod 失败次数超过了 backoffLimit",

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import { POLICY_ENFORCED_ANNOTATION } from "../../../src/model/kubernetes/index.ts";
 import { NetworkPolicyPublisher } from "../../../src/orchestrator/network-policy/publisher.ts";
 import { RoutingTablePublisher } from "../../../src/orchestrator/routing/routing-publisher.ts";
 import { StaleNodeFinder } from "../../../src/orchestrator/stale-nodes.ts";
@@ -58,8 +57,7 @@ describe("StaleNodeFinder", () => {
     await using term = new Scope();
     const policies = new NetworkPolicyPublisher(swarm.context, term);
     const finder = new StaleNodeFinder(swarm.context, [policies], term.signal);
-    const annotations = { [POLICY_ENFORCED_ANNOTATION]: "true" };
-    swarm.apply("NetworkPolicy", "deny", { spec: { podSelector: {} } }, { annotations });
+    swarm.apply("NetworkPolicy", "deny", { spec: { podSelector: {} } });
     swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 2 }));
     await swarm.run(3_000);
     const { version: since } = await policies.changes({ since: "", waitMs: 0 });

@@ -2,8 +2,6 @@
 import type { KubeObject } from "../../../model/kubernetes/index.ts";
 
 export const LABEL_PREFIX = "pod-security.kubernetes.io/";
-/** Earlier releases ignored the `enforce` label, so it applies only with this annotation. */
-export const ENFORCED_ANNOTATION = "kvorum.io/pod-security-enforced";
 /** Marks a namespace whose `enforce` label a tenant has added, so that tenants may delete it. */
 export const SELF_IMPOSED_ANNOTATION = "kvorum.io/pod-security-self-imposed";
 /** Ordered from the most permissive level to the strictest. */
@@ -33,19 +31,11 @@ export function readPolicy(
   return { level, minor: Number(minor ?? Number.POSITIVE_INFINITY) };
 }
 
-/** Returns the policy that new pods of a namespace must meet, if there is one. */
-export function findEnforcedPolicy(
-  namespace: KubeObject | undefined,
-): PodSecurityPolicy | undefined {
-  const isMarked = namespace?.metadata.annotations?.[ENFORCED_ANNOTATION] === "true";
-  return isMarked ? readPolicy(namespace, "enforce") : undefined;
-}
-
 /** Reports whether an object is a namespace whose enforced policy was not set by a tenant. */
 export function hasOperatorPolicy(object: KubeObject | undefined): boolean {
   return (
     object?.kind === "Namespace" &&
-    findEnforcedPolicy(object) !== undefined &&
+    readPolicy(object, "enforce") !== undefined &&
     object.metadata.annotations?.[SELF_IMPOSED_ANNOTATION] === undefined
   );
 }

@@ -3,7 +3,6 @@ import {
   type AnyKubeObject,
   type Container,
   formatMillis,
-  isPolicyEnforced,
   type LimitRangeItem,
   listContainers,
   type PodSpec,
@@ -13,10 +12,10 @@ import {
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { getPeak } from "../translate/requests.ts";
 
-/** Returns the items of a namespace's enforced LimitRanges. */
+/** Returns the items of a namespace's LimitRanges. */
 export function listLimits(view: WorkloadStateView, namespace = ""): readonly LimitRangeItem[] {
   const rows = listResources(view.resources, "LimitRange", namespace);
-  return rows.flatMap(({ object }) => (isPolicyEnforced(object) && object.spec?.limits) || []);
+  return rows.flatMap(({ object }) => object.spec?.limits ?? []);
 }
 
 /** Fills in the requests and limits that a new pod's containers lack. The first item wins. */
@@ -26,8 +25,10 @@ export function withDefaultResources(spec: PodSpec, items: readonly LimitRangeIt
   const fill = (container: Container): Container => {
     let { requests, limits } = container.resources ?? {};
     for (const item of defaults) {
-      requests = { ...item.defaultRequest, ...requests };
-      limits = { ...item.default, ...limits };
+      // Not every stored item has the defaults that Kubernetes derives from its bounds.
+      const defaultLimits = { ...item.max, ...item.default };
+      requests = { ...item.min, ...defaultLimits, ...item.defaultRequest, ...requests };
+      limits = { ...defaultLimits, ...limits };
     }
     const lists = Object.entries({ limits, requests });
     const filled = lists.filter(([, list = {}]) => Object.keys(list).length > 0);

@@ -1,7 +1,7 @@
 // A ResourceQuota or LimitRange belongs to the operators, unless a tenant has imposed it on itself.
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { listResources } from "../../../model/index.ts";
-import { type AnyKubeObject, isPolicyEnforced } from "../../../model/kubernetes/index.ts";
+import type { AnyKubeObject } from "../../../model/kubernetes/index.ts";
 import { getNestedField } from "../../../model/kubernetes/schema/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withAnnotation, withOwners, withoutAnnotation } from "../objects.ts";
@@ -13,7 +13,7 @@ const SELF_IMPOSED = "kvorum.io/self-imposed";
 const GUARDED_FIELDS = ["spec", "status", "metadata.ownerReferences", "metadata.finalizers"];
 
 export function isOperatorLimit(object: AnyKubeObject): boolean {
-  return LIMIT_KINDS.includes(object.kind) && isPolicyEnforced(object) && !isSelfImposed(object);
+  return LIMIT_KINDS.includes(object.kind) && !isSelfImposed(object);
 }
 
 export function hasOperatorLimit(view: WorkloadStateView, namespace: string | undefined): boolean {

@@ -5,7 +5,6 @@ import {
   type AnyKubeObject,
   formatMillis,
   getResourceInfo,
-  isPolicyEnforced,
   type Kind,
   type KubeObject,
   listContainers,
@@ -115,7 +114,7 @@ function chargeQuotas(
   before?: AnyKubeObject,
 ): readonly ResourceQuota[] | string {
   const charged: ResourceQuota[] = [];
-  for (const quota of quotas.filter(isPolicyEnforced)) {
+  for (const quota of quotas) {
     const { metadata, spec, status } = quota;
     const [usage, previous] = [getUsage(quota, object), getUsage(quota, before)];
     if (usage === undefined) continue;

@@ -13,8 +13,6 @@ import {
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withAnnotation, withoutAnnotation } from "../objects.ts";
 import {
-  ENFORCED_ANNOTATION,
-  findEnforcedPolicy,
   formatPolicy,
   LABEL_PREFIX,
   readPolicy,
@@ -25,8 +23,8 @@ import { describeViolations, formatOffenders } from "../pod-security/standards.t
 /** Limits how long a change of level occupies the leader's event loop. */
 const MAX_CHECKED_PODS = 300;
 
-/** Marks a namespace whose `enforce` label restricts pods, and unmarks any other namespace. */
-export function withPodSecurityMark(
+/** Marks a namespace whose `enforce` label belongs to a tenant, and unmarks any other namespace. */
+export function withPodSecurityOwner(
   object: AnyKubeObject,
   before: AnyKubeObject | undefined,
   { isOperator }: { readonly isOperator: boolean },
@@ -34,8 +32,9 @@ export function withPodSecurityMark(
   if (object.kind !== "Namespace") return object;
   const hasPolicy = readPolicy(object, "enforce") !== undefined;
   const belongsToTenant = hasPolicy && isSelfImposed(object, before, isOperator);
-  const marked = withMark(object, ENFORCED_ANNOTATION, hasPolicy);
-  return withMark(marked, SELF_IMPOSED_ANNOTATION, belongsToTenant);
+  return belongsToTenant
+    ? withAnnotation(object, SELF_IMPOSED_ANNOTATION, "true")
+    : withoutAnnotation(object, SELF_IMPOSED_ANNOTATION);
 }
 
 /** Reports whether a policy is a tenant's own. An operator's change to it makes it the operator's. */
@@ -51,10 +50,6 @@ function isSelfImposed(
   return isMarked(namespace) && deepEqual(previous, readPolicy(namespace, "enforce"));
 }
 
-function withMark(object: AnyKubeObject, key: string, isSet: boolean): AnyKubeObject {
-  return isSet ? withAnnotation(object, key, "true") : withoutAnnotation(object, key);
-}
-
 /** Returns why the namespace refuses a Pod, or `undefined`. Other kinds are never refused. */
 export function findPodSecurityDenial(
   view: WorkloadStateView,
@@ -63,7 +58,7 @@ export function findPodSecurityDenial(
 ): string | undefined {
   const spec = object.kind === "Pod" ? findSpecToCheck(object, before) : undefined;
   if (spec === undefined) return undefined;
-  const violations = describeViolations(spec, findEnforcedPolicy(findNamespace(view, object)));
+  const violations = describeViolations(spec, readPolicy(findNamespace(view, object), "enforce"));
   return violations && `violates ${violations}`;
 }
 
@@ -74,18 +69,14 @@ export function listPodSecurityWarnings(
   before: AnyKubeObject | undefined,
 ): readonly string[] {
   if (object.kind === "Namespace")
-    return [
-      ...listInactiveWarnings(object),
-      ...listAuditWarnings(object),
-      ...listExistingPodWarnings(view, object, before),
-    ];
+    return [...listAuditWarnings(object), ...listExistingPodWarnings(view, object, before)];
   const spec = findSpecToCheck(object, before);
   const namespace = spec && findNamespace(view, object);
   if (spec === undefined || namespace === undefined) return [];
   const violations = (["enforce", "warn"] as const)
     .flatMap((mode) => describeViolations(spec, readPolicy(namespace, mode)) ?? [])
     .map((text) => `would violate ${text}`);
-  return [...listInactiveWarnings(namespace), ...new Set(violations)];
+  return [...new Set(violations)];
 }
 
 /** Returns an object's pod spec, except for an update of a Pod that starts no new container. */
@@ -102,14 +93,6 @@ function findNamespace(view: WorkloadStateView, { metadata }: KubeObject): KubeO
   return getResource(view.resources, "Namespace", "", metadata.namespace ?? "")?.object;
 }
 
-function listInactiveWarnings(namespace: KubeObject): readonly string[] {
-  if (!readPolicy(namespace, "enforce") || findEnforcedPolicy(namespace)) return [];
-  const { name } = namespace.metadata;
-  return [
-    `The label ${LABEL_PREFIX}enforce of namespace ${name} was stored before all servers were upgraded, so pods are not restricted. To enforce it after the upgrade, run: kubectl annotate namespace ${name} ${ENFORCED_ANNOTATION}=true`,
-  ];
-}
-
 function listAuditWarnings(namespace: KubeObject): readonly string[] {
   if (readPolicy(namespace, "audit") === undefined) return [];
   return [
@@ -122,8 +105,8 @@ function listExistingPodWarnings(
   namespace: KubeObject,
   before: KubeObject | undefined,
 ): readonly string[] {
-  const policy = findEnforcedPolicy(namespace);
-  if (policy === undefined || deepEqual(policy, findEnforcedPolicy(before))) return [];
+  const policy = readPolicy(namespace, "enforce");
+  if (policy === undefined || deepEqual(policy, readPolicy(before, "enforce"))) return [];
   const { name } = namespace.metadata;
   const pods = listResources(view.resources, "Pod", name);
   const offenders = pods

@@ -9,7 +9,6 @@ import {
   type Job,
   type Kind,
   type PersistentVolumeClaim,
-  POLICY_ENFORCED_ANNOTATION,
 } from "../../../model/kubernetes/index.ts";
 import {
   decodeObject,
@@ -20,7 +19,13 @@ import {
 import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withForeignDefaultClass } from "../network/ingress-classes.ts";
-import { withAnnotation, withDefaultTolerations, withMetadata } from "../objects.ts";
+import {
+  withAnnotation,
+  withDefaultTolerations,
+  withMetadata,
+  withoutAnnotation,
+} from "../objects.ts";
+import { readPolicy } from "../pod-security/policy.ts";
 import { getQosClass } from "../pod-status.ts";
 import { listLimits, withDefaultResources } from "../quotas/limit-ranges.ts";
 import { markExternalClass } from "../storage/external-provisioners.ts";
@@ -142,11 +147,17 @@ export function bumpGenerationIfSpecChanged(
   return withMetadata(object, { generation });
 }
 
-/** Marks a policy, quota or limit as enforced. */
-export function markPolicyEnforced(object: AnyKubeObject): AnyKubeObject {
-  const isPolicy = ["LimitRange", "NetworkPolicy", "ResourceQuota"].includes(object.kind);
-  if (!isPolicy) return object;
-  return withAnnotation(object, POLICY_ENFORCED_ANNOTATION, "true");
+/**
+ * Adds the annotation without which a server of 0.8.0 ignores a restriction. This release never reads
+ * it, but such a server can lead during an upgrade, or return after one that was held.
+ */
+export function markForPreviousRelease(object: AnyKubeObject): AnyKubeObject {
+  if (["LimitRange", "NetworkPolicy", "ResourceQuota"].includes(object.kind))
+    return withAnnotation(object, "kvorum.io/enforced", "true");
+  if (object.kind !== "Namespace") return object;
+  const key = "kvorum.io/pod-security-enforced";
+  const hasPolicy = readPolicy(object, "enforce") !== undefined;
+  return hasPolicy ? withAnnotation(object, key, "true") : withoutAnnotation(object, key);
 }
 
 export function withStatus(object: object, status: unknown): AnyKubeObject {

@@ -45,10 +45,10 @@ import { approveKeyAccess } from "./key-approval.ts";
 import { enqueueLargeWrite, isLargeObject } from "./large-writes.ts";
 import { MAX_OBJECT_BYTES } from "./limits.ts";
 import { withOptInMark } from "./namespace-labels.ts";
-import { findPodSecurityDenial, withPodSecurityMark } from "./pod-security.ts";
+import { findPodSecurityDenial, withPodSecurityOwner } from "./pod-security.ts";
 import {
   bumpGenerationIfSpecChanged,
-  markPolicyEnforced,
+  markForPreviousRelease,
   prepareCreate,
   prepareStatusUpdate,
   prepareUpdate,
@@ -119,9 +119,9 @@ export function planWrite(
   if (denial !== undefined) throw createForbiddenError(target, denial);
   const trusted = withAddressTrust(allocated, before, privileges);
   const named = withNameSuffixMark(trusted, before, privileges);
-  const marked = markPolicyEnforced(withOptInMark(view, named, before, privileges));
-  const withMark = withPodSecurityMark(marked, before, privileges);
-  const object = bumpGenerationIfSpecChanged(withLimitOwner(withMark, before, privileges), before);
+  const marked = markForPreviousRelease(withOptInMark(view, named, before, privileges));
+  const owned = withPodSecurityOwner(marked, before, privileges);
+  const object = bumpGenerationIfSpecChanged(withLimitOwner(owned, before, privileges), before);
   const definition = asDefinition(object);
   const now = context.platform.clock.wall();
   const withStatus = definition ? withDefinitionStatus(definition, view.resources, now) : object;

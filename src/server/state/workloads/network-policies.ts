@@ -1,9 +1,9 @@
 import type { TreeView } from "../../../lib/util/collections/cow-tree.ts";
 import { iterateResources, type ResourceRow } from "../../../model/index.ts";
-import { isPolicyEnforced, matchesSelector } from "../../../model/kubernetes/index.ts";
+import { matchesSelector } from "../../../model/kubernetes/index.ts";
 import { getTaskLabels, type TaskRow } from "../../../model/workload/index.ts";
 
-/** Reports whether a task is a pod on the pod network that an enforced NetworkPolicy selects. */
+/** Reports whether a task is a pod on the pod network that a NetworkPolicy selects. */
 export function isSelectedByPolicy(
   resources: TreeView<ResourceRow>,
   podNetworkId: string | undefined,
@@ -14,7 +14,7 @@ export function isSelectedByPolicy(
   if (!task.networks.some(({ networkId }) => networkId === podNetworkId)) return false;
   for (const { object } of iterateResources(resources, "NetworkPolicy", Namespace)) {
     const selector = object.spec?.podSelector ?? {};
-    if (isPolicyEnforced(object) && matchesSelector(selector, getTaskLabels(task))) return true;
+    if (matchesSelector(selector, getTaskLabels(task))) return true;
   }
   return false;
 }

@@ -84,7 +84,7 @@ export interface WorkloadStateView {
     table: Exclude<WorkloadTable, "clusters" | "nodes" | "tasks" | "certificates">,
     name: string,
   ): string | undefined;
-  /** Reports whether an enforced network policy isolates a task. */
+  /** Reports whether a network policy isolates a task. */
   isSelectedByPolicy(task: Pick<TaskRow, "spec" | "labels" | "networks">): boolean;
 }
 

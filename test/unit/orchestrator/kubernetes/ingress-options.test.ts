@@ -76,8 +76,7 @@ describe("the backend of an Ingress", () => {
     const containers = [{ nodeId: "n1", address: "10.244.9.9/16", isNode: true }];
     const put = { ...omitStoreMetadata(network), containers };
     swarm.write([{ table: "networks", seen: undefined, put }]);
-    const enforced = { annotations: { "kvorum.io/enforced": "true" } };
-    swarm.apply("NetworkPolicy", "deny", { spec: { podSelector: {} } }, enforced);
+    swarm.apply("NetworkPolicy", "deny", { spec: { podSelector: {} } });
     const select = (name: string) => [
       { namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": name } } },
     ];
@@ -89,7 +88,7 @@ describe("the backend of an Ingress", () => {
       [{ from: [{ ipBlock: { cidr: "10.0.0.0/8" } }] }, false],
       [{}, false],
     ] as const) {
-      swarm.apply("NetworkPolicy", "web", { spec: { podSelector: {}, ingress: [rule] } }, enforced);
+      swarm.apply("NetworkPolicy", "web", { spec: { podSelector: {}, ingress: [rule] } });
       const expected = isBlocked ? /NetworkPolicy deny blocks the backend web/ : /^$/;
       assert.match(listProblems(swarm).join(), expected, JSON.stringify(rule));
     }

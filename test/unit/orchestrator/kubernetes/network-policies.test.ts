@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { matchesLabelRequirements } from "../../../../src/lib/util/label-selector.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { POLICY_ENFORCED_ANNOTATION } from "../../../../src/model/kubernetes/index.ts";
+import { listResources } from "../../../../src/model/index.ts";
+import { toResourceEntry } from "../../../../src/orchestrator/network-policy/entries.ts";
 import { NetworkPolicyPublisher } from "../../../../src/orchestrator/network-policy/publisher.ts";
 import { summarizeWorkloads } from "../../../../src/orchestrator/overview/summary.ts";
 import { StatusReportBatcher } from "../../../../src/orchestrator/reports.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 
-const ENFORCED = { annotations: { [POLICY_ENFORCED_ANNOTATION]: "true" } };
 const DENY_WEB = { spec: { podSelector: { matchLabels: { app: "web" } } } };
 
 function listPolicyProblems(swarm: KubeSwarm): readonly string[] {
@@ -26,7 +27,7 @@ async function downgradeAgent(swarm: KubeSwarm, nodeId: string): Promise<void> {
 }
 
 describe("a NetworkPolicy", () => {
-  it("of an earlier version is reported, and reaches the nodes only once it is marked [slow]", async () => {
+  it("reaches the nodes as it is stored, without any annotation [slow]", async () => {
     await using swarm = await KubeSwarm.start();
     await using term = new Scope();
     const publisher = new NetworkPolicyPublisher(swarm.context, term);
@@ -39,13 +40,8 @@ describe("a NetworkPolicy", () => {
       return [...entries.map(({ kind }) => kind), ...removed.map(() => "removed")].sort();
     };
     swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 2 }));
-    swarm.apply("NetworkPolicy", "deny", DENY_WEB);
     assert.deepEqual(await poll(), []);
-    const event = swarm.list("Event").find(({ reason }) => reason === "NotEnforced");
-    assert.match(event?.message ?? "", /default\/deny .*kubectl annotate/);
-    assert.deepEqual(listPolicyProblems(swarm), ["NetworkPolicy default/deny"]);
-
-    swarm.apply("NetworkPolicy", "deny", {}, ENFORCED);
+    swarm.apply("NetworkPolicy", "deny", DENY_WEB);
     const members = Array(3).fill("member");
     assert.deepEqual(await poll(), [...members, ...Array(3).fill("namespace"), "policy"]);
     assert.deepEqual(listPolicyProblems(swarm), []);
@@ -54,6 +50,23 @@ describe("a NetworkPolicy", () => {
     assert.deepEqual(await poll(), []);
     swarm.delete("NetworkPolicy", "deny");
     assert.deepEqual(await poll(), Array(8).fill("removed"));
+  });
+
+  it("admits nothing through the invalid parts that were stored without validation", async () => {
+    await using swarm = await KubeSwarm.start();
+    const podSelector = { matchExpressions: [{ key: "app", operator: "in", values: ["web"] }] };
+    const invalidPorts = [{ protocol: "tcp" }, { port: 70_000 }, { port: 90, endPort: 80 }];
+    const ingress = [{ ports: invalidPorts }, { ports: [...invalidPorts, { port: 80 }] }];
+    swarm.apply("NetworkPolicy", "selector", { spec: { podSelector } });
+    swarm.apply("NetworkPolicy", "ports", { spec: { podSelector: {}, ingress } });
+    swarm.apply("Deployment", "web", buildWorkload("web:1", {}));
+    await swarm.run(2_000);
+    const [ports, selector] = listResources(swarm.view.resources, "NetworkPolicy").map(
+      toResourceEntry,
+    );
+    assert(ports?.kind === "policy" && selector?.kind === "policy");
+    assert.deepEqual(ports.ingress, [{ ports: [{ protocol: "tcp", first: 80, last: 80 }] }]);
+    assert.equal(matchesLabelRequirements(selector.selector, { app: "web" }), false);
   });
 
   it("stays in force for a stopping pod whose addresses a restore has released", async () => {
@@ -80,7 +93,7 @@ describe("a NetworkPolicy", () => {
       swarm.apply("ConfigMap", "owner", {});
       const uid = swarm.get("ConfigMap", "owner")?.metadata.uid;
       const ownerReferences = [{ apiVersion: "v1", kind: "ConfigMap", name: "owner", uid }];
-      swarm.apply("NetworkPolicy", "deny", DENY_WEB, { ...ENFORCED, ownerReferences });
+      swarm.apply("NetworkPolicy", "deny", DENY_WEB, { ownerReferences });
       await swarm.run(1_000);
       swarm.delete("Namespace", "shop");
       await swarm.run(300);
@@ -105,7 +118,7 @@ describe("a NetworkPolicy", () => {
         .map(({ spec }) => spec.nodeName ?? "none")
         .sort();
     await downgradeAgent(swarm, "n1");
-    swarm.apply("NetworkPolicy", "deny", DENY_WEB, ENFORCED);
+    swarm.apply("NetworkPolicy", "deny", DENY_WEB);
     swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 2 }));
     await swarm.run(2_000);
     assert.deepEqual(listNodes(), ["n2", "n2"]);

@@ -151,16 +151,15 @@ describe("Pod Security admission", () => {
     assert.deepEqual(listFailing(), []);
   });
 
-  it("only warns about a label from before the upgrade until the namespace is written", async () => {
+  it("enforces a stored label without any annotation", async () => {
     await using swarm = await KubeSwarm.start();
     const labels = { [ENFORCE]: "restricted" };
     const row = getResource(swarm.view.resources, "Namespace", "", "default") ?? assert.fail();
     const object = { ...row.object, metadata: { ...row.object.metadata, labels } };
     swarm.write([{ table: "resources", seen: undefined, put: { id: row.id, object } }]);
-    assert.match(await write(swarm, "Deployment", buildWorkload("web:1")), /not restricted/);
+    assert.match(await write(swarm, "Deployment", buildWorkload("web:1")), /would violate/);
     await swarm.run(1000);
-    assert.equal(swarm.names("Pod").length, 1);
-    await setLabels(swarm, labels);
+    assert.deepEqual(swarm.names("Pod"), []);
     assert.match(await tryPod(swarm, ROOT_POD), /^403/);
   });
 

@@ -71,8 +71,7 @@ describe("the image of a workload's pod", () => {
     swarm.apply("DaemonSet", "web", buildWorkload("web:1"));
     await swarm.run(1000);
     const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
-    const annotations = { "kvorum.io/pod-security-enforced": "true" };
-    swarm.apply("Namespace", "default", {}, { labels, annotations });
+    swarm.apply("Namespace", "default", {}, { labels });
     swarm.apply("DaemonSet", "web", buildWorkload("web:2"));
     swarm.addNode("n3");
     await swarm.run(1000);

@@ -82,9 +82,8 @@ describe("the problems of Kubernetes objects", () => {
     it(`include a ${kind} once, for as long as a ResourceQuota refuses it [slow]`, async () => {
       await using swarm = await KubeSwarm.start();
       swarm.raiseVersion();
-      const annotations = { "kvorum.io/enforced": "true" };
       const hard = { pods: "0", "count/jobs.batch": "0" };
-      swarm.apply("ResourceQuota", "q", { spec: { hard } }, { annotations });
+      swarm.apply("ResourceQuota", "q", { spec: { hard } });
       const template = buildTemplate("job:1", { restartPolicy: "Never" });
       const spec = { schedule: "0 * * * *", jobTemplate: { spec: { template } } };
       swarm.apply(kind, "web", kind === "CronJob" ? { spec } : buildWorkload("web:1"));

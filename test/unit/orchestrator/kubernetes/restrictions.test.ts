@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { runAllSteps } from "../../../../src/lib/util/steps.ts";
+import { withDefaultResources } from "../../../../src/orchestrator/kubernetes/quotas/limit-ranges.ts";
 import { writeObject } from "../../../../src/orchestrator/kubernetes/registry/index.ts";
 import { listKubernetesProblems } from "../../../../src/orchestrator/overview/kubernetes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { VersionedRoutingTable } from "../../../../src/orchestrator/routing/routing-table.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 
-const ENFORCED = { annotations: { "kvorum.io/enforced": "true" } };
 const GATED = buildTemplate("web:1", { readinessGates: [{ conditionType: "Attached" }] });
 
 async function start(): Promise<KubeSwarm> {
@@ -103,7 +103,7 @@ describe("a pod's gates [slow]", () => {
 describe("the restrictions of a namespace [slow]", () => {
   it("share a quota among workloads, and admit more pods when it grows", async () => {
     await using swarm = await start();
-    swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "3" } } }, ENFORCED);
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "3" } } });
     swarm.apply("Deployment", "other", buildWorkload("web:2", { replicas: 2 }));
     await deploy(swarm, { replicas: 4 });
     assert.deepEqual([listRunning(swarm).length, swarm.names("Pod").length], [3, 3]);
@@ -119,7 +119,7 @@ describe("the restrictions of a namespace [slow]", () => {
   for (const kind of ["ResourceQuota", "Pod"])
     it(`admit one pod if a client creates one just before a controller writes its ${kind}`, async () => {
       await using swarm = await start();
-      swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "1" } } }, ENFORCED);
+      swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "1" } } });
       await swarm.run(500);
       const target = { kind: "Pod", namespace: "default", name: "rival" } as const;
       const request = {
@@ -146,7 +146,7 @@ describe("the restrictions of a namespace [slow]", () => {
 
   it("let a Deployment and a StatefulSet roll within a full quota", async () => {
     await using swarm = await start();
-    swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "4" } } }, ENFORCED);
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "4" } } });
     for (const kind of ["Deployment", "StatefulSet"] as const) {
       for (const image of ["web:1", "web:2"]) {
         swarm.apply(kind, "web", buildWorkload(image, { replicas: 4 }));
@@ -160,12 +160,7 @@ describe("the restrictions of a namespace [slow]", () => {
 
   it("count the ReplicaSet of a Deployment, but do not refuse it", async () => {
     await using swarm = await start();
-    swarm.apply(
-      "ResourceQuota",
-      "q",
-      { spec: { hard: { "count/replicasets.apps": "0" } } },
-      ENFORCED,
-    );
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { "count/replicasets.apps": "0" } } });
     await deploy(swarm, {});
     assert.equal(countReady(swarm), 1);
     assert.deepEqual(swarm.get("ResourceQuota", "q")?.status?.used, {
@@ -175,7 +170,7 @@ describe("the restrictions of a namespace [slow]", () => {
 
   it("count the claims of a StatefulSet", async () => {
     await using swarm = await start();
-    swarm.apply("ResourceQuota", "q", { spec: { hard: { "requests.storage": "3Gi" } } }, ENFORCED);
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { "requests.storage": "3Gi" } } });
     const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "2Gi" } } };
     const volumeClaimTemplates = [{ metadata: { name: "data" }, spec }];
     swarm.apply(
@@ -192,7 +187,7 @@ describe("the restrictions of a namespace [slow]", () => {
     await using swarm = await start();
     await deploy(swarm, {});
     const limits = [{ type: "Container", max: { memory: "1Mi" } }];
-    swarm.apply("LimitRange", "l", { spec: { limits } }, ENFORCED);
+    swarm.apply("LimitRange", "l", { spec: { limits } });
     for (const replicas of [2, 3]) await deploy(swarm, { replicas });
     const tasks = [...swarm.view.tasks.entries()].map(([, task]) => task);
     const sizes = tasks.map(({ spec }) => spec.ContainerSpec?.Limits?.MemoryBytes ?? 0);
@@ -205,8 +200,8 @@ describe("the restrictions of a namespace [slow]", () => {
   it("keep the running pods when a refused rollout is undone", async () => {
     await using swarm = await start();
     const limits = [{ type: "Container", defaultRequest: { cpu: "50m" } }];
-    swarm.apply("LimitRange", "l", { spec: { limits } }, ENFORCED);
-    swarm.apply("ResourceQuota", "q", { spec: { hard: { "requests.cpu": "200m" } } }, ENFORCED);
+    swarm.apply("LimitRange", "l", { spec: { limits } });
+    swarm.apply("ResourceQuota", "q", { spec: { hard: { "requests.cpu": "200m" } } });
     const roll = (container: object) =>
       deploy(swarm, { replicas: 2, template: buildTemplate("", { containers: [container] }) });
     await roll({ name: "main", image: "web:1" });
@@ -216,14 +211,51 @@ describe("the restrictions of a namespace [slow]", () => {
     assert.deepEqual(swarm.names("Pod"), pods);
   });
 
-  it("only warn if an earlier release has stored them", async () => {
-    await using swarm = await start();
-    swarm.apply("ResourceQuota", "q", { spec: { hard: { pods: "0" } } });
-    swarm.apply("LimitRange", "l", { spec: { limits: [{ type: "Pod", max: { cpu: "1" } }] } });
-    await deploy(swarm, {});
-    assert.equal(countReady(swarm), 1);
-    assert.equal(readEvents(swarm).match(/no effect until its next write/g)?.length, 2);
+  const limits = [{ type: "Pod", max: { cpu: "1" } }];
+  const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
+  for (const [kind, body, metadata, refusal] of [
+    ["ResourceQuota", { spec: { hard: { pods: "0" } } }, {}, /exceeded quota/],
+    ["LimitRange", { spec: { limits } }, {}, /maximum cpu usage per Pod is 1/],
+    ["Namespace", {}, { labels }, /violates PodSecurity "restricted:latest"/],
+  ] as const)
+    it(`refuse new pods and keep running ones if a ${kind} is stored without annotations`, async () => {
+      await using swarm = await start();
+      await deploy(swarm, {});
+      swarm.apply(kind, "default", body, metadata);
+      swarm.restartControllers();
+      await deploy(swarm, {}, "new");
+      assert.match(readEvents(swarm), refusal);
+      assert.deepEqual([listRunning(swarm).length, countReady(swarm)], [1, 1]);
+    });
+
+  it("derive the defaults that a stored LimitRange lacks from its bounds", () => {
+    const item = { type: "Container", min: { cpu: "1" }, max: { memory: "1Mi" } };
+    const { containers } = withDefaultResources({ containers: [{ name: "main" }] } as never, [
+      item,
+    ]);
+    assert.deepEqual(containers[0]?.resources, {
+      limits: { memory: "1Mi" },
+      requests: { cpu: "1", memory: "1Mi" },
+    });
   });
+
+  for (const [kind, object, annotation] of [
+    ["LimitRange", {}, "kvorum.io/enforced"],
+    ["NetworkPolicy", {}, "kvorum.io/enforced"],
+    ["ResourceQuota", {}, "kvorum.io/enforced"],
+    ["Namespace", { metadata: { labels } }, "kvorum.io/pod-security-enforced"],
+  ] as const)
+    it(`include a new ${kind} for a leader of the previous release`, async () => {
+      await using swarm = await start();
+      await swarm.run(500);
+      const target = { kind, namespace: kind === "Namespace" ? "" : "default", name: "new" };
+      const request = { target, object, seen: 0, status: false, dryRun: false };
+      const privileges = { allowsHost: true, isOperator: true, canRegister: () => true };
+      const writing = writeObject(swarm.context, request, privileges);
+      await swarm.run(500);
+      await writing;
+      assert.equal(swarm.get(kind, "new")?.metadata.annotations?.[annotation], "true");
+    });
 });
 
 it("routes to listed pods, and to other addresses only with host access [slow]", async () => {

@@ -1,4 +1,4 @@
-# Adds TLS and gossip encryption to compose.yaml. Plain HTTP remains only inside each container.
+# Adds TLS to compose.yaml. Plain HTTP remains only inside each container.
 x-server: &server
   configs:
     - { source: tls, target: /consul/config/tls.hcl, mode: 0o600 }
@@ -28,7 +28,6 @@ configs:
     file: ./dc1-server-consul-0.pem
   tls:
     content: |
-      encrypt                = "${KVORUM_GOSSIP_KEY:?set it to the output of kvorum keygen}"
       ca_file                = "/consul/config/tls/ca.pem"
       cert_file              = "/consul/config/tls/server.pem"
       key_file               = "/consul/config/tls/server-key.pem"

@@ -1,6 +1,7 @@
 // Follows docs/guides/containers.md with Docker Compose and MinIO, on a host without a route out.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
@@ -9,6 +10,7 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import { ROOT, readProjectFile } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
+import { oldProgram } from "../../support/old-builds.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { findCurrentProgram } from "../../support/programs.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
@@ -55,6 +57,7 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
   const scope = new Scope();
   let directory = "";
   let namespace = "";
+  let daemon: Daemon | undefined;
   let env: Readonly<Record<string, string>> = {};
 
   async function run(command: string): Promise<string> {
@@ -104,6 +107,26 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
     return writes.filter(({ key }) => !(keys as readonly string[]).includes(key));
   }
 
+  async function readKey(): Promise<string> {
+    const keys = await run("docker compose exec server1 kvorum keyring -list");
+    return /(\S{43}=) \[3\/3\]/.exec(keys)?.[1] ?? assert.fail(keys);
+  }
+
+  /** Reports whether an agent without the key can join the servers. */
+  async function admitsWithoutKey(): Promise<boolean> {
+    await run("docker run -d --name stranger --network kvorum_default kvorum agent");
+    try {
+      await untilSucceeds("the agent has started", () =>
+        run("docker exec stranger kvorum members"),
+      );
+      const output = await run("docker exec stranger kvorum join server1 2>&1 || true");
+      assert.match(output, /Successfully joined|Failed to join/);
+      return output.includes("Successfully joined");
+    } finally {
+      await run("docker stop stranger && docker rm --volumes stranger");
+    }
+  }
+
   before(async () => {
     if (MISSING !== undefined) return;
     directory = createTempDirectory("c");
@@ -111,7 +134,7 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
     const [host] = scope.use(new Network(1, { isolated: true })).hosts;
     assert(host !== undefined);
     namespace = host.namespace;
-    const daemon = scope.use(
+    daemon = scope.use(
       new Daemon({ ...host, name: "h1", directory: join(directory, "h1"), publishesPorts: true }),
     );
     env = {
@@ -148,9 +171,14 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
   it("keeps every write through a replacement, and recovers from the bucket", async (t) => {
     if (MISSING !== undefined) return cannotRun(t, MISSING);
     await follow("Start three servers");
+    const key = await readKey();
+    assert.equal(await admitsWithoutKey(), false);
+    const visible = "docker compose logs; docker inspect $(docker ps -aq); ps -eww -o args";
+    assert(!(await run(`(${visible}) 2>&1`)).includes(key));
     const writer = start("writer", "bash", ["-c", WRITER]);
     await waitForWrites(writer, 10);
     await follow("Replace the containers");
+    assert((await run("docker compose exec server3 cat /gossip/gossip-key.hcl")).includes(key));
     await waitForWrites(writer, 10);
     assert.deepEqual(await listLostWrites(listWrites(writer)), []);
     t.diagnostic(`The replacement kept all ${listWrites(writer).length} writes`);
@@ -159,6 +187,7 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
     await writer.kill();
     assert.equal(await run("docker ps -aq; docker volume ls -q"), "");
     await follow("Recover from the bucket");
+    assert.notEqual(await readKey(), key);
     const writes = listWrites(writer);
     const lost = await listLostWrites(writes);
     const cutoff = (writes.at(-1)?.at ?? 0) - MAX_BACKUP_LAG_MS;
@@ -182,6 +211,41 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
     await assert.rejects(run("docker compose exec server1 curl server2:8500/livez"), { code: 7 });
     assert.match(await run("docker compose exec server1 kvorum info"), /encrypted = true/);
     await run("docker compose stop");
-    assert.equal(await run("docker compose ps --all --format '{{.ExitCode}}'"), "0\n0\n0\n");
+    assert.equal(await run("docker compose ps --all --format '{{.ExitCode}}'"), "0\n".repeat(4));
+  });
+
+  it("uses a given key, and generates none for servers that have saved another", async (t) => {
+    if (MISSING !== undefined) return cannotRun(t, MISSING);
+    await run("docker compose down --volumes && : > .env");
+    const key = randomBytes(32).toString("base64");
+    await run(`KVORUM_GOSSIP_KEY=${key} docker compose up --wait`);
+    assert.equal(await readKey(), key);
+    await run("docker compose down && docker volume rm kvorum_gossip");
+    await assert.rejects(run("docker compose up --wait"));
+    assert.match(await run("docker compose logs gossip-key"), /Set KVORUM_GOSSIP_KEY/);
+    await run(`KVORUM_GOSSIP_KEY=${key} docker compose up --wait`);
+    assert.equal(await admitsWithoutKey(), false);
+  });
+
+  it("adds the key to a cluster of 0.8.0 while it takes writes", async (t) => {
+    if (MISSING !== undefined || daemon === undefined) return cannotRun(t, MISSING ?? "Docker");
+    const program = await oldProgram(t, "0.8.0");
+    if (program === undefined) return;
+    const release = dirname(dirname(program));
+    await buildImage(daemon, join(directory, "old"), "kvorum:old", release);
+    await run("docker compose down --volumes && : > .env");
+    const oldFile = join(release, "packaging/compose/compose.yaml");
+    await run(`KVORUM_IMAGE=kvorum:old docker compose --file ${oldFile} up --wait`);
+    const writer = start("upgrade-writer", "bash", ["-c", WRITER]);
+    await waitForWrites(writer, 10);
+    await follow("Replace the containers");
+    assert.match(await run("docker compose logs gossip-key"), /not enforced/);
+    assert.equal(await admitsWithoutKey(), true);
+    await follow("Add the key to a cluster of 0.8.0");
+    await run("docker compose up --wait --force-recreate server1");
+    assert.equal(await admitsWithoutKey(), false);
+    await waitForWrites(writer, 10);
+    await writer.kill();
+    assert.deepEqual(await listLostWrites(listWrites(writer)), []);
   });
 });

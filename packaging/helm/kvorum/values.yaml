@@ -34,9 +34,16 @@ tls:
   # It enables TLS between agents, and replaces HTTP on port 8500 with HTTPS on port 8501.
   secretName: ""
 
+# The key that admits agents. By default, the chart generates it once, in the Secret RELEASE-gossip.
 gossip:
-  # A Secret whose entry "key" is the output of `kvorum keygen`. It enables gossip encryption.
+  # Your own Secret, whose entry "key" is the output of `kvorum keygen`. Use it with `helm template`.
   secretName: ""
+  # Your own key, which the chart stores in its Secret.
+  key: ""
+  # Adds the key to a cluster that runs without one, with one upgrade for each step:
+  # 1 accepts the key, 2 also uses it, and 3 requires it.
+  # By default, a new cluster starts at 3, one without a key goes to 1, and others keep their step.
+  step: ""
 
 acl:
   # A Secret whose entry "token" is a UUID. It enables ACLs, and becomes the management token.

@@ -12,7 +12,8 @@ import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
 
 const ALL_OPTIONS =
   "tls.secretName=a,gossip.secretName=b,acl.secretName=c,backup.url=s3://backups/store";
-const CLIENTS = "clients.enabled=true";
+const KEY = "gossip.secretName=b";
+const CLIENTS = `${KEY},clients.enabled=true`;
 const SECURE_CLIENTS = `${ALL_OPTIONS},${CLIENTS},clients.tls.secretName=d,clients.acl.secretName=e`;
 const HELM = process.getuid?.() === 0 ? findCurrentProgram("helm") : undefined;
 const VARIABLES: Readonly<Record<string, string>> = {
@@ -45,7 +46,8 @@ function expandConfig({ env }: Container): string {
 }
 
 for (const [title, object, values, scheme] of [
-  ["one server", "StatefulSet/store", "replicas=1", "HTTP"],
+  ["one server", "StatefulSet/store", `${KEY},replicas=1`, "HTTP"],
+  ["servers that begin to use a key", "StatefulSet/store", `${KEY},gossip.step=1`, "HTTP"],
   ["servers with all options", "StatefulSet/store", ALL_OPTIONS, "HTTPS"],
   ["client agents", "DaemonSet/store-agent", CLIENTS, "HTTP"],
   ["client agents with all options", "DaemonSet/store-agent", SECURE_CLIENTS, "HTTPS"],
@@ -72,6 +74,20 @@ it("the chart sends a pod only to the client agent of its own node", (t) => {
   assert.equal(objects.get("Service/store-agent").internalTrafficPolicy, "Local");
   const serverSelector = Object.entries(objects.get("Service/store").selector);
   assert(serverSelector.some(([name, value]) => labels[name] !== value));
+});
+
+it("the chart generates no gossip key that the next rendering would replace", (t) => {
+  if (HELM === undefined) return cannotRun(t, "root and Helm");
+  assert.throws(() => render(HELM, "replicas=3"), /Set gossip.secretName.*gossip.step=1/);
+  assert(!render(HELM, KEY).has("Secret/store-gossip"));
+  for (const value of ["gossip.key", "config.encrypt"])
+    assert(render(HELM, `${value}=${VARIABLES["GOSSIP_KEY"]}`).has("Secret/store-gossip"));
+});
+
+it("the chart refuses two gossip keys, and an unknown step", (t) => {
+  if (HELM === undefined) return cannotRun(t, "root and Helm");
+  assert.throws(() => render(HELM, `${KEY},gossip.key=a`), /Set only one/);
+  assert.throws(() => render(HELM, `${KEY},gossip.step=4`), /must be 1, 2 or 3/);
 });
 
 it("the chart's quorum check is opt-in", () => {

@@ -29,9 +29,7 @@ retry_join: [{{ .Release.Name }}-peers.{{ .Release.Namespace }}.svc]
 retry_interval: 5s
 advertise_addr: $(POD_IP)
 client_addr: 0.0.0.0
-{{- if .Values.gossip.secretName }}
-encrypt: $(GOSSIP_KEY)
-{{- end }}
+{{ include "kvorum.gossipConfig" . }}
 {{- if .Values.tls.secretName }}
 ca_file: /consul/tls/ca.crt
 cert_file: /consul/tls/tls.crt

@@ -39,10 +39,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
             - name: NODE_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
-            {{- with .Values.gossip.secretName }}
-            - name: GOSSIP_KEY
-              valueFrom: { secretKeyRef: { name: {{ quote . }}, key: key } }
-            {{- end }}
+            {{- include "kvorum.gossipEnv" . | nindent 12 }}
             {{- if .Values.acl.secretName }}
             {{- $name := required "With ACLs, set clients.acl.secretName" $clients.acl.secretName }}
             - name: KVORUM_HTTP_TOKEN

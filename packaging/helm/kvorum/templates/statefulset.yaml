@@ -43,10 +43,7 @@ spec:
           env:
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
-            {{- with .Values.gossip.secretName }}
-            - name: GOSSIP_KEY
-              valueFrom: { secretKeyRef: { name: {{ quote . }}, key: key } }
-            {{- end }}
+            {{- include "kvorum.gossipEnv" . | nindent 12 }}
             {{- with .Values.acl.secretName }}
             - name: KVORUM_HTTP_TOKEN
               valueFrom: { secretKeyRef: { name: {{ quote . }}, key: token } }
